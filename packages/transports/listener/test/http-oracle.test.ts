@@ -105,6 +105,16 @@ function comparable(requests: readonly Request[]): readonly Request[] {
   return end < 0 ? requests : requests.slice(0, end);
 }
 
+/** RFC 9110 allows tabs after a field's value, but Node then does not recognize the coding. */
+function withoutCodingTabs(text: string): string {
+  return text.replaceAll(/^transfer-encoding:[\t ]*chunked[\t ]+$/gim, (line) => line.replaceAll("\t", " "));
+}
+
+test("a tab may follow the transfer coding", async () => {
+  const text = "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\t\r\n\r\n2\r\nhi\r\n0\r\n\r\n";
+  expect(await readByVarve([text])).toMatchObject([{ body: "hi" }]);
+});
+
 const seeds = (count: number) => Array.from({ length: count }, (_, index) => firstSeed + index);
 
 test("valid requests are read as node:http reads them, however they are pipelined and split", async () => {
@@ -128,7 +138,7 @@ test("a mutated request is rejected, or read as node:http reads it, however it i
     const requests = await readByVarve(split(random, text));
     expect(requests, label).toEqual(await readByVarve([text]));
     const compared = comparable(requests);
-    expect(compared, label).toEqual((await readByNode(text)).slice(0, compared.length));
+    expect(compared, label).toEqual((await readByNode(withoutCodingTabs(text))).slice(0, compared.length));
     outcomes[requests.length < count ? "rejected" : "accepted"] += 1;
   }
   // Mutations that always break a request, or never, would prove little.

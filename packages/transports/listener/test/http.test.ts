@@ -105,7 +105,6 @@ test(
       [400, `${chunked}0x1\r\n`],
       [400, `${chunked}1;a="b\r\n`],
       [400, `${chunked}0\r\nContent-Length: 1\r\n\r\n`],
-      [400, head("POST /", "Transfer-Encoding: chunked\t")],
       [501, head("CONNECT /")],
       [413, `${chunked}200001\r\n`],
       [413, head("POST /", "Content-Length: 2097153", "Expect: 100-continue")],

@@ -89,9 +89,6 @@ function parseFields(lines: readonly string[]): Map<string, string> {
     const colon = line.indexOf(":");
     const name = line.slice(0, colon).toLowerCase();
     const value = trim(line.slice(colon + 1));
-    // RFC 9110 allows it, but Node's parser then does not recognize the coding.
-    if (name === "transfer-encoding" && /\t *$/.test(line))
-      throw new RequestError(400, "a tab follows the transfer coding");
     const earlier = headers.get(name);
     if (earlier !== undefined && singleFields.has(name)) throw new RequestError(400, `the ${name} header is repeated`);
     headers.set(name, earlier === undefined ? value : `${earlier},${value}`);
