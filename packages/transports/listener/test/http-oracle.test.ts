@@ -110,6 +110,16 @@ function withoutCodingTabs(text: string): string {
   return text.replaceAll(/^transfer-encoding:[\t ]*chunked[\t ]+$/gim, (line) => line.replaceAll("\t", " "));
 }
 
+/** RFC 9112 tolerates blanks around the separators of chunk extensions, but Node does not. */
+function withoutExtensionBlanks(text: string): string {
+  return text.replaceAll(/^[\da-f]+;.*$/gim, (line) => line.replaceAll(/[\t ]*([;=])[\t ]*/g, "$1"));
+}
+
+test("blanks may surround the separators of chunk extensions", async () => {
+  const text = "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n2; a = b ;c\r\nhi\r\n0\r\n\r\n";
+  expect(await readByVarve([text])).toMatchObject([{ body: "hi" }]);
+});
+
 test("a tab may follow the transfer coding", async () => {
   const text = "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\t\r\n\r\n2\r\nhi\r\n0\r\n\r\n";
   expect(await readByVarve([text])).toMatchObject([{ body: "hi" }]);
@@ -138,7 +148,9 @@ test("a mutated request is rejected, or read as node:http reads it, however it i
     const requests = await readByVarve(split(random, text));
     expect(requests, label).toEqual(await readByVarve([text]));
     const compared = comparable(requests);
-    expect(compared, label).toEqual((await readByNode(withoutCodingTabs(text))).slice(0, compared.length));
+    expect(compared, label).toEqual(
+      (await readByNode(withoutExtensionBlanks(withoutCodingTabs(text)))).slice(0, compared.length),
+    );
     outcomes[requests.length < count ? "rejected" : "accepted"] += 1;
   }
   // Mutations that always break a request, or never, would prove little.

@@ -7,8 +7,10 @@ import { checkField, cr, lf, RequestError, type RequestHead } from "./request-he
 
 const token = /[\w!#$%&'*+.^`|~-]+/.source;
 const quoted = /"(?:[\t !#-[\]-~]|\\[\t -~])*"/.source;
+const blanks = /[\t ]*/.source;
+const extension = `${blanks}${token}(?:${blanks}=${blanks}(?:${token}|${quoted}))?`;
 /** Extensions are ignored but must be well formed: a proxy may read an unclosed quote past the line's end. */
-const sizeLine = new RegExp(`^([\\da-f]{1,12})(?:;${token}(?:=(?:${token}|${quoted}))?)*$`, "i");
+const sizeLine = new RegExp(`^([\\da-f]{1,12})(?:;${extension}(?:${blanks};${extension})*)?$`, "i");
 /** Some parsers apply a trailer as they do a header. */
 const framingField = /^(?:content-length|transfer-encoding|connection):/i;
 const empty = new Uint8Array(0);
