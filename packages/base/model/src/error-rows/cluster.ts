@@ -43,7 +43,7 @@ export const clusterErrors = {
   MESSAGE_TOO_LARGE: {
     code: 10,
     retriable: false,
-    about: "The batch is larger than the topic's max.message.bytes. Send smaller batches or raise the limit.",
+    about: "A record, batch or request exceeds a size limit. Send less, or raise the limit that the message names.",
   },
   NETWORK_EXCEPTION: {
     code: 13,
