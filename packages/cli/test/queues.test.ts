@@ -168,6 +168,23 @@ describe("queue", () => {
     expect(await json("queue resume push")).toEqual({ groupId: "push", isPaused: false });
   });
 
+  test("ls shows rate-limited only while a worker and a job wait", async () => {
+    const state = async () => /\ncalls +\d+ +(\S+)/.exec((await cli("queue ls")).out)?.[1];
+    await client.admin.createTopic({ name: "calls", partitions: 1 });
+    await cli("queue create calls calls");
+    await client.admin.queues.setRateLimit("calls", { jobs: 1, intervalMs: 600_000 });
+    expect(await state()).toBe("active");
+    await client.send("calls", [{ value: "a" }, { value: "b" }]);
+    expect(await state()).toBe("active");
+
+    const worker = client.work("calls", { group: "calls" }, () => {});
+    await vi.waitFor(async () => expect(await state()).toBe("rate-limited"), patience);
+    await cli("queue purge calls --yes");
+    expect(await state()).toBe("active");
+    worker.close();
+    await worker;
+  });
+
   test("one job is described, retried, cancelled and discarded, only with --yes", async () => {
     await queueWithDeadLetters("one", "a", "b");
     await client.send("one", { value: "later" }, { jobId: "l/1", delayMs: 7_200_000 });

@@ -21,6 +21,8 @@ function rowOf({ groupId, memberCount, counts, isPaused, rateLimit }: ListedQueu
   const { isComplete, depth, deadLetters, isDeadLettersExact, accepted, failedDeliveries } = counts;
   const sum = (total: number) => (isComplete ? total : "-");
   const letters = deadLetters === undefined ? "-" : isDeadLettersExact ? deadLetters : `<=${grouped(deadLetters)}`;
-  const state = isPaused ? "paused" : rateLimit === undefined ? "active" : "rate-limited";
+  // A rate limit can delay only jobs that are due, and only while a worker asks for them.
+  const isLimited = rateLimit !== undefined && memberCount > 0 && depth > counts.locked + counts.delayed;
+  const state = isPaused ? "paused" : isLimited ? "rate-limited" : "active";
   return [groupId, memberCount, state, sum(depth), letters, sum(accepted), sum(failedDeliveries)];
 }
