@@ -34,7 +34,8 @@ test.each([
   [{ controllers: [1, 2, 3].map((id) => ({ id, isUp: id !== 2 })) }, /^- controller 2 is down\n {2}start it/],
   [{ controllerId: undefined }, /^- no controller is active.*\n {2}start controllers until a majority/],
   [{ brokers: [broker(1, false), broker(2, true)] }, /^- broker 2 is down\n/],
-  [{ brokers: [broker(1, true), broker(2, true)] }, /^- brokers 1, 2 are down\n/],
+  [{ brokers: [broker(1, true), broker(2, true)] }, /^- brokers 1, 2 are down\n {2}start them; their logs/],
+  [{ controllers: [1, 2, 3].map((id) => ({ id, isUp: id === 1 })) }, /^- controllers 2, 3 are down\n {2}start them;/],
   [{ leaderless: affected(1) }, /^- 1 partition \(t-0\) has no leader.*\n.*--unclean/],
   [{ belowMinInSync: affected(2) }, /^- 2 partitions \(t-0, t-1\) have too few replicas in sync for writes\n/],
   [

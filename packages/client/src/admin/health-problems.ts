@@ -22,9 +22,16 @@ export function healthProblems(health: ClusterHealth): readonly HealthProblem[] 
     );
   const unreachable = controllers.filter(({ isUp }) => !isUp);
   if (unreachable.length > 0)
-    add(`${named("controller", unreachable)} down`, "start it; metadata changes need a majority of the controllers");
+    add(
+      `${named("controller", unreachable)} down`,
+      `start ${unreachable.length === 1 ? "it" : "them"}; metadata changes need a majority of the controllers`,
+    );
   const fenced = brokers.filter(({ isFenced }) => isFenced);
-  if (fenced.length > 0) add(`${named("broker", fenced)} down`, "start it; its log says why it stopped");
+  if (fenced.length > 0)
+    add(
+      `${named("broker", fenced)} down`,
+      fenced.length === 1 ? "start it; its log says why it stopped" : "start them; their logs say why they stopped",
+    );
   if (leaderless.count > 0)
     add(
       `${partitions(leaderless)} no leader: reads and writes fail`,

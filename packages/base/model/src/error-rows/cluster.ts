@@ -26,7 +26,8 @@ export const clusterErrors = {
   LEADER_NOT_AVAILABLE: {
     code: 5,
     retriable: true,
-    about: "The partition has no leader, usually because an election is in progress. Retry.",
+    about:
+      "The partition has no leader, usually because an election is in progress. Retry, and check `varve cluster health` if it recurs.",
   },
   NOT_LEADER_OR_FOLLOWER: {
     code: 6,
@@ -37,7 +38,7 @@ export const clusterErrors = {
   REQUEST_TIMED_OUT: {
     code: 7,
     retriable: true,
-    about: "The request timed out, but may have taken effect. Retry.",
+    about: "The request timed out, but may have taken effect. Retry, and check `varve cluster health` if it recurs.",
   },
   BROKER_NOT_AVAILABLE: { code: 8, retriable: false, about: "The broker is down. Start it, or use another one." },
   MESSAGE_TOO_LARGE: {
@@ -125,7 +126,7 @@ export const clusterErrors = {
   NOT_CONTROLLER: {
     code: 41,
     retriable: true,
-    about: "This node is not the active controller. Refresh the metadata and retry.",
+    about: "The request reached no active controller. Retry, and check `varve cluster health` if it recurs.",
   },
   INVALID_REQUEST: {
     code: 42,
@@ -226,7 +227,8 @@ export const clusterErrors = {
   OFFSET_NOT_AVAILABLE: {
     code: 78,
     retriable: true,
-    about: "The leader has not yet established its high watermark, or cannot confirm its leadership. Retry.",
+    about:
+      "The leader has not yet established its high watermark, or cannot confirm its leadership. Retry, and check `varve cluster health` if it recurs.",
   },
   INVALID_RECORD: {
     code: 87,
