@@ -1,6 +1,7 @@
 // The subject bus against an in-memory cluster in virtual time.
 
 import { ClusterError } from "@varve/model";
+import { redriveHeaders } from "@varve/record";
 import { untilAborted } from "@varve/runtime";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { SubjectTrie } from "../src/bus/subject-trie.ts";
@@ -24,6 +25,22 @@ test("a subscriber gets matching records from its start, once however many of it
   await send("b/1", ["other"]);
   await settle();
   expect(values).toEqual(["one", "both*", "other"]);
+});
+
+test("subscribers skip a redriven copy, but not a record to which its headers were forwarded", async () => {
+  const { listen, send, settle } = await startBus();
+  const live = await listen("r/1");
+  const paused = await listen("r/1", { credit: 1 });
+  await send("r/1", ["open"]);
+  await settle();
+  const original = { key: Buffer.from("r/1"), value: Buffer.from("open") };
+  const headers = redriveHeaders(original, live.positions[0]!.topicId, "workers");
+  await send("r/1", ["open", "forwarded"], { headers });
+  await settle();
+  paused.grant(10);
+  await settle();
+  expect(live.values).toEqual(["open", "forwarded"]);
+  expect(paused.values).toEqual(["open", "forwarded"]);
 });
 
 test("subscribers that pause at different places each get everything in order, also from a cold cache", async () => {

@@ -3,6 +3,7 @@
 
 import type { TopicId } from "@varve/client";
 import { failureOf, type ProtocolName } from "@varve/model";
+import { redriveMarkOf } from "@varve/record";
 import { type Clock, sleep, stepBudgetMs } from "@varve/runtime";
 import { holderOf } from "../fairness/fair-pool.ts";
 import type { CatchUpReads } from "../subscriptions/catch-up.ts";
@@ -246,6 +247,8 @@ export class BusPartition implements Waiter {
     if (entries.length === 0) return;
     // A writer of one topic must not reach subscribers with a subject that belongs in another.
     if (this.#topic !== protocol && this.#host.routes.route(protocol, message.subject).topic !== this.#topic) return;
+    // A redriven copy is for one queue or group. Subscribers were offered the original.
+    if (record.headers.length > 1 && redriveMarkOf(record, this.#topicId)?.isScoped) return;
     const tracks = this.#tracksOf(scan, entries, record.offset);
     const expiresAtMs = record.headers.length === 0 ? undefined : message.expiresAtMs;
     const isExpired = expiresAtMs !== undefined && expiresAtMs <= this.#host.clock.wallMs();
