@@ -131,3 +131,29 @@ test("peek finds delayed jobs among finished ones, and purge keeps to its scope"
   });
   expect(await cluster.run(queues.list())).toEqual([{ groupId: "mailer", memberCount: 1 }]);
 });
+
+test("after the queue topic is deleted, a queue runs every stored job again, unless it starts at the end", async () => {
+  await using cluster = await startCluster({ brokers: 1, clock: "virtual", config });
+  const varve = await cluster.connect();
+  await cluster.run(varve.admin.createTopic({ name: "mail", partitions: 1 }));
+  async function work(): Promise<string[]> {
+    const values: string[] = [];
+    const worker = varve.work("mail", { group: "mailer" }, (job) => void values.push(job.text()!));
+    await cluster.pass(5_000);
+    await cluster.run(Promise.resolve(worker.close()));
+    return values;
+  }
+  await cluster.run(varve.send("mail", { value: "finished" }));
+  expect(await work()).toEqual(["finished"]);
+  await cluster.run(varve.admin.queues.pause("mailer"));
+  await cluster.run(varve.send("mail", { value: "waiting" }));
+
+  await cluster.run(varve.admin.deleteTopic("__share_group_state"));
+  expect(await cluster.run(varve.admin.queues.list())).toEqual([]);
+  expect(await work()).toEqual(["finished", "waiting"]);
+
+  await cluster.run(varve.admin.deleteTopic("__share_group_state"));
+  await cluster.run(varve.admin.queues.create("mailer", { topics: "mail", from: "latest" }));
+  await cluster.run(varve.send("mail", { value: "new" }));
+  expect(await work()).toEqual(["new"]);
+});
