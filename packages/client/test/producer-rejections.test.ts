@@ -41,16 +41,20 @@ test("an oversized record is rejected by the client or the leader, and others pr
 test.each([
   [20_000, "the producer's batchBytesMax"],
   [5_000, "the topic's max.message.bytes"],
-])("the help for a record of %i bytes names %s, before and after the topic is known", (size, limit) =>
+])("the error for a record of %i bytes names %s, before and after the topic is known", (size, limit) =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     cluster.batchBytesMax = 2_000;
     const producer = varve.producer({ batchBytes: 1_024, batchBytesMax: 10_000 });
     const send = () => run(rejection(producer.send("orders", { value: "x".repeat(size) })));
-    const help = `Send a smaller record, or raise ${limit}.`;
-    expect(await send()).toMatchObject({ code: "MESSAGE_TOO_LARGE", help });
+    const expected = {
+      code: "MESSAGE_TOO_LARGE",
+      message: expect.stringContaining(limit),
+      help: expect.stringContaining("the limit that the message names"),
+    };
+    expect(await send()).toMatchObject(expected);
     await run(producer.send("orders", { value: "small" }));
-    expect(await send()).toMatchObject({ code: "MESSAGE_TOO_LARGE", help });
+    expect(await send()).toMatchObject(expected);
   }),
 );
 

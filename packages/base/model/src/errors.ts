@@ -29,9 +29,6 @@ export interface ErrorDetails {
   readonly allowsAnyRatio?: boolean;
 }
 
-/** Limits that share MESSAGE_TOO_LARGE. Only the message, which survives every wrapper, says which applied. */
-const sizeLimits = ["the producer's batchBytesMax", "the topic's max.message.bytes"];
-
 /** A failed operation. Programs should match on `code`; the text of `message` may change. */
 export class ClusterError extends Error {
   override readonly name: string = "ClusterError";
@@ -50,8 +47,7 @@ export class ClusterError extends Error {
 
   /** What the code means and what to do about it. */
   get help(): string {
-    const limit = this.code === "MESSAGE_TOO_LARGE" && sizeLimits.find((name) => this.message.includes(name));
-    return limit ? `Send a smaller record, or raise ${limit}.` : errorTable[this.code].about;
+    return errorTable[this.code].about;
   }
 }
 
