@@ -1,3 +1,5 @@
+// `varve.consume`: starts a group consumer or a plain one, as the options ask.
+
 import { ClusterError } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import { Consumer } from "../consumer/consumer.ts";
