@@ -1,4 +1,4 @@
-// The demo's input: streams the path, size and SHA-256 of every installed npm package file.
+// The demo's input: streams the path, size and SHA-256 of the files of installed npm packages.
 
 import { createHash, hash } from "node:crypto";
 import { createReadStream } from "node:fs";
@@ -18,6 +18,8 @@ export interface InventoryEntry {
 const wholeFileBytesMax = 1_048_576;
 /** Number of files hashed concurrently. Output order is preserved. */
 const filesAhead = 16;
+/** No further package is begun after this many files, so that the demo's length does not follow the dependencies. */
+const filesTarget = 10_000;
 
 interface PackageFile {
   readonly key: string;
@@ -42,12 +44,17 @@ export async function* inventory(modules: string): AsyncGenerator<InventoryEntry
 }
 
 async function* packageFiles(store: string): AsyncGenerator<PackageFile> {
+  let files = 0;
   for (const name of (await readdir(store)).sort()) {
+    if (files >= filesTarget) return;
     // Skip entries that are not packages, such as pnpm's directory of symlinks.
     if (!/.@/.test(name)) continue;
     // `@grpc+grpc-js@1.14.7(peer@1.0.0)` or with `_` before the peers.
     const key = name.replace(/[(_].*$/, "").replace("+", "/");
-    for await (const path of filesBelow(join(store, name))) yield { key, path };
+    for await (const path of filesBelow(join(store, name))) {
+      files += 1;
+      yield { key, path };
+    }
   }
 }
 
