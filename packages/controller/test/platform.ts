@@ -2,14 +2,14 @@
 
 import type { Compression } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
-import { type DiskOnly, diskOnly, type MachinePorts } from "@varve/sim";
+import { batchedTurn, type DiskOnly, diskOnly, type MachinePorts } from "@varve/sim";
 import type { ControllerPorts, QuorumPorts } from "../src/index.ts";
 
 export type TestPorts = ControllerPorts & QuorumPorts;
 
 export const compression: Compression = nodeCompression;
 
-export const turn = (): Promise<void> => new Promise((done) => setImmediate(done));
+export const turn = batchedTurn(setImmediate);
 
 export const machineOf = (seed: number): DiskOnly => diskOnly({ seed, turn });
 

@@ -3,7 +3,7 @@
 //
 // To crash at each disk effect of a workload and inspect what survives:
 //
-//     const turn = () => new Promise<void>((done) => setImmediate(done));
+//     const turn = batchedTurn(setImmediate);
 //     const machine = diskOnly({ seed, turn });
 //     await machine.run(({ disk, clock, entropy, openStore, logger, metrics }) => prepare(disk));   // → { kind: "finished", value }
 //     machine.disk.dieAt(machine.disk.effects + n, "torn", "power");     // n-th effect from now; "before" | "torn" | "after"; "process" | "power"
@@ -31,6 +31,7 @@
 // A crashed process's port calls have no effect, and it receives no more events.
 // Simulated code may await only ports. Anything else, such as a dynamic import, breaks determinism.
 
+export { batchedTurn } from "./batched-turn.ts";
 export { busyClock } from "./busy-clock.ts";
 export * from "./clock.ts";
 export { type PowerCut, sectorBytes, unsyncedChangesMax } from "./disk/content.ts";

@@ -4,7 +4,7 @@ import { type Compression, defaults, type Offset, type TopicConfig, toOffset, to
 import { BatchBuilder, baseOffsetOf, batchSize, lastOffsetOf, stampBatch } from "@varve/record";
 import type { Disk, DiskFile } from "@varve/runtime";
 import { nodeCompression } from "@varve/runtime/node";
-import { type DiskOnly, diskOnly, type MachinePorts } from "@varve/sim";
+import { batchedTurn, type DiskOnly, diskOnly, type MachinePorts } from "@varve/sim";
 import type { ReadResult } from "../../src/log.ts";
 import { createSegmentContext, type SegmentContext } from "../../src/segments/context.ts";
 import { createSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
@@ -18,7 +18,7 @@ export function topicConfig(changes: Partial<TopicConfig> = {}): TopicConfig {
 }
 
 export function machine(seed = 1): DiskOnly {
-  return diskOnly({ seed, turn: () => new Promise((resolve) => setImmediate(resolve)) });
+  return diskOnly({ seed, turn: batchedTurn(setImmediate) });
 }
 
 /** Wraps a disk to observe each read's size and position. */
