@@ -4,6 +4,7 @@
 import { setImmediate } from "node:timers";
 import { DiskError, sleep } from "@varve/runtime";
 import {
+  batchedTurn,
   type Death,
   type DiskOnly,
   diskOnly,
@@ -61,6 +62,8 @@ export interface Crashing {
 export interface Crashed {
   /** Disk operations per incarnation; the last ones do not crash. */
   readonly effects: readonly number[];
+  /** Disk operations before the first step. */
+  readonly creationEffects: number;
   readonly incarnations: number;
   /** Of everything that happened. */
   readonly traceHash: string;
@@ -83,7 +86,7 @@ const journalCounters = [
 /** An incarnation that takes longer counts as hung. */
 const eventsMax = 30_000;
 const signal = new AbortController().signal;
-export const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+export const turn = batchedTurn(setImmediate);
 
 const storeDefaults = {
   clusterId: "history",
@@ -150,6 +153,7 @@ export async function crash(plan: Crashing): Promise<Crashed> {
   }
   return {
     effects,
+    creationEffects: state.creationEffects ?? 0,
     incarnations: effects.length,
     traceHash: machine.trace.hash,
     counts: new Map([...machine.trace.counts, ...counts]),
@@ -238,6 +242,7 @@ async function goOn(
   ports: MachinePorts,
   store: LogStore,
 ): Promise<"done" | "restart" | "failed"> {
+  state.creationEffects ??= machine.disk.effects;
   const driver = new Driver(state, machine, ports, store);
   const how = await driver.run(plan.steps);
   await driver.settle();

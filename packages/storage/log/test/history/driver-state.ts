@@ -13,6 +13,8 @@ export class DriverState {
   producers = 0;
   rejectedChanges = 0;
   capacityBytes: number | undefined;
+  /** Disk operations before the first step. */
+  creationEffects: number | undefined;
   /** A description of what this incarnation recovered. */
   found: string | undefined;
   /** The store said that its disk failed. */

@@ -26,12 +26,15 @@ export interface ShortHistory extends Omit<Crashing, "seed" | "deaths"> {
   readonly steps: readonly Step[];
 }
 
-/** @throws {Error} with how to reproduce it, if a guarantee is broken. */
-export async function everyDeath(history: ShortHistory, seed: number): Promise<Exhausted> {
+/**
+ * @param skipsCreation leaves out the creation of the empty store, which precedes the first step.
+ * @throws {Error} with how to reproduce it, if a guarantee is broken.
+ */
+export async function everyDeath(history: ShortHistory, seed: number, skipsCreation = false): Promise<Exhausted> {
   const whole = await crashSeed({ ...history, seed, deaths: [] });
   const effects = whole.effects.reduce((sum, count) => sum + count, 0);
   let histories = 1;
-  for (let effect = 1; effect <= whole.effects[0]!; effect++) {
+  for (let effect = skipsCreation ? whole.creationEffects + 1 : 1; effect <= whole.effects[0]!; effect++) {
     for (const moment of moments) {
       for (const kind of kinds) {
         await crashSeed({ ...history, seed: seed + histories, deaths: [{ effect, moment, ...kind }] });

@@ -18,7 +18,9 @@ const inFormat2 = shortHistories.map((history) => ({
 
 for (const history of [...shortHistories, ...inFormat2]) {
   test(`${history.name}: no crash loses acked data or restores truncated data`, async () => {
-    const { histories, effects } = await everyDeath(history, 1_000);
+    // The default store is created in the same way whatever follows, so one history of each format covers that.
+    const skipsCreation = history.store === undefined && history.steps !== shortHistories[0]!.steps;
+    const { histories, effects } = await everyDeath(history, 1_000, skipsCreation);
     expect(histories).toBeGreaterThan(effects);
   });
 
