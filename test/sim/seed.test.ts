@@ -7,16 +7,7 @@ import { operationsMin } from "./phases.ts";
 import { Report } from "./report.ts";
 import { runSeed, type SeedOutcome } from "./run-seed.ts";
 
-test("a seed gives the same hash, counts and history each time, also after another one in the same process", async () => {
-  const first = await runSeed(5, "broker");
-  const other = await runSeed(6, "broker");
-  const again = await runSeed(5, "broker");
-  expect(again.outcome).toEqual(first.outcome);
-  expect(again.history).toEqual(first.history);
-  expect(other.outcome.hash).not.toBe(first.outcome.hash);
-});
-
-test("a seed has at least a thousand operations, lasts five virtual minutes, and ends without a violation", async () => {
+test("a seed is busy for five virtual minutes, and repeats exactly after another one in the same process", async () => {
   const { outcome, history, configuration } = await runSeed(13, "broker");
   expect(outcome.violations).toEqual([]);
   expect(outcome.operations).toBeGreaterThanOrEqual(operationsMin);
@@ -24,21 +15,20 @@ test("a seed has at least a thousand operations, lasts five virtual minutes, and
   expect(
     history.some((event) => event.f === "poll" && event.isFinal && event.value.some(({ reads }) => reads.length > 0)),
   ).toBe(true);
+
+  const other = await runSeed(6, "broker");
+  const again = await runSeed(13, "broker");
+  expect(again.outcome).toEqual(outcome);
+  expect(again.history).toEqual(history);
+  expect(other.outcome.hash).not.toBe(outcome.hash);
 });
 
-test("a cluster seed rebalances groups, compacts both kinds of topic and is deterministic", async () => {
+// Each batch of the system tier repeats a seed of its kind, and a Kafka batch fails without Kafka operations.
+test("a cluster seed rebalances groups and compacts both kinds of topic", async () => {
   const { outcome } = await runSeed(6, "cluster");
   expect(outcome.violations).toEqual([]);
   const paths = ["group.partition-moved", "group.converged", "compaction.table", "compaction.offsets"];
   expect(Object.keys(outcome.counts)).toEqual(expect.arrayContaining(paths));
-  expect((await runSeed(6, "cluster")).outcome.hash).toBe(outcome.hash);
-});
-
-test("a Kafka seed checks Kafka clients and is deterministic", async () => {
-  const { outcome } = await runSeed(4, "kafka");
-  expect(outcome.violations).toEqual([]);
-  expect(outcome.counts["kafka.operations"]).toBeGreaterThan(100);
-  expect((await runSeed(4, "kafka")).outcome.hash).toBe(outcome.hash);
 });
 
 const outcome: SeedOutcome = {

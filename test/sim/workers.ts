@@ -11,7 +11,7 @@ import type { SeedRequest } from "./worker.ts";
  */
 const seedsPerProcessMax = 30;
 /** Most allocations are short-lived; the default young generation costs a tenth of the run time. */
-const execArgv = [...process.execArgv, "--max-semi-space-size=32"];
+const execArgv = [...process.execArgv, "--min-semi-space-size=32"];
 
 export interface WorkersOptions {
   readonly kind: SeedKind;

@@ -21,7 +21,8 @@ const controlSeeds = 30;
 const controlHistories = 1_000;
 /** Far from the seeds that the other suites use. */
 const firstSeed = 500_001;
-const huntMsMax = 600_000;
+/** Ends a run that a planted bug has sent into a loop. CPU time does not depend on what else is running. */
+const huntCpuSecondsMax = 1_800;
 
 /** The control patch plants no bug, so any finding is a false positive. */
 const isControl = (name: string) => name.endsWith("no-op.patch");
@@ -77,7 +78,8 @@ function run(
 ): Promise<{ readonly output: string; readonly code: number | null }> {
   return new Promise((resolve) => {
     const output: Buffer[] = [];
-    const child = spawn(process.execPath, args, { cwd: tree, stdio: ["ignore", "pipe", "pipe"], timeout: huntMsMax });
+    const limited = ["-c", `ulimit -t ${huntCpuSecondsMax} && exec "$@"`, "sh", process.execPath, ...args];
+    const child = spawn("sh", limited, { cwd: tree, stdio: ["ignore", "pipe", "pipe"] });
     running.add(child);
     child.stdout.on("data", (chunk: Buffer) => output.push(chunk));
     child.stderr.on("data", (chunk: Buffer) => output.push(chunk));
@@ -109,7 +111,7 @@ const replicationCode = /packages\/(cluster\/partition\/src|broker\/src\/replica
 
 /**
  * Random histories of a single component run 10 to 1,000 times faster than seeds. A bug must be found
- * within `countMax` of them. One process runs `perRun`, which must fit `huntMsMax` on a busy machine.
+ * within `countMax` of them. One process runs `perRun`, which must fit `huntCpuSecondsMax`.
  */
 const components = {
   quorums: {

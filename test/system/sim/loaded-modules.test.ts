@@ -1,12 +1,11 @@
 // The simulator runs the real product code, except for the modules that do real I/O.
 
-import { spawnSync } from "node:child_process";
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
 import { stripTypeScriptTypes } from "node:module";
-import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { packageDirectories } from "../../../scripts/workspace.mjs";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
@@ -57,32 +56,14 @@ function hasCode(path: string): boolean {
   return code.replaceAll(/export \* from "[^"]+";/g, "").trim() !== "" || passedOn.some(hasCode);
 }
 
-function modulesThatSeedsLoad(count: number): ReadonlySet<string> {
-  const directory = mkdtempSync(join(tmpdir(), "varve-loaded-"));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  const file = join(directory, "modules.txt");
-  const args = [
-    "--import",
-    join(root, "test/system/sim/note-loaded-modules.ts"),
-    join(root, "test/sim/main.ts"),
-    "--seeds",
-    String(count),
-    "--jobs",
-    "1",
-  ];
-  const run = spawnSync(process.execPath, args, {
-    cwd: root,
-    encoding: "utf8",
-    env: { ...process.env, VARVE_LOADED_MODULES: file },
-  });
-  expect(run.stdout).toMatch(/^sim: \d+ seeds, 0 violations/m);
-  return new Set(readFileSync(file, "utf8").split("\n"));
+/** Simulated code may not import dynamically, so loading the runner loads everything that a seed can run. */
+function modulesThatSeedsLoad(): ReadonlySet<string> {
+  const args = ["--import", join(import.meta.dirname, "note-loaded-modules.ts"), join(root, "test/sim/run-seed.ts")];
+  return new Set(execFileSync(process.execPath, args, { encoding: "utf8" }).split("\n"));
 }
 
-test("a simulation loads every module of the packages but those that touch the outside world", {
-  timeout: 600_000,
-}, () => {
-  const loaded = modulesThatSeedsLoad(3);
+test("a simulation loads every module of the packages but those that touch the outside world", () => {
+  const loaded = modulesThatSeedsLoad();
   const left = modulesWithCode().filter((path) => !loaded.has(path));
   expect(left.filter((path) => !outside.some((pattern) => pattern.test(path)))).toEqual([]);
 });
