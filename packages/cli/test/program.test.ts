@@ -2,12 +2,23 @@
 
 import { expect, test } from "vitest";
 import { groups, tree } from "../src/definition/tree.ts";
+import { flagVariable } from "../src/index.ts";
 import { directory, varve } from "./in-process.ts";
 
 test.each(Object.keys(groups))("varve %s without a second word lists all of its commands", async (group) => {
   const { code, err } = await varve(group);
   expect(code).toBe(2);
   for (const { path } of tree) if (path[0] === group) expect(err).toMatch(new RegExp(`^ {2}${path[1]}\\b`, "m"));
+});
+
+test("every command shows help with its flags, their variables and an example", async () => {
+  for (const command of tree) {
+    const { code, out } = await varve(...command.path, "--help");
+    expect(code).toBe(0);
+    expect(out).toContain(`Example:\n  varve ${command.example}`);
+    for (const name of Object.keys(command.flags))
+      expect(out).toMatch(new RegExp(`--${name}\\b[\\s\\S]*${flagVariable(command, name)}`));
+  }
 });
 
 test("topic alter changes what it names, and leaves the rest", async () => {

@@ -3,7 +3,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
-import { flagVariable, tree } from "@varve/cli";
 import { describe, expect, test } from "vitest";
 import { json, jsonLines } from "../../support/processes/command.ts";
 import { bareEnvironment, varve } from "../../support/processes/server-process.ts";
@@ -346,16 +345,4 @@ describe("errors", () => {
     expect(json(byNumber.out)).toMatchObject({ name: "OFFSET_OUT_OF_RANGE", code: 1, retriable: false });
     expect(all.out).toContain("NOT_LEADER_OR_FOLLOWER");
   });
-});
-
-test("every command shows help with its flags, their variables and an example", async () => {
-  const helps = await Promise.all(
-    tree.map(async (command) => [command, await run([...command.path, "--help"])] as const),
-  );
-  for (const [command, { code, out }] of helps) {
-    expect(code).toBe(0);
-    expect(out).toContain(`Example:\n  varve ${command.example}`);
-    for (const name of Object.keys(command.flags))
-      expect(out).toMatch(new RegExp(`--${name}\\b[\\s\\S]*${flagVariable(command, name)}`));
-  }
 });
