@@ -41,7 +41,7 @@ const paddingBytesMax = 2_000;
 /** The default min.insync.replicas. */
 const inSyncMin = 2;
 /** Throttles each producer, because the checker holds every record in memory. */
-const pauseMs = 15;
+const pauseMs = 30;
 const pollMs = 250;
 const late = Symbol("late");
 

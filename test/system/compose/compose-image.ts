@@ -32,6 +32,12 @@ const leftOut = [
   ".pnpm/@typescript*",
   ".pnpm/@biomejs*",
   ".pnpm/vitest@*",
+  ".pnpm/@azure*",
+  ".pnpm/playwright*",
+  ".pnpm/zeromq@*",
+  "*.d.ts",
+  "*.d.[cm]ts",
+  "*[jt]s.map",
 ];
 
 /** @returns the image name. */

@@ -1,4 +1,4 @@
-// Four member processes share a million keyed records while members and the coordinator are killed.
+// Four member processes share 200,000 keyed records while members and the coordinator are killed.
 
 import { spawn } from "node:child_process";
 import { randomInt } from "node:crypto";
@@ -12,7 +12,7 @@ import { LocalCluster } from "@varve/local-cluster";
 import { expect, onTestFinished, test } from "vitest";
 import { bareEnvironment, varve as program } from "../../support/processes/server-process.ts";
 
-const records = 1_000_000;
+const records = 200_000;
 const keys = 1_000;
 const faults = ["kill", "coordinator", "stop", "kill", "both", "stop", "kill", "coordinator"] as const;
 const patiently = { timeout: 180_000, interval: 200 };

@@ -10,7 +10,7 @@ const file = openSync(path!, "a");
 
 async function handle(record: ConsumerRecord): Promise<void> {
   // Makes concurrent handlers finish out of order, and keeps members busy when they are killed.
-  if (record.offset % 499 === 0) await delay(mode === "run" ? 200 : 20);
+  if (record.offset % 101 === 0) await delay(mode === "run" ? 200 : 20);
   writeSync(file, Uint32Array.of(Number(record.text()), process.pid));
 }
 

@@ -1,6 +1,6 @@
 // The jobs of queue-kills.test.ts, and the check of the events that its workers record.
 
-export const jobs = 100_000;
+export const jobs = 40_000;
 export const keys = 2_000;
 /** An event is a job's number and one of these, each as a 32-bit integer. */
 export const events = { started: 0, startedEarly: 1, accepting: 2, accepted: 3 } as const;

@@ -1,4 +1,4 @@
-// Three worker processes share 100,000 keyed jobs while workers and brokers are killed.
+// Three worker processes share 40,000 keyed jobs while workers and brokers are killed.
 
 import { spawn } from "node:child_process";
 import { randomInt } from "node:crypto";
