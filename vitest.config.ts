@@ -17,11 +17,12 @@ const transformedTests = testsMatching(/\bvi\.(?:mock|doMock)\(|\.tsx";/);
 
 /** Changes or inspects the state of its whole process. */
 const processWide =
-  /\bprocess\.(?!execPath|version|env\.VARVE)|\bvi\.(?:useFakeTimers|stub)|spyOn\((?:console|performance|[A-Z])|\.prototype\b|globalThis|opentelemetry|WeakRef|\bslabs\b|\/in-process\.ts/;
+  /\bprocess\.(?!ts"|execPath|version|platform|pid|env\.VARVE)|\bvi\.(?:useFakeTimers|stub)|spyOn\((?:console|performance|[A-Z])|globalThis|opentelemetry|WeakRef|\bslabs\b|\/in-process\.ts/;
 
 /** All other tests reuse a worker's process, since loading and compiling the source takes a third of their time. */
 const isolatedTests = [
-  ...tests.filter((file) => tierOf(file) === "system" || /^packages\/(base\/runtime|tools)\//.test(file)),
+  ...tests.filter((file) => tierOf(file) === "system" && !/^packages\/(storage|controller)\//.test(file)),
+  ...tests.filter((file) => file.startsWith("packages/base/runtime/")),
   ...testsMatching(processWide),
 ].filter((file) => !transformedTests.includes(file));
 
@@ -33,7 +34,7 @@ const common = {
   setupFiles: ["test/runner/compile-cache.ts", "test/runner/poison-slabs.ts"],
   pool: "forks",
   // Clients warn of the faults that tests inject, which would bury the short report.
-  execArgv: tier === "fast" ? ["--disable-warning=VarveWarning"] : [],
+  execArgv: tier === undefined ? [] : ["--disable-warning=VarveWarning", "--disable-warning=ExperimentalWarning"],
   testTimeout: TEST_MS_MAX,
   hookTimeout: TEST_MS_MAX,
   // A forgotten `.only` must not skip the other tests.
@@ -56,6 +57,10 @@ export default defineConfig({
           ...native,
           name: "shared",
           isolate: false,
+          // The system tier runs these on spare CPU time. Their event limits end a hang.
+          testTimeout: tier === "system" ? 0 : TEST_MS_MAX,
+          // Most allocations of a simulation are short-lived.
+          execArgv: [...common.execArgv, "--min-semi-space-size=32"],
           include: tests.filter((file) => !transformedTests.includes(file) && !isolatedTests.includes(file)),
         },
       },

@@ -1,14 +1,15 @@
-// A vitest reporter that prints progress and failures, and writes each file's duration to a table.
+// A vitest reporter that prints progress and failures, and writes the results and each file's duration to files.
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { relative } from "node:path";
 import type { Reporter, SerializedError, TestModule } from "vitest/node";
+import type { VitestReport } from "./tally.ts";
 
 const progressSteps = 5;
 const directory = "node_modules/.cache/varve-test";
 
 export default class BriefReporter implements Reporter {
-  readonly #name = process.env.VARVE_TEST_TIER ?? "named";
+  readonly #name = process.env.VARVE_TEST_PROGRAM ?? "tests";
   readonly #durations: (readonly [seconds: number, path: string])[] = [];
   #files = 0;
 
@@ -27,13 +28,26 @@ export default class BriefReporter implements Reporter {
       console.log(`       ${this.#name}: ${done} of ${this.#files} files`);
   }
 
-  onTestRunEnd(_: unknown, unhandled: readonly SerializedError[]): void {
+  onTestRunEnd(files: readonly TestModule[], unhandled: readonly SerializedError[]): void {
     printFailure("outside any test", unhandled);
     const lines = this.#durations.sort(([a], [b]) => b - a).map(([seconds, path]) => `${seconds.toFixed(1)}\t${path}`);
     mkdirSync(directory, { recursive: true });
     writeFileSync(`${directory}/${this.#name}-seconds.tsv`, `${lines.join("\n")}\n`);
+    writeFileSync(`${directory}/${this.#name}.json`, JSON.stringify(reportOf(files)));
     if (process.env.CI === "true") console.log(["slowest files, in seconds:", ...lines.slice(0, 20)].join("\n"));
   }
+}
+
+function reportOf(files: readonly TestModule[]): VitestReport {
+  const testResults = files.map((file) => ({
+    name: file.moduleId,
+    status: file.state(),
+    assertionResults: [...file.children.allTests()].map((test) => ({
+      fullName: test.fullName,
+      status: test.result().state,
+    })),
+  }));
+  return { testResults };
 }
 
 function printFailure(where: string, errors: readonly SerializedError[]): void {

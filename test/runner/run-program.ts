@@ -12,7 +12,7 @@ export interface Program {
   /** Arguments to Node, relative to the repository root. */
   readonly args: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** Where vitest writes its JSON report. Without one, the exit code counts as one test. */
+  /** Where reporter.ts writes the results. Without one, the exit code counts as one test. */
   readonly report?: string;
   /** Streams the output. By default it is printed only on failure. */
   readonly isShown?: boolean;
@@ -32,12 +32,11 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
   });
 }
 
-/** @param filters Parts of test file paths; all files if empty. */
+/** @param filters Vitest's flags, or parts of test file paths; all files if empty. */
 export function vitestProgram(name: string, env: Record<string, string>, filters: readonly string[] = []): Program {
   const report = `node_modules/.cache/varve-test/${name}.json`;
-  const reporters = ["--reporter=./test/runner/reporter.ts", "--reporter=json", `--outputFile.json=${report}`];
-  const args = ["node_modules/vitest/vitest.mjs", "run", ...reporters, ...filters];
-  return { name, args, env, report, isShown: true };
+  const args = ["node_modules/vitest/vitest.mjs", "run", "--reporter=./test/runner/reporter.ts", ...filters];
+  return { name, args, env: { ...env, VARVE_TEST_PROGRAM: name }, report, isShown: true };
 }
 
 export async function runProgram(program: Program): Promise<Tally> {

@@ -40,7 +40,11 @@ export const suites: readonly Suite[] = [
     concurrency: 2,
     // Real processes often wait for timeouts. Simulated time does not depend on the CPU that it gets.
     programs: [
-      vitestProgram("processes", { VARVE_TEST_TIER: "system" }),
+      vitestProgram("processes", { VARVE_TEST_TIER: "system" }, ["--project=!shared"]),
+      {
+        ...vitestProgram("histories", { VARVE_TEST_TIER: "system" }, ["--project=shared", "--maxWorkers=1"]),
+        isBackground: true,
+      },
       seeds("sim clusters", 20, "--cluster"),
       seeds("sim delivery", 10, "--cluster", "--delivery"),
       seeds("sim mqtt", 3, "--cluster", "--mqtt"),
@@ -48,7 +52,6 @@ export const suites: readonly Suite[] = [
       seeds("sim tiered", 2, "--cluster", "--tiered"),
       seeds("sim kafka", 3, "--cluster", "--kafka"),
       seeds("sim secure", 2, "--cluster", "--secure"),
-      seeds("sim seeds", 20),
     ],
   },
   {
@@ -59,6 +62,7 @@ export const suites: readonly Suite[] = [
       { name: "compose", args: ["test/system/compose/compose.ts"], isShown: true, skipReason: whyNoEngine },
       { name: "published packages", args: ["test/system/published/main.ts"], isShown: true },
       { name: "kafka fuzz", args: ["test/system/kafka-fuzz/main.ts", "--frames", "20000"] },
+      seeds("sim seeds", 20),
     ],
   },
 ];

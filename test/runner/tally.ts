@@ -36,8 +36,8 @@ export function formatTally(tally: Tally): string {
   return `${tally.passed} passed, ${tally.failed} failed, ${tally.skipped} skipped`;
 }
 
-/** The part of vitest's JSON report that we read. */
-interface VitestReport {
+/** What reporter.ts writes. */
+export interface VitestReport {
   readonly testResults: readonly {
     readonly name: string;
     readonly status: string;
@@ -46,7 +46,7 @@ interface VitestReport {
 }
 
 /**
- * @param report vitest's JSON report, if it wrote one.
+ * @param report a `VitestReport` as JSON, if one was written.
  * @param code vitest's exit code. A failure outside any test, such as an unhandled rejection or a
  * file that does not load, counts as one failed test.
  */

@@ -22,3 +22,7 @@ test("a protocol's name selects its package and the tests that share its scenari
   expect(files).toContain("packages/gateways/amqp/test/system/clients.test.ts");
   expect(files).not.toContain("packages/gateways/amqp/test/v10/codec.test.ts");
 });
+
+test("a package's name also selects the tests about it in other directories", () => {
+  expect(filesAbout("replay")).toContain("test/system/kills/replay-kills.test.ts");
+});

@@ -29,19 +29,16 @@ export function testFiles(): readonly string[] {
 }
 
 /**
- * The files of any tier that are in the package `name`, or that import its test code. If no package
- * has that name, or for a protocol, also those with `name` as a word of their path.
+ * The files of any tier that have `name` as a word of their path, or that import the test code of the
+ * package with that name.
  */
 export function filesAbout(name: string): readonly string[] {
   const files = testFiles();
   const packages = new Set(files.flatMap((path) => /^(packages\/.+?)\/test\//.exec(path)?.[1] ?? []));
   const directory = [...packages].find((path) => path.endsWith(`/${name}`));
-  const isProtocol = directory === undefined || /^packages\/(gateways|transports)\//.test(directory);
   const word = new RegExp(`(^|[/-])${RegExp.escape(name)}([/.-]|$)`);
   const isInPackage = (path: string) => directory !== undefined && path.startsWith(`${directory}/test/`);
-  return files.filter(
-    (path) => isInPackage(path) || (isProtocol && word.test(path)) || importsOf(path).some(isInPackage),
-  );
+  return files.filter((path) => word.test(path) || importsOf(path).some(isInPackage));
 }
 
 /** The files that `path` imports by a relative path, from the repository root. */
