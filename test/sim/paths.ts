@@ -34,7 +34,16 @@ const worldFaults: readonly string[] = [
     "stall-folder",
     "slowed",
   ],
-  ...["sync-failed", "bit-flip", "bit-flip-derived", "bad-sector", "misdirected", "stopped", "too-many-files"],
+  ...[
+    "sync-failed",
+    "bit-flip",
+    "bit-flip-derived",
+    "all-replicas",
+    "bad-sector",
+    "misdirected",
+    "stopped",
+    "too-many-files",
+  ],
 ]
   .map((fault) => `disk.fault.${fault}`)
   .concat(
@@ -60,7 +69,7 @@ const recoveryPaths: Readonly<Record<string, RegExp>> = {
   "start failed on a full disk": /^server\.start-failed\.no-space$/,
   "start failed on an I/O error": /^server\.start-failed\.io$/,
   "exit because the disk failed": /^server\.exit\.diskFailed$/,
-  "corrupt log re-replicated": /^log: setting a corrupt log aside and replicating it again$/,
+  "corrupt segment repaired": /^log: repaired a segment from other replicas$/,
   "controller recovered lost Raft state": /^log: this controller lost its Raft state/,
   "torn tail truncated": /^log: truncated a torn tail$/,
   "leftovers of a deleted partition removed": /^log: removed the remaining files of a deleted partition$/,

@@ -50,6 +50,7 @@ export async function runPhases(sim: Simulation): Promise<void> {
   const finalReader = new FinalReader(world, sim.shared);
   finalReader.start();
   await sim.waitFor("the final read did not finish", () => finalReader.isDone);
+  await sim.awaitRepairs(recoveryMsMax);
   await sim.groups?.audit();
   await sim.kafka?.audit();
   await sim.security?.audit();

@@ -113,7 +113,7 @@ export class Simulation implements WorkloadHost, Disposable {
     this.observer = new ClusterObserver(this.servers, (path) => world.trace.count(path));
     this.invariants = new Invariants(this.observer, this.#losses, (id) => this.isCorrupt(id));
     const { busyMs, faultsUntilMs } = configuration.timing;
-    this.#corruption = new CorruptionInjector(world, this.servers, world.random.stream("rot"), busyMs);
+    this.#corruption = new CorruptionInjector(world, this.observer, world.random.stream("rot"), busyMs);
     this.expectedFailures = new ExpectedFailures(world, this.#corruption, faultsUntilMs, (key) =>
       this.#isGuaranteed(key),
     );
@@ -163,6 +163,11 @@ export class Simulation implements WorkloadHost, Disposable {
   /** Whether a replica of this partition holds injected corruption that is not yet repaired. */
   isCorrupt(id: PartitionId): boolean {
     return this.#corruption.isUnrepaired(id);
+  }
+
+  /** Checks S5. Call it after the final read, which makes each leader find its corrupt batches. */
+  awaitRepairs(withinMs: number): Promise<void> {
+    return this.pollUntil("repaired", () => this.#corruption.unreadable, withinMs);
   }
 
   get faultContext(): FaultContext {

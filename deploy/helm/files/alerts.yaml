@@ -129,7 +129,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} corrupt logs on {{ $labels.instance }} have not been repaired"
-          description: Repair needs another in-sync replica. See "Records are corrupt" in docs/runbooks.md.
+          description: Repair needs a replica that has the range intact. See "Records are corrupt" in docs/runbooks.md.
 
       - alert: VarveCompactionFailing
         expr: varve_log_cleaner_uncleanable_partitions > 0

@@ -6,7 +6,6 @@ import type { ObjectStore, Ports } from "@varve/runtime";
 import { BucketArchive } from "@varve/tiered";
 import { stateOf } from "./appliers/affected-partitions.ts";
 import { RemovalReports } from "./appliers/removal-reports.ts";
-import { Repairs } from "./appliers/repairs.ts";
 import { TopicsApplier } from "./appliers/topics.ts";
 import { attempt } from "./attempt.ts";
 import { createCatalog } from "./catalog/catalog.ts";
@@ -26,6 +25,7 @@ import { groupCoordinator } from "./groups/group-coordinator.ts";
 import { logPositions } from "./handlers/log-positions.ts";
 import { logSizes } from "./handlers/log-sizes.ts";
 import { producerState } from "./handlers/producer-state.ts";
+import { readIntactBatches } from "./handlers/read-intact-batches.ts";
 import { corruptionFindings, corruptLogs } from "./health/corruption-findings.ts";
 import { diskFindings } from "./health/disk-findings.ts";
 import { HealthSources } from "./health/health-sources.ts";
@@ -42,6 +42,7 @@ import { onceAppender } from "./once-appender.ts";
 import { Partitions } from "./partitions.ts";
 import { ProducerIds } from "./producer-ids.ts";
 import { createQueues } from "./queues/queues.ts";
+import { Repairs } from "./repair/repairs.ts";
 import { Replication } from "./replication/replication.ts";
 import { RequestDeadlines } from "./request-deadlines.ts";
 import { createSchedules } from "./schedules/schedules.ts";
@@ -130,16 +131,19 @@ export function createBroker(
   };
   const reports = new RemovalReports({ nodeId, clock, logger, link: { confirmRemoval }, closeSignal: lifetime.signal });
   const removed = (topicIds: readonly TopicId[]) => reports.add(topicIds);
-  const repairs =
+  const peers = new PeerLinks(cluster.connect, () => metadata.image);
+  const repairs: Repairs | undefined =
     cluster.connect &&
     new Repairs({
       nodeId,
       clock,
       logger,
       logs,
-      reportDamage: (replicas, signal) => link.reportDamage(nodeId, membership.epoch, replicas, signal),
+      readFrom: (source, query, signal) =>
+        source === nodeId ? readIntactBatches(logs, query) : peers.node(source).readIntactBatches(query, signal),
+      resign: (replica, signal) => link.reportDamage(nodeId, membership.epoch, [replica], signal),
       stateOf: (id) => stateOf(topics.image, id),
-      changed: (id) => topics.refreshRole(id),
+      highWatermarkOf: (id) => partitions.get(id)?.highWatermark ?? 0,
       closeSignal: lifetime.signal,
     });
   const topics: TopicsApplier = new TopicsApplier({
@@ -172,7 +176,8 @@ export function createBroker(
     metadata,
     link,
     membership,
-    peers: new PeerLinks(cluster.connect, () => metadata.image),
+    peers,
+    repairs,
     deadlines,
     fetchBudget: new FetchBudget(clock),
     rackReaders: { lastFetchMs: Number.NEGATIVE_INFINITY },
@@ -220,7 +225,7 @@ export function createBroker(
   metrics.gauge({ name: "varve_partitions", help: "Partitions on this broker." }, () => partitions.count);
   metrics.gauge(
     { name: "varve_damaged_logs", help: "Local logs with a corrupt range, awaiting repair." },
-    () => repairs?.count ?? corruptLogs(context).length,
+    () => corruptLogs(context).length,
   );
   metrics.gauge({ name: "varve_waiting_writes", help: "Produce requests awaiting a commit." }, () => deadlines.count);
 
@@ -327,6 +332,7 @@ export function createBroker(
     logBounds: localBounds,
     logSizes: (ids) => logSizes(context, ids),
     producerState: (query) => producerState(context, query),
+    readIntactBatches: (query) => readIntactBatches(logs, query),
     logPositions: (queries) => logPositions(logs, clock, incarnation, queries),
     async drain(graceMs) {
       await drain(draining, graceMs);

@@ -12,6 +12,7 @@ import type { Membership } from "./membership/membership.ts";
 import type { AppliedMetadata } from "./metadata/applied-metadata.ts";
 import type { Partitions } from "./partitions.ts";
 import type { ProducerIds } from "./producer-ids.ts";
+import type { Repairs } from "./repair/repairs.ts";
 import type { RequestDeadlines } from "./request-deadlines.ts";
 import type { Tiering } from "./tiering/tiering.ts";
 import { TopicTraffic } from "./topic-traffic.ts";
@@ -60,6 +61,8 @@ export interface BrokerContext {
   readonly fetchBudget: FetchBudget;
   /** When a client that names its rack last fetched, by the monotonic clock. */
   readonly rackReaders: { lastFetchMs: number };
+  /** Undefined on a single node. */
+  readonly repairs: Pick<Repairs, "failureOf" | "isExpected"> | undefined;
   readonly tiering: Tiering;
   readonly restores: RestoreApi;
   readonly health: HealthSources;

@@ -10,6 +10,8 @@ import type {
   CoordinatorApi,
   FollowerMessage,
   HealthFinding,
+  IntactBatchesQuery,
+  IntactCopies,
   LeaderMessage,
   LogBounds,
   LogPosition,
@@ -83,6 +85,8 @@ export interface Broker {
   logBounds(ids: readonly PartitionId[]): readonly LogBounds[];
   /** `NodeApi.logSizes`. */
   logSizes(ids: readonly PartitionId[]): Promise<LogSizes>;
+  /** `NodeApi.readIntactBatches`. */
+  readIntactBatches(query: IntactBatchesQuery): Promise<IntactCopies>;
   /** `NodeApi.producerState`. */
   producerState(query: ProducerStateQuery): Promise<ReplicaStart>;
   /** `NodeApi.logPositions`. */

@@ -110,6 +110,7 @@ export class FakeController {
         describeNode: unplayed,
         logBounds: unplayed,
         producerState: unplayed,
+        readIntactBatches: unplayed,
         logSizes: unplayed,
         logPositions: unplayed,
         healthFindings: unplayed,

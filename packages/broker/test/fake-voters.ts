@@ -121,6 +121,7 @@ export function connectTo(voters: readonly FakeVoter[]): ConnectPeer {
       describeNode: unplayed,
       logBounds: unplayed,
       producerState: unplayed,
+      readIntactBatches: unplayed,
       logSizes: unplayed,
       logPositions: unplayed,
       healthFindings: unplayed,

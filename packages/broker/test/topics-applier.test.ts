@@ -179,6 +179,7 @@ test("only a re-added partition waits for its old log to be deleted", () =>
 test("a reassigned partition starts empty, even if removing its old log failed at first", () =>
   withBroker(machine(), new FakeController(topicRecords()), async ({ broker, commit, logs, sleep }) => {
     expect(await broker.api(0).produce(written(undefined), signal)).toMatchObject([{ kind: "stored", baseOffset: 0 }]);
+    const { drop } = logs;
     logs.drop = () => Promise.reject(new ClusterError("KAFKA_STORAGE_ERROR", "no more files can be opened"));
     const moved = {
       ...partitionRecord({ replicas: [2], leaderEpoch: 1, partitionEpoch: 1 }),
@@ -187,6 +188,7 @@ test("a reassigned partition starts empty, even if removing its old log failed a
     await commit(moved);
     await sleep(100);
     await commit({ ...partitionRecord({ leaderEpoch: 2, partitionEpoch: 2 }), kind: "partition-change" });
+    logs.drop = drop;
     await sleep(10_000);
     expect([...broker.partitions()].map(({ log }) => log.logEnd)).toEqual([0]);
   }));

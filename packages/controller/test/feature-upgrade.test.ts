@@ -41,6 +41,11 @@ function withPeers(
             describeNode: () => describeNode(nodeId),
             logBounds: async () => [],
             producerState: async ({ offset }) => ({ offset }),
+            readIntactBatches: async ({ fromOffset }) => ({
+              copies: [],
+              cleanedOffset: fromOffset,
+              targetOffset: fromOffset,
+            }),
             logSizes: async () => ({ spareBytes: 0, sizes: [] }),
             logPositions: async () => [],
             healthFindings: async () => [],

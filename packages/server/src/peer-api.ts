@@ -27,6 +27,7 @@ export function peerApi(
       logBounds: async (ids) => requireRole(broker, "broker").logBounds(ids),
       logSizes: async (ids) => requireRole(broker, "broker").logSizes(ids),
       producerState: async (query) => requireRole(broker, "broker").producerState(query),
+      readIntactBatches: async (query) => requireRole(broker, "broker").readIntactBatches(query),
       logPositions: async (queries) => requireRole(broker, "broker").logPositions(queries),
       get catalog() {
         return requireRole(broker, "broker").catalogPeerApi;

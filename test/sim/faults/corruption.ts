@@ -1,11 +1,13 @@
-// Injects corruption into at most one replica per partition. In a closed segment below the recovery
-// point, the broker must detect it and keep serving the other records. In an index or producer
-// snapshot, it must be invisible to clients.
+// Injects corruption into one replica of a partition, or into different batches on all of them. In a
+// closed segment below the recovery point, the broker must detect it and keep serving the other
+// records. In an index or producer snapshot, it must be invisible to clients.
 
 import type { PartitionId, TopicId } from "@varve/model";
 import { partitionKey } from "@varve/model";
 import type { Random, SimDisk, SimNode, World } from "@varve/sim";
+import type { ClusterObserver } from "../cluster-observer.ts";
 import type { SupervisedServer } from "../supervised-server.ts";
+import { type Holders, planSpread, whyUnreadable } from "./spread-corruption.ts";
 
 /** After this much uptime without a write, a segment is below the durable recovery point. */
 const quietMs = 20_000;
@@ -15,27 +17,47 @@ const waitingMax = 3;
 const sectorShare = 0.3;
 const blockShare = 0.2;
 const blockBytes = 512;
+/** Of the injections into a partition that allows it, those that hit every replica. */
+const spreadShare = 0.7;
 /** Files that can be rebuilt from a segment's batches. */
 const derivedSuffixes = ["index", "timeindex", "snapshot"] as const;
 
 /** A directory entry on the simulated disk. */
 type Entry = NonNullable<ReturnType<SimNode["disk"]["root"]["get"]>>;
 
+interface CorruptSegment {
+  readonly server: SupervisedServer;
+  readonly path: string;
+  /** The partition's directory entry at the time of injection. */
+  readonly entry: Entry | undefined;
+  readonly original: Uint8Array;
+  /** The file that was corrupted, or a copy that still is; undefined if the segment was deleted. */
+  file: Entry | undefined;
+  /** A file that has replaced it and is intact. */
+  repaired?: Entry;
+}
+
 export class CorruptionInjector {
+  readonly #observer: ClusterObserver;
   readonly #world: World;
   readonly #random: Random;
   readonly #untilMs: number;
   readonly #writtenMs = new Map<SupervisedServer, Map<string, number>>();
-  /** By partition directory: the victim, and the directory entry at the time of injection. */
-  readonly #corrupted = new Map<string, { readonly server: SupervisedServer; readonly entry: Entry | undefined }>();
+  /** By partition directory: the one server that may be corrupted further, if any. */
+  readonly #victims = new Map<string, SupervisedServer | undefined>();
+  readonly #segments = new Map<string, CorruptSegment[]>();
+  /** By partition directory: the server on which it was deleted. */
+  readonly #lostLogs = new Map<string, SupervisedServer>();
+  readonly #spread: { readonly id: PartitionId; readonly holders: Holders }[] = [];
   #waiting = 0;
 
   /** @param untilMs when waiting injections stop retrying. */
-  constructor(world: World, servers: readonly SupervisedServer[], random: Random, untilMs: number) {
+  constructor(world: World, observer: ClusterObserver, random: Random, untilMs: number) {
+    this.#observer = observer;
     this.#world = world;
     this.#random = random;
     this.#untilMs = untilMs;
-    for (const server of servers) {
+    for (const server of observer.servers) {
       const writtenMs = new Map<string, number>();
       this.#writtenMs.set(server, writtenMs);
       server.node.disk.onEffect = (_, kind, path) => {
@@ -46,18 +68,24 @@ export class CorruptionInjector {
 
   /** Whether this partition was ever corrupted. */
   has(topicId: TopicId, partition: number): boolean {
-    return this.#corrupted.has(partitionKey({ topicId, partition } satisfies PartitionId));
+    return this.#victims.has(partitionKey({ topicId, partition } satisfies PartitionId));
   }
 
-  /** Whether the corrupt log is still in place. Repair replaces its directory. */
+  /** Whether a replica still has a corrupt or missing segment, or lacks the log. */
   isUnrepaired(id: PartitionId): boolean {
     const directory = partitionKey(id);
-    const target = this.#corrupted.get(directory);
-    return target !== undefined && target.server.node.disk.root.get(directory) === target.entry;
+    const loser = this.#lostLogs.get(directory);
+    if (loser !== undefined && loser.node.disk.root.get(directory) === undefined) return true;
+    return this.#segments.get(directory)?.some((segment) => isStillCorrupt(directory, segment)) === true;
+  }
+
+  /** See `whyUnreadable`. */
+  get unreadable(): string | undefined {
+    return this.#spread.map(({ id, holders }) => whyUnreadable(this.#observer, id, holders)).find(Boolean);
   }
 
   get any(): boolean {
-    return this.#corrupted.size > 0;
+    return this.#victims.size > 0;
   }
 
   /** Injects a bit flip, a bad sector or a misdirected write into a closed segment. */
@@ -77,7 +105,7 @@ export class CorruptionInjector {
       if (segments.length === 0) return false;
       const { directory, path } = this.#random.pick(segments);
       const { disk } = server.node;
-      this.#record(server, directory);
+      this.#record(server, directory, path).file = undefined;
       remove(disk, disk.directory(directory), path.slice(directory.length + 1));
       return true;
     });
@@ -89,15 +117,49 @@ export class CorruptionInjector {
    */
   loseLog(server: SupervisedServer, directory: string): boolean {
     const { disk } = server.node;
-    if ((this.#corrupted.get(directory)?.server ?? server) !== server || disk.root.get(directory) === undefined)
-      return false;
+    if (!this.#mayCorrupt(server, directory) || disk.root.get(directory) === undefined) return false;
     remove(disk, disk.root, directory);
-    this.#record(server, directory);
+    this.#victims.set(directory, server);
+    this.#lostLogs.set(directory, server);
     return true;
   }
 
-  #record(server: SupervisedServer, directory: string): void {
-    this.#corrupted.set(directory, { server, entry: server.node.disk.root.get(directory) });
+  #mayCorrupt(server: SupervisedServer, directory: string): boolean {
+    return !this.#victims.has(directory) || this.#victims.get(directory) === server;
+  }
+
+  /** Call before corrupting the segment. */
+  #record(server: SupervisedServer, directory: string, path: string): CorruptSegment {
+    const { disk } = server.node;
+    const file = disk.directory(directory).get(path.slice(directory.length + 1));
+    const segments = this.#segments.getOrInsert(directory, []);
+    const known = segments.find((one) => one.server === server && one.path === path && one.file === file);
+    const segment = known ?? { server, path, entry: disk.root.get(directory), original: disk.contents(path), file };
+    if (known === undefined) segments.push(segment);
+    this.#victims.set(directory, server);
+    return segment;
+  }
+
+  /** @returns false unless the partition is intact, not compacted, and in sync on several replicas. */
+  #corruptAllReplicas(directory: string): boolean {
+    const id = { topicId: directory.slice(0, 22) as TopicId, partition: Number(directory.slice(23)) };
+    const topic = this.#observer.committed?.image.topics.get(id.topicId);
+    const { replicas = [], inSyncReplicas = [] } = topic?.partitions.get(id.partition) ?? {};
+    if (this.#victims.has(directory) || replicas.length < 2 || inSyncReplicas.length < replicas.length) return false;
+    if (topic!.config["cleanup.policy"].includes("compact") || topic!.config["remote.storage.enable"]) return false;
+    const servers = replicas.map((nodeId) => this.#observer.server(nodeId)!);
+    if (servers.some(({ upForMs }) => upForMs < quietMs) || !this.#random.chance(spreadShare)) return false;
+    const segmentsOf = (server: SupervisedServer) => this.#closedSegments(server).map(({ path }) => path);
+    const flips = planSpread(servers, directory, segmentsOf, this.#random);
+    if (flips.length === 0) return false;
+    for (const { server, path, position } of flips) {
+      this.#record(server, directory, path);
+      server.node.disk.flipBit(path, position, this.#random.below(8));
+    }
+    this.#victims.set(directory, undefined);
+    this.#spread.push({ id, holders: new Map(servers.map((one) => [one, one.node.disk.root.get(directory)])) });
+    this.#world.trace.count("disk.fault.all-replicas");
+    return true;
   }
 
   /** Retries `act` until the server has been up long enough and `act` finds a target. */
@@ -116,10 +178,12 @@ export class CorruptionInjector {
   #corruptSegment(server: SupervisedServer): boolean {
     const segments = this.#eligibleSegments(server);
     if (segments.length === 0) return false;
+    const directories = new Set(segments.map(({ directory }) => directory));
+    if (directories.values().some((directory) => this.#corruptAllReplicas(directory))) return true;
     const { directory, path } = this.#random.pick(segments);
     const { disk } = server.node;
     const bytes = disk.contents(path).length;
-    this.#record(server, directory);
+    this.#record(server, directory, path);
     const draw = this.#random.fraction();
     if (draw < sectorShare) disk.markBadSector(path, this.#random.below(bytes));
     else if (draw < sectorShare + blockShare && bytes > blockBytes) {
@@ -150,9 +214,7 @@ export class CorruptionInjector {
   }
 
   #eligibleSegments(server: SupervisedServer): readonly { readonly directory: string; readonly path: string }[] {
-    return this.#closedSegments(server).filter(
-      ({ directory }) => (this.#corrupted.get(directory)?.server ?? server) === server,
-    );
+    return this.#closedSegments(server).filter(({ directory }) => this.#mayCorrupt(server, directory));
   }
 
   #closedSegments(server: SupervisedServer): readonly { readonly directory: string; readonly path: string }[] {
@@ -173,6 +235,23 @@ export class CorruptionInjector {
     }
     return found;
   }
+}
+
+function isStillCorrupt(directory: string, segment: CorruptSegment): boolean {
+  const { server, path, entry, original } = segment;
+  const { disk } = server.node;
+  if (disk.root.get(directory) !== entry) return false;
+  const files = disk.directory(directory);
+  const file = files.get(path.slice(directory.length + 1));
+  if (file === segment.file) return true;
+  if (file === undefined || file === segment.repaired) return false;
+  // A copy keeps the corrupt bytes that no replica could replace. Compaction copies only intact ones.
+  if (Buffer.compare(disk.contents(path), original) !== 0 && files.get("cleaner-checkpoint") === undefined) {
+    segment.file = file;
+    return true;
+  }
+  segment.repaired = file;
+  return false;
 }
 
 /** Removes the entry durably, so that a power cut does not restore it. */

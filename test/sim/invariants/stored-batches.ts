@@ -55,6 +55,11 @@ export class StoredBatches {
     return bytes;
   }
 
+  /** Where the batch that `next` last returned is stored. */
+  placeOf({ sizeBytes }: StoredBatch): { readonly path: string; readonly position: number } {
+    return { path: `${this.#directory}/${this.#segment}`, position: this.#position - sizeBytes };
+  }
+
   #read(): StoredBatch | undefined {
     if (this.#segment === "") return undefined;
     const file = this.#ifExists(() => this.#disk.file(`${this.#directory}/${this.#segment}`));

@@ -385,6 +385,12 @@ export const invariantTable = {
     checkedBy: [logHistories],
     provenBy: [],
   },
+  S5: {
+    statement:
+      "An acked record that was intact anywhere is still readable, unless a rule that its owner set removed it.",
+    checkedBy: ["test/sim/faults/spread-corruption.ts"],
+    provenBy: ["116-corrupt-segment-deleted-before-repair"],
+  },
   L1: { statement: "Every partition has a leader soon after the faults.", checkedBy: [health], provenBy: [] },
   L2: {
     statement: "Every partition accepts writes after the faults.",

@@ -127,3 +127,17 @@ test("a send that a full disk rejected on every attempt is known not to be store
     const sent = varve.producer({ deliveryTimeoutMs: 8_000 }).send("jobs", { value: "d" });
     await expect(run(sent)).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR", outcome: "refused" });
   }));
+
+test("health names the offset that frees a segment, and deleting below it frees the space", () =>
+  withBacklog(1, async ({ servers, varve, run, leaveFree }) => {
+    const { disk } = servers[0]!.node;
+    const { topicId } = await run(varve.admin.createTopic({ name: "large", partitions: 1 }));
+    for (let count = 0; count < 5; count++) await run(varve.send("large", { value: "x".repeat(10_000) }));
+    await leaveFree(freeBytesMin - 1_000);
+    const { size } = disk.file(`${topicId}-0/00000000000000000000.log`);
+    expect(healthProblems(await run(varve.admin.describeHealth()))).toMatchObject([
+      { next: expect.stringContaining(`deleting the records below offset 5 of large-0 frees ${size} bytes`) },
+    ]);
+    await run(varve.admin.deleteRecords("large", [{ partition: 0, before: 5 }]));
+    expect(disk.directory(`${topicId}-0`).names()).not.toContain("00000000000000000000.log");
+  }));

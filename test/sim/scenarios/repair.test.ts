@@ -101,9 +101,10 @@ for (const role of ["follower", "leader"] as const) {
       const server = servers.find((one) => (one === leader) === (role === "leader"))!;
       const path = segmentsOf(server, directory).at(-1)!;
       const { disk } = server.node;
-      disk.markBadSector(path, disk.file(path).size - 1);
+      const original = disk.file(path);
+      disk.markBadSector(path, original.size - 1);
       if (role === "leader") expect(await read(cluster)).toEqual(values);
-      await world.runUntil(() => disk.root.names().includes("quarantine"), repairMsMax);
+      await world.runUntil(() => disk.file(path) !== original, repairMsMax);
     }));
 }
 

@@ -191,8 +191,8 @@ export interface ControllerApi extends BalancingApi, SecurityChanges, SettingsCh
   ): Promise<readonly Outcome<{ readonly partitionEpoch: number }>[]>;
   /**
    * Removes a corrupt replica from the ISR and ELR and bumps the leader epoch, provided other
-   * replicas hold all committed records. After applying that epoch the broker may recreate the log,
-   * unless it has reported progress in a later epoch than the one in its request.
+   * replicas hold all committed records. A leader that cannot repair its log resigns this way,
+   * and keeps the log. Releases up to 0.3.0 recreate it after applying that epoch.
    * @returns the new epoch per replica, FENCED_LEADER_EPOCH, or ELIGIBLE_LEADERS_NOT_AVAILABLE if
    * no other replica can lead.
    * @throws {ClusterError} STALE_BROKER_EPOCH.

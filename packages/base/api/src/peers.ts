@@ -124,6 +124,22 @@ export interface ReplicaStart {
   readonly snapshot?: Uint8Array | undefined;
 }
 
+export interface IntactBatchesQuery {
+  readonly id: PartitionId;
+  readonly fromOffset: Offset;
+  readonly belowOffset: Offset;
+  /** Read the quarantined copies of the log instead of the log itself. */
+  readonly isQuarantined: boolean;
+}
+
+export interface IntactCopies {
+  /** For each copy that has any, its first consecutive intact batches in the range. */
+  readonly copies: readonly Uint8Array[];
+  /** How far the log was compacted before the read, and where its compaction is heading. */
+  readonly cleanedOffset: Offset;
+  readonly targetOffset: Offset;
+}
+
 /** Of each kind in one `BrokerSample`. */
 export const sampledBacklogsMax = 500;
 
@@ -158,6 +174,8 @@ export interface NodeApi {
   logSizes(partitions: readonly PartitionId[], signal: AbortSignal): Promise<LogSizes>;
   /** Served by a partition's leader from `featureLevels.tieredStorage`. */
   producerState(query: ProducerStateQuery, signal: AbortSignal): Promise<ReplicaStart>;
+  /** Served by a replica in any role, committed or not. An older release rejects the call. */
+  readIntactBatches(query: IntactBatchesQuery, signal: AbortSignal): Promise<IntactCopies>;
   /** The broker's own findings. An older release rejects the call. */
   healthFindings(signal: AbortSignal): Promise<readonly HealthFinding[]>;
   /** This and `brokerSample` are served from `featureLevels.nodeFigures`. */

@@ -2963,6 +2963,58 @@ export interface QuorumReplica {
   matchIndex: number;
 }
 
+/**
+ * From a broker that repairs a corrupt range of its log to another replica, in any role.
+ */
+export interface ReadIntactBatchesRequestInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  fromOffset?: number | undefined;
+  belowOffset?: number | undefined;
+  /**
+   * Read the quarantined copies of the log instead of the log itself.
+   */
+  isQuarantined?: boolean | undefined;
+}
+
+/**
+ * From a broker that repairs a corrupt range of its log to another replica, in any role.
+ */
+export interface ReadIntactBatchesRequest {
+  topicId: Uint8Array;
+  partition: number;
+  fromOffset: number;
+  belowOffset: number;
+  /**
+   * Read the quarantined copies of the log instead of the log itself.
+   */
+  isQuarantined: boolean;
+}
+
+export interface ReadIntactBatchesResponseInput {
+  /**
+   * For each copy that has any, its first consecutive intact batches in the range: about 1 MiB.
+   */
+  copies?: readonly Uint8Array[] | undefined;
+  /**
+   * How far the log was compacted before the read, and where its compaction is heading.
+   */
+  cleanedOffset?: number | undefined;
+  targetOffset?: number | undefined;
+}
+
+export interface ReadIntactBatchesResponse {
+  /**
+   * For each copy that has any, its first consecutive intact batches in the range: about 1 MiB.
+   */
+  copies: readonly Uint8Array[];
+  /**
+   * How far the log was compacted before the read, and where its compaction is heading.
+   */
+  cleanedOffset: number;
+  targetOffset: number;
+}
+
 export interface RegisterBrokerRequestInput {
   clusterId?: string | undefined;
   brokerId?: number | undefined;

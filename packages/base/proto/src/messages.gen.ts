@@ -13707,6 +13707,246 @@ return d;
 };
 return ProducerStateResponse;
 })();
+v1.ReadIntactBatchesRequest = (function() {
+function ReadIntactBatchesRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ReadIntactBatchesRequest.prototype.topicId = $util.newBuffer([]);
+ReadIntactBatchesRequest.prototype.partition = 0;
+ReadIntactBatchesRequest.prototype.fromOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ReadIntactBatchesRequest.prototype.belowOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ReadIntactBatchesRequest.prototype.isQuarantined = false;
+ReadIntactBatchesRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.fromOffset != null && Object.hasOwnProperty.call(m, "fromOffset"))
+w.uint32(24).int64(m.fromOffset);
+if (m.belowOffset != null && Object.hasOwnProperty.call(m, "belowOffset"))
+w.uint32(32).int64(m.belowOffset);
+if (m.isQuarantined != null && Object.hasOwnProperty.call(m, "isQuarantined"))
+w.uint32(40).bool(m.isQuarantined);
+return w;
+};
+ReadIntactBatchesRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReadIntactBatchesRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.fromOffset = r.int64();
+break;
+}
+case 4: {
+m.belowOffset = r.int64();
+break;
+}
+case 5: {
+m.isQuarantined = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ReadIntactBatchesRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.fromOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.fromOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.belowOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.belowOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.isQuarantined = false;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.fromOffset != null && Object.hasOwnProperty.call(m, "fromOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.fromOffset = typeof m.fromOffset === "number" ? BigInt(m.fromOffset) : $util.Long.fromBits(m.fromOffset.low >>> 0, m.fromOffset.high >>> 0, false).toBigInt();
+else if (typeof m.fromOffset === "number")
+d.fromOffset = o.longs === String ? String(m.fromOffset) : m.fromOffset;
+else
+d.fromOffset = o.longs === String ? $util.Long.prototype.toString.call(m.fromOffset) : o.longs === Number ? new $util.LongBits(m.fromOffset.low >>> 0, m.fromOffset.high >>> 0).toNumber() : m.fromOffset;
+}
+if (m.belowOffset != null && Object.hasOwnProperty.call(m, "belowOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.belowOffset = typeof m.belowOffset === "number" ? BigInt(m.belowOffset) : $util.Long.fromBits(m.belowOffset.low >>> 0, m.belowOffset.high >>> 0, false).toBigInt();
+else if (typeof m.belowOffset === "number")
+d.belowOffset = o.longs === String ? String(m.belowOffset) : m.belowOffset;
+else
+d.belowOffset = o.longs === String ? $util.Long.prototype.toString.call(m.belowOffset) : o.longs === Number ? new $util.LongBits(m.belowOffset.low >>> 0, m.belowOffset.high >>> 0).toNumber() : m.belowOffset;
+}
+if (m.isQuarantined != null && Object.hasOwnProperty.call(m, "isQuarantined")) {
+d.isQuarantined = m.isQuarantined;
+}
+return d;
+};
+return ReadIntactBatchesRequest;
+})();
+v1.ReadIntactBatchesResponse = (function() {
+function ReadIntactBatchesResponse(p) {
+this.copies = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ReadIntactBatchesResponse.prototype.copies = $util.emptyArray;
+ReadIntactBatchesResponse.prototype.cleanedOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ReadIntactBatchesResponse.prototype.targetOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ReadIntactBatchesResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.copies != null && m.copies.length) {
+for (var i = 0; i < m.copies.length; ++i)
+w.uint32(10).bytes(m.copies[i]);
+}
+if (m.cleanedOffset != null && Object.hasOwnProperty.call(m, "cleanedOffset"))
+w.uint32(16).int64(m.cleanedOffset);
+if (m.targetOffset != null && Object.hasOwnProperty.call(m, "targetOffset"))
+w.uint32(24).int64(m.targetOffset);
+return w;
+};
+ReadIntactBatchesResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReadIntactBatchesResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.copies && m.copies.length))
+m.copies = [];
+m.copies.push(r.bytes());
+break;
+}
+case 2: {
+m.cleanedOffset = r.int64();
+break;
+}
+case 3: {
+m.targetOffset = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ReadIntactBatchesResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.copies = [];
+}
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.cleanedOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.cleanedOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.targetOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.targetOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.copies && m.copies.length) {
+d.copies = [];
+for (var j = 0; j < m.copies.length; ++j) {
+d.copies[j] = o.bytes === String ? $util.base64.encode(m.copies[j], 0, m.copies[j].length) : o.bytes === Array ? Array.prototype.slice.call(m.copies[j]) : m.copies[j];
+}
+}
+if (m.cleanedOffset != null && Object.hasOwnProperty.call(m, "cleanedOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.cleanedOffset = typeof m.cleanedOffset === "number" ? BigInt(m.cleanedOffset) : $util.Long.fromBits(m.cleanedOffset.low >>> 0, m.cleanedOffset.high >>> 0, false).toBigInt();
+else if (typeof m.cleanedOffset === "number")
+d.cleanedOffset = o.longs === String ? String(m.cleanedOffset) : m.cleanedOffset;
+else
+d.cleanedOffset = o.longs === String ? $util.Long.prototype.toString.call(m.cleanedOffset) : o.longs === Number ? new $util.LongBits(m.cleanedOffset.low >>> 0, m.cleanedOffset.high >>> 0).toNumber() : m.cleanedOffset;
+}
+if (m.targetOffset != null && Object.hasOwnProperty.call(m, "targetOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.targetOffset = typeof m.targetOffset === "number" ? BigInt(m.targetOffset) : $util.Long.fromBits(m.targetOffset.low >>> 0, m.targetOffset.high >>> 0, false).toBigInt();
+else if (typeof m.targetOffset === "number")
+d.targetOffset = o.longs === String ? String(m.targetOffset) : m.targetOffset;
+else
+d.targetOffset = o.longs === String ? $util.Long.prototype.toString.call(m.targetOffset) : o.longs === Number ? new $util.LongBits(m.targetOffset.low >>> 0, m.targetOffset.high >>> 0).toNumber() : m.targetOffset;
+}
+return d;
+};
+return ReadIntactBatchesResponse;
+})();
 v1.HealthFindingsRequest = (function() {
 function HealthFindingsRequest(p) {
 if (p)

@@ -272,6 +272,7 @@ export const clusterMethods: {
   readonly LogPositions: MethodCodec<contract.LogPositionsRequestInput, contract.LogPositionsRequest, contract.LogPositionsResponseInput, contract.LogPositionsResponse>;
   readonly LogSizes: MethodCodec<contract.LogSizesRequestInput, contract.LogSizesRequest, contract.LogSizesResponseInput, contract.LogSizesResponse>;
   readonly ProducerState: MethodCodec<contract.ProducerStateRequestInput, contract.ProducerStateRequest, contract.ProducerStateResponseInput, contract.ProducerStateResponse>;
+  readonly ReadIntactBatches: MethodCodec<contract.ReadIntactBatchesRequestInput, contract.ReadIntactBatchesRequest, contract.ReadIntactBatchesResponseInput, contract.ReadIntactBatchesResponse>;
   readonly HealthFindings: MethodCodec<contract.HealthFindingsRequestInput, contract.HealthFindingsRequest, contract.HealthFindingsResponseInput, contract.HealthFindingsResponse>;
   readonly NodeDetails: MethodCodec<contract.NodeDetailsRequestInput, contract.NodeDetailsRequest, contract.NodeDetailsResponseInput, contract.NodeDetailsResponse>;
   readonly BrokerSample: MethodCodec<contract.BrokerSampleRequestInput, contract.BrokerSampleRequest, contract.BrokerSampleResponseInput, contract.BrokerSampleResponse>;
@@ -307,6 +308,7 @@ export const clusterMethods: {
   LogPositions: ["LogPositionsRequest", "LogPositionsResponse"],
   LogSizes: ["LogSizesRequest", "LogSizesResponse"],
   ProducerState: ["ProducerStateRequest", "ProducerStateResponse"],
+  ReadIntactBatches: ["ReadIntactBatchesRequest", "ReadIntactBatchesResponse"],
   HealthFindings: ["HealthFindingsRequest", "HealthFindingsResponse"],
   NodeDetails: ["NodeDetailsRequest", "NodeDetailsResponse"],
   BrokerSample: ["BrokerSampleRequest", "BrokerSampleResponse"],

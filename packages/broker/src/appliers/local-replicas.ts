@@ -101,8 +101,8 @@ export class LocalReplicas {
   }
 
   /**
-   * Discards a closed replica's log, which may still have operations in flight. If the partition is
-   * still or again assigned here, an empty log replaces it.
+   * Discards the log of a replica that has moved away. It may still have operations in flight. If the
+   * partition is assigned here again, an empty log replaces it.
    */
   discard({ topicId, partition }: PartitionId): void {
     this.#obsolete.add(partitionKey({ topicId, partition }));
@@ -221,8 +221,7 @@ export class LocalReplicas {
     const exists = logs.get(id) !== undefined;
     const isUnassigned =
       image().removedTopics.has(id.topicId) || (stateOf(image(), id) !== undefined && !this.#isAssigned(id));
-    if (exists && isUnassigned) await logs.drop(id);
-    else if (exists && this.#obsolete.has(partitionKey(id))) await logs.quarantine(id);
+    if (exists && (isUnassigned || this.#obsolete.has(partitionKey(id)))) await logs.drop(id);
     this.#obsolete.delete(partitionKey(id));
   }
 

@@ -5,20 +5,20 @@ import { deltaBetween, emptyImage, type MetadataDelta, type MetadataImage, type 
 import type { PartitionId, ServerConfig } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import { TimeSlicer } from "@varve/runtime";
+import type { Repairs } from "../repair/repairs.ts";
 import type { Replication } from "../replication/replication.ts";
 import { applyTopicConfig } from "../replication/topic-config.ts";
 import { localConfig, type RetentionFloor, retentionFloor } from "../settings/retention-floor.ts";
 import type { Tiering } from "../tiering/tiering.ts";
 import { affectedPartitions, stateOf } from "./affected-partitions.ts";
 import { LocalReplicas, type LocalReplicasOptions } from "./local-replicas.ts";
-import type { Repairs } from "./repairs.ts";
 
 export interface TopicsApplierOptions extends Omit<LocalReplicasOptions, "image" | "configOf" | "onCreated"> {
   readonly settings: ServerConfig;
   readonly incarnation: string;
   readonly replication: Pick<Replication, "assign" | "forget" | "updateBrokers">;
   /** Absent on a single node, which has no replica to repair from. */
-  readonly repairs?: Pick<Repairs, "actionFor" | "forget"> | undefined;
+  readonly repairs?: Pick<Repairs, "retrySoon"> | undefined;
   readonly tiering?: Pick<Tiering, "assign" | "forget"> | undefined;
 }
 
@@ -77,7 +77,7 @@ export class TopicsApplier {
     return { settled: this.#replicas.reconcile() };
   }
 
-  /** Reassigns a partition's role after its repair state changed, or its leader has taken over its tier. */
+  /** Reassigns a partition's role after its leader has taken over its tier. */
   refreshRole(id: PartitionId): void {
     const partition = this.#options.partitions.get(id);
     if (partition !== undefined) this.#assign(partition);
@@ -120,42 +120,31 @@ export class TopicsApplier {
     }
   }
 
-  /** Assigns a local partition its role, or closes it if it has moved or must be recreated. */
+  /** Assigns a local partition its role, or closes it if it has moved. */
   #assign(partition: Partition): void {
-    const { nodeId, partitions, replication, repairs, tiering, logger } = this.#options;
+    const { nodeId, partitions, replication, repairs, tiering } = this.#options;
     const { id, topicName } = partition;
     const state = stateOf(this.#image, id);
     if (state === undefined) return;
-    const isAssigned = state.replicas.includes(nodeId);
-    const action = isAssigned && !this.#isUnregistered ? (repairs?.actionFor(id, state) ?? "serve") : "suspend";
-    if (isAssigned && action !== "recreate") {
-      const assigned = action === "serve" ? state : { ...state, leader: undefined };
+    if (state.replicas.includes(nodeId)) {
+      const assigned = this.#isUnregistered ? { ...state, leader: undefined } : state;
       const isReady = tiering?.assign(partition, assigned) ?? true;
       replication.assign(partition, isReady ? assigned : { ...state, leader: undefined }, this.#image);
+      repairs?.retrySoon(id);
       return;
     }
-    repairs?.forget(id);
     tiering?.forget(id);
     replication.forget(id);
-    const reason = isAssigned
-      ? "is being replicated again because the local log was corrupt"
-      : `was reassigned to brokers ${state.replicas.join(", ")}`;
-    partition.close({ code: "NOT_LEADER_OR_FOLLOWER", message: `${topicName}-${id.partition} ${reason}` });
+    const message = `${topicName}-${id.partition} was reassigned to brokers ${state.replicas.join(", ")}`;
+    partition.close({ code: "NOT_LEADER_OR_FOLLOWER", message });
     partitions.remove(id);
     this.#replicas.discard(id);
-    if (isAssigned)
-      logger.warn("setting a corrupt log aside and replicating it again", {
-        topic: topicName,
-        partition: id.partition,
-        leader: state.leader,
-      });
   }
 
   #closeTopic(topic: TopicImage): void {
-    const { partitions, replication, repairs, tiering, logger } = this.#options;
+    const { partitions, replication, tiering, logger } = this.#options;
     const held = [...partitions.ofTopic(topic.topicId)];
     for (const partition of held) {
-      repairs?.forget(partition.id);
       tiering?.forget(partition.id);
       replication.forget(partition.id);
       partition.close({ code: "UNKNOWN_TOPIC_ID", message: `topic ${topic.name} (${topic.topicId}) was deleted` });

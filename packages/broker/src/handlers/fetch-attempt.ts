@@ -148,7 +148,7 @@ export class FetchAttempt {
     // The records may have left the disk during the read.
     if (read.kind === "out-of-range")
       return isRemote(source, entry) ? this.#remoteResult(source, entry, bytesMax, left) : outOfRange(source, entry);
-    if (read.kind === "damaged") return corrupt(source, read);
+    if (read.kind === "damaged") return corrupt(this.#context, source, read);
     this.#count(this.#bytes + read.byteLength);
     const isTooMuch = this.#bytes > 0 && read.byteLength > left;
     // Committed data did not fit, so waiting would add nothing.
@@ -244,13 +244,14 @@ function batchesResult(
 }
 
 function corrupt(
+  context: BrokerContext,
   { partition, leadership, highWatermark }: ReadSource,
   read: CommittedReadResult & { readonly kind: "damaged" },
 ): FetchResult {
   // The leader may have an intact copy.
   if (leadership === undefined)
     return { kind: "failed", failure: { code: "KAFKA_STORAGE_ERROR", message: read.error.message } };
-  const failure = corruptionFailure(leadership, read);
+  const failure = corruptionFailure(context, partition.id, read);
   return { kind: "failed", highWatermark, logStart: partition.history.logStart, failure, resumeAt: read.resumeAt };
 }
 

@@ -103,7 +103,7 @@ async function byTime(
     }
     if ("code" in found) return { kind: "failed", failure: found };
     if (found.kind === "damaged") {
-      const failure = corruptionFailure(leadership, found);
+      const failure = corruptionFailure(context, partition.id, found);
       if (failure.code !== "CORRUPT_MESSAGE") return { kind: "failed", failure };
       // Return the start of the corrupt range. A fetch there reports it, and the consumer can skip
       // it.

@@ -2,9 +2,9 @@
 // request.
 
 import type { ReadResult } from "@varve/log";
-import { type Failure, failureOf } from "@varve/model";
-import type { Leadership } from "@varve/partition";
+import { type Failure, failureOf, type PartitionId } from "@varve/model";
 import { DiskError } from "@varve/runtime";
+import type { BrokerContext } from "../context.ts";
 
 /** Rethrows anything other than a disk or cluster error. */
 export function unreadable(error: unknown): Failure {
@@ -13,12 +13,13 @@ export function unreadable(error: unknown): Failure {
 }
 
 /**
- * Retriable if another in-sync replica can take over. Otherwise CORRUPT_MESSAGE, so that the
- * consumer can skip the range.
+ * Retriable while a repair is expected. Otherwise CORRUPT_MESSAGE, so that the consumer can skip
+ * the range.
  */
 export function corruptionFailure(
-  { inSyncReplicas }: Leadership,
-  { error }: ReadResult & { readonly kind: "damaged" },
+  { repairs }: Pick<BrokerContext, "repairs">,
+  id: PartitionId,
+  { error, from }: ReadResult & { readonly kind: "damaged" },
 ): Failure {
-  return { code: inSyncReplicas.length > 1 ? "KAFKA_STORAGE_ERROR" : "CORRUPT_MESSAGE", message: error.message };
+  return { code: repairs?.isExpected(id, from) ? "KAFKA_STORAGE_ERROR" : "CORRUPT_MESSAGE", message: error.message };
 }

@@ -1,9 +1,14 @@
 // Reports a disk that makes this broker reject writes.
 
+import { internalTopicNames } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 import type { LocalFinding } from "./health-sources.ts";
 
-export function* diskFindings({ logs, nodeId }: Pick<BrokerContext, "logs" | "nodeId">): Iterable<LocalFinding> {
+/** How many partitions the advice names. */
+const namedLogsMax = 3;
+
+export function* diskFindings(context: Pick<BrokerContext, "logs" | "nodeId" | "partitions">): Iterable<LocalFinding> {
+  const { logs, nodeId } = context;
   if (logs.writeRejection === undefined) return;
   const stateEffect =
     logs.rejectionOf("state") === undefined
@@ -13,7 +18,23 @@ export function* diskFindings({ logs, nodeId }: Pick<BrokerContext, "logs" | "no
     kind: "disk-full",
     severity: "problem",
     what: `the disk of broker ${nodeId} is below disk.free.bytes: producers are rejected there; ${stateEffect}`,
-    next: logs.writeRejection.message,
+    next: [logs.writeRejection.message, ...segmentAdvice(context)].join("; "),
     resources: [],
   };
+}
+
+/** Names the lowest offsets that free space, for the largest logs whose records can be deleted. */
+function segmentAdvice({ partitions }: Pick<BrokerContext, "partitions">): readonly string[] {
+  const largest = [...partitions.all()]
+    .filter(
+      ({ topicName, config }) => !internalTopicNames.includes(topicName) && config["cleanup.policy"].includes("delete"),
+    )
+    .filter(({ log }) => log.oldestSegment.bytes > 0)
+    .sort((one, other) => other.log.byteLength - one.log.byteLength)
+    .slice(0, namedLogsMax);
+  if (largest.length === 0) return [];
+  const offsets = largest.map(({ topicName, id, log: { oldestSegment } }) => {
+    return `below offset ${oldestSegment.end} of ${topicName}-${id.partition} frees ${oldestSegment.bytes} bytes`;
+  });
+  return [`only whole segments are freed: deleting the records ${offsets.join(", ")}`];
 }

@@ -107,6 +107,7 @@ export class Wires {
           describeNode: unused,
           logBounds: unused,
           producerState: unused,
+          readIntactBatches: unused,
           logSizes: unused,
           logPositions: unused,
           healthFindings: unused,

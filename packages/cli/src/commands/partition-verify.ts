@@ -28,7 +28,10 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   if (flags.format === "json") output.json(comparisons);
   const kinds = comparisons.flatMap(({ replicas }) => replicas.map(({ verdict }) => verdict.kind));
   if (kinds.includes("differs")) {
-    say("varve: replicas differ; corrupt ranges are repaired from other replicas automatically, so verify again later");
+    say(
+      "varve: replicas differ; a corrupt range is repaired if another replica has it intact, so verify again. " +
+        "`varve cluster health` names the ranges that cannot be repaired. A checksum mismatch is never repaired automatically",
+    );
     return exitCodes.failed.code;
   }
   if (!kinds.includes("incomplete")) return exitCodes.ok.code;

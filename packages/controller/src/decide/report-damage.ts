@@ -1,5 +1,5 @@
 // Handles a report of corrupt replicas. If another live replica is complete, the reporter leaves
-// the ISR and ELR, and replicates the log again in a new leader epoch.
+// the ISR and ELR, and catches up again in a new leader epoch.
 
 import type { CorruptReplica, Outcome } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";

@@ -3,6 +3,7 @@
 export { HighWatermarkCheckpoint } from "./directory/high-watermark-checkpoint.ts";
 export { DataDirectoryError, type DataDirectoryProblem, identityFile } from "./directory/identity.ts";
 export * from "./log.ts";
+export type * from "./log-repair.ts";
 export type * from "./log-tiering.ts";
 export { openLogStore } from "./store/open-store.ts";
 export type { LogPorts } from "./store/opened-directory.ts";

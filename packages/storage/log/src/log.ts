@@ -13,6 +13,7 @@ import type {
   TopicId,
 } from "@varve/model";
 import type { JournalTuning } from "./journal/tuning.ts";
+import type { OffsetRange, RepairSource } from "./log-repair.ts";
 import type { LogTiering } from "./log-tiering.ts";
 import type { AbortedRange } from "./transactions/abort-list.ts";
 
@@ -112,6 +113,8 @@ export interface PartitionLog {
   readonly isJournaled: boolean;
   /** Bytes of all segments. */
   readonly byteLength: number;
+  /** The first segment with records. Deleting records frees space only once the log start reaches its end. */
+  readonly oldestSegment: { readonly end: Offset; readonly bytes: number };
   /** The newest leader epoch with records here, and its first offset; undefined in an empty log. */
   readonly latestEpoch: { readonly epoch: number; readonly startOffset: Offset } | undefined;
 
@@ -210,6 +213,15 @@ export interface PartitionLog {
   /** Retention deletes only segments wholly below the high watermark. Lower values are ignored. */
   noteHighWatermark(highWatermark: Offset): void;
 
+  /** The ranges that reads have found corrupt, in offset order. */
+  readonly corruptOffsets: readonly OffsetRange[];
+  /**
+   * Replaces corrupt ranges with the batches of `sources`, as far as they have them. Whatever stops
+   * it, the log keeps all that it had. Calls must not overlap.
+   * @throws {ClusterError} if the log is offline, or the disk fails or is full.
+   */
+  repair(sources: readonly RepairSource[]): Promise<void>;
+
   readonly tiering: LogTiering;
 
   readonly cleaning: CleaningProgress;
@@ -294,8 +306,11 @@ export interface LogStore {
   create(id: PartitionId, topicName: string, config: TopicConfig, writeClass?: WriteClass): Promise<PartitionLog>;
   /** Deletes the log permanently. Its appends, reads and waiters fail with UNKNOWN_TOPIC_ID. */
   drop(id: PartitionId): Promise<void>;
-  /** Like `drop`, but moves the files to the quarantine directory for inspection. */
-  quarantine(id: PartitionId): Promise<void>;
+  /**
+   * The first intact batches that overlap `range` in each quarantined copy of the log. They are not
+   * known to be committed. Skips what cannot be read.
+   */
+  readQuarantined(id: PartitionId, range: OffsetRange): Promise<readonly Uint8Array[]>;
   /** Set while user writes are rejected because the disk is nearly full. Clears automatically. */
   readonly writeRejection: Failure | undefined;
   /** `writeRejection`, unless the reserve has space left for this class. */

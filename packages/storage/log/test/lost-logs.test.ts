@@ -5,7 +5,7 @@ import { sleep } from "@varve/runtime";
 import type { DiskOnly, MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
 import type { LogStore } from "../src/log.ts";
-import { appendDurably, batch, contents, machine, open, partition, topicConfig } from "./harness.ts";
+import { appendDurably, batch, machine, open, partition, topicConfig } from "./harness.ts";
 
 const [first, second] = [partition(0), partition(1)];
 const logDirectory = "AAAAAAAAAAAAAAAAAAAAAA-0";
@@ -92,12 +92,7 @@ test("a possible only copy stays in quarantine, even on a full disk", async () =
   await expect(opened(under, () => undefined)).rejects.toThrow();
   under.machine.kill("process");
   under.disk.capacityBytes = Number.MAX_SAFE_INTEGER;
-  await opened(under, async (store) => {
-    for (let time = 0; time < 5; time += 1) {
-      await store.quarantine(second);
-      await store.create(second, "orders", topicConfig);
-    }
-  });
+  await opened(under, () => undefined);
   expect(under.disk.contents(`quarantine/kept-1/${logDirectory}/00000000000000000000.log`).length).toBeGreaterThan(300);
 });
 
@@ -138,29 +133,6 @@ test("an unreadable tail loses only its partition", async () => {
   });
 });
 
-test("a quarantined log can be recreated, and its records do not return", async () => {
-  const under = await twoLogs("process");
-  const file = `${logDirectory}/00000000000000000000.log`;
-  await opened(under, async (store, ports) => {
-    await store.quarantine(first);
-    expect(store.get(first)).toBeUndefined();
-    expect(under.disk.contents(`quarantine/1/${file}`).length).toBeGreaterThan(300);
-    await appendDurably(ports, await store.create(first, "orders", topicConfig), batch(1));
-  });
-  expect(await opened(under, async (store) => (await contents(store.get(first)!)).length)).toBe(1);
-});
-
-test("only the newest quarantine directories are kept", async () => {
-  const under = await twoLogs("process");
-  await opened(under, async (store) => {
-    for (let time = 0; time < 5; time += 1) {
-      await Promise.all([store.quarantine(first), ...(time === 0 ? [store.quarantine(second)] : [])]);
-      await store.create(first, "orders", topicConfig);
-    }
-  });
-  expect(under.disk.directory("quarantine").names()).toEqual(["4", "5", "6"]);
-});
-
 test("corruption is reported when found, and to listeners set later", async () => {
   const under = await twoLogs("clean");
   under.disk.flipBit(`${logDirectory}/00000000000000000000.log`, 100);
@@ -198,15 +170,4 @@ test("a segment deleted under a running store is non-fatal corruption", async ()
     expect([store.isCorrupt(first), (await log.read(resumeAt, 1_000, log.logEnd)).kind]).toEqual([true, "batches"]);
   });
   expect(outcome.kind).toBe("finished");
-});
-
-test("a log is deleted instead of quarantined when space is short", async () => {
-  const under = await twoLogs("process");
-  await opened(under, async (store) => {
-    under.disk.capacityBytes = under.disk.usedBytes + 100;
-    await store.quarantine(first);
-    under.disk.capacityBytes = Number.MAX_SAFE_INTEGER;
-  });
-  expect(under.disk.root.names()).not.toContain("quarantine");
-  expect(under.disk.root.names()).not.toContain(logDirectory);
 });

@@ -128,6 +128,11 @@ export class PlayedNode {
         describeNode: () => Promise.reject(new Error("not played")),
         logBounds: async () => [],
         producerState: async ({ offset }) => ({ offset }),
+        readIntactBatches: async ({ fromOffset }) => ({
+          copies: [],
+          cleanedOffset: fromOffset,
+          targetOffset: fromOffset,
+        }),
         logSizes: async (ids) => ({ spareBytes: 7, sizes: ids.map(({ partition }) => partition) }),
         logPositions: async () => [],
         healthFindings: async () => [],

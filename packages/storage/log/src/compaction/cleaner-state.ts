@@ -34,8 +34,8 @@ export class CleanerState implements CleaningProgress {
   replicas: ReplicaCleaning | undefined;
   /** Bases of merged segments whose files still have to be deleted. */
   obsolete: Offset[] = [];
-  /** Counts resets of the log; each aborts the running pass. */
-  resets = 0;
+  /** Counts the calls of `abortPass`. */
+  aborts = 0;
   readonly #ports: SegmentContext["ports"];
   readonly #path: string;
   #mayHaveFile = false;
@@ -88,9 +88,14 @@ export class CleanerState implements CleaningProgress {
     this.checkpoint = checkpoint;
   }
 
+  /** Makes a running pass stop before it changes anything more. */
+  abortPass(): void {
+    this.aborts += 1;
+  }
+
   /** Forgets all progress. Can be retried; the caller syncs the directory. */
   async reset(): Promise<void> {
-    this.resets += 1;
+    this.abortPass();
     this.checkpoint = neverCleaned;
     this.targetOffset = offsetZero;
     this.sealedOffset = offsetZero;

@@ -57,7 +57,7 @@ export interface PassResult {
   readonly removedRecords: number;
 }
 
-/** The log was closed or reset, or lost the segments that the pass was working on. */
+/** The log was closed, reset or repaired, or lost the segments that the pass was working on. */
 class PassAborted extends Error {}
 
 /** See `SegmentedLog.compact`. */
@@ -73,14 +73,14 @@ export async function compactIfDue(state: LogState, host: PassHost): Promise<Pas
 class Pass {
   readonly #state: LogState;
   readonly #host: PassHost;
-  readonly #resets: number;
+  readonly #aborts: number;
   #readBytes = 0;
   #writtenBytes = 0;
 
   constructor(state: LogState, host: PassHost) {
     this.#state = state;
     this.#host = host;
-    this.#resets = state.cleaner.resets;
+    this.#aborts = state.cleaner.aborts;
   }
 
   async run(): Promise<PassResult | undefined> {
@@ -278,6 +278,6 @@ class Pass {
   #check(segment?: SegmentView): void {
     const { cleaner, logStart } = this.#state;
     const isDeleted = segment !== undefined && segment.end <= logStart;
-    if (isDeleted || cleaner.resets !== this.#resets || !this.#host.isOnline()) throw new PassAborted();
+    if (isDeleted || cleaner.aborts !== this.#aborts || !this.#host.isOnline()) throw new PassAborted();
   }
 }

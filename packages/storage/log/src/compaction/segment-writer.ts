@@ -1,10 +1,10 @@
-// Writes the compacted copy of adjacent segments and builds its indexes in memory. Runs of removed
+// Writes the compacted or repaired copy of segments and builds its indexes in memory. Runs of removed
 // batches become gap batches, so batch offsets stay contiguous.
 
 import type { Offset } from "@varve/model";
 import { baseOffsetOf, buildGapBatch, type Gap, lastOffsetOf, leaderEpochOf, maxTimestampOf } from "@varve/record";
 import { DiskError, type DiskFile } from "@varve/runtime";
-import { ActiveSegment } from "../segments/segment.ts";
+import { ActiveSegment, bytesSinceIndexEntryMax } from "../segments/segment.ts";
 import { relativeOffsetMax } from "../segments/sparse-index.ts";
 import type { LogState } from "../segments/state.ts";
 
@@ -30,11 +30,25 @@ export class SegmentWriter {
     this.#segment = new ActiveSegment(state.directory, base, 0);
   }
 
+  /** The length of the copy so far. */
+  get bytes(): number {
+    return this.#segment.bytes;
+  }
+
   /** Copies `batch`. @returns a promise to await before the next call, if it writes to disk. */
   keep(batch: Uint8Array): Promise<void> | undefined {
     this.#endGap();
     this.#add(batch);
     return this.#bufferedBytes >= flushBytes ? this.#flush() : undefined;
+  }
+
+  /** Copies bytes that hold no valid batch, and indexes the next batch so that reads can find it. */
+  keepCorrupt(bytes: Uint8Array): Promise<void> {
+    this.#endGap();
+    this.#append(bytes);
+    this.#segment.bytes += bytes.length;
+    this.#segment.bytesSinceIndexEntry = bytesSinceIndexEntryMax;
+    return this.#flush();
   }
 
   /** Covers the offsets of `batch` with a gap. */
@@ -61,15 +75,19 @@ export class SegmentWriter {
   }
 
   #add(batch: Uint8Array): void {
-    const end = this.#bufferedBytes + batch.length;
+    this.#append(batch);
+    this.#segment.note(batch, 0, batch.length, this.#state.config["index.interval.bytes"]);
+  }
+
+  #append(bytes: Uint8Array): void {
+    const end = this.#bufferedBytes + bytes.length;
     if (end > this.#buffer.length) {
       const grown = new Uint8Array(Math.max(end, 2 * this.#buffer.length));
       grown.set(this.#buffer);
       this.#buffer = grown;
     }
-    this.#buffer.set(batch, this.#bufferedBytes);
+    this.#buffer.set(bytes, this.#bufferedBytes);
     this.#bufferedBytes = end;
-    this.#segment.note(batch, 0, batch.length, this.#state.config["index.interval.bytes"]);
   }
 
   async #flush(): Promise<void> {
@@ -79,7 +97,7 @@ export class SegmentWriter {
       throw new DiskError(
         "no-space",
         this.#file.path,
-        `${freeBytes} bytes are free, too few for a compacted copy of the segment`,
+        `${freeBytes} bytes are free, too few for a copy of the segment`,
       );
     }
     await this.#file.write(this.#buffer.subarray(0, this.#bufferedBytes), this.#segment.bytes - this.#bufferedBytes);

@@ -17,10 +17,29 @@ export async function swapSegments(
   group: readonly ClosedSegment[],
   copy: ActiveSegment,
 ): Promise<void> {
+  if (group.length > 1) await state.cleaner.save({ merge: { base: copy.base, end: copy.end } });
+  await replaceSegmentFile(state, copy, copy.path + temporarySuffix, () => {
+    state.closed.splice(state.closed.indexOf(group[0]!), group.length, copy.closed());
+    state.closedBytes += copy.bytes - group.reduce((sum, { bytes }) => sum + bytes, 0);
+    state.cleaner.obsolete = group.slice(1).map(({ base }) => base);
+  });
+  await dropSnapshots(state, (offset) => offset > copy.base && offset < copy.end);
+  await deleteObsolete(state);
+}
+
+/**
+ * Renames the synced file `temporary` to the segment that `copy` describes, and writes its indexes.
+ * @param onRenamed updates the list of segments, while no read is running.
+ */
+export function replaceSegmentFile(
+  state: LogState,
+  copy: ActiveSegment,
+  temporary: string,
+  onRenamed: () => void,
+): Promise<void> {
   const { files, indexes, ports } = state.context;
   const { disk } = ports;
-  if (group.length > 1) await state.cleaner.save({ merge: { base: copy.base, end: copy.end } });
-  await state.swapLock.swap(async () => {
+  return state.swapLock.swap(async () => {
     // A missing index is rebuilt on demand; a stale one must not survive the rename.
     for (const { path } of [copy.offsets, copy.times]) {
       indexes.drop(path);
@@ -28,18 +47,14 @@ export async function swapSegments(
     }
     await disk.syncDirectory(state.directory);
     await files.forget(copy.path);
-    await disk.rename(copy.path + temporarySuffix, copy.path);
-    state.closed.splice(state.closed.indexOf(group[0]!), group.length, copy.closed());
-    state.closedBytes += copy.bytes - group.reduce((sum, { bytes }) => sum + bytes, 0);
-    state.cleaner.obsolete = group.slice(1).map(({ base }) => base);
+    await disk.rename(temporary, copy.path);
+    onRenamed();
     state.hints.clear();
     dropCachedAborts(state, copy.base);
     state.tail.evictBelow(copy.end);
     await disk.syncDirectory(state.directory);
     for (const index of [copy.offsets, copy.times]) await replaceFile(disk, index.path, index.pending, true);
   });
-  await dropSnapshots(state, (offset) => offset > copy.base && offset < copy.end);
-  await deleteObsolete(state);
 }
 
 /** Deletes the files of merged segments, durably. The merge itself must be durable already. */

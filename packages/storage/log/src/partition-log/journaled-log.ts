@@ -3,6 +3,7 @@
 
 import {
   ClusterError,
+  CorruptionError,
   type Failure,
   InvariantError,
   type Offset,
@@ -29,6 +30,7 @@ import type {
   ReplicaCleaning,
   WriteClass,
 } from "../log.ts";
+import type { OffsetRange, RepairSource } from "../log-repair.ts";
 import type { LogTiering } from "../log-tiering.ts";
 import type { ScrubStep, SegmentedLog } from "../segments/segmented-log.ts";
 import { FlushSchedule } from "./flush-schedule.ts";
@@ -114,6 +116,14 @@ export class JournaledLog implements PartitionLog {
 
   get isCorrupt(): boolean {
     return this.segments.isCorrupt;
+  }
+
+  get corruptOffsets(): readonly OffsetRange[] {
+    return this.segments.corruptOffsets;
+  }
+
+  get oldestSegment(): { readonly end: Offset; readonly bytes: number } {
+    return this.segments.oldestSegment;
   }
 
   get isStalled(): boolean {
@@ -324,6 +334,26 @@ export class JournaledLog implements PartitionLog {
     });
   }
 
+  async repair(sources: readonly RepairSource[]): Promise<void> {
+    const changes = this.#changes;
+    const repair = () =>
+      this.segments.repair({
+        sources,
+        freeBytesMin: this.#options.repairFreeBytesMin,
+        isOnline: () => changes.offline === undefined,
+        pinned: (work) => this.#pins.hold(work),
+        exclusive: (work) => changes.atStart(work),
+        withoutAppends: (work) => changes.exclusive(work),
+        roll: () => this.#roller.rollIdle(),
+        moveRecoveryPoint: (end) => this.#moveRecoveryPoint(end),
+      });
+    try {
+      await changes.handleDiskErrors(repair, "allow-appends");
+    } catch (error) {
+      throw error instanceof CorruptionError ? new ClusterError("KAFKA_STORAGE_ERROR", error.message) : error;
+    }
+  }
+
   /** Verifies about `bytesMax` bytes. */
   scrub(bytesMax: number): Promise<ScrubStep> {
     return this.#pins.hold(() => this.segments.scrubStep(bytesMax));
@@ -371,9 +401,8 @@ export class JournaledLog implements PartitionLog {
   /**
    * Deletes the log; can be retried.
    * @param markIncomplete called once the `drop` frame is durable, before the files are deleted.
-   * @param dispose see `SegmentedLog.drop`.
    */
-  drop(markIncomplete: () => Promise<void>, dispose?: (directory: string) => Promise<void>): Promise<void> {
+  drop(markIncomplete: () => Promise<void>): Promise<void> {
     const remove = async () => {
       if (this.partition.drop === undefined) await this.#options.journal.control(this.partition, { kind: "drop" });
       this.#changes.offline = {
@@ -383,7 +412,7 @@ export class JournaledLog implements PartitionLog {
       this.#listener?.();
       await this.#pins.released();
       await markIncomplete();
-      await this.segments.drop(dispose);
+      await this.segments.drop();
     };
     return this.#changes.locks.both(() =>
       this.partition.drop === undefined
@@ -424,6 +453,21 @@ export class JournaledLog implements PartitionLog {
     this.#options.onAppended(batches.length, writeClass);
     if (!this.partition.isJournaled) this.#flushes.appended(segments.logEnd - logEnd, this.#config);
     return undefined;
+  }
+
+  /** See `RepairHost.moveRecoveryPoint`. */
+  async #moveRecoveryPoint(end: Offset): Promise<void> {
+    const { journal } = this.#options;
+    await this.sync();
+    if (this.partition.saved.position.segmentBase >= end) return;
+    // A roll alone gives no newer recovery point. A truncation does, even if it removes nothing.
+    await this.#changes.exclusive(async () => {
+      const { logEnd, latestEpoch } = this.segments;
+      if (!this.partition.writesFrames) await journal.saveRecoveryPoint(this.partition);
+      await journal.control(this.partition, { kind: "truncate", end: logEnd, leaderEpoch: latestEpoch?.epoch ?? 0 });
+      await this.#truncator.apply(() => this.segments.truncate(logEnd));
+      await journal.saveRecoveryPoint(this.partition);
+    });
   }
 
   async #reset(start: Offset): Promise<void> {

@@ -21,6 +21,8 @@ export interface JournaledLogOptions {
   readonly journal: Journal;
   readonly clock: Clock;
   readonly compression: Compression;
+  /** Disk space that a repair must leave free. */
+  readonly repairFreeBytesMin: number;
   /** Why the store is rejecting such appends, if it is. */
   readonly rejection: (writeClass: WriteClass) => Failure | undefined;
   readonly onAppended: (bytes: number, writeClass: WriteClass) => void;

@@ -7,7 +7,7 @@ import { logStartFile, recoveryPointFile } from "../directory/checkpoint.ts";
 import { cleanMarkerFile } from "../directory/clean-marker.ts";
 import { identityFile, partitionDirectoryPattern } from "../directory/identity.ts";
 import { parseDirectoryName } from "../directory/partition-directory.ts";
-import { quarantinePermanently } from "../directory/quarantine.ts";
+import { quarantine } from "../directory/quarantine.ts";
 import { unlinkIfExists } from "../io/files.ts";
 import { readTextFile, replaceTextFile } from "../io/text-file.ts";
 import { journalDirectory } from "../journal/ring.ts";
@@ -56,7 +56,7 @@ export async function quarantineDataDirectory(disk: Disk, logger: Logger, error:
     },
   );
   const directories = (await disk.list("")).filter((name) => partitionDirectoryPattern.test(name));
-  await quarantinePermanently(disk, [
+  await quarantine(disk, [
     ...directories,
     journalDirectory,
     recoveryPointFile,

@@ -5,7 +5,7 @@ import { CorruptionError, type Offset, type PartitionId, partitionKey, type Topi
 import type { Disk, Logger } from "@varve/runtime";
 import type { LogStartPoint, RecoveryCheckpoint } from "../directory/checkpoint.ts";
 import { type FoundPartition, holdsRecords, removePartitionDirectory } from "../directory/partition-directory.ts";
-import { quarantinePermanently } from "../directory/quarantine.ts";
+import { quarantine } from "../directory/quarantine.ts";
 import { mapConcurrently } from "../io/map-concurrently.ts";
 import { isCorruption, readWithRetries } from "../io/read-retries.ts";
 import { Fold, type RecoveryPlan } from "../journal/fold.ts";
@@ -323,7 +323,7 @@ async function declareLost(
     partitions: keys.size,
     first,
   });
-  await quarantinePermanently(ports.disk, [...keys]);
+  await quarantine(ports.disk, [...keys]);
   return lost;
 }
 

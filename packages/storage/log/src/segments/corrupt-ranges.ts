@@ -38,6 +38,12 @@ export class CorruptRanges {
     return true;
   }
 
+  /** Drops the ranges that overlap [from, end), once it has been rewritten. */
+  forget(from: number, end: number): void {
+    this.#ranges = this.#ranges.filter((range) => range.resumeAt <= from || range.from >= end);
+    this.unreadableEnd.forget(from, end);
+  }
+
   /** Drops the ranges outside the log's new bounds, [start, end). */
   keepWithin(start: number, end: number): void {
     this.#ranges = this.#ranges.filter((range) => range.resumeAt > start && range.resumeAt <= end);

@@ -5,7 +5,9 @@ import { invariant, type Offset, type ReadMemory, type TopicConfig } from "@varv
 import type { CleanerState } from "../compaction/cleaner-state.ts";
 import { compactIfDue, type PassHost, type PassResult } from "../compaction/pass.ts";
 import type { CommittedReadResult, EpochEnd, ProducerState, ReadResult } from "../log.ts";
+import type { OffsetRange } from "../log-repair.ts";
 import type { ExportedSegment } from "../log-tiering.ts";
+import { corruptOffsets, type RepairHost, repairLog } from "../repair/repair.ts";
 import { readCommitted } from "../transactions/read-committed.ts";
 import { adoptTail } from "./adopt.ts";
 import { appendStamped } from "./append.ts";
@@ -60,6 +62,11 @@ class DiskSegmentedLog implements SegmentedLog {
   get position(): LogPosition {
     return this.#state.position;
   }
+  get oldestSegment(): { readonly end: Offset; readonly bytes: number } {
+    const { closed, active, logStart } = this.#state;
+    const { end, bytes } = closed.find((segment) => segment.end > logStart) ?? active;
+    return { end, bytes };
+  }
   get byteLength(): number {
     return this.#state.closedBytes + this.#state.active.bytes;
   }
@@ -89,6 +96,9 @@ class DiskSegmentedLog implements SegmentedLog {
   }
   get corruptRanges(): readonly CorruptRange[] {
     return this.#state.corruption.ranges;
+  }
+  get corruptOffsets(): readonly OffsetRange[] {
+    return corruptOffsets(this.#state);
   }
   get cleaner(): CleanerState {
     return this.#state.cleaner;
@@ -198,6 +208,10 @@ class DiskSegmentedLog implements SegmentedLog {
 
   compact(host: PassHost): Promise<PassResult | undefined> {
     return compactIfDue(this.#state, host);
+  }
+
+  repair(host: RepairHost): Promise<void> {
+    return repairLog(this.#state, host);
   }
 
   expireProducers(nowMs: number): number {

@@ -81,6 +81,16 @@ export class EpochCache {
     return true;
   }
 
+  /** Corrects the epoch of the offsets in [from, below). Later ones keep theirs if it is higher. */
+  assign(epoch: number, from: Offset, below: Offset): void {
+    this.replace([
+      ...this.#entries.filter(({ startOffset }) => startOffset < from),
+      { epoch, startOffset: from },
+      { epoch: this.at(below) ?? epoch, startOffset: below },
+      ...this.#entries.filter(({ startOffset }) => startOffset > below),
+    ]);
+  }
+
   clear(): boolean {
     return this.truncateFromEnd(-1);
   }

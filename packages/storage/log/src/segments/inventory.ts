@@ -9,6 +9,7 @@ import {
   cleanerCheckpointName,
   epochCheckpointName,
   parseSegmentName,
+  repairCopySuffix,
   segmentPath,
   truncationCopySuffix,
 } from "./names.ts";
@@ -35,7 +36,7 @@ export async function takeInventory(context: SegmentContext, directory: string):
   const segments: FoundSegment[] = [];
   const snapshots: number[] = [];
   for (const name of await disk.list(directory)) {
-    const suffix = [temporarySuffix, truncationCopySuffix].find((one) => name.endsWith(one));
+    const suffix = [temporarySuffix, truncationCopySuffix, repairCopySuffix].find((one) => name.endsWith(one));
     const finalName = suffix === undefined ? name : name.slice(0, -suffix.length);
     const parsed = parseSegmentName(finalName);
     if (

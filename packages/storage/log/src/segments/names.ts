@@ -35,3 +35,5 @@ export function parseSegmentName(name: string): SegmentFileName | undefined {
 
 /** Ends the name of a truncated segment's copy. A compaction pass may be writing the segment's `.tmp` file meanwhile. */
 export const truncationCopySuffix = ".truncated";
+/** Likewise for a repaired segment's copy. */
+export const repairCopySuffix = ".repaired";

@@ -167,7 +167,10 @@ async function restoreActive(state: LogState, trusted: Trusted, fileBytes: numbe
   // Producers may have written in the gap. Stale state would reject their next batch as out of
   // order, whereas an unknown producer is accepted. Open transactions stay, so that none of their
   // records becomes visible without a marker.
-  if (snapshot.offset < expectedEnd) state.producers.forgetIdle();
+  if (snapshot.offset < expectedEnd) {
+    state.producers.forgetIdle();
+    state.staleProducersFrom = active.end;
+  }
   if (bytesMax <= fileBytes && trusted.kind !== "offset")
     resumeAfterCorruption(active, bytesMax, expectedEnd as Offset);
   else await resumeAfterLoss(state, expectedEnd as Offset, fileBytes);

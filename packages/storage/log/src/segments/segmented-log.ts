@@ -5,7 +5,9 @@ import type { Offset, ReadMemory, TopicConfig } from "@varve/model";
 import type { CleanerState } from "../compaction/cleaner-state.ts";
 import type { PassHost, PassResult } from "../compaction/pass.ts";
 import type { CommittedReadResult, EpochEnd, ProducerState, ReadResult } from "../log.ts";
+import type { OffsetRange } from "../log-repair.ts";
 import type { ExportedSegment } from "../log-tiering.ts";
+import type { RepairHost } from "../repair/repair.ts";
 import type { CorruptRange } from "./corrupt-ranges.ts";
 import type { EpochStart } from "./epochs.ts";
 import type { AdoptedTail, LogPosition, SyncScope } from "./position.ts";
@@ -29,6 +31,8 @@ export interface SegmentedLog {
   readonly activeBytes: number;
   /** The position of `logEnd`. */
   readonly position: LogPosition;
+  /** See `PartitionLog.oldestSegment`. */
+  readonly oldestSegment: { readonly end: Offset; readonly bytes: number };
   /** Bytes of all segments. */
   readonly byteLength: number;
   readonly latestEpoch: { readonly epoch: number; readonly startOffset: Offset } | undefined;
@@ -50,6 +54,8 @@ export interface SegmentedLog {
   readonly blocksRetention: boolean;
   /** Ranges of offsets that are known to be offline. */
   readonly corruptRanges: readonly CorruptRange[];
+  /** See `PartitionLog.corruptOffsets`. */
+  readonly corruptOffsets: readonly OffsetRange[];
   /** Whether records are known to be missing or corrupt. */
   readonly isCorrupt: boolean;
   readonly cleaner: CleanerState;
@@ -158,6 +164,11 @@ export interface SegmentedLog {
    * @throws {DiskError | CorruptionError | ClusterError} and leaves the log usable.
    */
   compact(host: PassHost): Promise<PassResult | undefined>;
+  /**
+   * See `PartitionLog.repair`. It may overlap with other calls; `host` does the locking.
+   * @throws {DiskError | CorruptionError | ClusterError} and leaves the log usable.
+   */
+  repair(host: RepairHost): Promise<void>;
   /** Verifies about `bytesMax` bytes, continuing from the previous step. */
   scrubStep(bytesMax: number): Promise<ScrubStep>;
   /**

@@ -69,6 +69,8 @@ export class LogState {
    * ends.
    */
   lostFrom: Offset | undefined;
+  /** Where a corrupt range begins that `producers` is known to have been restored without. */
+  staleProducersFrom: Offset | undefined;
   readonly hints: ReadHints = new ReadHints();
   /** Batches below this offset may have been handed out as mappings. See truncate-file.ts. */
   mappedEnd = 0;

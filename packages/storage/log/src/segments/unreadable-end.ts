@@ -21,6 +21,11 @@ export class UnreadableEnd {
     return this.#failures !== undefined && this.#failures.untilMs - this.#failures.sinceMs >= unreadableMsMax;
   }
 
+  /** The lowest offset whose read failed, once the failures are persistent. */
+  get persistentFrom(): number | undefined {
+    return this.isPersistent ? this.#failures?.first : undefined;
+  }
+
   /**
    * Records a failed read.
    * @param nowMs monotonic.

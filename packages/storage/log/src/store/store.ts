@@ -13,13 +13,14 @@ import { DiskError, sleep } from "@varve/runtime";
 import { LogCleaner } from "../compaction/log-cleaner.ts";
 import { raiseFormat } from "../directory/identity.ts";
 import { markDirectoryIncomplete } from "../directory/partition-directory.ts";
-import { quarantineReplicated } from "../directory/quarantine.ts";
 import { isTransient } from "../io/disk-errors.ts";
 import { Journal } from "../journal/journal.ts";
 import { defaultTuning } from "../journal/tuning.ts";
 import type { CompactionGate, ExpiryGate, LogStore, LogStoreIdentity, PartitionLog, WriteClass } from "../log.ts";
+import type { OffsetRange } from "../log-repair.ts";
 import { JournaledLog } from "../partition-log/journaled-log.ts";
 import type { JournaledLogOptions } from "../partition-log/options.ts";
+import { readQuarantined } from "../repair/read-quarantined.ts";
 import type { SegmentedLog } from "../segments/segmented-log.ts";
 import { CheckpointWriter } from "./checkpoint-writer.ts";
 import { LogCreator } from "./log-creator.ts";
@@ -50,8 +51,6 @@ export class JournaledLogStore implements LogStore {
   readonly #creator: LogCreator;
   readonly #checkpoints: CheckpointWriter;
   readonly #shutdown: StoreShutdown;
-  /** Serialized, because each move takes the next quarantine number. */
-  #quarantining: Promise<void> = Promise.resolve();
   #raisingFormat: Promise<void> | undefined;
   #isFormatRaised: boolean;
   #lostLogs: readonly PartitionId[];
@@ -85,6 +84,8 @@ export class JournaledLogStore implements LogStore {
       journal,
       clock: ports.clock,
       compression: ports.compression,
+      // As for compaction, half of the reserve is available.
+      repairFreeBytesMin: options.diskFreeBytesMin / 2,
       rejection: (writeClass) => this.#space.rejectionOf(writeClass),
       onAppended: (bytes, writeClass) => this.#space.appended(bytes, writeClass),
       onTransientError: (error) => this.#space.onTransientError(error),
@@ -219,25 +220,16 @@ export class JournaledLogStore implements LogStore {
     return this.#change(key, () => this.#create(id, key, topicName, config, writeClass));
   }
 
+  readQuarantined(id: PartitionId, range: OffsetRange): Promise<readonly Uint8Array[]> {
+    return readQuarantined(this.#opened.context, partitionKey(id), range);
+  }
+
   drop(id: PartitionId): Promise<void> {
-    return this.#remove(id);
-  }
-
-  quarantine(id: PartitionId): Promise<void> {
-    return this.#remove(id, (directory) => {
-      this.#quarantining = this.#quarantining
-        .catch(() => {})
-        .then(() => quarantineReplicated(this.#opened.ports.disk, [directory]));
-      return this.#quarantining;
-    });
-  }
-
-  #remove(id: PartitionId, dispose?: (directory: string) => Promise<void>): Promise<void> {
     const key = partitionKey(id);
     return this.#change(key, async () => {
       const log = this.#logs.get(key);
       if (log === undefined) throw new ClusterError("UNKNOWN_TOPIC_ID", `partition ${key} has no log on this broker`);
-      while (!(await this.#tryRemove(log, key, dispose))) await sleep(this.#opened.ports.clock, dropRetryMs);
+      while (!(await this.#tryRemove(log, key))) await sleep(this.#opened.ports.clock, dropRetryMs);
       // Later checkpoints omit the log, so only now may its `drop` frame be released.
       this.#logs.delete(key);
       this.#index.delete(log);
@@ -250,10 +242,10 @@ export class JournaledLogStore implements LogStore {
    * because the caller's retry could queue behind tasks that wait for the journal.
    * @returns false if the deletion should be retried.
    */
-  async #tryRemove(log: JournaledLog, key: string, dispose?: (directory: string) => Promise<void>): Promise<boolean> {
+  async #tryRemove(log: JournaledLog, key: string): Promise<boolean> {
     const { disk } = this.#opened.ports;
     try {
-      await log.drop(() => markDirectoryIncomplete(disk, key), dispose);
+      await log.drop(() => markDirectoryIncomplete(disk, key));
       await disk.syncDirectory("");
       return true;
     } catch (error) {

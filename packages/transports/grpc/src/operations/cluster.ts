@@ -119,6 +119,13 @@ export const nodeOperations: Operations<OwnNodeApi> = defineOperations<OwnNodeAp
     },
   },
   producerState: { route: "leader", request: ["*"], result: "*", large: "response" },
+  readIntactBatches: {
+    route: "any",
+    request: ["*"],
+    result: "*",
+    resultBounds: { copies: entriesMax },
+    large: "response",
+  },
   nodeDetails: { route: "any", request: [], result: "*" },
   brokerSample: {
     route: "any",

@@ -304,6 +304,7 @@ export interface ClusterService {
   readonly logPositions: Rpc<ValueCodec<LogPositionsRequestInput, LogPositionsRequest, "queries">, ValueCodec<LogPositionsResponseInput, LogPositionsResponse, "positions">>;
   readonly logSizes: Rpc<ValueCodec<LogSizesRequestInput, LogSizesRequest, "partitions">, ValueCodec<LogSizesResponseInput, LogSizesResponse, "sizes">>;
   readonly producerState: Rpc<ValueCodec<ProducerStateRequestInput, ProducerStateRequest, never>, ValueCodec<ProducerStateResponseInput, ProducerStateResponse, never>>;
+  readonly readIntactBatches: Rpc<ValueCodec<ReadIntactBatchesRequestInput, ReadIntactBatchesRequest, never>, ValueCodec<ReadIntactBatchesResponseInput, ReadIntactBatchesResponse, "copies">>;
   readonly healthFindings: Rpc<ValueCodec<HealthFindingsRequestInput, HealthFindingsRequest, never>, ValueCodec<HealthFindingsResponseInput, HealthFindingsResponse, "findings" | "topicNames" | "groupIds" | "transactionalIds">>;
   readonly nodeDetails: Rpc<ValueCodec<NodeDetailsRequestInput, NodeDetailsRequest, never>, ValueCodec<NodeDetailsResponseInput, NodeDetailsResponse, "protocolListeners">>;
   readonly brokerSample: Rpc<ValueCodec<BrokerSampleRequestInput, BrokerSampleRequest, never>, ValueCodec<BrokerSampleResponseInput, BrokerSampleResponse, "groupLags" | "queueDepths">>;
@@ -341,6 +342,7 @@ return {
   logPositions: rpc(proto.clusterMethods.LogPositions, toLogPositionsRequest, fromLogPositionsRequest, toLogPositionsResponse, fromLogPositionsResponse),
   logSizes: rpc(proto.clusterMethods.LogSizes, toLogSizesRequest, fromLogSizesRequest, toLogSizesResponse, fromLogSizesResponse),
   producerState: rpc(proto.clusterMethods.ProducerState, toProducerStateRequest, fromProducerStateRequest, toProducerStateResponse, fromProducerStateResponse),
+  readIntactBatches: rpc(proto.clusterMethods.ReadIntactBatches, toReadIntactBatchesRequest, fromReadIntactBatchesRequest, toReadIntactBatchesResponse, fromReadIntactBatchesResponse),
   healthFindings: rpc(proto.clusterMethods.HealthFindings, toHealthFindingsRequest, fromHealthFindingsRequest, toHealthFindingsResponse, fromHealthFindingsResponse),
   nodeDetails: rpc(proto.clusterMethods.NodeDetails, toNodeDetailsRequest, fromNodeDetailsRequest, toNodeDetailsResponse, fromNodeDetailsResponse),
   brokerSample: rpc(proto.clusterMethods.BrokerSample, toBrokerSampleRequest, fromBrokerSampleRequest, toBrokerSampleResponse, fromBrokerSampleResponse),
@@ -8430,6 +8432,60 @@ return {
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
   leaderEpoch: value.leaderEpoch,
   offset: value.offset,
+};
+}
+
+export type ReadIntactBatchesResponse = {
+  readonly copies: readonly Uint8Array[];
+  readonly cleanedOffset: Offset;
+  readonly targetOffset: Offset;
+};
+export type ReadIntactBatchesResponseInput = {
+  readonly copies?: readonly Uint8Array[] | undefined;
+  readonly cleanedOffset?: number | undefined;
+  readonly targetOffset?: number | undefined;
+};
+export function toReadIntactBatchesResponse(message: contract.ReadIntactBatchesResponse, bounds: Bounds): ReadIntactBatchesResponse {
+return {
+  copies: withinBound(message.copies, "copies", bounds.copies).map((item) => toBytes(item)),
+  cleanedOffset: toOffset(message.cleanedOffset, "cleaned_offset"),
+  targetOffset: toOffset(message.targetOffset, "target_offset"),
+};
+}
+export function fromReadIntactBatchesResponse(value: ReadIntactBatchesResponseInput): contract.ReadIntactBatchesResponseInput {
+return {
+  copies: value.copies,
+  cleanedOffset: value.cleanedOffset,
+  targetOffset: value.targetOffset,
+};
+}
+
+export type ReadIntactBatchesRequest = {
+  readonly id: PartitionId;
+  readonly fromOffset: Offset;
+  readonly belowOffset: Offset;
+  readonly isQuarantined: boolean;
+};
+export type ReadIntactBatchesRequestInput = {
+  readonly id: PartitionId;
+  readonly fromOffset?: number | undefined;
+  readonly belowOffset?: number | undefined;
+  readonly isQuarantined?: boolean | undefined;
+};
+export function toReadIntactBatchesRequest(message: contract.ReadIntactBatchesRequest, _bounds: Bounds): ReadIntactBatchesRequest {
+return {
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  fromOffset: toOffset(message.fromOffset, "from_offset"),
+  belowOffset: toOffset(message.belowOffset, "below_offset"),
+  isQuarantined: message.isQuarantined,
+};
+}
+export function fromReadIntactBatchesRequest(value: ReadIntactBatchesRequestInput): contract.ReadIntactBatchesRequestInput {
+return {
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  fromOffset: value.fromOffset,
+  belowOffset: value.belowOffset,
+  isQuarantined: value.isQuarantined,
 };
 }
 

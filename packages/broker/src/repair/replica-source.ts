@@ -1,0 +1,67 @@
+// One broker's log, or its quarantined copies, as a source for one repair attempt.
+
+import type { IntactBatchesQuery, IntactCopies } from "@varve/api";
+import type { IntactBatches, OffsetRange, RepairSource } from "@varve/log";
+import { failureOf, type NodeId, type PartitionId } from "@varve/model";
+
+export interface ReplicaSourceOptions {
+  readonly id: PartitionId;
+  readonly nodeId: NodeId;
+  readonly isQuarantined: boolean;
+  /** Rejects after a timeout. */
+  readonly call: (query: IntactBatchesQuery) => Promise<IntactCopies>;
+  readonly isCommitted: RepairSource["isCommitted"];
+  /** Brokers whose call has failed in this attempt, and which are not asked again. Shared by its sources. */
+  readonly failed: Set<NodeId>;
+}
+
+export class ReplicaSource implements RepairSource {
+  readonly nodeId: NodeId;
+  readonly isQuarantined: boolean;
+  readonly isCommitted: RepairSource["isCommitted"];
+  /** Why it did not help, unless it merely lacks the range. */
+  problem: string | undefined;
+  /** Whether it may have batches that it could not supply. */
+  mayHaveMore = false;
+  /** Whether it runs a release that cannot supply batches. */
+  isOlderRelease = false;
+  /** Whether it has responded with batches. */
+  hasBatches = false;
+  readonly #options: ReplicaSourceOptions;
+  /** Which of several quarantined copies to offer. It advances when the log rejects one. */
+  #copy = 0;
+
+  constructor(options: ReplicaSourceOptions) {
+    this.#options = options;
+    this.nodeId = options.nodeId;
+    this.isQuarantined = options.isQuarantined;
+    this.isCommitted = options.isCommitted;
+  }
+
+  async read({ from, below }: OffsetRange): Promise<IntactBatches | undefined> {
+    const { id, nodeId, isQuarantined, call, failed } = this.#options;
+    if (failed.has(nodeId)) return undefined;
+    try {
+      const { copies, ...cleaning } = await call({ id, fromOffset: from, belowOffset: below, isQuarantined });
+      const batches = copies[this.#copy % copies.length];
+      this.hasBatches ||= batches !== undefined;
+      return batches && { ...cleaning, batches };
+    } catch (error) {
+      const { code, message } = failureOf(error);
+      // One bad sector says nothing about the broker's other ranges.
+      if (code !== "KAFKA_STORAGE_ERROR") failed.add(nodeId);
+      this.mayHaveMore = true;
+      this.isOlderRelease = code === "UNSUPPORTED_VERSION";
+      this.problem = this.isOlderRelease
+        ? `broker ${nodeId} runs an older release, and can supply records once it is upgraded`
+        : `broker ${nodeId} could not be read: ${message}`;
+      return undefined;
+    }
+  }
+
+  onRejected(problem: string, isTemporary: boolean): void {
+    this.#copy += 1;
+    this.mayHaveMore ||= isTemporary;
+    this.problem = `the ${this.isQuarantined ? "quarantined " : ""}copy on broker ${this.nodeId} is not used, since ${problem}`;
+  }
+}
