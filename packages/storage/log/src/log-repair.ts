@@ -1,7 +1,6 @@
 // What repair needs from other replicas, and what it reports. Rules: docs/internals/repair.md.
 
 import type { Offset } from "@varve/model";
-import type { CleaningProgress } from "./log.ts";
 
 export interface OffsetRange {
   readonly from: Offset;
@@ -9,9 +8,12 @@ export interface OffsetRange {
 }
 
 /** Consecutive batches of another copy of the log, and how far that copy was compacted before the read. */
-export interface IntactBatches extends CleaningProgress {
+export interface IntactBatches {
   /** The first ones that overlap the requested range; empty if the copy has none intact. */
   readonly batches: Uint8Array;
+  /** See `CleaningProgress`. */
+  readonly cleanedOffset: Offset;
+  readonly targetOffset: Offset;
 }
 
 export interface RepairSource {

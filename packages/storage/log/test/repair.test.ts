@@ -84,6 +84,17 @@ test("missing segments are restored around a batch that no source has", async ()
   await withLog(host, plain, async (log) => expect(await recordsOf(log)).toEqual(recordsIn(batches)));
 });
 
+test("deleted records need no source, even if their range reaches past the log start", async () => {
+  const { host, batches, flip } = await stored(20);
+  await withLog(host, plain, (log) => log.raiseLogStart(at(2)));
+  for (const batch of [1, 2]) flip(batch);
+  await withLog(host, plain, async (log) => {
+    await repair(log, sourceOf(batches.slice(2)));
+    expect(await recordsOf(log)).toEqual(recordsIn(batches.slice(2)));
+    expect(log.isCorrupt).toBe(false);
+  });
+});
+
 test.each([
   ["is corrupt", (batch: Uint8Array) => batch.with(65, 0xff), /CRC|checksum/i],
   ["is of another leader epoch", (batch: Uint8Array) => batch.with(15, 7), /leader epoch 7, expected 0/],

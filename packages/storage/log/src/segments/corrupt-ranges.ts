@@ -22,8 +22,9 @@ export class CorruptRanges {
     return this.#ranges;
   }
 
-  get isEmpty(): boolean {
-    return this.#ranges.length === 0 && !this.unreadableEnd.isPersistent;
+  /** Whether any offset from `start` on is affected. A read can also pass corrupt batches below it. */
+  reaches(start: number): boolean {
+    return this.#ranges.some(({ resumeAt }) => resumeAt > start) || this.unreadableEnd.isPersistent;
   }
 
   at(offset: number): CorruptRange | undefined {

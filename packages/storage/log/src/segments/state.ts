@@ -153,7 +153,7 @@ export class LogState {
   }
 
   get isCorrupt(): boolean {
-    return !this.corruption.isEmpty || (this.lostFrom !== undefined && this.lostFrom >= this.logStart);
+    return this.corruption.reaches(this.logStart) || (this.lostFrom !== undefined && this.lostFrom >= this.logStart);
   }
 
   /** All segments, in offset order. */
