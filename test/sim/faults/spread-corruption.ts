@@ -1,5 +1,5 @@
-// Corrupts a different batch of one segment on every replica of a partition, so that each record
-// stays intact somewhere, and checks that none of them is lost (S5).
+// Corrupts neighbouring batches on every replica of a partition, so that each stays intact on exactly
+// one replica, and checks that none of them is lost (S5).
 
 import { type PartitionId, partitionKey } from "@varve/model";
 import type { Random } from "@varve/sim";
@@ -19,7 +19,7 @@ export type Holders = ReadonlyMap<SupervisedServer, unknown>;
 
 /**
  * @param segmentsOf the paths of a server's segments of this partition that may be corrupted.
- * @returns one flip per replica; none unless all of them store the same run of batches there.
+ * @returns no flips unless all replicas store the same run of batches there.
  */
 export function planSpread(
   replicas: readonly SupervisedServer[],
@@ -46,7 +46,8 @@ export function planSpread(
   const shared = [...places[0]!.keys()].filter((key) => places.every((found) => found.has(key)));
   if (shared.length < replicas.length) return [];
   const first = random.below(shared.length - replicas.length + 1);
-  return places.map((found, at) => found.get(shared[first + at]!)!);
+  const chosen = shared.slice(first, first + replicas.length);
+  return places.flatMap((found, at) => chosen.toSpliced(at, 1).map((key) => found.get(key)!));
 }
 
 /** Call after the leader has read its whole log. @returns the violation, if there is one. */
