@@ -154,7 +154,11 @@ securityContext:
 podLabels: {}
 podAnnotations: {}
 serviceAnnotations: {}
-# As for AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY from a Secret, which remote.storage.url needs.
+# As for eks.amazonaws.com/role-arn, which gives the pods a role for remote.storage.url.
+serviceAccountAnnotations: {}
+# Sidecars, which can share extraVolumes with the node. Their securityContext defaults to its own.
+extraContainers: []
+# As for AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY from a Secret, if the pods have no role.
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []

@@ -4,6 +4,9 @@ metadata:
   name: {{ include "varve.name" . }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "varve.labels" . | nindent 4 }}
+  {{- with .Values.serviceAccountAnnotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 automountServiceAccountToken: false
 {{- if include "varve.readsNode" . }}
 {{- /* These have no namespace, so their name keeps apart the releases of different namespaces. */}}

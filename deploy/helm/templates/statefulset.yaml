@@ -144,6 +144,11 @@ spec:
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
+        {{- range .Values.extraContainers }}
+        {{- $sidecar := deepCopy . }}
+        {{- if not (hasKey . "securityContext") }}{{ $_ := set $sidecar "securityContext" $.Values.securityContext }}{{ end }}
+        {{- list $sidecar | toYaml | nindent 8 }}
+        {{- end }}
 
       volumes:
         - { name: chart, configMap: { name: {{ $name }}-configure } }

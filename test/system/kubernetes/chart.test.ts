@@ -123,6 +123,8 @@ const combinations = [
       },
       podLabels: { team: "data" },
       extraEnv: [{ name: "TZ", value: "UTC" }],
+      serviceAccountAnnotations: { "eks.amazonaws.com/role-arn": "arn:aws:iam::111122223333:role/varve" },
+      extraContainers: [{ name: "keys", image: "example.com/keys:1" }],
       extraVolumes: [{ name: "jwks", configMap: { name: "jwks" } }],
       extraVolumeMounts: [{ name: "jwks", mountPath: "/etc/jwks" }],
     },
