@@ -9,9 +9,21 @@ catalogs:
     '@arethetypeswrong/core':
       specifier: 0.18.5
       version: 0.18.5
+    '@aws-sdk/client-s3':
+      specifier: 3.1193.0
+      version: 3.1193.0
     '@aws-sdk/client-sqs':
       specifier: 3.1193.0
       version: 3.1193.0
+    '@aws-sdk/credential-provider-http':
+      specifier: 3.973.2
+      version: 3.973.2
+    '@aws-sdk/credential-provider-ini':
+      specifier: 3.974.2
+      version: 3.974.2
+    '@aws-sdk/credential-provider-web-identity':
+      specifier: 3.973.2
+      version: 3.973.2
     '@biomejs/biome':
       specifier: 2.6.8
       version: 2.6.8
@@ -60,6 +72,9 @@ catalogs:
     '@platformatic/kafka':
       specifier: 2.12.1
       version: 2.12.1
+    '@smithy/node-http-handler':
+      specifier: 4.14.2
+      version: 4.14.2
     '@smithy/signature-v4':
       specifier: 5.7.6
       version: 5.7.6
@@ -117,6 +132,12 @@ catalogs:
     hdr-histogram-js:
       specifier: 3.0.1
       version: 3.0.1
+    http-proxy-agent:
+      specifier: 7.0.2
+      version: 7.0.2
+    https-proxy-agent:
+      specifier: 7.0.6
+      version: 7.0.6
     ioredis:
       specifier: 6.2.0
       version: 6.2.0
@@ -227,6 +248,18 @@ importers:
 
   .:
     dependencies:
+      '@aws-sdk/client-s3':
+        specifier: 3.1193.0
+        version: 3.1193.0
+      '@aws-sdk/credential-provider-http':
+        specifier: 3.973.2
+        version: 3.973.2
+      '@aws-sdk/credential-provider-ini':
+        specifier: 3.974.2
+        version: 3.974.2
+      '@aws-sdk/credential-provider-web-identity':
+        specifier: 3.973.2
+        version: 3.973.2
       '@fastify/swagger':
         specifier: 9.9.5
         version: 9.9.5(supports-color@7.2.0)
@@ -248,12 +281,12 @@ importers:
       '@peculiar/x509':
         specifier: 3.1.0
         version: 3.1.0(@peculiar/asn1-schema@3.1.1(asn1js@4.1.0))(asn1js@4.1.0)
+      '@smithy/node-http-handler':
+        specifier: 4.14.2
+        version: 4.14.2
       ajv:
         specifier: 8.20.0
         version: 8.20.0
-      aws4fetch:
-        specifier: 1.0.20
-        version: 1.0.20
       commander:
         specifier: 15.1.0
         version: 15.1.0
@@ -269,6 +302,12 @@ importers:
       hdr-histogram-js:
         specifier: 3.0.1
         version: 3.0.1
+      http-proxy-agent:
+        specifier: 7.0.2
+        version: 7.0.2(supports-color@7.2.0)
+      https-proxy-agent:
+        specifier: 7.0.6
+        version: 7.0.6(supports-color@7.2.0)
       jose:
         specifier: 6.3.1
         version: 6.3.1
@@ -1245,6 +1284,21 @@ importers:
 
   packages/server:
     dependencies:
+      '@aws-sdk/client-s3':
+        specifier: 'catalog:'
+        version: 3.1193.0
+      '@aws-sdk/credential-provider-http':
+        specifier: 'catalog:'
+        version: 3.973.2
+      '@aws-sdk/credential-provider-ini':
+        specifier: 'catalog:'
+        version: 3.974.2
+      '@aws-sdk/credential-provider-web-identity':
+        specifier: 'catalog:'
+        version: 3.973.2
+      '@smithy/node-http-handler':
+        specifier: 'catalog:'
+        version: 4.14.2
       '@varve/api':
         specifier: workspace:*
         version: link:../base/api
@@ -1320,12 +1374,15 @@ importers:
       '@varve/transport-kafka':
         specifier: workspace:*
         version: link:../transports/kafka
-      aws4fetch:
-        specifier: 'catalog:'
-        version: 1.0.20
       croner:
         specifier: 'catalog:'
         version: 11.2.0
+      http-proxy-agent:
+        specifier: 'catalog:'
+        version: 7.0.2(supports-color@7.2.0)
+      https-proxy-agent:
+        specifier: 'catalog:'
+        version: 7.0.6(supports-color@7.2.0)
 
   packages/storage/log:
     dependencies:
@@ -1775,8 +1832,16 @@ packages:
   '@assemblyscript/loader@0.19.23':
     resolution: {integrity: sha512-ulkCYfFbYj01ie1MDOyxv2F6SpRN1TOj7fQxbP07D6HmeR+gr2JLSmINKjga2emB+b1L2KGrFKBTc+e00p54nw==}
 
+  '@aws-sdk/checksums@3.1003.0':
+    resolution: {integrity: sha512-W8qHobioYECJiH7Z6VvkFhkvpFKvN0Uup4MMYvSdWypZvHyd2bmeRwjpI/UWPHOUbYgU6RzoW39pr5YTkloj5Q==}
+    engines: {node: '>=20.0.0'}
+
   '@aws-sdk/client-kms@3.1184.0':
     resolution: {integrity: sha512-SrSUHlbtZ4WPEhNFGjb6hpd45NypXFSrbUdjgo7Ow4Wa9hrCVibT0SuRrAjE5qAg3m76W2xZUpur8JElAwphZg==}
+    engines: {node: '>=20.0.0'}
+
+  '@aws-sdk/client-s3@3.1193.0':
+    resolution: {integrity: sha512-20RFw8yXwo0+jFmVB9fXN1geoTc1opIfKeFRl5afZExAp7hYO8MHw4cW4F8UcQfWMD7kUXy2pXRf8qHzpqEcOg==}
     engines: {node: '>=20.0.0'}
 
   '@aws-sdk/client-sqs@3.1193.0':
@@ -1825,6 +1890,10 @@ packages:
 
   '@aws-sdk/credential-providers@3.1197.0':
     resolution: {integrity: sha512-1hV0dhpozwwdNm5apDO/So899rpMSL+929SnWuIINroZakwR+qLcrjRfvw1tQGK1acypQ0XMIA+Qhawf4xp5Bg==}
+    engines: {node: '>=20.0.0'}
+
+  '@aws-sdk/middleware-sdk-s3@3.972.98':
+    resolution: {integrity: sha512-EQoNB4sJF5Wst/fPVLP3yct/p/DjpAi2VuqiNTT++XaXT+B1qRRnmx8xHvqaE7pWNnMe/mOnsVCxBhnBevJlZA==}
     engines: {node: '>=20.0.0'}
 
   '@aws-sdk/middleware-sdk-sqs@3.972.54':
@@ -5074,10 +5143,32 @@ snapshots:
 
   '@assemblyscript/loader@0.19.23': {}
 
+  '@aws-sdk/checksums@3.1003.0':
+    dependencies:
+      '@aws-sdk/core': 3.982.2
+      '@aws-sdk/types': 3.975.2
+      '@smithy/core': 3.43.3
+      '@smithy/types': 4.21.0
+      tslib: 2.9.1
+
   '@aws-sdk/client-kms@3.1184.0':
     dependencies:
       '@aws-sdk/core': 3.982.2
       '@aws-sdk/credential-provider-node': 3.973.2
+      '@aws-sdk/types': 3.975.2
+      '@smithy/core': 3.43.3
+      '@smithy/fetch-http-handler': 5.8.1
+      '@smithy/node-http-handler': 4.14.2
+      '@smithy/types': 4.21.0
+      tslib: 2.9.1
+
+  '@aws-sdk/client-s3@3.1193.0':
+    dependencies:
+      '@aws-sdk/checksums': 3.1003.0
+      '@aws-sdk/core': 3.982.2
+      '@aws-sdk/credential-provider-node': 3.973.2
+      '@aws-sdk/middleware-sdk-s3': 3.972.98
+      '@aws-sdk/signature-v4-multi-region': 3.996.53
       '@aws-sdk/types': 3.975.2
       '@smithy/core': 3.43.3
       '@smithy/fetch-http-handler': 5.8.1
@@ -5218,6 +5309,15 @@ snapshots:
       '@aws-sdk/types': 3.975.2
       '@smithy/core': 3.43.3
       '@smithy/credential-provider-imds': 4.6.0
+      '@smithy/types': 4.21.0
+      tslib: 2.9.1
+
+  '@aws-sdk/middleware-sdk-s3@3.972.98':
+    dependencies:
+      '@aws-sdk/core': 3.982.2
+      '@aws-sdk/signature-v4-multi-region': 3.996.53
+      '@aws-sdk/types': 3.975.2
+      '@smithy/core': 3.43.3
       '@smithy/types': 4.21.0
       tslib: 2.9.1
 

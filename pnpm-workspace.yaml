@@ -8,7 +8,11 @@ packages:
 # repeat the versions, because npm reads them when it installs from a git URL.
 catalog:
   "@arethetypeswrong/core": 0.18.5
+  "@aws-sdk/client-s3": 3.1193.0
   "@aws-sdk/client-sqs": 3.1193.0
+  "@aws-sdk/credential-provider-http": 3.973.2
+  "@aws-sdk/credential-provider-ini": 3.974.2
+  "@aws-sdk/credential-provider-web-identity": 3.973.2
   "@biomejs/biome": 2.6.8
   "@bufbuild/protobuf": 2.17.0
   "@confluentinc/schemaregistry": 1.10.1
@@ -25,6 +29,7 @@ catalog:
   "@opentelemetry/sdk-trace-node": 2.12.2
   "@peculiar/x509": 3.1.0
   "@platformatic/kafka": 2.12.1
+  "@smithy/node-http-handler": 4.14.2
   "@smithy/signature-v4": 5.7.6
   "@socket.io/redis-adapter": 8.3.0
   "@stomp/stompjs": 7.5.0
@@ -44,6 +49,8 @@ catalog:
   fast-check: 4.10.2
   fastify: 5.12.10
   hdr-histogram-js: 3.0.1
+  http-proxy-agent: 7.0.2
+  https-proxy-agent: 7.0.6
   ioredis: 6.2.0
   jose: 6.3.1
   kafkajs: 2.2.4

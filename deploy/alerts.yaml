@@ -173,6 +173,32 @@ groups:
           summary: "{{ $labels.instance }} keeps expired records for a queue's unfinished jobs"
           description: "`varve cluster health` names the queue. Run its workers, or purge or delete it."
 
+  - name: varve-tiered-storage
+    rules:
+      - alert: VarveRemoteStorageFailing
+        expr: varve_remote_failing_partitions > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} partitions on {{ $labels.instance }} cannot use the object store"
+          description: Their records stay on disk meanwhile. `varve cluster health` has the store's error.
+
+      - alert: VarveRemoteUploadsBehind
+        expr: min_over_time(varve_remote_pending_bytes[30m]) > 0 and delta(varve_remote_pending_bytes[30m]) >= 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has a backlog of uploads that does not shrink"
+          description: Check the object store's speed, and look for a transaction that stays open.
+
+      - alert: VarveRemoteSegmentCorrupt
+        expr: max_over_time(varve_remote_corrupt_partitions[15m]) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: Partitions on {{ $labels.instance }} have missing or corrupt objects
+          description: "`varve cluster health` names them. Put them back from a version or replica of the bucket."
+
   - name: varve-security
     rules:
       - alert: VarveCertificateExpiresSoon

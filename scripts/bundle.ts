@@ -30,8 +30,9 @@ const chunks = [
   { name: "http2", test: /\/transports\/grpc\/src\/node\/(?!grpc-js\/|network\.ts)/, priority: 4 },
   { name: "grpc", test: /\/(?:@grpc\/grpc-js|transports\/grpc\/src\/node)\//, priority: 3 },
   {
+    // Without the object stores, which would bring AWS's client to every node.
     name: "server",
-    test: /\/packages\/(?:cluster\/(?:metadata|partition)|storage|controller|broker|server)\//,
+    test: /\/packages\/(?:cluster\/(?:metadata|partition)|storage|controller|broker|server(?!\/src\/node\/object-store))\//,
     priority: 2,
   },
   {

@@ -28,6 +28,8 @@ const commandChunks = [
   {
     name: "server",
     test: /\/packages\/(?:cluster\/(?:raft|metadata|partition)|storage|controller|broker|server)\//,
+    // They would make every node load AWS's client.
+    except: /\/server\/src\/node\/object-store\//,
     priority: 2,
   },
   {

@@ -38,6 +38,14 @@ test("a listing continues on the next page", { timeout: 600_000 }, async () => {
   expect(listed.sort()).toEqual(keys.sort());
 });
 
+test("a multipart upload is confirmed by its checksum", { timeout: 600_000 }, async () => {
+  const store = await emptyStore();
+  const bytes = new Uint8Array(20_000_000).map((_, at) => at % 251);
+  expect(await store.put("large", bodyOf(bytes))).toEqual({ isConfirmed: true });
+  expect(await store.put("small", bodyOf(bytes.subarray(0, 9)))).toEqual({ isConfirmed: true });
+  expect(Buffer.compare(await store.get("large", 0, bytes.length), bytes)).toBe(0);
+});
+
 test("a wrong secret or bucket is an outage", async () => {
   const denied = await emptyStore(bucket, { AWS_SECRET_ACCESS_KEY: "wrong" });
   await expect(denied.put("a", bodyOf(new Uint8Array(9)))).rejects.toThrow("403 SignatureDoesNotMatch");

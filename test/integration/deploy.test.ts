@@ -7,6 +7,7 @@ import type { IncomingMessage } from "node:http";
 import { get } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import { pathToFileURL } from "node:url";
 import { readSettingsFile } from "@varve/cli";
 import { protocolNames, protocols } from "@varve/model";
 import { exitCodes, loadServerConfig } from "@varve/server";
@@ -158,7 +159,9 @@ test("the systemd unit restarts a node only after exits that need no operator", 
 test("a secure node exports every metric that the alert rules and the dashboard name", async () => {
   // Only a node with a gateway has the subject bus and its metrics.
   const [listener] = await freeAddresses(1);
-  await using cluster = await SecureCluster.start({ settings: { "nats.listener": listener! } });
+  // Those of tiered storage need a store, which a node without a tiered topic never opens.
+  const settings = { "nats.listener": listener!, "remote.storage.url": pathToFileURL(pathOf("unused-store")).href };
+  await using cluster = await SecureCluster.start({ settings });
   const options = { ca: cluster.pki.authority.cert, auth: `${admin.username}:${admin.password}`, agent: false };
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     get(`https://${cluster.nodes[0]!.httpAddress}/metrics`, options, resolve).on("error", reject);

@@ -100,9 +100,14 @@ pulsar.listener: {}
 redis.listener: {}
 registry.listener: {}
 remote.storage.addressing: {"pattern":"^(auto|path|virtual)$","form":"one of auto, path, virtual"}
+remote.storage.class: {}
 remote.storage.credentials.file: {}
+remote.storage.encryption: {"pattern":"^(default|AES256|aws:kms|aws:kms:dsse)$","form":"one of default, AES256, aws:kms, aws:kms:dsse"}
 remote.storage.endpoint: {}
 remote.storage.instance.metadata.url: {}
+remote.storage.kms.key.id: {}
+remote.storage.part.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"5242880","max":"2147483648"}
+remote.storage.proxy.url: {}
 remote.storage.region: {}
 remote.storage.url: {}
 replica.alter.log.dirs.io.max.bytes.per.second: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"0","max":"9223372036854775807"}

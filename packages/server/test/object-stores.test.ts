@@ -9,13 +9,15 @@ import { objectStoreContract } from "@varve/runtime/contract";
 import { nodeClock } from "@varve/runtime/node";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { objectStoreProblems } from "../src/config/object-store.ts";
+import { CredentialCache } from "../src/node/object-store/credential-cache.ts";
 import { DirectoryStore } from "../src/node/object-store/directory-store.ts";
-import { bucketUrlOf, openObjectStore } from "../src/node/object-store/open.ts";
+import { openObjectStore } from "../src/node/object-store/open.ts";
+import { bucketUrlOf } from "../src/node/object-store/open-s3.ts";
 import { S3Store } from "../src/node/object-store/s3-store.ts";
 import { type FakeS3, startFakeS3 } from "./fake-s3.ts";
 
 const body = bodyOf(Uint8Array.of(1, 2, 3));
-const keys = { AWS_ACCESS_KEY_ID: "env-id", AWS_SECRET_ACCESS_KEY: "hunter2" };
+const keys = { AWS_ACCESS_KEY_ID: "env-id", AWS_SECRET_ACCESS_KEY: "hunter2", AWS_EC2_METADATA_DISABLED: "true" };
 
 function temporaryDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), "varve-objects-"));
@@ -28,9 +30,11 @@ function directoryStore(parent: string): DirectoryStore {
 }
 
 function s3Store({ endpoint }: FakeS3, bucket = "bucket", idleMsMax = 60_000): S3Store {
-  const credentials = async () => ({ accessKeyId: "id", secretAccessKey: "hunter2" });
+  const credentials = new CredentialCache(async () => ({ accessKeyId: "id", secretAccessKey: "hunter2" }));
   const bucketUrl = new URL(`${endpoint}/${bucket}/`);
-  return new S3Store({ bucket, prefix: "p/", bucketUrl, region: "r", credentials, pageObjectsMax: 5, idleMsMax });
+  const upload = { partBytes: 100_000, checksum: "md5", headers: {} } as const;
+  const http = { socketTimeout: idleMsMax };
+  return new S3Store({ bucket, prefix: "p/", bucketUrl, region: "r", credentials, pageObjectsMax: 5, http, upload });
 }
 
 function configOf(settings: Partial<ServerConfig>): ServerConfig {
@@ -121,6 +125,10 @@ describe("settings", () => {
     { "remote.storage.url": "file://host/hunter2" },
     { "remote.storage.endpoint": "https://id:hunter2@127.0.0.1" },
     { "remote.storage.region": "hunter2.example/" },
+    { "remote.storage.proxy.url": "http://id:hunter2@127.0.0.1" },
+    { "remote.storage.kms.key.id": "hunter2" },
+    { "remote.storage.class": "GLACIER" },
+    { "remote.storage.class": "STANDARD_IA", "remote.storage.url": "file:///hunter2" },
   ])("%j is rejected without being quoted", (settings) => {
     expect(objectStoreProblems(configOf(settings))).toEqual([expect.not.stringContaining("hunter2")]);
   });
@@ -145,7 +153,8 @@ describe("settings", () => {
     expect(await signerOf({ "remote.storage.credentials.file": file }, keys)).toBe("default-id");
     expect(await signerOf({}, { ...keys, AWS_SHARED_CREDENTIALS_FILE: file })).toBe("env-id");
     expect(await signerOf({}, { AWS_SHARED_CREDENTIALS_FILE: file, AWS_PROFILE: "other" })).toBe("other-id");
-    await expect(signerOf({}, { AWS_SHARED_CREDENTIALS_FILE: `${file}.none` })).rejects.toThrow("needs S3 credentials");
+    const missing = { AWS_SHARED_CREDENTIALS_FILE: `${file}.none`, AWS_CONFIG_FILE: `${file}.none` };
+    await expect(signerOf({}, missing)).rejects.toThrow("needs S3 credentials");
   });
 
   test("an instance's role is read from the configured service, here a mock", async () => {

@@ -14,7 +14,11 @@ export interface ColdCopy {
 
 const storePath = "controller/store";
 
-export async function copyOf({ world }: Pick<SmallCluster, "world">, { node }: SupervisedServer): Promise<ColdCopy> {
+export async function copyOf(
+  { world }: Pick<SmallCluster, "world">,
+  { node, isController }: SupervisedServer,
+): Promise<ColdCopy> {
+  if (!isController) return { files: filesOf(node), metadata: [] };
   const { openStore } = node.boot();
   const read = async () => {
     const store = await openStore(storePath);
@@ -25,7 +29,7 @@ export async function copyOf({ world }: Pick<SmallCluster, "world">, { node }: S
   return { files: filesOf(node), metadata };
 }
 
-function filesOf({ disk }: SimNode): ColdCopy["files"] {
+export function filesOf({ disk }: SimNode): ColdCopy["files"] {
   const copy = new Map<string, Uint8Array | undefined>();
   const visit = (parent: string): void => {
     for (const name of disk.directory(parent).names()) {
@@ -63,6 +67,7 @@ export async function restore(
     }
     for (const [path, bytes] of copy.files) if (bytes === undefined) await disk.syncDirectory(path);
     await disk.syncDirectory("");
+    if (copy.metadata.length === 0) return;
     await (await openStore(storePath)).write(copy.metadata);
   };
   await world.run(write(), 60_000);

@@ -51,7 +51,8 @@ export class BucketChecker {
   #newestManifest(topicId: string, partition: number): { key: string; objects: string[] } | undefined {
     const topic = `${this.#prefix}${topicId}`;
     const keys = [...this.#store.objects.keys()].filter((key) => key.startsWith(`${topic}/manifests/${partition}/`));
-    const key = keys.sort().at(-1);
+    // A put that the store corrupted was not acknowledged to its writer, which must repeat it.
+    const key = keys.sort().findLast((each) => !this.#store.objects.get(each)!.isCorrupt);
     if (key === undefined) return undefined;
     const { segments }: BucketManifest = decodeManifest(key, this.#store.objects.get(key)!.bytes, nodeCompression);
     const objects = segments.flatMap(({ baseOffset, uploadId }) => {

@@ -135,6 +135,6 @@ export function checkLibraryDependencies(project: Project): void {
   for (const name of ["client", "testing", "replay"])
     assert.doesNotMatch(
       readFileSync(project.path(`node_modules/@varve/${name}/package.json`), "utf8"),
-      /"jose"|x509|reflect-metadata/,
+      /"jose"|x509|reflect-metadata|aws-sdk/,
     );
 }

@@ -1,6 +1,6 @@
 // The object store port, which tiered storage uses: an S3 bucket, a directory or a simulated store.
-// Keys are relative to the prefix that the operator configured. Each call makes one attempt; the
-// caller retries, and sets deadlines with the signal. An aborted call throws the signal's reason.
+// Keys are relative to the prefix that the operator configured. The caller retries a call that
+// fails, and sets deadlines with the signal. An aborted call throws the signal's reason.
 
 /** `not-found` is the store's definite response. Every other failure is `unavailable`. */
 export type ObjectStoreErrorKind = "not-found" | "unavailable";
@@ -22,6 +22,13 @@ export interface ObjectBody {
   readonly length: number;
   /** Exactly `length` bytes in all. The store may keep a chunk until `put` settles. */
   readonly chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+  /** A store that buffers chunks calls this while it sends them. */
+  readonly onProgress?: (() => void) | undefined;
+}
+
+export interface PutReceipt {
+  /** Whether the store returned the body's checksum. If not, only reading the object back verifies it. */
+  readonly isConfirmed: boolean;
 }
 
 export interface ListedObject {
@@ -45,7 +52,7 @@ export interface ObjectStore {
    * was aborted may still take effect, even after a later put or delete of the same key.
    * @throws {ObjectStoreError} unavailable; or the error of `body.chunks`, and then nothing is stored.
    */
-  put(key: string, body: ObjectBody, signal?: AbortSignal): Promise<void>;
+  put(key: string, body: ObjectBody, signal?: AbortSignal): Promise<PutReceipt>;
   /**
    * Reads `length` bytes, at least 1, from `position`; fewer at the end of the object, and none past
    * it. The caller owns the result, and must verify it.

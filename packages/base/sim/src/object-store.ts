@@ -9,6 +9,7 @@ import {
   type ObjectPage,
   type ObjectStore,
   ObjectStoreError,
+  type PutReceipt,
   untilAborted,
 } from "@varve/runtime";
 import { type Incarnation, never } from "./incarnation.ts";
@@ -34,6 +35,10 @@ export interface ObjectStoreFaults {
   readonly shortReadRate: number;
   /** One bit of the response is flipped. The object is intact. */
   readonly corruptReadRate: number;
+  /** A put succeeds without effect, perhaps even with the right checksum. */
+  readonly droppedPutRate: number;
+  /** A put succeeds, but stores a flipped bit, and so confirms no checksum. */
+  readonly corruptPutRate: number;
   readonly pageObjectsMax: number;
 }
 
@@ -47,6 +52,8 @@ export const healthyObjectStore: ObjectStoreFaults = {
   lateMsMax: 0,
   shortReadRate: 0,
   corruptReadRate: 0,
+  droppedPutRate: 0,
+  corruptPutRate: 0,
   pageObjectsMax: 1_000,
 };
 
@@ -63,12 +70,16 @@ export function drawObjectStoreFaults(random: Random): ObjectStoreFaults {
     shortReadRate: rate(),
     corruptReadRate: rate(),
     pageObjectsMax: random.pick([7, 1_000]),
+    droppedPutRate: rate(),
+    corruptPutRate: rate(),
   };
 }
 
 export interface SimObject {
   readonly bytes: Uint8Array;
   readonly modifiedMs: number;
+  /** Set if the store corrupted its put. */
+  readonly isCorrupt?: boolean;
 }
 
 export type ObjectOperation = "put" | "get" | "list" | "delete";
@@ -112,8 +123,7 @@ export class SimObjectStore {
         checkObjectKey(key);
         const bytes = await collect(key, body);
         this.#scheduler.trace.event(this.#scheduler.nowMs, "objects.body", incarnation.node, key, hashBytes(bytes));
-        const apply = () => void this.objects.set(key, { bytes, modifiedMs: this.#wallMs() });
-        return send({ operation: "put", key, signal, apply });
+        return send({ operation: "put", key, signal, apply: () => this.#write(key, bytes) });
       },
       get: async (key, position, length, signal) => {
         checkObjectKey(key);
@@ -180,6 +190,25 @@ export class SimObjectStore {
     return (operation === "put" || operation === "delete") && this.#random.chance(lateRate) ? "late" : "served";
   }
 
+  #write(key: string, bytes: Uint8Array): PutReceipt {
+    if (this.#random.chance(this.faults.droppedPutRate)) {
+      this.#scheduler.trace.count("objects.fault.dropped-put");
+      return { isConfirmed: this.#random.chance(0.5) };
+    }
+    const isCorrupt = bytes.length > 0 && this.#random.chance(this.faults.corruptPutRate);
+    if (isCorrupt) {
+      this.#scheduler.trace.count("objects.fault.corrupt-put");
+      this.#flipBit(bytes);
+    }
+    this.objects.set(key, { bytes, modifiedMs: this.#wallMs(), ...(isCorrupt && { isCorrupt }) });
+    return { isConfirmed: !isCorrupt };
+  }
+
+  #flipBit(bytes: Uint8Array): void {
+    const at = this.#random.below(bytes.length);
+    bytes[at] = (bytes[at] ?? 0) ^ (1 << this.#random.below(8));
+  }
+
   #read(key: string, position: number, length: number): Uint8Array | ObjectStoreError {
     const bytes = this.objects.get(key)?.bytes.slice(position, position + length);
     if (bytes === undefined) return new ObjectStoreError("not-found", key, "not found");
@@ -190,8 +219,7 @@ export class SimObjectStore {
     }
     if (this.#random.chance(this.faults.corruptReadRate)) {
       this.#scheduler.trace.count("objects.fault.corrupt-read");
-      const at = this.#random.below(bytes.length);
-      bytes[at] = (bytes[at] ?? 0) ^ (1 << this.#random.below(8));
+      this.#flipBit(bytes);
     }
     return bytes;
   }

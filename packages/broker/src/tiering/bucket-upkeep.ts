@@ -1,31 +1,73 @@
-// Decides when a leader copies its manifest to the bucket, deletes expired segments and looks for leftovers.
+// Decides when a leader copies its manifest to the bucket, deletes expired segments, and lists the
+// bucket to find leftovers and missing objects.
 
 import type { TopicImage } from "@varve/metadata";
-import { collectLeftovers, copyManifest, deleteExpired, indexAfter, type Manifest, type Tier } from "@varve/tiered";
+import type { TopicId } from "@varve/model";
+import {
+  collectLeftovers,
+  copyManifest,
+  deleteExpired,
+  findMissing,
+  Inventory,
+  indexAfter,
+  type Manifest,
+  type RemoteSegment,
+  type Tier,
+  type TopicFacts,
+} from "@varve/tiered";
 import type { TieringContext } from "./context.ts";
 
 /** A put that was given up may land much later, so listings repeat, at doubling intervals. */
 const listingMsMin = 10_000;
-const listingMsMax = 21_600_000;
+const listingMsMax = 3_600_000;
+/** While something is reported, listings repeat at least this often. A check is also good for this long. */
+const recheckMs = 60_000;
+/** Local deletion waits this long for a check, since an outage of the store must not stop it. */
+const checkWaitMsMax = 30_000;
 /** Each copy holds the whole manifest, so a long one is written less often. */
 const copyDelayMsPerSegment = 1;
 
 export class BucketUpkeep {
   /** See `collectLeftovers`. */
   hasUnknownSegments = false;
+  /** See `Archive.keptTopics`. */
+  keptTopics: readonly TopicId[] = [];
   readonly #context: TieringContext;
   readonly #tier: Tier;
   readonly #checkStore: () => Promise<void>;
   #copied: { readonly manifest: Manifest; readonly topic: TopicImage; readonly atMs: number } | undefined;
+  #missing: readonly RemoteSegment[] = [];
+  #checkedMs = Number.NEGATIVE_INFINITY;
+  #checkWantedMs: number | undefined;
   #listingMs = listingMsMin;
   #listingDueMs: number;
 
-  /** @param checkStore throws unless the store is the partition's. */
+  /** @param checkStore see `BucketGate.pass`. */
   constructor(context: TieringContext, tier: Tier, checkStore: () => Promise<void>) {
     this.#context = context;
     this.#tier = tier;
     this.#checkStore = checkStore;
     this.#listingDueMs = context.clock.monotonicMs() + listingMsMin;
+  }
+
+  /** The live segments whose objects the last listing lacked. */
+  get missing(): readonly RemoteSegment[] {
+    const { startOffset } = this.#tier.manifest.current;
+    return this.#missing.filter(({ endOffset }) => endOffset > startOffset);
+  }
+
+  noteUploaded(segment: RemoteSegment): void {
+    this.#missing = this.#missing.filter((other) => other !== segment);
+  }
+
+  /** Whether the upload or a listing has recently shown that a segment exists. If not, a listing starts. */
+  isChecked({ uploadedAtMs }: RemoteSegment): boolean {
+    const { clock } = this.#context;
+    const nowMs = clock.monotonicMs();
+    if (clock.wallMs() - uploadedAtMs < recheckMs || nowMs - this.#checkedMs < recheckMs) return true;
+    this.#checkWantedMs ??= nowMs;
+    this.#listingDueMs = Math.min(this.#listingDueMs, nowMs);
+    return nowMs - this.#checkWantedMs > checkWaitMsMax;
   }
 
   expectLeftovers(): void {
@@ -37,10 +79,8 @@ export class BucketUpkeep {
   async step(): Promise<"more" | undefined> {
     const work = this.#dueWork();
     if (work === undefined) return undefined;
-    await this.#context.cleanups.run(async () => {
-      await this.#checkStore();
-      await work();
-    }, this.#tier.signal);
+    await this.#checkStore();
+    await this.#context.cleanups.run(work, this.#tier.signal);
     return "more";
   }
 
@@ -70,15 +110,33 @@ export class BucketUpkeep {
   }
 
   async #copy(topic: TopicImage): Promise<void> {
-    const config = Object.fromEntries([...topic.configTexts].filter(([key]) => key !== "remote.storage.restore"));
-    const facts = { topicName: topic.name, partitionCount: topic.partitions.size, config };
-    const manifest = await copyManifest(this.#tier, facts);
+    const manifest = await copyManifest(this.#tier, topicFactsOf(topic));
     this.#copied = { manifest, topic, atMs: this.#context.clock.monotonicMs() };
   }
 
   async #collect(): Promise<void> {
-    this.hasUnknownSegments = await collectLeftovers(this.#tier);
-    this.#listingDueMs = this.#context.clock.monotonicMs() + this.#listingMs;
+    const { clock, logger } = this.#context;
+    const tier = this.#tier;
+    const before = tier.manifest.current;
+    const inventory = await Inventory.take(tier, tier.signal);
+    const knownCount = this.missing.length;
+    this.#missing = await findMissing(tier, before, inventory);
+    this.#checkedMs = clock.monotonicMs();
+    this.#checkWantedMs = undefined;
+    const { missing } = this;
+    if (missing.length > knownCount) {
+      const fields = { partition: tier.name, segments: missing.length, firstOffset: missing[0]!.baseOffset };
+      logger.error("remote segments are missing from the object store", fields);
+    }
+    this.keptTopics = await tier.archive.keptTopics(tier.log.id, tier.signal);
+    this.hasUnknownSegments = await collectLeftovers(tier, inventory);
+    const isReported = missing.length > 0 || this.keptTopics.length > 0;
+    this.#listingDueMs = clock.monotonicMs() + Math.min(this.#listingMs, isReported ? recheckMs : listingMsMax);
     this.#listingMs = Math.min(2 * this.#listingMs, listingMsMax);
   }
+}
+
+export function topicFactsOf({ name, partitions, configTexts }: TopicImage): TopicFacts {
+  const config = Object.fromEntries([...configTexts].filter(([key]) => key !== "remote.storage.restore"));
+  return { topicName: name, partitionCount: partitions.size, config };
 }

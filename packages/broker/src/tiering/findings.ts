@@ -6,6 +6,8 @@ import type { RetriedTask } from "./retried-task.ts";
 import type { TieredReplica } from "./tiered-replica.ts";
 
 const checkStore = "check the object store, and remote.storage.url on that broker";
+const putBack =
+  "put the object back, or read past it with --skip-damaged; DeleteRecords also deletes all older records";
 
 /** A partition's most urgent finding, if it has any. */
 export function replicaFinding(nodeId: NodeId, replica: TieredReplica): LocalFinding | undefined {
@@ -27,18 +29,33 @@ export function replicaFinding(nodeId: NodeId, replica: TieredReplica): LocalFin
       resources,
     };
   }
+  if (task?.failure?.code === "CORRUPT_MESSAGE" && task.action.startsWith("upload")) {
+    const next =
+      "the local log is corrupt; start the other replicas so that it is repaired, and check them with `varve partition verify`";
+    return failing(task.action, task.failure, next);
+  }
   if (task?.failure !== undefined)
-    return failing(task.action, task.failure, `${checkStore}; records stay on disk until they are uploaded`);
+    return failing(task.action, task.failure, `${checkStore}; records stay on disk until they are uploaded or expire`);
   if (restoreFailure !== undefined && partition.log.tiering.lacksProducerState)
     return failing("start replicating", restoreFailure);
   if (leader === undefined) return undefined;
   const { readFailure } = leader;
   if (readFailure?.code === "CORRUPT_MESSAGE") {
-    const next =
-      "put the object back, or read past it with --skip-damaged; DeleteRecords also deletes all older records";
-    return { ...failing("read a remote segment", readFailure, next), kind: "remote-segment-corrupt" };
+    return { ...failing("read a remote segment", readFailure, putBack), kind: "remote-segment-corrupt" };
+  }
+  const { missingSegments, keptTopics } = leader;
+  if (missingSegments[0] !== undefined) {
+    const { baseOffset, endOffset, uploadId } = missingSegments[0];
+    const first = `offsets ${baseOffset} to ${endOffset - 1}, upload ${uploadId}`;
+    const what = `${subject} has ${missingSegments.length} remote segments whose objects are missing or truncated; the first has ${first}`;
+    return { kind: "remote-segment-corrupt", severity: "problem", what, next: putBack, resources };
   }
   if (readFailure?.code === "KAFKA_STORAGE_ERROR") return failing("read remote segments", readFailure);
+  if (keptTopics.length > 0) {
+    const what = `${subject} lacks records that were in the bucket, as after the restore of an older backup; they are kept there as topic ${keptTopics.join(", ")}`;
+    const next = `copy them into a new topic with \`varve topic restore ${keptTopics[0]} --as NAME\`, then delete that id's directory from the bucket`;
+    return { kind: "remote-segments-unknown", severity: "warning", what, next, resources };
+  }
   if (leader.hasUnknownSegments) {
     const what = `${subject} has older segments in the bucket that the catalog does not list; they are kept, but not served`;
     const next = "`varve topic restore` can copy them into a new topic";

@@ -14,6 +14,9 @@ export function missingArchive(nodeId: NodeId): Archive {
     writeManifest: reject,
     readManifest: reject,
     list: fail,
+    describe: reject,
+    keep: reject,
+    keptTopics: reject,
     delete: reject,
     deleteTopic: reject,
   };

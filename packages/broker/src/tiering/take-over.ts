@@ -4,16 +4,31 @@
 import { ClusterError } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import { sleep } from "@varve/runtime";
-import { adoptCopied, ClaimedManifest, continuesRemote, restoreProducers, type Tier } from "@varve/tiered";
+import {
+  adoptCopied,
+  ClaimedManifest,
+  continueFromBucket,
+  continuesRemote,
+  restoreProducers,
+  surveyBucket,
+  type Tier,
+} from "@varve/tiered";
+import { attempt } from "../attempt.ts";
+import { logCatchUp } from "./bucket-gate.ts";
 import type { TieringContext } from "./context.ts";
 
 const diskRetryMs = 1_000;
+const surveyMsMax = 5_000;
 
-/** @throws {ClusterError} and can be called again. */
+/**
+ * @param mayBeRestored whether the replica may have just come from a backup.
+ * @throws {ClusterError} and can be called again.
+ */
 export async function takeOver(
   context: TieringContext,
   partition: Partition,
   leaderEpoch: number,
+  mayBeRestored: boolean,
   signal: AbortSignal,
 ): Promise<Tier> {
   const { catalog, archive, clock, entropy, logger } = context;
@@ -30,12 +45,33 @@ export async function takeOver(
     throw new ClusterError("LEADER_NOT_AVAILABLE", problem);
   }
   signal.throwIfAborted();
-  if (!continuesRemote(log, manifest.current)) {
+  const joinRemote = async () => {
+    if (continuesRemote(log, manifest.current)) return;
     const { endOffset } = manifest.current;
     const fields = { partition: name, logEnd: log.logEnd, remoteEnd: endOffset };
     if (log.logEnd > 0) logger.warn("the new leader lacks records that are remote; continuing after them", fields);
     await partition.resetLog(endOffset, leaderEpoch, () => sleep(clock, diskRetryMs));
+  };
+  await joinRemote();
+  if (mayBeRestored) {
+    await catchUp(context, tier);
+    signal.throwIfAborted();
+    await joinRemote();
   }
   await restoreProducers(log, context, signal);
   return tier;
+}
+
+/**
+ * Continues from a bucket that is ahead, before a write can take one of its offsets. If the store does
+ * not respond, the leader starts anyway, and `BucketGate` protects the bucket.
+ */
+async function catchUp(context: TieringContext, tier: Tier): Promise<void> {
+  const { log, clock, signal } = tier;
+  const survey = await attempt(clock, surveyMsMax, signal, (within) => surveyBucket(tier, log.logEnd, within)).catch(
+    (error: unknown) => {
+      if (!(error instanceof ClusterError)) throw error;
+    },
+  );
+  if (survey !== undefined && (await continueFromBucket(tier, survey, true, signal))) logCatchUp(context, tier);
 }

@@ -2,21 +2,26 @@
 // Each is a task of its own, so a store that hangs stops neither retention nor local deletion.
 
 import type { TierSizes } from "@varve/api";
-import { ClusterError, type Failure, type Offset } from "@varve/model";
+import { ClusterError, type Failure, type Offset, type TopicId } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import {
   bytesOf,
-  checkSameStore,
+  indexAfter,
+  LocalCorruptionError,
   liveSegments,
   localRetentionStart,
+  type RemoteSegment,
   type RetentionInput,
   retentionStart,
   skipMissingRecords,
   type Tier,
   TieredHistory,
+  uploadAgain,
+  uploadAround,
   uploadNext,
   withStart,
 } from "@varve/tiered";
+import { BucketGate } from "./bucket-gate.ts";
 import { BucketUpkeep } from "./bucket-upkeep.ts";
 import type { TieringContext } from "./context.ts";
 import { RetriedTask, type RetriedTaskOptions } from "./retried-task.ts";
@@ -35,7 +40,7 @@ export class TierLeader {
   readonly #tier: Tier;
   readonly #upkeep: BucketUpkeep;
   readonly #localDeletion: RetriedTask;
-  #isStoreChecked = false;
+  readonly #gate: BucketGate;
   #retentionDueMs = 0;
   /** When the backlog was last empty, and when it last was empty or shrank. */
   #caughtUpMs: number;
@@ -47,12 +52,14 @@ export class TierLeader {
     this.#partition = partition;
     this.#tier = tier;
     this.history = new TieredHistory(tier, (failure) => this.#noteRead(failure));
-    this.#upkeep = new BucketUpkeep(context, tier, () => this.#checkStore());
+    this.#gate = new BucketGate(context, tier);
+    this.#upkeep = new BucketUpkeep(context, tier, () => this.#gate.pass());
     this.#caughtUpMs = context.clock.monotonicMs();
     this.#progressMs = this.#caughtUpMs;
     this.#localDeletion = new RetriedTask("delete local segments", taskOptions, () => this.#deleteLocal());
     this.tasks = [
       new RetriedTask("upload segments", taskOptions, () => this.#upload()),
+      new RetriedTask("upload missing segments again", taskOptions, () => this.#uploadMissing()),
       new RetriedTask("apply retention", taskOptions, () => this.#retain()),
       this.#localDeletion,
       new RetriedTask("update the bucket", taskOptions, () => this.#upkeep.step()),
@@ -84,6 +91,14 @@ export class TierLeader {
 
   get hasUnknownSegments(): boolean {
     return this.#upkeep.hasUnknownSegments;
+  }
+
+  get keptTopics(): readonly TopicId[] {
+    return this.#upkeep.keptTopics;
+  }
+
+  get missingSegments(): readonly RemoteSegment[] {
+    return this.#upkeep.missing;
   }
 
   get readFailure(): Failure | undefined {
@@ -120,11 +135,6 @@ export class TierLeader {
     else if (this.#readFailure?.failure.code !== "CORRUPT_MESSAGE") this.#readFailure = undefined;
   }
 
-  async #checkStore(): Promise<void> {
-    if (!this.#isStoreChecked) await checkSameStore(this.#tier);
-    this.#isStoreChecked = true;
-  }
-
   async #upload(): Promise<"more" | undefined> {
     const { clock, uploads } = this.#context;
     await skipMissingRecords(this.#tier);
@@ -133,27 +143,57 @@ export class TierLeader {
       this.#progressMs = this.#caughtUpMs;
       return undefined;
     }
-    const segment = await uploads
-      .run(async () => {
-        await this.#checkStore();
-        return uploadNext(this.#tier, this.#leadership.lastStableOffset);
-      }, this.#tier.signal)
+    await this.#gate.pass();
+    const hasUploaded = await uploads
+      .run(() => this.#uploadNext(), this.#tier.signal)
       .catch((error: unknown) => {
         this.#upkeep.expectLeftovers();
         throw error;
       });
-    if (segment === undefined) return undefined;
+    if (!hasUploaded) return undefined;
     this.#progressMs = clock.monotonicMs();
     this.#localDeletion.request();
     return "more";
   }
 
+  async #uploadNext(): Promise<boolean> {
+    const { broker, logger } = this.#context;
+    const { topicId, partition } = this.#partition.id;
+    try {
+      return await uploadNext(this.#tier, this.#leadership.lastStableOffset);
+    } catch (error) {
+      // Another replica may have the range intact, and would delete it once the manifest has passed it.
+      const replicas = broker.metadata.image.topics.get(topicId)?.partitions.get(partition)?.replicas;
+      if (!(error instanceof LocalCorruptionError) || replicas?.length !== 1) throw error;
+      await uploadAround(this.#tier, this.#leadership.lastStableOffset, error);
+      const fields = { partition: this.#tier.name, from: error.from, resumeAt: error.resumeAt, reason: error.message };
+      logger.error("the only replica is corrupt; its remote segments have a gap there", fields);
+      return true;
+    }
+  }
+
+  async #uploadMissing(): Promise<void> {
+    const { uploads, logger } = this.#context;
+    const { name, log, signal } = this.#tier;
+    for (const segment of this.missingSegments.filter(({ baseOffset }) => baseOffset >= log.logStart)) {
+      if (!(await uploads.run(() => uploadAgain(this.#tier, segment), signal))) continue;
+      this.#upkeep.noteUploaded(segment);
+      logger.warn("uploaded a missing remote segment again", { partition: name, baseOffset: segment.baseOffset });
+    }
+  }
+
   /** Followers delete what their leader has deleted. */
   async #deleteLocal(): Promise<"more" | undefined> {
-    const { log } = this.#tier;
+    const { log, manifest } = this.#tier;
+    const { current } = manifest;
     const leadership = this.#leadership;
-    const start = localRetentionStart(this.#retentionInput, log.logStart, leadership.highWatermark);
+    // The disks have the last copy of a missing segment.
+    const held = this.missingSegments.find(({ endOffset }) => endOffset > log.logStart);
+    const limit = Math.min(leadership.highWatermark, Math.max(held?.baseOffset ?? Infinity, current.startOffset));
+    const start = localRetentionStart(this.#retentionInput, log.logStart, limit as Offset);
     if (start <= log.logStart) return undefined;
+    const oldest = current.segments[indexAfter(current, Math.max(log.logStart, current.startOffset))];
+    if (start > current.startOffset && oldest !== undefined && !this.#upkeep.isChecked(oldest)) return undefined;
     await log.raiseLogStart(start);
     leadership.logStartRaised();
     return "more";
@@ -163,10 +203,18 @@ export class TierLeader {
     const { clock, broker, expiryGateOf } = this.#context;
     if (clock.monotonicMs() < this.#retentionDueMs) return;
     const { highWatermark } = this.#leadership;
-    const wanted = retentionStart(this.#retentionInput, { byAge: highWatermark, bySize: highWatermark });
+    const wanted = await this.#retentionStart(highWatermark, highWatermark);
     const gate = expiryGateOf(this.#partition.id);
-    const byAge = Math.min(wanted, (await gate?.(wanted)) ?? wanted);
-    await this.raiseStart(retentionStart(this.#retentionInput, { byAge, bySize: gate?.limitsSize ? byAge : wanted }));
+    const byAge = Math.min(wanted, (await gate?.(wanted)) ?? wanted) as Offset;
+    await this.raiseStart(await this.#retentionStart(byAge, gate?.limitsSize ? byAge : wanted));
     this.#retentionDueMs = clock.monotonicMs() + broker.settings["log.retention.check.interval.ms"];
+  }
+
+  /** Once every remote segment has expired, those that await their upload follow, so that an outage fills no disk. */
+  async #retentionStart(byAge: Offset, bySize: Offset): Promise<Offset> {
+    const input = this.#retentionInput;
+    const start = retentionStart(input, { byAge, bySize });
+    if (indexAfter(input.manifest, start) < input.manifest.segments.length) return start;
+    return Math.max(start, (await this.#tier.log.tiering.expiredEnd(bySize, byAge)) ?? start) as Offset;
   }
 }

@@ -12,6 +12,8 @@ import { TierLeader } from "./tier-leader.ts";
 
 /** The leader may have to scan a whole segment. */
 const producerStateMsMax = 30_000;
+/** The nodes of a restored cluster elect their first leaders within this time. */
+const startupMs = 300_000;
 
 interface Term {
   readonly leaderEpoch: number;
@@ -27,11 +29,13 @@ export class TieredReplica {
   readonly #context: TieringContext;
   readonly #lifetime = new AbortController();
   readonly #roll: RetriedTask;
+  readonly #opened: { readonly atMs: number; readonly logEnd: Offset };
   #term: Term | undefined;
 
   constructor(context: TieringContext, partition: Partition) {
     this.#context = context;
     this.partition = partition;
+    this.#opened = { atMs: context.clock.monotonicMs(), logEnd: partition.log.logEnd };
     const options = this.#taskOptions(this.#lifetime.signal);
     this.#roll = new RetriedTask("roll a segment", options, () => partition.log.tiering.rollIfDue());
     partition.setProducerRestorer((state) => this.#restoreProducers(state));
@@ -67,13 +71,19 @@ export class TieredReplica {
     this.#lifetime.abort(this.#endedError());
   }
 
+  /** A replica that has grown or run for a while is not fresh from a backup, so its failover skips the store. */
+  get #mayBeRestored(): boolean {
+    const { atMs, logEnd } = this.#opened;
+    return this.partition.log.logEnd <= logEnd && this.#context.clock.monotonicMs() - atMs < startupMs;
+  }
+
   #startTerm(leaderEpoch: number): void {
     this.resign();
     const lifetime = new AbortController();
     const { signal } = lifetime;
     const options = this.#taskOptions(signal);
     const start = async () => {
-      const tier = await takeOver(this.#context, this.partition, leaderEpoch, signal);
+      const tier = await takeOver(this.#context, this.partition, leaderEpoch, this.#mayBeRestored, signal);
       signal.throwIfAborted();
       term.leader = new TierLeader(this.#context, this.partition, tier, options);
       this.partition.history = term.leader.history;

@@ -139,5 +139,15 @@ export class Tiering {
       { name: "varve_remote_failing_partitions", help: "Tiered partitions whose background work keeps failing." },
       sum(({ tasks }) => Number(tasks.some(({ failure }) => failure !== undefined))),
     );
+    metrics.gauge(
+      {
+        name: "varve_remote_corrupt_partitions",
+        help: "Tiered partitions led by this broker that have a missing object, or failed to read a corrupt one.",
+      },
+      sum(
+        ({ leader }) =>
+          leader && Number(leader.missingSegments.length > 0 || leader.readFailure?.code === "CORRUPT_MESSAGE"),
+      ),
+    );
   }
 }

@@ -1,7 +1,7 @@
 // Parses and checks the settings that locate the object store. Messages never quote a URL, since a
 // mistaken one may hold a secret.
 
-import type { ServerConfig } from "@varve/model";
+import { type ServerConfig, serverConfigTable } from "@varve/model";
 import { isObjectKey } from "@varve/runtime";
 
 export type StoreLocation =
@@ -10,6 +10,12 @@ export type StoreLocation =
   | { readonly kind: "s3"; readonly bucket: string; readonly prefix: string };
 
 const s3Url = /^s3:\/\/([a-z0-9][a-z0-9._-]{1,253})(?:\/(.*?)\/?)?$/;
+const s3OnlyKeys = [
+  "remote.storage.encryption",
+  "remote.storage.class",
+  "remote.storage.part.bytes",
+  "remote.storage.proxy.url",
+] as const;
 
 /** @returns undefined if `text` is not a valid `remote.storage.url`. */
 export function parseStoreUrl(text: string): StoreLocation | undefined {
@@ -29,7 +35,11 @@ export function objectStoreProblems(config: ServerConfig): string[] {
       "remote.storage.url must be file:///directory, or s3://bucket/prefix with a prefix of letters, digits, _, -, . and /",
     );
   }
-  for (const key of ["remote.storage.endpoint", "remote.storage.instance.metadata.url"] as const) {
+  for (const key of [
+    "remote.storage.endpoint",
+    "remote.storage.instance.metadata.url",
+    "remote.storage.proxy.url",
+  ] as const) {
     if (config[key] !== "" && !/^https?:$/.test(plainUrl(config[key])?.protocol ?? ""))
       problems.push(`${key} must be an http: or https: URL without a user, password or query`);
   }
@@ -37,7 +47,21 @@ export function objectStoreProblems(config: ServerConfig): string[] {
     problems.push("remote.storage.region must be a name such as eu-west-1");
   if (config["remote.storage.credentials.file"] !== "" && config["remote.storage.instance.metadata.url"] !== "")
     problems.push("set only one of remote.storage.credentials.file and remote.storage.instance.metadata.url");
-  return problems;
+  return [...problems, ...uploadProblems(config)];
+}
+
+function uploadProblems(config: ServerConfig): string[] {
+  const problems: string[] = [];
+  const kmsKey = config["remote.storage.kms.key.id"];
+  const storageClass = config["remote.storage.class"];
+  if (kmsKey !== "" && !config["remote.storage.encryption"].startsWith("aws:kms"))
+    problems.push("remote.storage.kms.key.id needs remote.storage.encryption=aws:kms or aws:kms:dsse");
+  if (!/^[!-~]*$/.test(kmsKey)) problems.push("remote.storage.kms.key.id must be a key's id, alias or ARN");
+  if (!/^[A-Z0-9_]*$/.test(storageClass) || storageClass === "GLACIER" || storageClass === "DEEP_ARCHIVE")
+    problems.push("remote.storage.class must be a class whose objects can be read at once, such as STANDARD_IA");
+  if (parseStoreUrl(config["remote.storage.url"])?.kind !== "directory") return problems;
+  const changed = s3OnlyKeys.filter((key) => config[key] !== serverConfigTable[key].default);
+  return [...problems, ...changed.map((key) => `${key} needs an s3: URL in remote.storage.url`)];
 }
 
 /** A region becomes part of a host name. */

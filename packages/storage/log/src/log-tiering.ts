@@ -32,6 +32,12 @@ export interface LogTiering {
   producersAt(offset: Offset): Promise<Uint8Array | undefined>;
   /** The leader epochs of the local records in [from, below). */
   epochsBetween(from: Offset, below: Offset): readonly EpochStart[];
+  /**
+   * The end of the closed segments that are past `retention.ms` or `retention.bytes`, if there are any.
+   * @param below at most the high watermark.
+   * @param keepFrom the first offset that `retention.ms` must not delete.
+   */
+  expiredEnd(below: Offset, keepFrom: Offset): Promise<Offset | undefined>;
   /** Bytes of the closed segments that end after `offset`. */
   closedBytesFrom(offset: Offset): number;
   readonly activeBytes: number;

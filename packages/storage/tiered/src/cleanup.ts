@@ -3,6 +3,7 @@
 
 import { ClusterError } from "@varve/model";
 import type { BucketManifest } from "./contract.ts";
+import type { Inventory } from "./inventory.ts";
 import { indexAfter, isLeftover, isListed, liveSegments, type Manifest, withFirstIndex } from "./manifest.ts";
 import type { Tier } from "./tier.ts";
 
@@ -40,18 +41,19 @@ export async function deleteExpired({ log, manifest, archive, signal }: Tier, co
  * @returns whether the bucket has segments from before the manifest began. The catalog has then lost
  * an earlier manifest, so its copies are kept too.
  */
-export async function collectLeftovers({ log, manifest, archive, signal }: Tier): Promise<boolean> {
-  const olderEpochs: number[] = [];
+export async function collectLeftovers(
+  { log, manifest, archive, signal }: Tier,
+  inventory: Inventory,
+): Promise<boolean> {
   let hasUnknown = false;
-  for await (const object of archive.list(log.id, signal)) {
+  for (const name of inventory.segments) {
     const { current } = manifest;
-    if (object.kind === "manifest") {
-      if (object.leaderEpoch < current.leaderEpoch) olderEpochs.push(object.leaderEpoch);
-    } else if (object.baseOffset < current.originOffset) hasUnknown ||= !isListed(current, object);
-    else if (isLeftover(current, object)) await archive.delete(log.id, object, signal);
+    if (name.baseOffset < current.originOffset) hasUnknown ||= !isListed(current, name);
+    else if (isLeftover(current, name)) await archive.delete(log.id, { kind: "segment", ...name }, signal);
   }
   if (hasUnknown) return true;
-  for (const leaderEpoch of olderEpochs) await archive.delete(log.id, { kind: "manifest", leaderEpoch }, signal);
+  for (const name of inventory.manifests.filter(({ leaderEpoch }) => leaderEpoch < manifest.current.leaderEpoch))
+    await archive.delete(log.id, { ...name, kind: "manifest" }, signal);
   return false;
 }
 
@@ -59,10 +61,9 @@ export async function collectLeftovers({ log, manifest, archive, signal }: Tier)
  * Keeps a leader with another `remote.storage.url` from spreading a partition over two stores.
  * @throws {ClusterError} INVALID_CONFIG if the store has none of the manifest's segments.
  */
-export async function checkSameStore({ name, log, manifest, archive, signal }: Tier): Promise<void> {
-  if (liveSegments(manifest.current).length === 0) return;
-  for await (const object of archive.list(log.id, signal))
-    if (object.kind === "segment" && isListed(manifest.current, object)) return;
+export function checkSameStore({ name, manifest: { current } }: Tier, inventory: Inventory): void {
+  if (liveSegments(current).length === 0) return;
+  if (inventory.segments.some((listed) => isListed(current, listed))) return;
   const problem =
     "the store has none of its remote segments; does remote.storage.url name the same store on every broker?";
   throw new ClusterError("INVALID_CONFIG", `${name}: ${problem}`);

@@ -10,7 +10,7 @@ export type { EpochStart };
 export interface SegmentName {
   /** The first batch holds this offset, and may start below it. */
   readonly baseOffset: Offset;
-  /** Unique per upload attempt, so no object is ever overwritten. At most 32 of `0-9`, `a-z` and `-`. */
+  /** Unique per upload attempt, so no object is replaced by other records. At most 32 of `0-9`, `a-z` and `-`. */
   readonly uploadId: string;
 }
 
@@ -104,10 +104,33 @@ export interface RemoteReader {
   state(id: PartitionId, segment: RemoteSegment, signal: AbortSignal): Promise<SegmentState>;
 }
 
-/** One of a partition's objects. A segment may appear once per object, and need not be complete. */
+/** Manifests sort by these fields. Within an epoch they only grow, so a put that lands late hides no newer one. */
+export type ManifestName = Pick<BucketManifest, "leaderEpoch" | "endOffset" | "startOffset">;
+
+export function compareManifests(one: ManifestName, other: ManifestName): number {
+  return one.leaderEpoch - other.leaderEpoch || one.endOffset - other.endOffset || one.startOffset - other.startOffset;
+}
+
+/** A segment, with both its objects, or a manifest. */
 export type ArchivedObject =
   | ({ readonly kind: "segment" } & SegmentName)
-  | { readonly kind: "manifest"; readonly leaderEpoch: number };
+  | ({ readonly kind: "manifest" } & ManifestName);
+
+/** One of a partition's objects. A segment appears once per object, and need not be complete. */
+export type ListedArchivedObject =
+  | (SegmentName & {
+      readonly kind: "segment";
+      readonly isSidecar: boolean;
+      readonly bytes: number;
+      readonly modifiedMs: number;
+    })
+  | ({ readonly kind: "manifest" } & ManifestName);
+
+export interface KeptHistory {
+  readonly topicId: TopicId;
+  /** It lacks the segments that were missing or corrupt. */
+  readonly copied: readonly RemoteSegment[];
+}
 
 /**
  * One cluster's part of the bucket. Calls throw as those of `RemoteReader`. Deleting what does not
@@ -121,13 +144,20 @@ export type ArchivedObject =
  */
 export interface Archive {
   readonly reader: RemoteReader;
-  /** Writes the data object and its sidecar in bounded memory. Both are durable when it resolves. */
+  /** Writes the data object and its sidecar in bounded memory. Both are durable and verified when it resolves. */
   upload(id: PartitionId, upload: SegmentUpload, signal: AbortSignal): Promise<Pick<RemoteSegment, "maxTimestampMs">>;
+  /** Also deletes the earlier manifests of its epoch. */
   writeManifest(id: PartitionId, manifest: BucketManifest, signal: AbortSignal): Promise<void>;
   /** The manifest of the highest leader epoch, if there is one. */
   readManifest(id: PartitionId, signal: AbortSignal): Promise<BucketManifest | undefined>;
-  /** Skips keys that it does not recognize. */
-  list(id: PartitionId, signal: AbortSignal): AsyncIterable<ArchivedObject>;
+  /** Manifests come first, oldest first. Skips keys that it does not recognize. */
+  list(id: PartitionId, signal: AbortSignal): AsyncIterable<ListedArchivedObject>;
+  /** Reads a segment's manifest entry from its sidecar. */
+  describe(id: PartitionId, name: SegmentName, signal: AbortSignal): Promise<Omit<RemoteSegment, "uploadedAtMs">>;
+  /** Copies at least one segment of the partition to a topic that exists only in the bucket. Safe to repeat. */
+  keep(id: PartitionId, history: BucketManifest, signal: AbortSignal): Promise<KeptHistory>;
+  /** The topics that `keep` has made for the partition. */
+  keptTopics(id: PartitionId, signal: AbortSignal): Promise<readonly TopicId[]>;
   delete(id: PartitionId, object: ArchivedObject, signal: AbortSignal): Promise<void>;
   /** Deletes all objects of a topic, manifests first. */
   deleteTopic(topicId: TopicId, signal: AbortSignal): Promise<void>;

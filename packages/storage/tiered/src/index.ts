@@ -4,11 +4,15 @@ export { type ArchiveOptions, BucketArchive } from "./archive/bucket-archive.ts"
 export { Layout } from "./archive/layout.ts";
 export { decodeManifest, encodeManifest } from "./archive/manifest-codec.ts";
 export type { ArchivePorts } from "./archive/store-client.ts";
+export { surveyBucket } from "./bucket-survey.ts";
 export { ClaimedManifest } from "./claimed-manifest.ts";
 export * from "./cleanup.ts";
 export * from "./continuity.ts";
 export * from "./contract.ts";
+export { Inventory } from "./inventory.ts";
 export { bytesOf, indexAfter, liveSegments, type Manifest, withStart } from "./manifest.ts";
+export * from "./missing-segments.ts";
+export * from "./newer-bucket.ts";
 export * from "./restore/restorer.ts";
 export * from "./retention.ts";
 export type { Tier } from "./tier.ts";

@@ -1,5 +1,5 @@
 // Decides where a tiered partition starts, in all and on disk. Both offsets are ends of remote segments,
-// so retention deletes nothing that is not uploaded, and a new replica finds the producer state it needs.
+// so local retention deletes nothing that is not uploaded, and a new replica finds the producer state it needs.
 
 import { localRetentionOf, type Offset, type TopicConfig } from "@varve/model";
 import { bytesOf, indexAfter, liveSegments, type Manifest } from "./manifest.ts";

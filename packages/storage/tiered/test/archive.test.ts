@@ -21,13 +21,14 @@ test("a replay reads each block once, prefetches across segments, and stays with
   using world = bucketWorld();
   const archive = archiveOf(world, "a");
   const segments = await world.run(fill(archive, 20));
+  const bytesRead = () => world.node("a").ports.metrics.value("varve_object_store_bytes_total", { operation: "get" })!;
+  const verifiedBytes = bytesRead();
   const startMs = world.nowMs;
   expect(isOriginal(await world.run(replay(archive, segments)), 20)).toBe(true);
   const blocks = 20 * 25;
   expect(world.trace.counts.get("objects.get")).toBeLessThan(blocks / 2);
   expect(world.nowMs - startMs).toBeLessThan((blocks * 30) / 10);
-  const read = world.node("a").ports.metrics.value("varve_object_store_bytes_total", { operation: "get" });
-  expect(read).toBeLessThan(1.01 * 20 * segments[0]!.bytes);
+  expect(bytesRead() - verifiedBytes).toBeLessThan(1.01 * 20 * segments[0]!.bytes);
   expect(archive.reader.cachedBytes).toBeLessThanOrEqual(400_000);
 });
 

@@ -29,6 +29,7 @@ type ManagedSetting =
   | `${ProtocolName}.listener`
   | "insecure"
   | `remote.storage.${"url" | "endpoint" | "region" | "addressing" | "instance.metadata.url"}`
+  | `remote.storage.${"encryption" | "kms.key.id" | "class" | "part.bytes" | "proxy.url"}`
   | Extract<keyof ServerConfig, `tls.${string}` | `sasl.oauthbearer.${string}` | `${string}.file`>;
 
 /**

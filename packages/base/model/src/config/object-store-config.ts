@@ -35,7 +35,7 @@ export const objectStoreConfigTable = {
     default: "",
     restart: true,
     about:
-      "S3 keys in the format of ~/.aws/credentials, reloaded every minute. Defaults to AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and then to AWS's own file.",
+      "S3 keys in the format of ~/.aws/credentials, reloaded every minute. Defaults to AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, then to AWS's own files, and then to the role of the pod or task.",
   },
   "remote.storage.instance.metadata.url": {
     type: "text",
@@ -43,6 +43,39 @@ export const objectStoreConfigTable = {
     restart: true,
     about:
       "Take S3 keys from the EC2 instance's role, through the metadata service (IMDSv2) at this URL. If empty, that service is never contacted.",
+  },
+  "remote.storage.encryption": {
+    type: "choice",
+    choices: ["default", "AES256", "aws:kms", "aws:kms:dsse"],
+    default: "default",
+    restart: true,
+    about: "The server-side encryption that S3 uploads ask for. default sends no header, so the bucket's own applies.",
+  },
+  "remote.storage.kms.key.id": {
+    type: "text",
+    default: "",
+    restart: true,
+    about: "The id or ARN of the KMS key, if remote.storage.encryption is aws:kms or aws:kms:dsse.",
+  },
+  "remote.storage.class": {
+    type: "text",
+    default: "",
+    restart: true,
+    about: "The S3 storage class of new objects, such as INTELLIGENT_TIERING. Defaults to the bucket's.",
+  },
+  "remote.storage.part.bytes": {
+    type: "bytes",
+    default: 8_388_608,
+    min: 5_242_880,
+    max: 2_147_483_648,
+    restart: true,
+    about: "Larger objects go to S3 in parts of this size. Each of a broker's four uploads holds two parts in memory.",
+  },
+  "remote.storage.proxy.url": {
+    type: "text",
+    default: "",
+    restart: true,
+    about: "http: or https: URL of an HTTP proxy for requests to S3 and STS. HTTPS_PROXY is not read.",
   },
 } as const;
 objectStoreConfigTable satisfies Table;

@@ -15,6 +15,7 @@ import {
   type ObjectPage,
   type ObjectStore,
   ObjectStoreError,
+  type PutReceipt,
   Semaphore,
   untilAborted,
 } from "@varve/runtime";
@@ -55,7 +56,7 @@ export class DirectoryStore implements ObjectStore {
     this.url = pathToFileURL(options.root).href;
   }
 
-  async put(key: string, body: ObjectBody, signal?: AbortSignal): Promise<void> {
+  async put(key: string, body: ObjectBody, signal?: AbortSignal): Promise<PutReceipt> {
     checkObjectKey(key);
     return this.#operate(key, signal, async (io) => {
       await io(() => this.#checkRoot());
@@ -64,6 +65,7 @@ export class DirectoryStore implements ObjectStore {
       try {
         await this.#write(io, temporary, checkedChunks(key, body));
         await io(() => this.#install(temporary, key));
+        return { isConfirmed: false };
       } catch (error) {
         await this.#threads.run(() => rm(temporary, { force: true })).catch(() => {});
         throw error;

@@ -1,8 +1,13 @@
-// An object store on the S3 API. aws4fetch signs the requests, and Node's HTTP client sends them.
-// A put is one request: a segment has at most 2 GiB, and S3 accepts 5 GiB.
+// An object store on the S3 API, through AWS's client.
 
+import type { Readable } from "node:stream";
 import {
-  checkedChunks,
+  DeleteObjectCommand,
+  GetObjectCommand,
+  ListObjectsV2Command,
+  type ListObjectsV2CommandOutput,
+} from "@aws-sdk/client-s3";
+import {
   checkObjectKey,
   checkObjectPrefix,
   isObjectKey,
@@ -11,100 +16,63 @@ import {
   type ObjectPage,
   type ObjectStore,
   ObjectStoreError,
-  untilAborted,
+  type PutReceipt,
 } from "@varve/runtime";
-import { exchange, type HttpResponse } from "./http-exchange.ts";
-import type { CredentialSource } from "./s3-credentials.ts";
+import { type S3Call, S3Connection, type S3ConnectionOptions, S3Error } from "./s3-connection.ts";
+import { S3Upload, type UploadSettings } from "./s3-upload.ts";
 
-export interface S3StoreOptions {
+export interface S3StoreOptions extends Omit<S3ConnectionOptions, "url"> {
   readonly bucket: string;
   /** Empty, or ends with a slash. */
   readonly prefix: string;
-  /** Ends with a slash. */
-  readonly bucketUrl: URL;
-  readonly region: string;
-  readonly credentials: CredentialSource;
+  readonly upload: UploadSettings;
   readonly pageObjectsMax?: number;
-  readonly idleMsMax?: number;
 }
-
-interface S3Request {
-  readonly method: "GET" | "PUT" | "DELETE";
-  /** For errors. */
-  readonly key: string;
-  readonly url: URL;
-  readonly headers?: Record<string, string>;
-  readonly body?: AsyncIterable<Uint8Array>;
-  readonly responseBytesMax?: number;
-  readonly signal: AbortSignal | undefined;
-}
-
-const listingBytesMax = 4_194_304;
-const signingKeysMax = 16;
 
 export class S3Store implements ObjectStore {
   readonly url: string;
   readonly #options: S3StoreOptions;
-  /** The signer's cache, with an entry per day and secret. */
-  readonly #signingKeys = new Map<string, ArrayBuffer>();
-  #signer: Promise<typeof import("aws4fetch")> | undefined;
+  readonly #connection: S3Connection;
 
   constructor(options: S3StoreOptions) {
     this.#options = options;
     this.url = `s3://${options.bucket}/${options.prefix}`.slice(0, -1);
+    this.#connection = new S3Connection({ ...options, url: this.url });
   }
 
-  async put(key: string, body: ObjectBody, signal?: AbortSignal): Promise<void> {
-    let bodyError: unknown;
-    // The last chunk is held back until the body has ended, so that a failed body stores nothing.
-    async function* chunks(): AsyncGenerator<Uint8Array> {
-      let held: Uint8Array | undefined;
-      try {
-        for await (const chunk of checkedChunks(key, body)) {
-          if (chunk.length === 0) continue;
-          if (held !== undefined) yield held;
-          held = chunk;
-        }
-      } catch (error) {
-        bodyError = error;
-        throw error;
-      }
-      if (held !== undefined) yield held;
-    }
-    const headers = { "content-length": String(body.length), "content-type": "application/octet-stream" };
-    const request = { method: "PUT", key, url: this.#urlOf(key), headers, body: chunks(), signal } as const;
-    const response = await this.#send(request).catch((error: unknown) => {
-      throw bodyError ?? error;
-    });
-    if (response.status !== 200 || errorCodeOf(response) !== undefined) throw this.#failure(key, response);
+  async put(key: string, body: ObjectBody, signal?: AbortSignal): Promise<PutReceipt> {
+    const target = this.#targetOf(key);
+    return new S3Upload({ ...this.#options.upload, connection: this.#connection, key, target, body, signal }).run();
   }
 
   async get(key: string, position: number, length: number, signal?: AbortSignal): Promise<Uint8Array> {
-    const headers = { range: `bytes=${position}-${position + length - 1}` };
-    const url = this.#urlOf(key);
-    const response = await this.#send({ method: "GET", key, url, headers, responseBytesMax: length, signal });
-    const { status, body } = response;
-    if (status === 206 && response.headers["content-range"]?.startsWith(`bytes ${position}-`)) return body;
-    // A server may send a small object whole.
-    if (status === 200) return body.subarray(position);
-    if (status === 416) return new Uint8Array(0);
-    if (isMissingKey(response)) throw new ObjectStoreError("not-found", key, `not found in ${this.url}`);
-    throw this.#failure(key, response);
+    const input = { ...this.#targetOf(key), Range: `bytes=${position}-${position + length - 1}` };
+    const read: S3Call<Uint8Array> = async (client, options) => {
+      const { Body, $metadata } = await client.send(new GetObjectCommand(input), options);
+      // The handler has collected the body in one chunk.
+      const [chunk = Buffer.alloc(0)] = (await (Body as Readable).toArray()) as Buffer[];
+      const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
+      return $metadata.httpStatusCode === 200 ? bytes.subarray(position) : bytes;
+    };
+    try {
+      return await this.#connection.send(key, read, signal);
+    } catch (error) {
+      if (error instanceof S3Error && error.status === 416 && error.code !== undefined) return new Uint8Array(0);
+      throw isMissingKey(error) ? new ObjectStoreError("not-found", key, `not found in ${this.url}`) : error;
+    }
   }
 
   async list(prefix: string, page?: string, signal?: AbortSignal): Promise<ObjectPage> {
-    const { xml, next } = await this.#listPage(prefix, "", page, signal);
+    const { Contents = [], NextContinuationToken: next } = await this.#listPage(prefix, undefined, page, signal);
     const root = this.#options.prefix;
     const objects: ListedObject[] = [];
-    for (const entry of xml.split("<Contents>").slice(1)) {
-      const name = textOf(entry, "Key") ?? "";
+    for (const { Key: name = "", Size: size, LastModified } of Contents) {
       const key = name.slice(root.length);
       // Other programs' objects may have names that no call accepts.
       if (!name.startsWith(root + prefix) || !isObjectKey(key)) continue;
-      const size = Number(textOf(entry, "Size"));
-      const modifiedMs = Date.parse(textOf(entry, "LastModified") ?? "");
-      if (Number.isNaN(size + modifiedMs)) throw this.#unavailable(key, "its listing has no size or date");
-      objects.push({ key, size, modifiedMs });
+      if (size === undefined || LastModified === undefined)
+        throw this.#connection.unavailable(key, "its listing has no size or date");
+      objects.push({ key, size, modifiedMs: LastModified.getTime() });
     }
     return { objects, next };
   }
@@ -114,106 +82,52 @@ export class S3Store implements ObjectStore {
     const names = new Set<string>();
     let page: string | undefined;
     do {
-      const { xml, next } = await this.#listPage(prefix, "&delimiter=%2F", page, signal);
-      for (const entry of xml.split("<CommonPrefixes>").slice(1)) {
-        const path = textOf(entry, "Prefix") ?? "";
+      const { CommonPrefixes = [], NextContinuationToken } = await this.#listPage(prefix, "/", page, signal);
+      for (const { Prefix: path = "" } of CommonPrefixes) {
         const name = path.slice(parent.length, -1);
         if (path.startsWith(parent) && isObjectKey(name)) names.add(name);
       }
-      page = next;
+      page = NextContinuationToken;
     } while (page !== undefined);
     return [...names];
   }
 
   async delete(key: string, signal?: AbortSignal): Promise<void> {
-    const response = await this.#send({ method: "DELETE", key, url: this.#urlOf(key), signal });
-    if (response.status !== 204 && response.status !== 200 && !isMissingKey(response))
-      throw this.#failure(key, response);
+    const target = this.#targetOf(key);
+    const remove: S3Call<unknown> = (client, options) => client.send(new DeleteObjectCommand(target), options);
+    await this.#connection.send(key, remove, signal).catch((error: unknown) => {
+      if (!isMissingKey(error)) throw error;
+    });
   }
 
+  /** The last page has no `NextContinuationToken`. */
   async #listPage(
     prefix: string,
-    delimiter: string,
+    delimiter: string | undefined,
     page: string | undefined,
     signal: AbortSignal | undefined,
-  ): Promise<{ readonly xml: string; readonly next?: string }> {
+  ): Promise<ListObjectsV2CommandOutput> {
     checkObjectPrefix(prefix);
-    const { bucketUrl, prefix: root, pageObjectsMax = 1_000 } = this.#options;
-    const token = page === undefined ? "" : `&continuation-token=${encodeURIComponent(page)}`;
-    const query = `?list-type=2&max-keys=${pageObjectsMax}&prefix=${encodeURIComponent(root + prefix)}${delimiter}${token}`;
-    const url = new URL(query, bucketUrl);
-    const response = await this.#send({ method: "GET", key: prefix, url, responseBytesMax: listingBytesMax, signal });
-    const xml = new TextDecoder().decode(response.body);
-    if (response.status !== 200 || !xml.includes("</ListBucketResult>")) throw this.#failure(prefix, response);
-    if (textOf(xml, "IsTruncated") !== "true") return { xml };
-    const next = textOf(xml, "NextContinuationToken");
-    if (!next || next === page) throw this.#unavailable(prefix, "a truncated listing does not lead to the next page");
-    return { xml, next };
+    const { bucket: Bucket, prefix: root, pageObjectsMax: MaxKeys = 1_000 } = this.#options;
+    const input = { Bucket, MaxKeys, Prefix: root + prefix, Delimiter: delimiter, ContinuationToken: page };
+    const listing = await this.#connection.send(
+      prefix,
+      (client, options) => client.send(new ListObjectsV2Command(input), options),
+      signal,
+    );
+    const { IsTruncated, NextContinuationToken: next } = listing;
+    if (!IsTruncated) return { ...listing, NextContinuationToken: undefined };
+    if (next && next !== page) return listing;
+    throw this.#connection.unavailable(prefix, "a truncated listing does not lead to the next page");
   }
 
-  #urlOf(key: string): URL {
+  #targetOf(key: string): { readonly Bucket: string; readonly Key: string } {
     checkObjectKey(key);
-    return new URL(this.#options.prefix + key, this.#options.bucketUrl);
-  }
-
-  async #send({ key, headers = {}, responseBytesMax = 65_536, ...request }: S3Request): Promise<HttpResponse> {
-    const { region, credentials, idleMsMax = 60_000 } = this.#options;
-    try {
-      this.#signer ??= import("aws4fetch");
-      const { AwsV4Signer } = await this.#signer;
-      const { sessionToken, ...keys } = await untilAborted(credentials(), request.signal);
-      if (this.#signingKeys.size > signingKeysMax) this.#signingKeys.clear();
-      const signed = await new AwsV4Signer({
-        ...keys,
-        ...(sessionToken !== undefined && { sessionToken }),
-        method: request.method,
-        url: request.url.href,
-        headers,
-        service: "s3",
-        region,
-        cache: this.#signingKeys,
-      }).sign();
-      request.signal?.throwIfAborted();
-      return await exchange({ ...request, headers: Object.fromEntries(signed.headers), responseBytesMax, idleMsMax });
-    } catch (error) {
-      request.signal?.throwIfAborted();
-      const { message, code } = error as NodeJS.ErrnoException;
-      throw this.#unavailable(key, message || String(code));
-    }
-  }
-
-  /** Quotes only the error's code, since its body may repeat the signed headers. */
-  #failure(key: string, response: HttpResponse): ObjectStoreError {
-    const { status } = response;
-    const code = errorCodeOf(response);
-    const isRedirect = status >= 300 && status < 400;
-    const advice = isRedirect ? "; redirects are not followed, so check remote.storage.region and the endpoint" : "";
-    return this.#unavailable(key, `status ${status}${code === undefined ? "" : ` ${code}`}${advice}`);
-  }
-
-  #unavailable(key: string, reason: string): ObjectStoreError {
-    return new ObjectStoreError("unavailable", key, `${this.url} is unavailable: ${reason}`);
+    return { Bucket: this.#options.bucket, Key: this.#options.prefix + key };
   }
 }
 
 /** Any other 404, as for a missing bucket or from a proxy, says nothing about the object. */
-function isMissingKey(response: HttpResponse): boolean {
-  return response.status === 404 && errorCodeOf(response) === "NoSuchKey";
-}
-
-function errorCodeOf({ body }: HttpResponse): string | undefined {
-  return /<Code>(\w{1,64})<\/Code>/.exec(new TextDecoder().decode(body.subarray(0, 4_096)))?.[1];
-}
-
-const entities: Readonly<Record<string, string>> = { amp: "&", lt: "<", gt: ">", quot: '"', apos: "'" };
-
-/** The text of the first element with this name. */
-function textOf(xml: string, name: string): string | undefined {
-  return new RegExp(`<${name}>([^<]*)</`)
-    .exec(xml)?.[1]
-    ?.replace(/&(#x?)?(\w{1,6});/g, (whole, radix: string | undefined, code: string) =>
-      radix === undefined
-        ? (entities[code] ?? whole)
-        : String.fromCharCode(Number.parseInt(code, radix === "#" ? 10 : 16)),
-    );
+function isMissingKey(error: unknown): boolean {
+  return error instanceof S3Error && error.status === 404 && error.code === "NoSuchKey";
 }

@@ -43,6 +43,14 @@ export class JournaledTiering implements LogTiering {
     return this.#options.segments.epochsBetween(from, below);
   }
 
+  async expiredEnd(below: Offset, keepFrom: Offset): Promise<Offset | undefined> {
+    const { segments, changes, pins, clock } = this.#options;
+    changes.checkOnline();
+    const closedEnd = Math.min(below, segments.activeBase) as Offset;
+    const find = () => segments.expiredEnd(clock.wallMs(), closedEnd, keepFrom);
+    return changes.handleDiskErrors(() => pins.hold(find), "allow-appends");
+  }
+
   closedBytesFrom(offset: Offset): number {
     return this.#options.segments.closedBytesFrom(offset);
   }

@@ -21,7 +21,7 @@ import type { AdoptedTail, LogPosition, SyncScope, Trusted } from "./position.ts
 import type { ProducerCheck } from "./producers.ts";
 import { producersAt } from "./producers-at.ts";
 import { isOnDiskOnly, readFromMemory, readStored } from "./read.ts";
-import { blocksRetention, deleteBelowStart, hasExpired, retentionStart } from "./retention.ts";
+import { blocksRetention, deleteBelowStart, expiredEnd, hasExpired, retentionStart } from "./retention.ts";
 import { mustRoll, roll } from "./roll.ts";
 import { type ScrubStep, scrubStep } from "./scrub.ts";
 import type { SegmentedLog } from "./segmented-log.ts";
@@ -228,6 +228,10 @@ class DiskSegmentedLog implements SegmentedLog {
 
   epochsBetween(from: Offset, below: Offset): readonly EpochStart[] {
     return epochsBetween(this.#state, from, below);
+  }
+
+  expiredEnd(nowMs: number, below: Offset, keepFrom: Offset): Promise<Offset | undefined> {
+    return expiredEnd(this.#state, nowMs, below, keepFrom);
   }
 
   closedBytesFrom(offset: Offset): number {

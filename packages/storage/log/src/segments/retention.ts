@@ -19,8 +19,18 @@ export async function retentionStart(
   highWatermark: Offset,
   keepFrom: Offset = highWatermark,
 ): Promise<Offset | undefined> {
+  return state.config["remote.storage.enable"] ? undefined : expiredEnd(state, nowMs, highWatermark, keepFrom);
+}
+
+/** The end of the segments that are past `retention.ms` or `retention.bytes`, if there are any. */
+export async function expiredEnd(
+  state: LogState,
+  nowMs: number,
+  highWatermark: Offset,
+  keepFrom: Offset,
+): Promise<Offset | undefined> {
   const { config, generation } = state;
-  if (!config["cleanup.policy"].includes("delete") || config["remote.storage.enable"]) return undefined;
+  if (!config["cleanup.policy"].includes("delete")) return undefined;
   // A limit that no batch fits in keeps nothing.
   const retentionBytes =
     config["retention.bytes"] < batchHeaderBytes ? Math.min(0, config["retention.bytes"]) : config["retention.bytes"];

@@ -182,6 +182,7 @@ export interface SegmentedLog {
   exportSegment(from: Offset, below: Offset): Promise<ExportedSegment | undefined>;
   producersAt(offset: Offset): Promise<Uint8Array | undefined>;
   epochsBetween(from: Offset, below: Offset): readonly EpochStart[];
+  expiredEnd(nowMs: number, below: Offset, keepFrom: Offset): Promise<Offset | undefined>;
   closedBytesFrom(offset: Offset): number;
   isDueForUpload(nowMs: number): boolean;
   readonly lacksProducerState: boolean;

@@ -1,13 +1,23 @@
 // Implements `Archive` on an object store. It writes and deletes only below the cluster's own prefix.
 
 import { invariant, type PartitionId, type TopicId } from "@varve/model";
-import type { Archive, ArchivedObject, BucketManifest, RemoteSegment, SegmentUpload } from "../contract.ts";
+import type {
+  Archive,
+  ArchivedObject,
+  BucketManifest,
+  KeptHistory,
+  ListedArchivedObject,
+  RemoteSegment,
+  SegmentName,
+  SegmentUpload,
+} from "../contract.ts";
 import { BlockIndexer } from "./block-indexer.ts";
 import { BlockReader } from "./block-reader.ts";
 import { ClusterView } from "./cluster-view.ts";
+import { keepHistory, keptTopics } from "./kept-history.ts";
 import { clusterDirectory, Layout, parseSegmentName } from "./layout.ts";
 import { encodeManifest } from "./manifest-codec.ts";
-import { encodeSidecar } from "./sidecar.ts";
+import { type Block, decodeSidecar, encodeSidecar } from "./sidecar.ts";
 import { type ArchivePorts, StoreClient } from "./store-client.ts";
 
 export interface ArchiveOptions {
@@ -62,14 +72,14 @@ export class BucketArchive implements Archive {
     const { epochs, aborted, producerSnapshot } = upload;
     const sidecar = encodeSidecar(upload, { blocks, epochs, aborted, producerSnapshot }, client.compression);
     await client.put(layout.sidecar(id, upload), sidecar, signal);
-    return { maxTimestampMs: blocks.reduce((max, block) => Math.max(max, block.maxTimestampMs), -1) };
+    return { maxTimestampMs: maxTimestampOf(blocks) };
   }
 
   async writeManifest(id: PartitionId, manifest: BucketManifest, signal: AbortSignal): Promise<void> {
     const written = this.layout.manifest(id, manifest);
     await this.client.put(written, encodeManifest(manifest, this.client.compression), signal);
     for (const { key, leaderEpoch } of await this.#view.manifests(id, signal)) {
-      if (leaderEpoch === manifest.leaderEpoch && key !== written) await this.client.delete(key, signal);
+      if (leaderEpoch === manifest.leaderEpoch && key < written) await this.client.delete(key, signal);
     }
   }
 
@@ -77,13 +87,34 @@ export class BucketArchive implements Archive {
     return this.#view.readManifest(id, signal);
   }
 
-  async *list(id: PartitionId, signal: AbortSignal): AsyncGenerator<ArchivedObject> {
-    for (const { leaderEpoch } of await this.#view.manifests(id, signal)) yield { kind: "manifest", leaderEpoch };
+  async *list(id: PartitionId, signal: AbortSignal): AsyncGenerator<ListedArchivedObject> {
+    for (const name of await this.#view.manifests(id, signal)) yield { kind: "manifest", ...name };
     const prefix = this.layout.segments(id);
-    for await (const { key } of this.client.list(prefix, signal)) {
+    for await (const { key, size: bytes, modifiedMs } of this.client.list(prefix, signal)) {
       const name = parseSegmentName(key.slice(prefix.length));
-      if (name !== undefined) yield { kind: "segment", ...name };
+      if (name !== undefined) yield { kind: "segment", ...name, isSidecar: key.endsWith(".meta"), bytes, modifiedMs };
     }
+  }
+
+  async describe(
+    id: PartitionId,
+    { baseOffset, uploadId }: SegmentName,
+    signal: AbortSignal,
+  ): Promise<Omit<RemoteSegment, "uploadedAtMs">> {
+    const name = { baseOffset, uploadId };
+    const key = this.layout.sidecar(id, name);
+    const decode = (bytes: Uint8Array) => decodeSidecar(key, bytes, name, this.client.compression);
+    const { blocks } = await this.client.getWhole(key, decode, signal);
+    const { position, bytes, endOffset } = blocks.at(-1)!;
+    return { ...name, endOffset, bytes: position + bytes, maxTimestampMs: maxTimestampOf(blocks) };
+  }
+
+  keep(id: PartitionId, history: BucketManifest, signal: AbortSignal): Promise<KeptHistory> {
+    return keepHistory(this.client, this.#view, id, history, signal);
+  }
+
+  keptTopics(id: PartitionId, signal: AbortSignal): Promise<readonly TopicId[]> {
+    return keptTopics(this.#view, id, signal);
   }
 
   /** The topics that have objects, including deleted ones whose last upload landed late. */
@@ -92,13 +123,9 @@ export class BucketArchive implements Archive {
   }
 
   async delete(id: PartitionId, object: ArchivedObject, signal: AbortSignal): Promise<void> {
-    if (object.kind === "segment") {
-      await this.client.delete(this.layout.sidecar(id, object), signal);
-      return this.client.delete(this.layout.data(id, object), signal);
-    }
-    for (const { key, leaderEpoch } of await this.#view.manifests(id, signal)) {
-      if (leaderEpoch === object.leaderEpoch) await this.client.delete(key, signal);
-    }
+    if (object.kind === "manifest") return this.client.delete(this.layout.manifest(id, object), signal);
+    await this.client.delete(this.layout.sidecar(id, object), signal);
+    await this.client.delete(this.layout.data(id, object), signal);
   }
 
   async deleteTopic(topicId: TopicId, signal: AbortSignal): Promise<void> {
@@ -110,4 +137,8 @@ export class BucketArchive implements Archive {
       await Promise.all(Array.from({ length: concurrentDeletes }, deleteEach));
     }
   }
+}
+
+function maxTimestampOf(blocks: readonly Block[]): number {
+  return blocks.reduce((max, block) => Math.max(max, block.maxTimestampMs), -1);
 }

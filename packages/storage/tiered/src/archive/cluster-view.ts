@@ -2,14 +2,13 @@
 // at another cluster's.
 
 import type { PartitionId, TopicId } from "@varve/model";
-import { type BucketManifest, RemoteObjectError } from "../contract.ts";
-import { isTopicDirectory, type Layout, parseManifestEpoch } from "./layout.ts";
+import { type BucketManifest, type ManifestName, RemoteObjectError } from "../contract.ts";
+import { isTopicDirectory, type Layout, parseManifestName } from "./layout.ts";
 import { decodeManifest } from "./manifest-codec.ts";
 import type { StoreClient } from "./store-client.ts";
 
-export interface ListedManifest {
+export interface ListedManifest extends ManifestName {
   readonly key: string;
-  readonly leaderEpoch: number;
 }
 
 export class ClusterView {
@@ -39,8 +38,8 @@ export class ClusterView {
     const prefix = this.layout.manifests(id);
     const manifests: ListedManifest[] = [];
     for await (const { key } of this.#client.list(prefix, signal)) {
-      const leaderEpoch = parseManifestEpoch(key.slice(prefix.length));
-      if (leaderEpoch !== undefined) manifests.push({ key, leaderEpoch });
+      const name = parseManifestName(key.slice(prefix.length));
+      if (name !== undefined) manifests.push({ key, ...name });
     }
     return manifests.sort((one, other) => (one.key < other.key ? -1 : 1));
   }

@@ -1,10 +1,7 @@
 // The keys of one cluster's objects. Layout: docs/formats/tiered-storage.md.
 
 import type { Offset, PartitionId, TopicId } from "@varve/model";
-import type { BucketManifest, SegmentName } from "../contract.ts";
-
-/** Manifests sort by these fields. Within an epoch they only grow, so a put that lands late hides no newer one. */
-export type ManifestName = Pick<BucketManifest, "leaderEpoch" | "endOffset" | "startOffset">;
+import type { ManifestName, SegmentName } from "../contract.ts";
 
 const segmentPattern = /^(\d{20})-([0-9a-z-]{1,32})\.(?:log|meta)$/;
 const manifestPattern = /^(\d{10})-(\d{20})-(\d{20})\.manifest$/;
@@ -72,7 +69,8 @@ export function parseSegmentName(name: string): SegmentName | undefined {
 }
 
 /** @param name what follows `Layout.manifests` in a key. */
-export function parseManifestEpoch(name: string): number | undefined {
-  const epoch = manifestPattern.exec(name)?.[1];
-  return epoch === undefined ? undefined : Number(epoch);
+export function parseManifestName(name: string): ManifestName | undefined {
+  const [, epoch, end, start] = manifestPattern.exec(name) ?? [];
+  if (epoch === undefined) return undefined;
+  return { leaderEpoch: Number(epoch), endOffset: Number(end) as Offset, startOffset: Number(start) as Offset };
 }

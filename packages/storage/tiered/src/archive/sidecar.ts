@@ -47,11 +47,11 @@ export function encodeSidecar(name: SegmentName, sidecar: Sidecar, compression: 
   return writer.finish(compression);
 }
 
-/** @throws {RemoteObjectError} unless the bytes are the sidecar of `segment`. */
+/** @throws {RemoteObjectError} unless the bytes are the sidecar of `segment`, and agree with its entry. */
 export function decodeSidecar(
   key: string,
   bytes: Uint8Array,
-  segment: RemoteSegment,
+  segment: SegmentName | RemoteSegment,
   compression: Compression,
 ): Sidecar {
   const reader = new EnvelopeReader(key, bytes, magic, compression);
@@ -73,7 +73,7 @@ export function decodeSidecar(
     offset = block.endOffset;
     return block;
   });
-  if (position !== segment.bytes || offset !== segment.endOffset)
+  if (blocks.length === 0 || ("bytes" in segment && (position !== segment.bytes || offset !== segment.endOffset)))
     throw reader.error("its size or end offset differs from the manifest's");
   const epochs = reader.array(() => ({ epoch: reader.int32(), startOffset: reader.natural<Offset>() }));
   const aborted = reader.array(() => ({

@@ -13,11 +13,13 @@ import {
   type ObjectStore,
   ObjectStoreError,
   type Ports,
+  type PutReceipt,
   retry,
   type Timer,
 } from "@varve/runtime";
 import { RemoteObjectError } from "../contract.ts";
 import { corruptObject, envelopeBytesMax } from "./envelope.ts";
+import { type CheckedRange, PutDigest } from "./put-digest.ts";
 import type { Block } from "./sidecar.ts";
 
 export type ArchivePorts = Pick<Ports, "clock" | "entropy" | "compression" | "metrics"> & {
@@ -33,6 +35,9 @@ const attemptsMax = 4;
 const uploadStallMs = 30_000;
 /** Corruption in transit is unlikely to repeat, unlike corruption at rest. */
 const verificationsMax = 8;
+
+/** The store acknowledged a put, but does not have its bytes. */
+class UnverifiedPutError extends ClusterError {}
 
 /** Calls throw `RemoteObjectError`, KAFKA_STORAGE_ERROR or the signal's reason. */
 export class StoreClient {
@@ -62,24 +67,39 @@ export class StoreClient {
     });
   }
 
-  /** One attempt, since the body cannot be read again. Its errors pass through. */
+  /** Writes and verifies an object. One attempt, since the body cannot be read again. Its errors pass through. */
   async putStream(key: string, { length, chunks }: ObjectBody, signal: AbortSignal): Promise<void> {
-    await this.#attempt("put", key, uploadStallMs, signal, (deadline, extend) => {
+    const digest = new PutDigest(this.compression);
+    const receipt = await this.#attempt("put", key, uploadStallMs, signal, (deadline, extend) => {
       async function* watched(): AsyncGenerator<Uint8Array> {
         for await (const chunk of chunks) {
           deadline.throwIfAborted();
           extend();
+          digest.add(chunk);
           yield chunk;
         }
       }
-      return this.#store.put(key, { length, chunks: watched() }, deadline);
+      return this.#store.put(key, { length, chunks: watched(), onProgress: extend }, deadline);
     }).catch(translate);
     this.#bytes.add(length, { operation: "put" });
+    await this.#verifyPut(key, digest, receipt, signal);
   }
 
+  /** Writes and verifies a small object. */
   async put(key: string, bytes: Uint8Array, signal: AbortSignal): Promise<void> {
-    await this.#retry("put", key, signal, (deadline) => this.#store.put(key, bodyOf(bytes), deadline));
-    this.#bytes.add(bytes.length, { operation: "put" });
+    const digest = new PutDigest(this.compression);
+    digest.add(bytes);
+    for (let attempt = 1; ; attempt++) {
+      const receipt = await this.#retry("put", key, signal, (deadline) =>
+        this.#store.put(key, bodyOf(bytes), deadline),
+      );
+      this.#bytes.add(bytes.length, { operation: "put" });
+      try {
+        return await this.#verifyPut(key, digest, receipt, signal);
+      } catch (error) {
+        if (!(error instanceof UnverifiedPutError) || attempt === attemptsMax) throw error;
+      }
+    }
   }
 
   /** @param decode throws `RemoteObjectError` if the bytes are corrupt. */
@@ -87,7 +107,7 @@ export class StoreClient {
     return this.#get(key, 0, envelopeBytesMax, decode, signal);
   }
 
-  getBlock(key: string, { position, bytes: length, checksum }: Block, signal: AbortSignal): Promise<Uint8Array> {
+  getBlock(key: string, { position, bytes: length, checksum }: CheckedRange, signal: AbortSignal): Promise<Uint8Array> {
     const verify = (bytes: Uint8Array) => {
       if (bytes.length !== length) throw corruptObject(key, `it ends before byte ${position + length}`);
       if (crc32c(bytes, 0, length, this.compression) === checksum) return bytes;
@@ -126,6 +146,17 @@ export class StoreClient {
 
   delete(key: string, signal: AbortSignal): Promise<void> {
     return this.#retry("delete", key, signal, (deadline) => this.#store.delete(key, deadline));
+  }
+
+  /** Reads the object back. If the store confirmed its checksum, the last bytes prove that it has kept it. */
+  async #verifyPut(key: string, digest: PutDigest, { isConfirmed }: PutReceipt, signal: AbortSignal): Promise<void> {
+    try {
+      for (const range of isConfirmed ? digest.tail : digest.ranges) await this.getBlock(key, range, signal);
+    } catch (error) {
+      if (!(error instanceof RemoteObjectError)) throw error;
+      const problem = `${this.url} acknowledged an upload that it did not store intact: ${error.message}`;
+      throw new UnverifiedPutError("KAFKA_STORAGE_ERROR", problem);
+    }
   }
 
   async #get<Value>(

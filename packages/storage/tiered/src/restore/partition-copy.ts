@@ -7,7 +7,7 @@ import type { Semaphore } from "@varve/runtime";
 import type { BucketArchive } from "../archive/bucket-archive.ts";
 import type { Layout } from "../archive/layout.ts";
 import { encodeManifest } from "../archive/manifest-codec.ts";
-import { type Block, decodeSidecar } from "../archive/sidecar.ts";
+import { copySegment } from "../archive/segment-copy.ts";
 import { type BucketManifest, RemoteObjectError, type RemoteSegment } from "../contract.ts";
 import { type ArchiveBrowser, keepObjectError, noContents, summaryOf } from "./archive-browser.ts";
 
@@ -23,7 +23,6 @@ export interface CopyOptions {
 }
 
 export const concurrentSegments = 4;
-const readAheadBlocks = 4;
 
 export class PartitionCopy {
   /** Includes the segments of earlier attempts. */
@@ -93,6 +92,11 @@ export class PartitionCopy {
     const { client, layout } = archive;
     const existing = new Set<string>();
     for await (const { key } of client.list(layout.segments(request.id), signal)) existing.add(key);
+    const onBytes = (bytes: number) => {
+      this.copiedBytes += bytes;
+    };
+    const target = { layout, id: request.id };
+    const copy = { client, source: { layout: source, id: this.#sourceId }, target, existing, onBytes, signal };
     const skipped = new Set<RemoteSegment>();
     const pending = segments.values();
     const failures: unknown[] = [];
@@ -100,8 +104,7 @@ export class PartitionCopy {
       for (const segment of pending) {
         if (failures.length > 0) return;
         try {
-          if (existing.has(layout.sidecar(request.id, segment))) this.copiedBytes += segment.bytes;
-          else await slots.run(() => this.#copySegment(source, segment), signal);
+          await slots.run(() => copySegment(copy, segment), signal);
         } catch (error) {
           if (error instanceof RemoteObjectError && request.allowGaps) skipped.add(segment);
           else failures.push(error);
@@ -111,32 +114,5 @@ export class PartitionCopy {
     await Promise.all(Array.from({ length: concurrentSegments }, work));
     if (failures.length > 0) throw failures[0];
     return segments.filter((segment) => !skipped.has(segment));
-  }
-
-  async #copySegment(source: Layout, segment: RemoteSegment): Promise<void> {
-    const { archive, request, signal } = this.#options;
-    const { client, layout } = archive;
-    const key = source.sidecar(this.#sourceId, segment);
-    const decode = (bytes: Uint8Array) => ({ bytes, ...decodeSidecar(key, bytes, segment, client.compression) });
-    const { bytes, blocks } = await client.getWhole(key, decode, signal);
-    const chunks = this.#readBlocks(source.data(this.#sourceId, segment), blocks);
-    await client.putStream(layout.data(request.id, segment), { length: segment.bytes, chunks }, signal);
-    await client.put(layout.sidecar(request.id, segment), bytes, signal);
-  }
-
-  async *#readBlocks(key: string, blocks: readonly Block[]): AsyncGenerator<Uint8Array> {
-    const { archive, signal } = this.#options;
-    const reads: Promise<Uint8Array>[] = [];
-    for (const [at, block] of blocks.entries()) {
-      const read = archive.client.getBlock(key, block, AbortSignal.any([signal]));
-      // Its error surfaces when its turn comes, or never.
-      read.catch(() => {});
-      reads.push(read);
-      for (const next of reads.splice(0, at === blocks.length - 1 ? reads.length : reads.length - readAheadBlocks)) {
-        const bytes = await next;
-        this.copiedBytes += bytes.length;
-        yield bytes;
-      }
-    }
   }
 }

@@ -1,0 +1,124 @@
+// Configures AWS's S3 client, and translates its errors. Only Varve's settings decide where requests
+// go: the client's own environment variables and files are overridden.
+
+import { S3Client, type S3ServiceException } from "@aws-sdk/client-s3";
+import type { NodeHttpHandlerOptions } from "@smithy/node-http-handler";
+import { ObjectStoreError, untilAborted } from "@varve/runtime";
+import type { CredentialCache, Credentials } from "./credential-cache.ts";
+import { s3Handler } from "./s3-handler.ts";
+
+export interface S3ConnectionOptions {
+  /** For errors. */
+  readonly url: string;
+  /** Ends with a slash. */
+  readonly bucketUrl: URL;
+  readonly region: string;
+  readonly credentials: CredentialCache;
+  readonly http: NodeHttpHandlerOptions;
+}
+
+export type S3Call<Output> = (client: S3Client, options: { abortSignal?: AbortSignal }) => Promise<Output>;
+
+export class S3Error extends ObjectStoreError {
+  /** Undefined if the store sent no error response. */
+  readonly status: number | undefined;
+  /** Such as `NoSuchKey`. */
+  readonly code: string | undefined;
+
+  constructor(key: string, message: string, status?: number, code?: string) {
+    super("unavailable", key, message);
+    this.status = status;
+    this.code = code;
+  }
+}
+
+type ClientError = Error & Partial<Pick<S3ServiceException, "$metadata" | "$response">> & { readonly Code?: unknown };
+
+const rejectedKeyCodes = /^(ExpiredToken|InvalidToken|TokenRefreshRequired|InvalidAccessKeyId|SignatureDoesNotMatch)$/;
+const messageLengthMax = 300;
+const ignore = (): void => {};
+
+export class S3Connection {
+  readonly #options: S3ConnectionOptions;
+  readonly #client: S3Client;
+
+  constructor(options: S3ConnectionOptions) {
+    const { bucketUrl, region, credentials, http } = options;
+    this.#options = options;
+    const url = new URL(bucketUrl.href.slice(0, -1));
+    this.#client = new S3Client({
+      region,
+      // `memoized` keeps the client from adding a cache of its own.
+      credentials: Object.assign(async () => ({ ...(await credentials.get()) }) as never, { memoized: true }),
+      endpointProvider: () => ({ url }),
+      requestHandler: s3Handler(http),
+      ignoreConfiguredEndpointUrls: true,
+      useFipsEndpoint: false,
+      useDualstackEndpoint: false,
+      disableS3ExpressSessionAuth: true,
+      authSchemePreference: ["sigv4"],
+      // `auto` would ask the instance metadata service.
+      defaultsMode: "standard",
+      retryMode: "standard",
+      maxAttempts: 1,
+      // Uploads bring their own checksums, which unlike the client's trailers every server accepts.
+      requestChecksumCalculation: "WHEN_REQUIRED",
+      responseChecksumValidation: "WHEN_REQUIRED",
+      expectContinueHeader: false,
+      logger: { debug: ignore, info: ignore, warn: ignore, error: ignore },
+    });
+  }
+
+  /**
+   * Makes the call, and repeats it once if the store rejects its time or its keys.
+   * @param key for errors.
+   * @throws {S3Error} or the signal's reason.
+   */
+  async send<Output>(key: string, call: S3Call<Output>, signal: AbortSignal | undefined): Promise<Output> {
+    const { credentials } = this.#options;
+    for (let isRepeated = false; ; isRepeated = true) {
+      let keys: Credentials | undefined;
+      try {
+        signal?.throwIfAborted();
+        keys = await untilAborted(credentials.get(), signal);
+        return await call(this.#client, signal === undefined ? {} : { abortSignal: signal });
+      } catch (error) {
+        signal?.throwIfAborted();
+        const failure = this.#translate(key, error as ClientError, keys);
+        const hasNewKeys = rejectedKeyCodes.test(failure.code ?? "") && (await credentials.replace(keys));
+        // The client has taken the store's time from the response.
+        const isSkewed = failure.code === "RequestTimeTooSkewed" || failure.code === "RequestExpired";
+        if (isRepeated || !(hasNewKeys || isSkewed)) throw failure;
+      }
+    }
+  }
+
+  unavailable(key: string, reason: string, status?: number, code?: string): S3Error {
+    return new S3Error(key, `${this.#options.url} is unavailable: ${reason}`, status, code);
+  }
+
+  /** Quotes only S3's code and message, since the rest of a body may repeat the signed headers. */
+  #translate(key: string, error: ClientError, keys: Credentials | undefined): S3Error {
+    const status = error.$metadata?.httpStatusCode ?? error.$response?.statusCode;
+    if (status === undefined) {
+      const reason = error.message || String((error as NodeJS.ErrnoException).code);
+      return this.unavailable(key, reason.replace(/^@smithy\S+ - .*timed out after (\d+ ms).*/, "no progress for $1"));
+    }
+    const code = typeof error.Code === "string" && /^\w{1,64}$/.test(error.Code) ? error.Code : undefined;
+    const message = code === undefined || /^Unknown(Error)?$/.test(error.message) ? "" : `: ${quote(error, keys)}`;
+    const reason = `status ${status}${code === undefined ? "" : ` ${code}`}${message}${adviceFor(status)}`;
+    return this.unavailable(key, reason, status, code);
+  }
+}
+
+function quote({ message }: Error, keys: Credentials | undefined): string {
+  let text = message;
+  for (const secret of [keys?.secretAccessKey, keys?.sessionToken]) if (secret) text = text.replaceAll(secret, "***");
+  return text.replaceAll(/[^ -~]+/g, " ").slice(0, messageLengthMax);
+}
+
+function adviceFor(status: number): string {
+  if (status === 413) return "; lower remote.storage.part.bytes, or raise the server's limit";
+  const isRedirect = status >= 300 && status < 400;
+  return isRedirect ? "; redirects are not followed, so check remote.storage.region and the endpoint" : "";
+}

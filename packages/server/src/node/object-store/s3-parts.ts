@@ -1,0 +1,63 @@
+// Divides an object into the parts of an upload, and computes their checksums as S3 does.
+
+import { createHash } from "node:crypto";
+import { crc32 } from "node:zlib";
+
+/** `md5` works on every server, but only an ETag confirms it, and under KMS an ETag is no checksum. */
+export type ChecksumKind = "md5" | "crc32";
+
+export interface Part {
+  readonly chunks: readonly Uint8Array[];
+  readonly length: number;
+  readonly checksum: Buffer;
+}
+
+interface Hash {
+  update(bytes: Uint8Array): unknown;
+  digest(): Buffer;
+}
+
+/**
+ * Yields at least one part. It yields the last only once `chunks` has ended, so that a body that fails
+ * completes no upload.
+ */
+export async function* partsOf(
+  chunks: AsyncIterable<Uint8Array>,
+  partBytes: number,
+  kind: ChecksumKind,
+): AsyncGenerator<Part> {
+  let part = { chunks: [] as Uint8Array[], length: 0, hash: hashOf(kind) };
+  const finished = (): Part => ({ chunks: part.chunks, length: part.length, checksum: part.hash.digest() });
+  for await (const chunk of chunks) {
+    for (let at = 0; at < chunk.length; ) {
+      if (part.length === partBytes) {
+        yield finished();
+        part = { chunks: [], length: 0, hash: hashOf(kind) };
+      }
+      const piece = chunk.subarray(at, at + partBytes - part.length);
+      part.hash.update(piece);
+      part.chunks.push(piece);
+      part.length += piece.length;
+      at += piece.length;
+    }
+  }
+  yield finished();
+}
+
+/** The checksum of a multipart object: that of its parts' checksums. */
+export function compositeChecksum(checksums: readonly Buffer[], kind: ChecksumKind): Buffer {
+  const hash = hashOf(kind);
+  for (const checksum of checksums) hash.update(checksum);
+  return hash.digest();
+}
+
+function hashOf(kind: ChecksumKind): Hash {
+  if (kind === "md5") return createHash("md5");
+  let value = 0;
+  return {
+    update(bytes) {
+      value = crc32(bytes, value);
+    },
+    digest: () => Buffer.from(value.toString(16).padStart(8, "0"), "hex"),
+  };
+}

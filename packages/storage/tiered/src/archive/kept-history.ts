@@ -1,0 +1,78 @@
+// Saves segments that a partition cannot serve as a topic of their own, which `varve topic restore`
+// finds like any other. No live topic has its id, so no broker ever deletes it.
+
+import { ClusterError, type Offset, type PartitionId, type TopicId } from "@varve/model";
+import { type BucketManifest, type KeptHistory, RemoteObjectError, type RemoteSegment } from "../contract.ts";
+import type { ClusterView } from "./cluster-view.ts";
+import { encodeManifest } from "./manifest-codec.ts";
+import { copySegment } from "./segment-copy.ts";
+import type { StoreClient } from "./store-client.ts";
+
+const historiesMax = 100;
+
+/** The ids derive from the topic's, so that a successor continues an interrupted copy. */
+function keptId({ topicId, partition }: PartitionId, index: number): PartitionId {
+  const prefix = `kept${index}-`;
+  return { topicId: (prefix + topicId.slice(prefix.length)) as TopicId, partition };
+}
+
+/** See `Archive.keptTopics`. */
+export async function keptTopics(view: ClusterView, id: PartitionId, signal: AbortSignal): Promise<TopicId[]> {
+  const topicIds: TopicId[] = [];
+  while (topicIds.length < historiesMax) {
+    const kept = keptId(id, topicIds.length);
+    if ((await view.manifests(kept, signal)).length === 0) break;
+    topicIds.push(kept.topicId);
+  }
+  return topicIds;
+}
+
+/** See `Archive.keep`. */
+export async function keepHistory(
+  client: StoreClient,
+  view: ClusterView,
+  id: PartitionId,
+  history: BucketManifest,
+  signal: AbortSignal,
+): Promise<KeptHistory> {
+  for (let index = 0; index < historiesMax; index++) {
+    const target = keptId(id, index);
+    const earlier = await view.readManifest(target, signal).catch((error: unknown) => {
+      if (!(error instanceof RemoteObjectError)) throw error;
+    });
+    const uploadIds = new Set(earlier?.segments.map(({ uploadId }) => uploadId));
+    if (earlier !== undefined && !history.segments.every(({ uploadId }) => uploadIds.has(uploadId))) continue;
+    const copied = await copySegments(client, view, id, target, history.segments, signal);
+    if (earlier === undefined) {
+      // It also lists the segments that could not be copied, so that a restore reports them.
+      const startOffset = Math.max(history.startOffset, history.segments[0]!.baseOffset) as Offset;
+      const manifest = { ...history, leaderEpoch: 0, startOffset };
+      await client.put(view.layout.manifest(target, manifest), encodeManifest(manifest, client.compression), signal);
+    }
+    return { topicId: target.topicId, copied };
+  }
+  throw new ClusterError("KAFKA_STORAGE_ERROR", `${client.url} already keeps ${historiesMax} histories of the topic`);
+}
+
+async function copySegments(
+  client: StoreClient,
+  { layout }: ClusterView,
+  source: PartitionId,
+  target: PartitionId,
+  segments: readonly RemoteSegment[],
+  signal: AbortSignal,
+): Promise<RemoteSegment[]> {
+  const existing = new Set<string>();
+  for await (const { key } of client.list(layout.segments(target), signal)) existing.add(key);
+  const options = { client, source: { layout, id: source }, target: { layout, id: target }, existing, signal };
+  const copied: RemoteSegment[] = [];
+  for (const segment of segments) {
+    try {
+      await copySegment(options, segment);
+      copied.push(segment);
+    } catch (error) {
+      if (!(error instanceof RemoteObjectError)) throw error;
+    }
+  }
+  return copied;
+}

@@ -1,0 +1,78 @@
+// Copies one segment to another topic's prefix, verifying each block. Its sidecar is written last.
+
+import type { PartitionId } from "@varve/model";
+import { RemoteObjectError, type RemoteSegment } from "../contract.ts";
+import type { Layout } from "./layout.ts";
+import { type Block, decodeSidecar, type Sidecar } from "./sidecar.ts";
+import type { StoreClient } from "./store-client.ts";
+
+export interface PartitionPrefix {
+  readonly layout: Layout;
+  readonly id: PartitionId;
+}
+
+export interface SegmentCopyOptions {
+  readonly client: StoreClient;
+  readonly source: PartitionPrefix;
+  readonly target: PartitionPrefix;
+  /** The keys that the target has from an earlier attempt. */
+  readonly existing: ReadonlySet<string>;
+  readonly onBytes?: (bytes: number) => void;
+  readonly signal: AbortSignal;
+}
+
+const readAheadBlocks = 4;
+
+/** @throws {RemoteObjectError} if the source is missing or corrupt, or as `StoreClient`. */
+export async function copySegment(options: SegmentCopyOptions, segment: RemoteSegment): Promise<void> {
+  const { client, source, target, onBytes, signal } = options;
+  if (await isCopied(options, segment)) return onBytes?.(segment.bytes);
+  const { bytes, blocks } = await readSidecar(options, source, segment);
+  const chunks = readBlocks(options, source.layout.data(source.id, segment), blocks);
+  await client.putStream(target.layout.data(target.id, segment), { length: segment.bytes, chunks }, signal);
+  await client.put(target.layout.sidecar(target.id, segment), bytes, signal);
+}
+
+async function isCopied(options: SegmentCopyOptions, segment: RemoteSegment): Promise<boolean> {
+  const { target, existing } = options;
+  if (!existing.has(target.layout.sidecar(target.id, segment))) return false;
+  try {
+    await readSidecar(options, target, segment);
+    return existing.has(target.layout.data(target.id, segment));
+  } catch (error) {
+    if (error instanceof RemoteObjectError) return false;
+    throw error;
+  }
+}
+
+function readSidecar(
+  { client, signal }: SegmentCopyOptions,
+  { layout, id }: PartitionPrefix,
+  segment: RemoteSegment,
+): Promise<Sidecar & { readonly bytes: Uint8Array }> {
+  const key = layout.sidecar(id, segment);
+  return client.getWhole(
+    key,
+    (bytes) => ({ bytes, ...decodeSidecar(key, bytes, segment, client.compression) }),
+    signal,
+  );
+}
+
+async function* readBlocks(
+  { client, onBytes, signal }: SegmentCopyOptions,
+  key: string,
+  blocks: readonly Block[],
+): AsyncGenerator<Uint8Array> {
+  const reads: Promise<Uint8Array>[] = [];
+  for (const [at, block] of blocks.entries()) {
+    const read = client.getBlock(key, block, AbortSignal.any([signal]));
+    // Its error surfaces when its turn comes, or never.
+    read.catch(() => {});
+    reads.push(read);
+    for (const next of reads.splice(0, at === blocks.length - 1 ? reads.length : reads.length - readAheadBlocks)) {
+      const bytes = await next;
+      onBytes?.(bytes.length);
+      yield bytes;
+    }
+  }
+}

@@ -1,0 +1,65 @@
+// Finds what the bucket knows of a partition and the catalog does not, as after the restore of an
+// older backup. A leader writes and deletes nothing in the bucket before it has looked.
+
+import type { Offset } from "@varve/model";
+import { type BucketManifest, RemoteObjectError, type RemoteSegment } from "./contract.ts";
+import { Inventory } from "./inventory.ts";
+import { isListed } from "./manifest.ts";
+import type { Tier } from "./tier.ts";
+
+export interface BucketSurvey {
+  readonly inventory: Inventory;
+  /** The newest manifest, unless there is none or it is corrupt. */
+  readonly copy: BucketManifest | undefined;
+  /** The log start offset according to the bucket. */
+  readonly startOffset: Offset;
+  /** The segments that the catalog lacks, ascending and without overlap. */
+  readonly unknown: readonly RemoteSegment[];
+}
+
+/**
+ * @param inheritedEnd the log's end when this broker was elected.
+ * @throws {ClusterError} also if a later leader may have written what was found.
+ */
+export async function surveyBucket(tier: Tier, inheritedEnd: Offset, signal: AbortSignal): Promise<BucketSurvey> {
+  const { log, manifest, archive } = tier;
+  const inventory = await Inventory.take(tier, signal);
+  const newest = inventory.manifests.at(-1);
+  const copy = newest && (await archive.readManifest(log.id, signal).catch(unlessCorrupt));
+  const { current } = manifest;
+  const unknown = copy?.segments.filter((segment) => !isListed(current, segment)) ?? [];
+  const from = Math.max(copy?.endOffset ?? 0, current.endOffset);
+  const later = await segmentsFrom(tier, inventory, from, signal);
+  // Otherwise they are a predecessor's uncommitted upload of records that this replica has too.
+  const isAhead =
+    unknown.length > 0 || (newest?.endOffset ?? 0) > current.endOffset || (later.at(-1)?.endOffset ?? 0) > inheritedEnd;
+  await manifest.confirm();
+  const startOffset = newest?.startOffset ?? current.startOffset;
+  return { inventory, copy, startOffset, unknown: isAhead ? [...unknown, ...later] : [] };
+}
+
+/** The complete uploads from an offset on. The manifest in the bucket lags behind them, or may be corrupt. */
+async function segmentsFrom(
+  { log, archive }: Tier,
+  inventory: Inventory,
+  from: number,
+  signal: AbortSignal,
+): Promise<RemoteSegment[]> {
+  // Of several uploads of one offset, only the last can have been committed.
+  const candidates = inventory.segments
+    .filter(({ baseOffset, sidecarWrittenMs }) => baseOffset >= from && sidecarWrittenMs !== undefined)
+    .sort((one, other) => one.baseOffset - other.baseOffset || other.sidecarWrittenMs! - one.sidecarWrittenMs!);
+  const segments: RemoteSegment[] = [];
+  for (const listed of candidates) {
+    if (listed.baseOffset < (segments.at(-1)?.endOffset ?? from)) continue;
+    const found = await archive.describe(log.id, listed, signal).catch(unlessCorrupt);
+    const segment = found && { ...found, uploadedAtMs: Math.floor(listed.sidecarWrittenMs!) };
+    if (segment !== undefined && inventory.has(segment)) segments.push(segment);
+  }
+  return segments;
+}
+
+export function unlessCorrupt(error: unknown): undefined {
+  if (error instanceof RemoteObjectError) return undefined;
+  throw error;
+}

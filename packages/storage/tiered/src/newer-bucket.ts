@@ -1,0 +1,137 @@
+// Handles a bucket that is ahead of the catalog. If the partition's records are a prefix of the
+// bucket's, or the reverse, the catalog catches up. Otherwise the bucket's segments are kept elsewhere.
+
+import { ClusterError, type Offset } from "@varve/model";
+import { maxTimestampOf } from "@varve/record";
+import { type BucketSurvey, unlessCorrupt } from "./bucket-survey.ts";
+import { copyManifest, type TopicFacts } from "./cleanup.ts";
+import { compareManifests, type KeptHistory, type RemoteSegment } from "./contract.ts";
+import { adoptedEpoch, isListed, liveSegments, type Manifest, withSegments, withStart } from "./manifest.ts";
+import { changedSegmentsMax } from "./manifest-records.ts";
+import type { Tier } from "./tier.ts";
+
+/**
+ * Adds the bucket's newer segments and start offset to the catalog, if both have one history.
+ * @param canReset whether the caller will reset a log that ends before the bucket does.
+ * @returns whether the catalog changed.
+ * @throws {ClusterError}
+ */
+export async function continueFromBucket(
+  tier: Tier,
+  survey: BucketSurvey,
+  canReset: boolean,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { log, manifest } = tier;
+  const { unknown, startOffset } = survey;
+  const before = manifest.current;
+  if (unknown.length === 0 && startOffset <= before.startOffset) return false;
+  const end = unknown.at(-1)?.endOffset ?? startOffset;
+  if (!continuesCatalog(before, survey) || (log.logEnd < end && !canReset)) return false;
+  const localStart = Math.max(before.endOffset, log.logStart) as Offset;
+  if (!(await holdsLocalRecords(tier, survey, localStart, Math.min(log.logEnd, end) as Offset, signal))) return false;
+
+  // This cluster will use the leader epochs and producer ids of the records that it lacks again.
+  const isAdopted = log.logEnd < end;
+  const epochs = isAdopted ? [{ epoch: adoptedEpoch, startOffset }] : log.tiering.epochsBetween(localStart, end);
+  const keepsEpochs = end <= before.endOffset || (!isAdopted && log.logStart <= before.endOffset);
+  for (let at = 0; at === 0 || at < unknown.length; at += changedSegmentsMax) {
+    const segments = unknown.slice(at, at + changedSegmentsMax);
+    await manifest.change((current) => {
+      if (segments[0] !== undefined && segments[0].baseOffset < current.endOffset)
+        throw new ClusterError("OFFSET_NOT_AVAILABLE", `${tier.name}: records were deleted during the comparison`);
+      const base = keepsEpochs ? current : { ...current, epochs: [] };
+      const next = withStart(segments.length > 0 ? withSegments(base, segments, epochs) : base, startOffset, epochs);
+      return isAdopted ? { ...next, adoptedEnd: next.endOffset } : next;
+    });
+  }
+  return true;
+}
+
+/**
+ * Copies the segments that the catalog still lacks to a topic of their own, and moves the log start
+ * past the segments that the bucket's history has expired.
+ * @returns undefined if the catalog lacks none.
+ * @throws {ClusterError}
+ */
+export async function keepUnknown(
+  { log, manifest, archive, clock, signal }: Tier,
+  { inventory, copy, startOffset, unknown }: BucketSurvey,
+  topic: TopicFacts,
+): Promise<KeptHistory | undefined> {
+  await manifest.change((current) => {
+    let start = current.startOffset;
+    for (const segment of liveSegments(current)) {
+      if (segment.endOffset > startOffset || inventory.has(segment)) break;
+      start = segment.endOffset;
+    }
+    return withStart(current, start, []);
+  });
+  const segments = unknown.filter((segment) => !isListed(manifest.current, segment));
+  const endOffset = segments.at(-1)?.endOffset;
+  if (endOffset === undefined) return undefined;
+  const facts = copy ?? { ...topic, leaderEpoch: 0, writtenAtMs: Math.floor(clock.wallMs()) };
+  return archive.keep(log.id, { ...facts, startOffset, endOffset, segments }, signal);
+}
+
+/**
+ * Makes this leader's manifest the newest in the bucket, and deletes the originals of kept segments.
+ * Call it once each segment of the survey is in the catalog or kept. @throws {ClusterError}
+ */
+export async function supersede(
+  tier: Tier,
+  { inventory }: BucketSurvey,
+  kept: readonly RemoteSegment[],
+  topic: TopicFacts,
+): Promise<void> {
+  const { log, manifest, archive, signal } = tier;
+  const { current } = manifest;
+  if (kept.length === 0 && inventory.manifests.every((name) => name.leaderEpoch < current.leaderEpoch)) return;
+  const own = await copyManifest(tier, topic);
+  const ownName = { ...own, endOffset: liveSegments(own).at(-1)?.endOffset ?? own.startOffset };
+  await manifest.confirm();
+  // The newest goes last, so that a successor finds the same one.
+  for (const name of inventory.manifests)
+    if (compareManifests(name, ownName) > 0) await archive.delete(log.id, { kind: "manifest", ...name }, signal);
+  for (const segment of kept) await archive.delete(log.id, { kind: "segment", ...segment }, signal);
+}
+
+/** Whether the catalog's segments are all from before the bucket's history went on. */
+function continuesCatalog(current: Manifest, { copy, unknown }: BucketSurvey): boolean {
+  if (unknown[0] !== undefined && unknown[0].baseOffset < current.endOffset) return false;
+  const last = current.segments.at(-1);
+  if (last === undefined || copy === undefined) return last === undefined || unknown.length > 0;
+  return copy.segments.some((segment) => isListed(current, segment)) || last.uploadedAtMs <= copy.writtenAtMs;
+}
+
+/**
+ * Whether the local records in [from, below) are in the bucket, or have expired there. Leader epochs
+ * prove nothing, since a restored cluster repeats them, so this compares the last batch.
+ */
+async function holdsLocalRecords(
+  { log, archive }: Tier,
+  { inventory, copy, startOffset, unknown }: BucketSurvey,
+  from: Offset,
+  below: Offset,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (from >= below) return true;
+  const last = (below - 1) as Offset;
+  const read = await log.readStored(last, 1, log.logEnd);
+  const local = read.kind === "batches" ? read.chunks[0] : undefined;
+  if (local === undefined) return false;
+  if (below <= startOffset) {
+    // A batch that was written after the restore is newer than the bucket's manifest.
+    const timestampMs = maxTimestampOf(local, 0);
+    return timestampMs >= 0 && timestampMs <= (copy?.writtenAtMs ?? -1);
+  }
+  let covered = Math.max(from, startOffset);
+  for (const segment of unknown.filter(({ endOffset }) => endOffset > covered)) {
+    if (segment.baseOffset > covered || !inventory.has(segment)) return false;
+    covered = segment.endOffset;
+    if (covered < below) continue;
+    const remote = (await archive.reader.read(log.id, segment, last, 1, signal).catch(unlessCorrupt))?.chunks[0];
+    return remote?.length === local.length && remote.every((byte, at) => byte === local[at]);
+  }
+  return false;
+}

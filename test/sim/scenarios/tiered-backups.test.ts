@@ -1,0 +1,100 @@
+// The whole cluster is restored from a backup that is older than its bucket.
+
+import { connect } from "@varve/client";
+import { bootstrapOf } from "../server-plans.ts";
+import { expect, test } from "vitest";
+import { type ColdCopy, copyOf, restore } from "./cold-copy.ts";
+import { readAll, sendAll, start, stop } from "./steps.ts";
+import { inTieredWorld, type TieredWorld, tieredConfig } from "./tiered-world.ts";
+
+const topic = { ...tieredConfig, "local.retention.ms": 8_000, "retention.ms": -1 };
+
+/** Writes 7 records, the last of which is only on disk, takes a backup, and uploads 12 more. */
+async function outgrowBackup(tiered: TieredWorld): Promise<readonly ColdCopy[]> {
+  const { world, servers, write, awaitHealthy, awaitTiered } = tiered;
+  await write(6);
+  await awaitTiered();
+  await write(1);
+  await world.run(Promise.all(servers.map((server) => new Promise<void>((done) => server.stopForGood(done)))), 60_000);
+  const copies: ColdCopy[] = [];
+  for (const server of servers) copies.push(await copyOf(tiered, server));
+  for (const server of servers) server.start();
+  await awaitHealthy();
+  await write(6);
+  const first = tiered.leader();
+  // The lost history gets a leader epoch that the restored cluster does not reach.
+  await stop(tiered, first);
+  await start(tiered, first);
+  await awaitHealthy();
+  await write(6);
+  await awaitTiered();
+  await world.runFor(3_000);
+  return copies;
+}
+
+/** The fixture's client and observer know the lost history, so this replaces them. */
+async function restoreAll(tiered: TieredWorld, copies: readonly ColdCopy[]): Promise<TieredWorld> {
+  const { world, servers, ports } = tiered;
+  for (const server of servers) server.kill("process");
+  for (const [at, server] of servers.entries()) await restore(tiered, server, copies[at]!);
+  tiered.resetInvariants();
+  for (const server of servers) server.start();
+  await world.runUntil(() => servers.every(({ isUp }) => isUp), 60_000);
+  const varve = await world.run(connect(bootstrapOf(servers), { ports, onWarning: () => {} }));
+  return {
+    ...tiered,
+    varve,
+    leader: () => servers.find((server) => tiered.replicaOn(server)?.role === "leader")!,
+    findings: async () => ((await world.run(varve.admin.describeHealth())).findings ?? []).map(({ kind }) => kind),
+  };
+}
+
+const later = Array.from({ length: 15 }, (_, at) => `${"y".repeat(1_000)}${at}`);
+
+test.each([
+  { name: "intact", logStart: 0, loses: /^$/ },
+  { name: "expired up to the middle of the backup", logStart: 4, loses: /^$/ },
+  { name: "expired beyond the backup's end", logStart: 14, loses: /^$/ },
+  { name: "without its manifest", logStart: 0, loses: /\.manifest$/ },
+])("a restored partition continues from a newer bucket that is $name", ({ logStart, loses }) =>
+  inTieredWorld({ topic }, async (tiered) => {
+    const { world, varve, written } = tiered;
+    const copies = await outgrowBackup(tiered);
+    await world.run(varve.admin.deleteRecords("t", [{ partition: 0, before: logStart }]));
+    await world.runFor(3_000);
+    for (const key of world.objectStore.objects.keys()) if (loses.test(key)) world.objectStore.objects.delete(key);
+    const restored = await restoreAll(tiered, copies);
+    for (const value of later) await sendAll(restored, "t", [value]);
+    await world.runFor(40_000);
+    const expected = [...written.slice(logStart), ...later];
+    expect(await readAll(restored, "t")).toEqual(expected);
+    expect(await restored.findings()).toEqual([]);
+    expect(await readCopy(restored, (topicId) => !topicId.startsWith("kept"))).toEqual(expected);
+  }),
+);
+
+test("a partition that was written before the store came back keeps the bucket's records restorable", () =>
+  inTieredWorld({ topic }, async (tiered) => {
+    const { world, written } = tiered;
+    const copies = await outgrowBackup(tiered);
+    world.objectStore.outage = "failing";
+    const restored = await restoreAll(tiered, copies);
+    for (const value of later) await sendAll(restored, "t", [value]);
+    world.objectStore.outage = undefined;
+    await world.runFor(60_000);
+    const first = restored.leader();
+    await stop(restored, first);
+    await start(restored, first);
+    await world.runFor(30_000);
+    expect(await readAll(restored, "t")).toEqual([...written.slice(0, 7), ...later]);
+    expect(await restored.findings()).toEqual(["remote-segments-unknown"]);
+    expect(await readCopy(restored, (topicId) => topicId.startsWith("kept0-"))).toEqual(written.slice(6));
+  }));
+
+/** Restores a topic of the bucket as a new one, and reads that. */
+async function readCopy(tiered: TieredWorld, isWanted: (topicId: string) => boolean): Promise<string[]> {
+  const { world, varve } = tiered;
+  const source = (await world.run(varve.admin.archive.list())).find(({ topicId }) => isWanted(topicId))!;
+  await world.run(varve.admin.archive.restore(source, { name: "copy", replicationFactor: 1 }), 60_000);
+  return readAll(tiered, "copy");
+}
