@@ -340,7 +340,7 @@ export const invariantTable = {
   O1: {
     statement: "Every acknowledged record of a tiered topic can be read within retention, by offset and by time.",
     checkedBy: [histories, "test/sim/tiered/ledger.ts", transactions],
-    provenBy: [],
+    provenBy: ["223-upload-not-verified"],
   },
   O2: {
     statement: "After the faults, no leftover of an upload and no object of a deleted topic remains.",

@@ -1,8 +1,8 @@
 // The whole cluster is restored from a backup that is older than its bucket.
 
 import { connect } from "@varve/client";
-import { bootstrapOf } from "../server-plans.ts";
 import { expect, test } from "vitest";
+import { bootstrapOf } from "../server-plans.ts";
 import { type ColdCopy, copyOf, restore } from "./cold-copy.ts";
 import { readAll, sendAll, start, stop } from "./steps.ts";
 import { inTieredWorld, type TieredWorld, tieredConfig } from "./tiered-world.ts";
