@@ -54,7 +54,6 @@ const later = Array.from({ length: 15 }, (_, at) => `${"y".repeat(1_000)}${at}`)
 test.each([
   { name: "intact", logStart: 0, loses: /^$/ },
   { name: "expired up to the middle of the backup", logStart: 4, loses: /^$/ },
-  { name: "expired beyond the backup's end", logStart: 14, loses: /^$/ },
   { name: "without its manifest", logStart: 0, loses: /\.manifest$/ },
 ])("a restored partition continues from a newer bucket that is $name", ({ logStart, loses }) =>
   inTieredWorld({ topic }, async (tiered) => {
@@ -72,6 +71,20 @@ test.each([
     expect(await readCopy(restored, (topicId) => !topicId.startsWith("kept"))).toEqual(expected);
   }),
 );
+
+test("a partition keeps its records if the bucket has expired past them, and the bucket's stay restorable", () =>
+  inTieredWorld({ topic }, async (tiered) => {
+    const { world, varve, written } = tiered;
+    const copies = await outgrowBackup(tiered);
+    await world.run(varve.admin.deleteRecords("t", [{ partition: 0, before: 14 }]));
+    await world.runFor(3_000);
+    const restored = await restoreAll(tiered, copies);
+    for (const value of later) await sendAll(restored, "t", [value]);
+    await world.runFor(40_000);
+    expect(await readAll(restored, "t")).toEqual([written[6], ...later]);
+    expect(await restored.findings()).toEqual(["remote-segments-unknown"]);
+    expect(await readCopy(restored, (topicId) => topicId.startsWith("kept0-"))).toEqual(written.slice(14));
+  }));
 
 test("a partition that was written before the store came back keeps the bucket's records restorable", () =>
   inTieredWorld({ topic }, async (tiered) => {

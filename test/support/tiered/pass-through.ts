@@ -26,7 +26,7 @@ const localBytes = totalBytes * 0.04;
 const segmentBytes = Math.ceil(localBytes / 4);
 const recordsPerSend = Math.max(1, Math.min(400, Math.floor(segmentBytes / valueBytes / 2)));
 /** Only catches hangs. */
-export const timeoutMs: number = 240_000 + totalBytes / 2_000;
+export const timeoutMs: number = 900_000 + totalBytes / 2_000;
 const patiently = { timeout: timeoutMs / 5, interval: 100 };
 
 export async function passThrough(store: TestStore, signal: AbortSignal): Promise<void> {

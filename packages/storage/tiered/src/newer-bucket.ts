@@ -2,7 +2,6 @@
 // bucket's, or the reverse, the catalog catches up. Otherwise the bucket's segments are kept elsewhere.
 
 import { ClusterError, type Offset } from "@varve/model";
-import { maxTimestampOf } from "@varve/record";
 import { type BucketSurvey, unlessCorrupt } from "./bucket-survey.ts";
 import { copyManifest, type TopicFacts } from "./cleanup.ts";
 import { compareManifests, type KeptHistory, type RemoteSegment } from "./contract.ts";
@@ -105,26 +104,23 @@ function continuesCatalog(current: Manifest, { copy, unknown }: BucketSurvey): b
 }
 
 /**
- * Whether the local records in [from, below) are in the bucket, or have expired there. Leader epochs
+ * Whether the local records in [from, below) are those of the bucket's history. Leader epochs
  * prove nothing, since a restored cluster repeats them, so this compares the last batch.
  */
 async function holdsLocalRecords(
   { log, archive }: Tier,
-  { inventory, copy, startOffset, unknown }: BucketSurvey,
+  { inventory, startOffset, unknown }: BucketSurvey,
   from: Offset,
   below: Offset,
   signal: AbortSignal,
 ): Promise<boolean> {
   if (from >= below) return true;
+  // Nothing is left to compare with, and the records may have been written after the restore.
+  if (below <= startOffset) return false;
   const last = (below - 1) as Offset;
   const read = await log.readStored(last, 1, log.logEnd);
   const local = read.kind === "batches" ? read.chunks[0] : undefined;
   if (local === undefined) return false;
-  if (below <= startOffset) {
-    // A batch that was written after the restore is newer than the bucket's manifest.
-    const timestampMs = maxTimestampOf(local, 0);
-    return timestampMs >= 0 && timestampMs <= (copy?.writtenAtMs ?? -1);
-  }
   let covered = Math.max(from, startOffset);
   for (const segment of unknown.filter(({ endOffset }) => endOffset > covered)) {
     if (segment.baseOffset > covered || !inventory.has(segment)) return false;
