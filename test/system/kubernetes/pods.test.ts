@@ -123,6 +123,8 @@ test("a secured release serves its super user, is scraped, and renews certificat
       "sasl.oauthbearer.jwks.endpoint.url": pki.jwksUrl,
       "sasl.oauthbearer.expected.issuer": issuer,
       "sasl.oauthbearer.expected.audience": [audience],
+      // The metrics of tiered storage need a store, which a node without a tiered topic never opens.
+      "remote.storage.url": "file:///unused-store",
     },
     monitoring: {
       serviceMonitor: { enabled: true, secretName: "admin" },
