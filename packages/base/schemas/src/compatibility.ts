@@ -7,13 +7,18 @@ import { compareProtobuf } from "./protobuf/compatibility.ts";
 import type { ParsedSchema } from "./schema.ts";
 
 /**
+ * @param isLenient applies Confluent's compatibility policy LENIENT, which concerns JSON Schema only.
  * @returns why `reader` cannot read data that was written with `writer`; nothing if it can.
  * @throws {SchemaError} "invalidSchema" if the comparison exceeds `schemaLimits`.
  */
-export function compareSchemas(reader: ParsedSchema, writer: ParsedSchema): readonly Incompatibility[] {
+export function compareSchemas(
+  reader: ParsedSchema,
+  writer: ParsedSchema,
+  isLenient = false,
+): readonly Incompatibility[] {
   if (reader.format === "AVRO" && writer.format === "AVRO") return compareAvro(reader.type, writer.type);
   if (reader.format === "PROTOBUF" && writer.format === "PROTOBUF") return compareProtobuf(reader, writer);
-  if (reader.format === "JSON" && writer.format === "JSON") return compareJsonSchemas(reader, writer);
+  if (reader.format === "JSON" && writer.format === "JSON") return compareJsonSchemas(reader, writer, isLenient);
   const message = `${reader.format} cannot read ${writer.format}`;
   return [{ rule: "SCHEMA_TYPE_CHANGED", path: "schemaType", message }];
 }
@@ -30,9 +35,10 @@ export function checkEvolution(
   candidate: ParsedSchema,
   registered: ParsedSchema,
   version: number,
+  isLenient = false,
 ): VersionIncompatibility[] {
-  const backward = /^(BACKWARD|FULL)/.test(level) ? compareSchemas(candidate, registered) : [];
-  const forward = /^(FORWARD|FULL)/.test(level) ? compareSchemas(registered, candidate) : [];
+  const backward = /^(BACKWARD|FULL)/.test(level) ? compareSchemas(candidate, registered, isLenient) : [];
+  const forward = /^(FORWARD|FULL)/.test(level) ? compareSchemas(registered, candidate, isLenient) : [];
   return [
     ...backward.map((found) => ({ ...found, version, direction: "backward" as const })),
     ...forward.map((found) => ({ ...found, version, direction: "forward" as const })),

@@ -15,8 +15,17 @@ const promotions: { readonly [Kind in AvroType["kind"]]?: readonly AvroType["kin
   bytes: ["string"],
 };
 
-export function compareAvro(reader: AvroType, writer: AvroType): readonly Incompatibility[] {
-  return new Resolution().run(reader, writer);
+export interface AvroComparisonOptions {
+  /** Lets a record read one with another name, as Java's decoder does. In a union, a name that matches comes first. */
+  readonly ignoresRecordNames?: boolean;
+}
+
+export function compareAvro(
+  reader: AvroType,
+  writer: AvroType,
+  options: AvroComparisonOptions = {},
+): readonly Incompatibility[] {
+  return new Resolution(options.ignoresRecordNames === true).run(reader, writer);
 }
 
 /** Visits each pair of named types once, from a work list, so recursion costs neither time nor stack. */
@@ -26,6 +35,11 @@ class Resolution {
   readonly #seen = new Map<AvroNamed, Set<AvroNamed>>();
   readonly #branchesByName = new Map<readonly AvroType[], Map<string, AvroType>>();
   readonly #pending: [reader: AvroRecord, writer: AvroRecord][] = [];
+  readonly #ignoresRecordNames: boolean;
+
+  constructor(ignoresRecordNames: boolean) {
+    this.#ignoresRecordNames = ignoresRecordNames;
+  }
 
   run(reader: AvroType, writer: AvroType): readonly Incompatibility[] {
     this.#compare(reader, writer, avroTypeName(reader));
@@ -41,7 +55,7 @@ class Resolution {
       const branch = this.#branchFor(reader.branches, writer);
       if (branch !== undefined) this.#compare(branch, writer, path);
       else this.#findings.add("MISSING_UNION_BRANCH", path, `the reader's union lacks ${describe(writer)}`);
-    } else if (!this.#matches(reader, writer)) {
+    } else if (!this.#matches(reader, writer) && !this.#matchesUnnamed(reader, writer)) {
       const rule = reader.kind === writer.kind ? "NAME_MISMATCH" : "TYPE_MISMATCH";
       this.#findings.add(rule, path, `${describe(reader)} cannot read ${describe(writer)}`);
     } else if (reader.kind === "array" && writer.kind === "array") {
@@ -72,12 +86,17 @@ class Resolution {
     const namesake = byName.get(avroTypeName(writer));
     if (namesake?.kind === writer.kind) return namesake;
     this.#budget.spend(branches.length);
-    return branches.find((branch) => this.#matches(branch, writer));
+    const records = branches.filter((branch) => this.#matchesUnnamed(branch, writer));
+    return branches.find((branch) => this.#matches(branch, writer)) ?? (records.length === 1 ? records[0] : undefined);
+  }
+
+  #matchesUnnamed(reader: AvroType, writer: AvroType): boolean {
+    return this.#ignoresRecordNames && reader.kind === "record" && writer.kind === "record";
   }
 
   #matches(reader: AvroType, writer: AvroType): boolean {
     if (reader.kind !== writer.kind) return promotions[writer.kind]?.includes(reader.kind) === true;
-    if (!("name" in reader && "name" in writer)) return true;
+    if (!("name" in reader && "name" in writer) || reader.name === writer.name) return true;
     this.#budget.spend(reader.aliases.length + ((reader.name.length + writer.name.length) >> 4));
     return unqualified(reader) === unqualified(writer) || reader.aliases.includes(writer.name);
   }

@@ -1,72 +1,88 @@
 // Decides whether one JSON Schema accepts the documents of another. Like Confluent's check it compares keywords, and
-// ignores `format`, `if`, `contains`, `propertyNames` and the `unevaluated` keywords.
+// ignores `format` and whether the branches of a `oneOf` overlap.
 
 import type { Incompatibility } from "@varve/api";
-import { isJsonArray, type JsonObject } from "../json-text.ts";
+import { isJsonArray, type JsonObject, ownValue, sortedJson } from "../json-text.ts";
 import { Budget, brief, invalidSchema, schemaLimits } from "../limits.ts";
-import { compareConstraints, declaredKinds, enumOf, kindOf, type ValueKind } from "./constraints.ts";
-import { compareArrays, compareObjects, type PairContext } from "./content.ts";
+import { compareConstraints, declaredKinds, enumOf, type ValueKind } from "./constraints.ts";
+import { compareArrays, compareObjects, mapOf, namesOf, type PairContext } from "./content.ts";
 import type { JsonSchema, JsonSchemaNode } from "./json-schema-node.ts";
 import { Patterns } from "./patterns.ts";
-
-/** A node is the conjunction of its terms, which `$ref` and `allOf` collect. */
-type Term = Keywords | { readonly form: "anyOf" | "oneOf"; readonly branches: readonly JsonSchemaNode[] };
-
-/** A node's own keywords, for the values of some kinds. */
-interface Keywords {
-  readonly form: "keywords";
-  readonly node: JsonObject;
-  readonly kinds: readonly ValueKind[];
-}
+import { Sameness } from "./sameness.ts";
+import {
+  anything,
+  type Conditional,
+  type Conjunction,
+  type Keywords,
+  nothing,
+  type Term,
+  Terms,
+  type Union,
+} from "./terms.ts";
 
 type Problems = readonly Incompatibility[];
+/** What is known about the writer's values. */
+type Known = Term | Conjunction;
 
-const constraining =
-  /^(type|enum|const|not|required|pattern|multipleOf|(min|max|exclusive|dependen).*|.*([pP]roperties|[iI]tems))$/;
-const anything: Term = { form: "keywords", node: {}, kinds: declaredKinds({}) };
-const nothing: Term = { form: "keywords", node: { type: [] }, kinds: [] };
 /** Of nested comparisons, which follow references. It keeps them within the stack. */
 const nestingMax = 2 * schemaLimits.depthMax;
+/** What Confluent's compatibility policy LENIENT allows. */
+const lenientRules: readonly string[] = [
+  "ADDITIONAL_PROPERTIES_NARROWED",
+  "ADDITIONAL_PROPERTIES_REMOVED",
+  "PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL",
+  "PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL",
+  "PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL",
+];
 
-export function compareJsonSchemas(reader: JsonSchema, writer: JsonSchema): Problems {
-  const problems = new Comparison(new Map([...reader.targets, ...writer.targets])).check(reader.root, writer.root, "#");
-  return problems.map((problem) => ({ ...problem, path: brief(problem.path) }));
+export function compareJsonSchemas(reader: JsonSchema, writer: JsonSchema, isLenient: boolean): Problems {
+  const comparison = new Comparison(new Map([...reader.targets, ...writer.targets]), isLenient ? lenientRules : []);
+  return comparison.check(reader.root, writer.root, "#").map((problem) => ({ ...problem, path: brief(problem.path) }));
 }
 
 class Comparison {
-  readonly #targets: JsonSchema["targets"];
+  readonly #allowedRules: readonly string[];
   readonly #budget = new Budget();
   readonly #patterns = new Patterns(this.#budget);
-  readonly #terms = new Map<JsonObject, readonly Term[]>();
+  readonly #sameness: Sameness;
+  readonly #terms: Terms;
   /** By reader and writer. A pair that is being compared counts as compatible, which ends recursion. */
-  readonly #results = new Map<Term, Map<Term, Problems | "open" | "assumed">>();
+  readonly #results = new Map<Term, Map<Known, Problems | "open" | "assumed">>();
   /** The pairs that were found compatible, in order. */
-  readonly #successes: [results: Map<Term, unknown>, writer: Term][] = [];
+  readonly #successes: [results: Map<Known, unknown>, writer: Known][] = [];
   #nesting = 0;
 
-  constructor(targets: JsonSchema["targets"]) {
-    this.#targets = targets;
+  constructor(targets: JsonSchema["targets"], allowedRules: readonly string[]) {
+    this.#allowedRules = allowedRules;
+    this.#sameness = new Sameness(targets, this.#budget);
+    this.#terms = new Terms(targets, this.#budget);
   }
 
   check(reader: JsonSchemaNode, writer: JsonSchemaNode, path: string): Problems {
-    return this.#satisfy(this.#termsOf(reader), this.#termsOf(writer), path);
+    if (reader === true || this.#sameness.isSame(reader, writer)) return [];
+    return this.#satisfy(this.#terms.of(reader).terms, this.#terms.of(writer), path);
   }
 
-  /** Each of the reader's terms must follow from one of the writer's. */
-  #satisfy(needed: readonly Term[], known: readonly Term[], path: string): Problems {
+  /** Each of the reader's terms must follow from what is known. Its counterpart says best what is wrong. */
+  #satisfy(needed: readonly Term[], known: Known, path: string): Problems {
+    const terms = termsOf(known);
     const problems = new Set<Incompatibility>();
     for (const [index, term] of needed.entries()) {
-      const found = this.#compare(term, known[index] ?? (known[0] as Term), path);
-      if (found.length > 0 && !known.some((other) => this.#compare(term, other, path).length === 0))
+      const found = this.#compare(term, terms[index] ?? (terms[0] as Term), path);
+      if (found.length > 0 && (terms.length === 1 || this.#compare(term, known, path).length > 0))
         addAll(problems, found);
     }
     return [...problems];
   }
 
-  #compare(reader: Term, writer: Term, path: string): Problems {
+  #accepts(reader: JsonSchemaNode, writer: Known, path: string): boolean {
+    return this.#satisfy(this.#terms.of(reader).terms, writer, path).length === 0;
+  }
+
+  #compare(reader: Term, writer: Known, path: string): Problems {
     this.#budget.spend(2);
     if (reader === anything || writer === nothing) return [];
-    const results = this.#results.get(reader) ?? new Map<Term, Problems | "open" | "assumed">();
+    const results = this.#results.get(reader) ?? new Map<Known, Problems | "open" | "assumed">();
     const earlier = results.get(writer);
     if (typeof earlier === "object") return earlier;
     this.#results.set(reader, results.set(writer, earlier === undefined ? "open" : "assumed"));
@@ -84,18 +100,44 @@ class Comparison {
     return problems;
   }
 
-  #compareOnce(reader: Term, writer: Term, path: string): Problems {
-    if (writer.form !== "keywords") {
-      if (reader.form === "oneOf" && writer.form === "anyOf" && reader.branches.length > 1)
-        return [{ rule: "COMBINED_TYPE_CHANGED", path, message: "the reader's oneOf is narrower than anyOf" }];
-      const problems = new Set<Incompatibility>();
-      for (const branch of writer.branches) addAll(problems, this.#satisfy([reader], this.#termsOf(branch), path));
-      return [...problems];
+  #compareOnce(reader: Term, writer: Known, path: string): Problems {
+    if (writer.form === "allOf") {
+      if (writer.terms.some((term) => this.#compare(reader, term, path).length === 0)) return [];
+      // A branch or an outcome may need several of the writer's terms at once.
+      if (reader.form === "if") return this.#compareConditional(reader, writer, path);
+      if (reader.form !== "keywords" && reader.branches.some((branch) => this.#accepts(branch, writer, path)))
+        return [];
+      return this.#compare(reader, writer.terms[0] as Term, path);
     }
+    if (writer.form === "anyOf" || writer.form === "oneOf") return this.#compareWithUnion(reader, writer, path);
+    if (reader.form === "if") return this.#compareConditional(reader, writer, path);
+    if (writer.form !== "keywords") return this.#compare(reader, anything, path);
     if (reader.form === "keywords") return this.#compareKeywords(reader.node, writer, path);
+    return this.#compareBranches(reader, writer, path);
+  }
+
+  #compareWithUnion(reader: Term, writer: Union, path: string): Problems {
+    const own = "branches" in reader ? reader.branches : [];
+    const problems = new Set<Incompatibility>();
+    if (reader.form === "oneOf" && writer.form === "anyOf" && own.length > 1) {
+      problems.add({ rule: "COMBINED_TYPE_CHANGED", path, message: "the reader's oneOf is narrower than anyOf" });
+    } else {
+      // Branches mostly keep their order, so the search for an unchanged one starts after the last that was found.
+      let next = 0;
+      for (const branch of writer.branches) {
+        let step = 0;
+        while (step < own.length && !this.#sameness.isSame(own[(next + step) % own.length] ?? false, branch)) step++;
+        if (step < own.length) next += step + 1;
+        else addAll(problems, this.#satisfy([reader], this.#terms.of(branch), path));
+      }
+    }
+    return problems.size === 0 || own.some((branch) => this.#accepts(branch, writer, path)) ? [] : [...problems];
+  }
+
+  #compareBranches(reader: Union, writer: Keywords, path: string): Problems {
     const attempts: Problems[] = [];
     for (const branch of reader.branches) {
-      const problems = this.#satisfy(this.#termsOf(branch), [writer], path);
+      const problems = this.#satisfy(this.#terms.of(branch).terms, writer, path);
       if (problems.length === 0) return [];
       attempts.push(problems);
     }
@@ -109,6 +151,45 @@ class Comparison {
     return near.length === 1 ? (near[0] as Problems) : [{ rule: "SUM_TYPE_NARROWED", path, message }];
   }
 
+  #compareConditional({ condition, outcomes }: Conditional, writer: Known, path: string): Problems {
+    const [then, otherwise] = outcomes;
+    if (writer.form === "if") {
+      if (!this.#sameness.isSame(condition, writer.condition))
+        return [{ rule: "CONDITION_CHANGED", path: `${path}/if`, message: "the writer has another condition" }];
+      const [thenWritten, otherwiseWritten] = writer.outcomes;
+      return [
+        ...this.check(then, thenWritten, `${path}/then`),
+        ...this.check(otherwise, otherwiseWritten, `${path}/else`),
+      ];
+    }
+    const isNeverMet = (term: Term): boolean => termsOf(writer).some((known) => this.#excludes(term, known));
+    const meetsThen = this.#terms.of(condition).terms.some(isNeverMet) || this.#accepts(then, writer, path);
+    if (meetsThen && (this.#accepts(otherwise, writer, path) || this.#accepts(condition, writer, path))) return [];
+    return [{ rule: "CONDITION_ADDED", path: `${path}/if`, message: "only the reader has this condition" }];
+  }
+
+  /** Whether no value satisfies both, as when a condition tests for a new property, or a new value of a tag. */
+  #excludes(condition: Term, writer: Term, isNested = false): boolean {
+    this.#budget.spend(4);
+    if (condition.form !== "keywords" || writer.form !== "keywords") return false;
+    const shared = condition.kinds.filter((kind) => writer.kinds.includes(kind));
+    if (shared.length === 0) return true;
+    const [tested, written] = [enumOf(condition.node), enumOf(writer.node)];
+    if (tested !== undefined && written !== undefined) {
+      const texts = [...tested, ...written].map(sortedJson);
+      this.#budget.spend(texts.reduce((sum, text) => sum + 2 + (text.length >> 2), 0));
+      return new Set(texts).size === texts.length;
+    }
+    if (isNested || shared.some((kind) => kind !== "object")) return false;
+    const propertyOf = ({ node }: Keywords, name: string): readonly Term[] => {
+      const rest = Object.keys(mapOf(node.patternProperties)).length === 0 ? node.additionalProperties : true;
+      return this.#terms.of((ownValue(mapOf(node.properties), name) ?? rest ?? true) as JsonSchemaNode).terms;
+    };
+    return [...namesOf(condition.node.required), ...namesOf(writer.node.required)].some((name) =>
+      propertyOf(condition, name).some((one) => propertyOf(writer, name).some((it) => this.#excludes(one, it, true))),
+    );
+  }
+
   #compareKeywords(reader: JsonObject, { node: writer, kinds }: Keywords, path: string): Problems {
     const problems = new Set<Incompatibility>();
     const context: PairContext = {
@@ -116,7 +197,9 @@ class Comparison {
       patterns: this.#patterns,
       check: (read, written, below) => this.check(read, written, `${path}/${brief(below)}`),
       descend: (read, written, below) => addAll(problems, context.check(read, written, below)),
-      report: (rule, below, message) => addAll(problems, [{ rule, path: `${path}/${brief(below)}`, message }]),
+      report: (rule, below, message) => {
+        if (!this.#allowedRules.includes(rule)) addAll(problems, [{ rule, path: `${path}/${brief(below)}`, message }]);
+      },
     };
     this.#budget.spend(isJsonArray(reader.type) ? reader.type.length : 0);
     compareConstraints(reader, writer, kinds, this.#budget, context.report);
@@ -128,33 +211,10 @@ class Comparison {
       context.report("NOT_TYPE_EXTENDED", "not", "the reader excludes more than the writer");
     return [...problems];
   }
+}
 
-  /** Never empty. */
-  #termsOf(root: JsonSchemaNode): readonly Term[] {
-    if (typeof root === "boolean") return [root ? anything : nothing];
-    const known = this.#terms.get(root);
-    if (known !== undefined) return known;
-    const terms: Term[] = [];
-    const nodes = new Set<JsonSchemaNode>([root]);
-    for (const node of nodes) {
-      if (node === false) terms.push(nothing);
-      if (typeof node === "boolean") continue;
-      const keywords = Object.keys(node);
-      const conjuncts = [this.#targets.get(node) ?? true, ...((node.allOf ?? []) as JsonSchemaNode[])];
-      const values = enumOf(node);
-      this.#budget.spend(10 + keywords.length + conjuncts.length + (values?.length ?? 0));
-      if (keywords.some((keyword) => constraining.test(keyword))) {
-        const kinds = declaredKinds(node).filter((kind) => values?.some((value) => kindOf(value) === kind) ?? true);
-        terms.push({ form: "keywords", node, kinds });
-      }
-      for (const form of ["anyOf", "oneOf"] as const)
-        if (node[form] !== undefined) terms.push({ form, branches: node[form] as JsonSchemaNode[] });
-      for (const conjunct of conjuncts) nodes.add(conjunct);
-    }
-    if (terms.length === 0) terms.push(anything);
-    this.#terms.set(root, terms);
-    return terms;
-  }
+function termsOf(known: Known): readonly Term[] {
+  return known.form === "allOf" ? known.terms : [known];
 }
 
 function addAll(problems: Set<Incompatibility>, found: Problems): void {

@@ -16,9 +16,9 @@ export interface PairContext {
   report(rule: string, path: string, message: string): void;
 }
 
-const mapOf = (value: Json | undefined): JsonObject => (isJsonObject(value) ? value : {});
+export const mapOf = (value: Json | undefined): JsonObject => (isJsonObject(value) ? value : {});
 const nodeOf = (value: Json | undefined): JsonSchemaNode => (value ?? true) as JsonSchemaNode;
-const namesOf = (value: Json | undefined): readonly string[] => (isJsonArray(value) ? (value as string[]) : []);
+export const namesOf = (value: Json | undefined): readonly string[] => (isJsonArray(value) ? (value as string[]) : []);
 
 export function compareObjects(reader: JsonObject, writer: JsonObject, context: PairContext): void {
   const [read, written] = [mapOf(reader.properties), mapOf(writer.properties)];
@@ -42,6 +42,15 @@ export function compareObjects(reader: JsonObject, writer: JsonObject, context: 
     context.report(rule, `properties/${name}`, "only the reader requires it, and it has no default");
   }
   compareDependencies(reader, writer, context);
+  if (reader.propertyNames !== undefined) compareNames(nodeOf(reader.propertyNames), writer, context);
+}
+
+function compareNames(needed: JsonSchemaNode, writer: JsonObject, context: PairContext): void {
+  const [path, written] = ["propertyNames", nodeOf(writer.propertyNames)];
+  if (context.check(needed, written, path).length === 0) return;
+  // Names are strings, whether or not the writer says so.
+  const own = typeof written === "object" && written.$ref === undefined ? written : {};
+  context.descend(needed, { ...own, type: "string" }, path);
 }
 
 /** @param ifUnsure whether to include the schemas that depend on a pattern that cannot be run. */
@@ -67,7 +76,8 @@ function compareUndeclared(reader: JsonObject, writer: JsonObject, context: Pair
     const [needed, known] = [ownValue(read, pattern) ?? readRest, ownValue(written, pattern) ?? writtenRest];
     context.descend(nodeOf(needed), nodeOf(known), `patternProperties/${pattern}`);
   }
-  compareRest("PROPERTIES", readRest, writtenRest, "additionalProperties", context);
+  const keyword = readRest === reader.unevaluatedProperties ? "unevaluatedProperties" : "additionalProperties";
+  compareRest("PROPERTIES", readRest, writtenRest, keyword, context);
 }
 
 function compareDependencies(reader: JsonObject, writer: JsonObject, context: PairContext): void {
@@ -103,9 +113,26 @@ export function compareArrays(reader: JsonObject, writer: JsonObject, context: P
   }
   if (read.tuple.length + written.tuple.length === 0) context.descend(read.rest, written.rest, "items");
   else compareRest("ITEMS", read.rest, written.rest, "additionalItems", context);
+  if (reader.contains !== undefined) compareContains(reader, writer, context);
 }
 
-function itemsOf(node: JsonObject): { tuple: readonly JsonSchemaNode[]; rest: JsonSchemaNode } {
+function compareContains(reader: JsonObject, writer: JsonObject, context: PairContext): void {
+  const [read, written] = [nodeOf(reader.contains), nodeOf(writer.contains)];
+  const bounds: JsonObject = writer.contains === undefined ? { minContains: 0 } : writer;
+  const [min, writtenMin] = [Number(reader.minContains ?? 1), Number(bounds.minContains ?? 1)];
+  if (min > writtenMin) {
+    const rule = `MIN_CONTAINS_${bounds.minContains === undefined || writtenMin === 0 ? "ADDED" : "INCREASED"}`;
+    context.report(rule, "minContains", `the reader needs ${min} matching items, the writer ${writtenMin}`);
+  } else if (min > 0) context.descend(read, written, "contains");
+  const max = Number(reader.maxContains ?? Infinity);
+  if (max >= Number(writer.maxItems ?? Infinity)) return;
+  if (max < Number(bounds.maxContains ?? Infinity) || context.check(written, read, "contains").length > 0) {
+    const rule = `MAX_CONTAINS_${bounds.maxContains === undefined ? "ADDED" : "DECREASED"}`;
+    context.report(rule, "maxContains", `the writer allows more than ${max} matching items`);
+  }
+}
+
+export function itemsOf(node: JsonObject): { tuple: readonly JsonSchemaNode[]; rest: JsonSchemaNode } {
   if (isJsonArray(node.items)) return { tuple: node.items as JsonSchemaNode[], rest: nodeOf(node.additionalItems) };
   return { tuple: (node.prefixItems ?? []) as JsonSchemaNode[], rest: nodeOf(node.items) };
 }

@@ -6,12 +6,12 @@ import { type Budget, brief, invalidSchema, schemaLimits } from "../limits.ts";
 import type { JsonSchema, JsonSchemaNode } from "./json-schema-node.ts";
 
 // biome-ignore format: keeps the list compact
-const subschemaKeywords = new Set([
+export const subschemaKeywords: ReadonlySet<string> = new Set([
   "items", "prefixItems", "additionalItems", "unevaluatedItems", "contains", "additionalProperties",
   "unevaluatedProperties", "propertyNames", "not", "if", "then", "else", "allOf", "anyOf", "oneOf",
 ]);
 // biome-ignore format: keeps the list compact
-const subschemaMapKeywords = new Set([
+export const subschemaMapKeywords: ReadonlySet<string> = new Set([
   "properties", "patternProperties", "definitions", "$defs", "dependencies", "dependentSchemas",
 ]);
 const typeNames = new Set<Json>(["null", "boolean", "integer", "number", "string", "array", "object"]);
