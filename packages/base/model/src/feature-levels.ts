@@ -57,6 +57,10 @@ export const featureLevels = {
   tieredStorage: 5,
   /** Access keys in user records. */
   accessKeys: 5,
+  /** The topic settings of the Pulsar gateway. */
+  pulsarSettings: 6,
+  /** The schema registry's settings `compatibilityPolicy` and `protobufMapEntries`. */
+  registrySettings: 6,
 } as const;
 
 /** Both bounds are inclusive. */
