@@ -4,16 +4,23 @@ import { Adapter, type BroadcastOptions, type Room, type Session, type SocketId 
 import type { Hub, Receiver, Responder } from "./hub.ts";
 import { type Audience, type Command, decode, type Outgoing, type Request } from "./messages.ts";
 import { sum } from "./peers.ts";
-import { addresses } from "./recovery/packet-history.ts";
 import { beforeFirstPacket } from "./recovery/recovery.ts";
 import { type Applier, eventPacket, type Namespace, type Packet, type Socket } from "./socket-io.ts";
+import { WaitingBroadcasts } from "./waiting-broadcasts.ts";
 
 type Broadcast = Extract<Command, { type: "broadcast" }>;
+
+/** Addresses sockets that were chosen earlier, whatever their rooms are now. */
+interface ChosenOptions extends BroadcastOptions {
+  readonly chosen?: Iterable<Socket>;
+}
 
 export class VarveAdapter extends Adapter implements Receiver {
   readonly #namespace: Namespace;
   readonly #hub: Hub;
   readonly #connected = new WeakSet<Socket>();
+  /** Undefined without recovery, where no broadcast waits. */
+  readonly #waiting: WaitingBroadcasts | undefined;
   #isClosed = false;
   #isDisconnecting = false;
   #delivered = -1;
@@ -23,7 +30,14 @@ export class VarveAdapter extends Adapter implements Receiver {
     this.#namespace = namespace;
     this.#hub = hub;
     hub.attach(namespace.name, this);
+    const applier = this as unknown as Applier;
+    const apply = applier.apply.bind(this);
+    applier.apply = (options: ChosenOptions, visit) => {
+      if (options.chosen === undefined) return apply(options, visit);
+      for (const socket of options.chosen) if (namespace.sockets.get(socket.id) === socket) visit(socket);
+    };
     if (hub.recovery === undefined) return;
+    this.#waiting = new WaitingBroadcasts(hub.recovery.sessions);
     // Socket.IO does not try to recover a client that has had no packet, and so has no offset.
     const add = namespace._add.bind(namespace);
     namespace._add = (client, auth, connected) =>
@@ -46,12 +60,13 @@ export class VarveAdapter extends Adapter implements Receiver {
     const socket = this.#namespace.sockets.get(id);
     if (recovery === undefined || socket === undefined) return;
     if (this.#connected.has(socket)) {
-      if (this.sids.get(id)?.size !== before) recovery.sessions.roomsChanged(socket);
+      if (this.sids.get(id)?.size !== before) this.#waiting?.roomsChanged(socket);
       return;
     }
     // A socket joins its own room as it connects.
     this.#connected.add(socket);
     recovery.connected(this.#namespace.name, socket);
+    if (socket.recovered) this.#waiting?.recovered(socket);
     // With `cleanupEmptyChildNamespaces`, the namespace can close while a client recovers.
     if (this.#isClosed) setImmediate(() => socket.conn.close());
     // `socket.emit("bye"); socket.disconnect()` cannot wait for an offset.
@@ -65,7 +80,7 @@ export class VarveAdapter extends Adapter implements Receiver {
   override del(id: SocketId, room: Room): void {
     const socket = this.sids.get(id)?.has(room) ? this.#namespace.sockets.get(id) : undefined;
     void super.del(id, room);
-    if (socket !== undefined) this.#hub.recovery?.sessions.roomsChanged(socket);
+    if (socket !== undefined) this.#waiting?.roomsChanged(socket);
   }
 
   override delAll(id: SocketId): void {
@@ -118,17 +133,23 @@ export class VarveAdapter extends Adapter implements Receiver {
       if (hasOffset) data.push(token);
       super.broadcast({ type: eventPacket, data, ...id }, to);
     };
+    const waiting = this.#waiting!.add(audience, this.#socketsOf(options), hasOffset && !isLocal);
+    const { recipients } = waiting;
     hub.order.add({
       waitsFor: hasOffset && !isLocal && !hub.isStalled ? outgoing.sequence : undefined,
       run: (offset) => {
-        if (offset !== undefined)
-          this.#deliver({ ...audience, type: "broadcast", args: argsOf(outgoing), flags }, offset);
-        // The empty offset recovers nothing.
-        else send(optionsOf({ ...audience, flags }), isLocal ? recovery.tokenOf(this.#lastOffset) : "");
+        const to = chosenOptions(recipients, flags);
+        try {
+          if (offset !== undefined) this.#deliver(argsOf(outgoing), to, offset);
+          // The empty offset recovers nothing.
+          else send(to, isLocal ? recovery.tokenOf(this.#lastOffset) : "");
+        } finally {
+          this.#waiting!.remove(waiting);
+        }
       },
       sendEarly: (socketId) => {
-        const rooms = this.sids.get(socketId);
-        if (rooms !== undefined && addresses(audience, rooms)) send({ rooms: new Set([socketId]), flags }, "");
+        const socket = this.#namespace.sockets.get(socketId);
+        if (socket !== undefined && recipients.delete(socket)) send(chosenOptions([socket], flags), "");
       },
     });
   }
@@ -158,7 +179,8 @@ export class VarveAdapter extends Adapter implements Receiver {
       });
     }
     if (!order.isIdle) packet.data = argsOf(outgoing);
-    order.add({ run: () => super.broadcastWithAck(packet, options, addCount, ack) });
+    const to = chosenOptions(this.#socketsOf(options), options.flags);
+    order.add({ run: () => super.broadcastWithAck(packet, to, addCount, ack) });
   }
 
   override addSockets(options: BroadcastOptions, rooms: Room[]): void {
@@ -174,8 +196,9 @@ export class VarveAdapter extends Adapter implements Receiver {
   }
 
   override async fetchSockets(options: BroadcastOptions): Promise<unknown[]> {
+    const chosen = chosenOptions(this.#socketsOf(options));
     const local = new Promise<Socket[]>((resolve) =>
-      this.#hub.order.add({ run: () => resolve(this.#socketsOf(options)) }),
+      this.#hub.order.add({ run: () => resolve(this.#socketsOf(chosen)) }),
     );
     if (options.flags?.local) return local;
     const outgoing = this.#hub.encode(this.#namespace.name, { type: "fetch-sockets", ...audienceOf(options) });
@@ -199,7 +222,7 @@ export class VarveAdapter extends Adapter implements Receiver {
   }
 
   receive(command: Command, offset: number): void {
-    if (command.type === "broadcast") this.#deliver(command, offset);
+    if (command.type === "broadcast") this.#deliver(command.args, optionsOf(command), offset);
     else if (command.type === "server-emit") this.#namespace._onServerSideEmit(command.args);
     else this.#changeSockets(command);
   }
@@ -229,35 +252,45 @@ export class VarveAdapter extends Adapter implements Receiver {
     return this.#hub.encode(this.#namespace.name, body);
   }
 
-  #deliver(broadcast: Broadcast, offset: number): void {
+  #deliver(args: unknown[], options: BroadcastOptions, offset: number): void {
     const { recovery } = this.#hub;
-    const options = optionsOf(broadcast);
     const sockets = this.#socketsOf(options);
     this.#delivered = offset;
     if (sockets.length === 0) return;
-    if (recovery !== undefined && !broadcast.flags.volatile) {
+    if (recovery !== undefined && !options.flags?.volatile) {
       for (const socket of sockets) recovery.sessions.sent(socket, offset);
-      broadcast.args.push(recovery.tokenOf(offset));
+      args.push(recovery.tokenOf(offset));
     }
-    super.broadcast({ type: eventPacket, data: broadcast.args }, options);
+    super.broadcast({ type: eventPacket, data: args }, options);
   }
 
   #command(command: Extract<Command, { type: "join" | "leave" | "disconnect" }>, { flags }: BroadcastOptions): void {
     if (!flags?.local) this.#hub.publish(this.#hub.encode(this.#namespace.name, command));
-    this.#hub.order.add({ run: () => this.#changeSockets(command) });
+    if (command.type !== "disconnect") return this.#changeSockets(command);
+    // The sockets first get the packets that wait. A client that recovers meanwhile is disconnected too.
+    const waiting = this.#waiting?.add(command, this.#socketsOf(optionsOf(command)), false);
+    this.#hub.order.add({
+      run: () => {
+        if (waiting !== undefined) this.#waiting!.remove(waiting);
+        this.#changeSockets(command, waiting && chosenOptions(waiting.recipients));
+      },
+    });
   }
 
-  #changeSockets(command: Extract<Command, { type: "join" | "leave" | "disconnect" }>): void {
+  #changeSockets(
+    command: Extract<Command, { type: "join" | "leave" | "disconnect" }>,
+    options: BroadcastOptions = optionsOf(command),
+  ): void {
     if (command.type === "disconnect") {
       // The packets that still wait come after this command.
       this.#isDisconnecting = true;
       try {
-        super.disconnectSockets(optionsOf(command), command.close);
+        super.disconnectSockets(options, command.close);
       } finally {
         this.#isDisconnecting = false;
       }
-    } else if (command.type === "join") super.addSockets(optionsOf(command), command.changed);
-    else super.delSockets(optionsOf(command), command.changed);
+    } else if (command.type === "join") super.addSockets(options, command.changed);
+    else super.delSockets(options, command.changed);
   }
 
   #socketsOf(options: BroadcastOptions): Socket[] {
@@ -273,6 +306,10 @@ function audienceOf({ rooms, except = new Set() }: BroadcastOptions): Audience {
 
 function optionsOf({ rooms, except, flags = {} }: Audience & Pick<BroadcastOptions, "flags">): BroadcastOptions {
   return { rooms: new Set(rooms), except: new Set(except), flags };
+}
+
+function chosenOptions(chosen: Iterable<Socket>, flags: BroadcastOptions["flags"] = {}): ChosenOptions {
+  return { rooms: new Set(), flags, chosen };
 }
 
 /** A broadcast's arguments as they were when it was emitted. */

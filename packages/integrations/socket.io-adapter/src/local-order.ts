@@ -49,7 +49,7 @@ export class LocalOrder {
     this.#runReady();
   }
 
-  /** Stops at the first operation that is not a packet, since that may change the socket's rooms. */
+  /** Stops at the first operation that is not a packet, since that may disconnect the socket. */
   sendEarly(socketId: string): void {
     for (const { sendEarly } of this.#operations.slice(this.#head)) {
       if (sendEarly === undefined) return;

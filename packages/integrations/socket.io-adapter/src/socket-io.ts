@@ -17,6 +17,7 @@ export interface Socket {
   readonly id: string;
   /** The secret that a client presents to recover. Protocol 3 never sends it to the client. */
   readonly pid: string;
+  readonly recovered: boolean;
   readonly data: unknown;
   readonly rooms: Set<Room>;
   readonly handshake: object;
@@ -35,7 +36,7 @@ export interface Namespace {
   _onServerSideEmit(args: unknown[]): void;
 }
 
-/** The base class has no public way to list a broadcast's sockets at once. */
+/** The base class has no public way to list a broadcast's sockets at once, or to be given them. */
 export interface Applier {
   apply(options: BroadcastOptions, visit: (socket: Socket) => void): void;
 }

@@ -88,6 +88,28 @@ describe.concurrent.each([
     expect([...one.errors, ...two.errors]).toEqual([]);
   });
 
+  test("an emit goes to the sockets that are in its rooms at the call", async () => {
+    const { one } = await startPair(options);
+    const client = await Client.connect(one);
+    const { io } = one;
+    const socket = io.sockets.sockets.get(client.socket.id!)!;
+    client.socket.on("ask", (reply) => reply("here"));
+    void socket.join("game");
+    io.to("game").emit("m", "game over");
+    io.local.to("game").emit("m", "local");
+    const acks = io.timeout(10_000).to("game").emitWithAck("ask");
+    void socket.leave("game");
+    io.to("late").emit("m", "earlier");
+    io.in("late").disconnectSockets();
+    void socket.join("late");
+    io.socketsJoin("all");
+    io.to("all").emit("m", "joined");
+    io.socketsLeave("all");
+    io.emit("m", "end");
+    await client.expect(["game over", "local", "joined", "end"]);
+    expect(await acks).toEqual(["here"]);
+  });
+
   test("acks, sockets and server-side events come from every server", async () => {
     const { one, two } = await startPair(options);
     const [near, far] = await Promise.all([Client.connect(one), Client.connect(two, ["a"])]);
@@ -208,6 +230,22 @@ describe.concurrent("recovery", () => {
     expect(await client.moveTo(one)).toBe(true);
     one.io.emit("m", 4);
     await client.expect([1, Buffer.from("2"), 3, 4]);
+  });
+
+  test("a change of rooms beside an emit neither hides that packet from a recovery nor adds it", async () => {
+    const { one, two } = await startPair(recovering);
+    const [leaver, joiner] = await Promise.all([Client.connect(one, ["game"]), Client.connect(one)]);
+    const [left, joined] = [leaver, joiner].map(({ socket }) => one.io.sockets.sockets.get(socket.id!)!);
+    leaver.vanish();
+    one.io.to("game").emit("m", "game over");
+    void left!.leave("game");
+    void joined!.join("game");
+    await one.io.fetchSockets();
+    await joiner.drop();
+    expect(await leaver.moveTo(two)).toBe(false);
+    expect(await joiner.moveTo(two)).toBe(true);
+    two.io.to("game").emit("m", "next");
+    await joiner.expect(["next"]);
   });
 
   test("a client that keeps moving under load gets every packet once, also through slow middleware", async () => {

@@ -18,6 +18,8 @@ interface Tracked {
   /** The offset of the last packet for the socket. */
   sent: number;
   quiet: QuietRange[];
+  /** Waiting broadcasts that its present rooms would replay wrongly. */
+  unsettled: number;
   writtenAtMs: number;
   dataHash: string;
 }
@@ -48,7 +50,16 @@ export class LocalSessions {
 
   /** @param sent the offset of the last packet that the client has, or -1. */
   add(namespace: string, socket: Socket, epoch: number, sent: number): void {
-    const tracked: Tracked = { namespace, socket, epoch, sent, quiet: [[sent, 0]], writtenAtMs: 0, dataHash: "" };
+    const tracked: Tracked = {
+      namespace,
+      socket,
+      epoch,
+      sent,
+      quiet: [[sent, 0]],
+      unsettled: 0,
+      writtenAtMs: 0,
+      dataHash: "",
+    };
     this.#tracked.set(socket.pid, tracked);
     socket.onAny(() => this.touch(socket));
     this.#changed.add(tracked);
@@ -78,6 +89,14 @@ export class LocalSessions {
     tracked.quiet = [[tracked.sent, 0]];
     this.#changed.add(tracked);
     this.#schedule();
+  }
+
+  /** While the count is positive, the socket is not recovered. */
+  countUnsettled(socket: Socket, change: 1 | -1): void {
+    const tracked = this.#of(socket);
+    if (tracked === undefined) return;
+    tracked.unsettled += change;
+    this.roomsChanged(socket);
   }
 
   touch(socket: Socket | undefined): void {
@@ -156,7 +175,8 @@ export class LocalSessions {
     this.#tracked.delete(pid);
     this.#tracked.set(pid, tracked);
     const kept = state === "ended" ? { rooms: [] } : { rooms: [...socket.rooms], data: socket.data };
-    this.#writer.write(namespace, { type: "session", pid, sid, epoch, state, quiet, ...kept });
+    const ranges = tracked.unsettled > 0 ? [] : quiet;
+    this.#writer.write(namespace, { type: "session", pid, sid, epoch, state, quiet: ranges, ...kept });
   }
 }
 
