@@ -81,8 +81,13 @@ log.segment.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMG
 memory.pool.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"16777216","max":"68719476736"}
 message.max.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"61","max":"12582912"}
 min.insync.replicas: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"1","max":"32767"}
+mqtt.copy.per.identifier: {"pattern":"^(true|false|1|0)$","form":"true or false"}
+mqtt.inflight.messages: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"1","max":"4096"}
 mqtt.listener: {}
+mqtt.retained.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"1024","max":"2147483648"}
+mqtt.retained.messages: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"1","max":"2500000"}
 mqtt.session.expiry.max.ms: {"pattern":"^(-?([0-9]+|(([0-9]+ *ms|[0-9]+([.][0-9]+)? *[smhdw]) *)+))$","form":"a whole number of milliseconds or a duration such as 30s, 1h30m or 7d","min":"0","max":"4294967295000"}
+mqtt.sessions.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"1000000","max":"2147483648"}
 nats.listener: {}
 node.id: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"0","max":"2147483647"}
 num.partitions: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"1","max":"10000"}

@@ -154,7 +154,7 @@ export class Gateways {
       networkOf: (principal) => dialler.networkOf(principal),
       links,
       routes: this.#config["gateway.routes"],
-      cluster: clusterView(this.#config, broker),
+      cluster: clusterView(this.#config, broker, ports.disk),
       permissionsOf: (principal) => this.#served.access.permissionsOf(principal),
       catalog: () => broker.image,
       topicOf(name) {

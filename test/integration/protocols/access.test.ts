@@ -81,7 +81,8 @@ describe.each(drivers)("$name", (driver) => {
       ];
       await stage.run(change === "deleteUser" ? security.deleteUser(user) : security.setPassword(user, "another"));
       expect(await stage.until(() => clients.every(({ isClosed }) => isClosed), 1_000)).toBe(true);
-      if (features.includes("errors")) expect(clients[0]!.errors).toHaveLength(1);
+      // A Redis client takes every error for the reply to a command.
+      if (features.includes("errors")) expect(clients[0]!.errors).toHaveLength(protocol === "redis" ? 0 : 1);
       expect(await (await stage.dial(driver)).logIn({ user, password })).toBe(false);
     },
   );

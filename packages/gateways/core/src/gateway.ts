@@ -1,7 +1,7 @@
 // A node's gateway: what all protocols share to publish, subscribe and take jobs for their callers.
 
 import type { CatalogApi } from "@varve/api";
-import { ClusterError, connect } from "@varve/client";
+import { ClusterError, connect, type TopicId } from "@varve/client";
 import { type NodeId, topicNameProblem } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { Principal } from "@varve/security";
@@ -117,6 +117,11 @@ export class Gateway {
         throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${name} does not exist`);
       await sleep(this.ports.clock, unknownTopicPollMs);
     }
+  }
+
+  /** Whether this node's metadata has a topic with this id. It visits every topic. */
+  hasTopicId(topicId: TopicId): boolean {
+    return [...this.#options.catalog().topicIds.keys()].some((name) => this.topicOf(name)?.topicId === topicId);
   }
 
   /** Closes all clients. Their unacknowledged records fail. */

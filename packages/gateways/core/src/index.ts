@@ -37,6 +37,7 @@ export { OnceWriter, type WriteTicket } from "./publishing/once-writer.ts";
 export type * from "./queues/contract.ts";
 export { HeldJobs, rejectedJobCause } from "./queues/held-jobs.ts";
 export { Isolation } from "./queues/isolation.ts";
+export { mayConsume } from "./queues/job-filters.ts";
 export * from "./queues/limits.ts";
 export { type LoopConsumer, QueueLoop } from "./queues/queue-loop.ts";
 export { decodeReceipt, encodeReceipt } from "./queues/receipts.ts";

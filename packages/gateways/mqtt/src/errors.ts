@@ -1,7 +1,7 @@
 // MQTT's reason codes (MQTT 5, section 2.4), and the code that each failure gets.
 
 import { type CloseLabel, type CloseReason, FrameError } from "@varve/listener";
-import type { ClusterError, ErrorCode } from "@varve/model";
+import { ClusterError, type ErrorCode } from "@varve/model";
 
 export const reasonCodes = {
   success: 0x00,
@@ -119,4 +119,10 @@ export function returnCodeOf(reasonCode: number): number {
     default:
       return 3;
   }
+}
+
+/** For a `catch` that turns a `ClusterError` into a value. Rethrows any other error. */
+export function clusterErrorOf(error: unknown): ClusterError {
+  if (error instanceof ClusterError) return error;
+  throw error;
 }

@@ -76,25 +76,44 @@ export async function handshake(
   let fallback: StoredSession | undefined;
   try {
     let plan!: Plan;
+    let found: StoredSession | undefined;
     const replace = (previous: StoredSession | undefined) => {
+      found = previous;
       plan = planOf(previous, own, connect.cleanStart, clock.wallMs());
       const error = node.store.mirror.checkGrowth(principal.user, growthOf(previous, plan.next));
       if (error !== undefined) throw error;
       return plan.dueWill ?? plan.next;
     };
     await node.store.take(claim, replace, signal);
-    fallback = plan.dueWill ?? { ...plan.next, will: undefined };
-    if (plan.dueWill !== undefined) {
-      const failure = await node.wills.publish(claim, plan.dueWill);
-      if (failure !== undefined) throw failure;
-      fallback = { ...plan.next, will: undefined };
-      await claim.save(plan.next);
+    for (let replacesLost = false; ; ) {
+      // A new session that no CONNACK has announced must not be present at the next attempt.
+      const withoutWill = { ...plan.next, expiryMs: plan.isPresent ? expiryMs : 0, will: undefined };
+      fallback = plan.dueWill ?? withoutWill;
+      if (plan.dueWill !== undefined) {
+        const failure = await node.wills.publish(claim, plan.dueWill);
+        if (failure !== undefined) throw failure;
+        found = undefined;
+        fallback = withoutWill;
+        await claim.save(plan.next);
+      }
+      const shares = plan.discarded.map(({ text }) => parseTopicFilter(text)!).filter(({ shareName }) => shareName);
+      await Promise.all(shares.map((filter) => node.shared.forget(caller, filter)));
+      const session = new Session(node, {
+        connection,
+        recipient,
+        caller,
+        properties,
+        claim,
+        stored: plan.next,
+        replacesLost,
+      });
+      const loss = await session.restore(plan.next, signal);
+      if (loss === undefined) return { session, isPresent: plan.isPresent, properties: connack };
+      node.reportLost(caller, loss);
+      // The entry stays until the new session is stored. Shared subscriptions keep their other messages, for the client to subscribe again.
+      plan = { ...planOf(found, own, true, clock.wallMs()), discarded: [] };
+      replacesLost = true;
     }
-    const shares = plan.discarded.map(({ text }) => parseTopicFilter(text)!).filter(({ shareName }) => shareName);
-    await Promise.all(shares.map((filter) => node.shared.forget(caller, filter)));
-    const session = new Session(node, { connection, recipient, caller, properties, claim, stored: plan.next });
-    await session.restore(plan.next, signal);
-    return { session, isPresent: plan.isPresent, properties: connack };
   } catch (error) {
     void abandon(node, claim, fallback);
     throw error;

@@ -3,8 +3,8 @@
 export const clientIdBytesMax = 1_024;
 /** The Receive Maximum in CONNACK. */
 export const receiveMaximum = 1_024;
-/** Unacknowledged messages to one client, whatever its own Receive Maximum. */
-export const inFlightMax = 256;
+/** Unacknowledged messages to one client, whatever its own Receive Maximum. A stored session lists them in one write. */
+export const inFlightMax = 4_096;
 /** Of what a session stores about them. */
 export const inFlightBytesMax = 131_072;
 /** While a user is over its share of the sessions' bytes: messages to each client, and QoS 2 messages from it. */
@@ -20,10 +20,9 @@ export const subscriptionBytesMax = 1_048_576;
 export const subscriptionOverheadBytes = 32;
 export const sharedSubscriptionsMax = 100;
 
-/** Of all sessions in the cluster, each counted with `sessionOverheadBytes`. Every MQTT node has a copy. */
-export const sessionBytesMax = 200_000_000;
-/** Beyond `sessionBytesMax`, for users who have little of it. */
-export const sessionReserveBytes = 50_000_000;
+/** Beyond `mqtt.sessions.bytes`, for users who have little of it. */
+export const sessionReserveShare = 0.25;
+/** Each session counts with this much besides its entry. */
 export const sessionOverheadBytes = 1_000;
 
 /** The CONNECTs that a node works on at once. One that takes longer than `admittedMsMax` no longer counts. */

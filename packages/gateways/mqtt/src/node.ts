@@ -1,6 +1,6 @@
 // What the MQTT connections of one node share.
 
-import { busMessageBytesMax, type Gateway, type ProtocolContext } from "@varve/gateway";
+import { type BusCaller, busMessageBytesMax, type Gateway, type ProtocolContext } from "@varve/gateway";
 import { LimitedLog } from "@varve/listener";
 import { ClusterError } from "@varve/model";
 import type { Counter } from "@varve/runtime";
@@ -18,6 +18,9 @@ const anyTopic = parseTopicFilter("#")!.filter;
 export class MqttNode {
   readonly gateway: Gateway;
   readonly expiryMsMax: number;
+  /** For a client that states no Receive Maximum. */
+  readonly inFlightDefault: number;
+  readonly copiesPerIdentifier: boolean;
   readonly admission: Admission;
   readonly retained: Retained;
   readonly shared: SharedSubscriptions;
@@ -28,6 +31,8 @@ export class MqttNode {
   /** Denied messages of clients before MQTT 5, which cannot be told. */
   readonly denied: Counter;
   readonly denialLog: LimitedLog;
+  readonly #lost: Counter;
+  readonly #lossLog: LimitedLog;
   readonly #offline: OfflineQueues;
   /** Ends the work for other nodes' sessions. */
   readonly #draining = new AbortController();
@@ -38,13 +43,18 @@ export class MqttNode {
     const { metrics, logger, clock } = gateway.ports;
     this.gateway = gateway;
     this.expiryMsMax = config["mqtt.session.expiry.max.ms"];
+    this.inFlightDefault = config["mqtt.inflight.messages"];
+    this.copiesPerIdentifier = config["mqtt.copy.per.identifier"];
     this.admission = new Admission(gateway.ports.clock);
-    this.retained = new RetainedStore(context);
+    this.retained = new RetainedStore(context, {
+      messagesMax: config["mqtt.retained.messages"],
+      bytesMax: config["mqtt.retained.bytes"],
+    });
     this.shared = new SharedGroups(context);
     this.store = new SessionStore(context, (key) => this.#changed(key), this.#closed.signal);
     this.wills = new Wills(gateway, this.store, this.retained, this.#draining.signal);
-    this.#offline = new OfflineQueues(gateway, this.store);
-    this.checkpoints = new Checkpoints(gateway.ports.clock, this.store, this.#offline, this.#draining.signal);
+    this.#offline = new OfflineQueues(gateway, this.store, this.copiesPerIdentifier);
+    this.checkpoints = new Checkpoints(gateway, this.store, this.#offline, this.#draining.signal);
     this.skipped = metrics.counter({
       name: "varve_mqtt_skipped_total",
       help: "Messages that an MQTT subscriber did not get, by reason: too-large, not-a-topic or deleted.",
@@ -55,6 +65,12 @@ export class MqttNode {
       help: "Messages from MQTT 3 clients that were acknowledged but not stored, because no ACL allows them.",
     });
     this.denialLog = new LimitedLog(logger, clock, "dropping a denied MQTT message");
+    this.#lost = metrics.counter({
+      name: "varve_mqtt_sessions_lost_total",
+      help: "Persistent MQTT sessions that were ended because records which they awaited had been deleted.",
+    });
+    this.#lost.add(0);
+    this.#lossLog = new LimitedLog(logger, clock, "ending an MQTT session that has lost messages");
     const help = "MQTT sessions in the cluster, with or without a connection.";
     metrics.gauge({ name: "varve_mqtt_sessions", help }, () => this.store.mirror.size);
   }
@@ -67,6 +83,13 @@ export class MqttNode {
     const { routes, topicOf } = this.gateway;
     const limits = routes.topicsOf("mqtt", anyTopic).map((name) => topicOf(name)?.config["max.message.bytes"] ?? 0);
     return Math.max(busMessageBytesMax, ...limits);
+  }
+
+  /** Counts and logs a session that ends because it may have lost messages. */
+  reportLost({ session, clientId }: BusCaller, cause: string): void {
+    this.#lost.add(1);
+    const client = { user: session.principal.user, clientId: clientId.slice(0, 100) };
+    this.#lossLog.write("warn", { protocol: "mqtt", reason: "deleted", ...client, cause });
   }
 
   /** Waits until the sessions of the closed connections are stored, or `signal` aborts. */

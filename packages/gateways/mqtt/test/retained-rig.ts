@@ -21,7 +21,7 @@ class Rig {
   /** Bytes that may be produced before the quota is used up. */
   allowance = Number.POSITIVE_INFINITY;
 
-  constructor(clock, limits) {
+  constructor(clock, limits = { messagesMax: 160_000, bytesMax: 167_772_160 }) {
     this.clock = clock;
     const pass = async (kind) => {
       this.calls[kind] += 1;

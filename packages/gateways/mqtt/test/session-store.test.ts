@@ -6,10 +6,12 @@ import { ClusterError } from "@varve/model";
 import { type Clock, turn } from "@varve/runtime";
 import { expect, test } from "vitest";
 import { Admission } from "../src/admission.ts";
-import { admittedMax, admittedMsMax, sessionBytesMax } from "../src/limits.ts";
+import { admittedMax, admittedMsMax } from "../src/limits.ts";
 import { SessionMirror } from "../src/store/session-mirror.ts";
 import { SessionWriter } from "../src/store/session-writer.ts";
 import { sessionKey } from "../src/store/stored-session.ts";
+
+const sessionBytesMax = 200_000_000;
 
 const clock: Clock = {
   wallMs: () => 0,
@@ -23,7 +25,7 @@ const clock: Clock = {
 const value = new Uint8Array(1);
 
 async function mirrorOf(entries: readonly CatalogEntry[]): Promise<SessionMirror> {
-  const mirror = new SessionMirror();
+  const mirror = new SessionMirror(sessionBytesMax);
   const synced = new AbortController();
   const watch: CatalogApi["watch"] = async function* () {
     const updates = entries.map((entry) => ({

@@ -1,13 +1,19 @@
 // What the NATS connections of one node share.
 
-import type { BusMessage, Gateway, InterestTable, ProtocolContext } from "@varve/gateway";
+import {
+  type BusMessage,
+  type Gateway,
+  type InterestTable,
+  type ProtocolContext,
+  StartingSubscriptions,
+} from "@varve/gateway";
 import { type Subject, uuidToText } from "@varve/model";
 import { type Counter, sleep, ThrottledLogger } from "@varve/runtime";
 import type { ServerIdentity } from "./handshake.ts";
 import { lameDuckMs, payloadBytesMin, recordOverheadBytes } from "./limits.ts";
 import { Pinger } from "./pinger.ts";
 import { QueueGroups } from "./queue-groups/index.ts";
-import { filterOfKey, isExpressible } from "./subjects.ts";
+import { filterOfKey, isExpressible, separator } from "./subjects.ts";
 
 const dropWarningMs = 10_000;
 
@@ -16,6 +22,7 @@ export class NatsNode {
   readonly identity: ServerIdentity;
   readonly interest: InterestTable;
   readonly groups: QueueGroups;
+  readonly starting: StartingSubscriptions;
   readonly pinger: Pinger;
   readonly #dropped: Counter<"reason">;
   #lastSubject = "";
@@ -43,6 +50,7 @@ export class NatsNode {
     this.groups = new QueueGroups(gateway, this.interest, config["broker.session.timeout.ms"], (reason, count) =>
       this.#countGroupDrop(reason, count),
     );
+    this.starting = new StartingSubscriptions(clock, separator);
     this.pinger = new Pinger(clock);
   }
 

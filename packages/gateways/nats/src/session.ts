@@ -158,7 +158,7 @@ export class NatsSession implements ConnectionHandler, SequenceOwner<Publication
     this.#connection.close(cause, label);
   }
 
-  /** @returns false if the operation must be passed again, after a login or a run. @throws {FrameError} */
+  /** @returns false if the operation must be passed again, after a login, a run or others' subscriptions. @throws {FrameError} */
   #handle(operation: Operation): boolean {
     if (this.#run !== undefined && !this.#extendsRun(this.#run, operation)) return false;
     if (operation.kind === "connect") {
@@ -168,8 +168,10 @@ export class NatsSession implements ConnectionHandler, SequenceOwner<Publication
     } else if (this.#sequence.caller === undefined) {
       this.#sequence.exclusive(() => this.#login(withoutConnect));
       return false;
-    } else if (operation.kind === "pub") this.#publish(operation);
-    else if (operation.kind === "sub") return this.#subscribe(operation);
+    } else if (operation.kind === "pub") {
+      if (this.#sequence.waitsFor(this.#node.starting.whenStarted(operation.subject))) return false;
+      this.#publish(operation);
+    } else if (operation.kind === "sub") return this.#subscribe(operation);
     else if (operation.kind === "unsub") this.#unsubscribe(operation);
     else if (operation.kind === "ping") this.#ping();
     return true;
@@ -294,8 +296,9 @@ export class NatsSession implements ConnectionHandler, SequenceOwner<Publication
     this.#run = undefined;
     // What arrives meanwhile forms the next run.
     this.#connection.readAhead(runBytesMax);
+    const started = this.#node.starting.add(Array.from(run.starting, ({ filter }) => filter));
     this.#sequence.exclusive(async () => {
-      await this.#applyChanges(run);
+      await this.#applyChanges(run).finally(started);
       this.#connection.readAhead(0);
       if (this.#hasFailed) return;
       for (const step of run.steps) {

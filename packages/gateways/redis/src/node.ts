@@ -1,12 +1,14 @@
 // What the Redis connections of one node share.
 
-import { FairPool, type Gateway, type ProtocolContext } from "@varve/gateway";
+import { FairPool, type Gateway, type ProtocolContext, StartingSubscriptions } from "@varve/gateway";
+import { protocols } from "@varve/model";
 import { SubscriberCounts } from "./counts.ts";
 import { nodeTransactionBytesMax } from "./limits.ts";
 
 export class RedisNode {
   readonly gateway: Gateway;
   readonly counts: SubscriberCounts;
+  readonly starting: StartingSubscriptions;
   readonly version: string;
   /** Monotonic. */
   readonly startedMs: number;
@@ -16,6 +18,7 @@ export class RedisNode {
   constructor({ gateway, version }: ProtocolContext) {
     this.gateway = gateway;
     this.counts = new SubscriberCounts(gateway);
+    this.starting = new StartingSubscriptions(gateway.ports.clock, protocols.redis.separator);
     this.version = version;
     this.startedMs = gateway.ports.clock.monotonicMs();
   }

@@ -8,7 +8,7 @@ import {
   type Credentials,
   FrameError,
 } from "@varve/listener";
-import { failureOf, type Subject, textOfSubject } from "@varve/model";
+import { failureOf, type Subject } from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
 import {
   type Command,
@@ -22,6 +22,8 @@ import {
   type RespVersion,
 } from "./codec.ts";
 import { acceptsCount, type CommandSpec, commandTable } from "./command-table.ts";
+import { credentialsOf } from "./credentials.ts";
+import { EarlySubscriptions } from "./early-subscriptions.ts";
 import { arityError, errorTexts, failureText, ReplyError, subscribedError, unknownCommand } from "./errors.ts";
 import { commandBytesMax, transactionBytesMax } from "./limits.ts";
 import { checkChannelSize, type Publication, shardHeaders } from "./mapping.ts";
@@ -34,8 +36,6 @@ import { Transaction } from "./transaction.ts";
 const okReply = encodeReply(queries.ok, 2);
 const pongReply = encodeReply({ status: "PONG" }, 2);
 const queuedReply = encodeReply({ status: "QUEUED" }, 2);
-/** A user name or a password. Longer ones cannot be right. */
-const credentialBytesMax = 65_536;
 
 export class RedisSession implements ConnectionHandler, SequenceOwner<Publication>, queries.ClientState {
   readonly connection: Connection;
@@ -51,6 +51,9 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
   #execReplies: Uint8Array[] | undefined;
   /** The pipelined commands that are collected to run together, until they start. */
   #run: Run | undefined;
+  readonly #early: EarlySubscriptions;
+  /** Input waits for a run or the implicit login. */
+  #isPreparing = false;
   #lastName = "";
   #lastSpec: CommandSpec | undefined;
   #lastChannel = "";
@@ -59,6 +62,8 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
     this.#node = node;
     this.connection = connection;
     this.#sequence = new CommandSequence(node.gateway, connection, this);
+    this.#early = new EarlySubscriptions(node.starting);
+    this.#isPreparing = !connection.needsCredentials;
     node.connectionCount += 1;
     connection.limitFrames(commandBytesMax);
     if (!connection.needsCredentials) this.#sequence.exclusive(() => this.#loginImplicitly());
@@ -68,6 +73,8 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
     const { connection } = this;
     const parser = this.#parser;
     let at = 0;
+    this.#isPreparing = false;
+    this.#early.forgetUnread();
     this.#sequence.startTurn();
     while (at < bytes.length && this.#sequence.mayContinue()) {
       try {
@@ -86,7 +93,12 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
     }
     parser.release();
     this.#startRun();
+    if (at < bytes.length) this.arrived(bytes.subarray(at));
     return at;
+  }
+
+  arrived(chunk: Uint8Array): void {
+    if (this.#isPreparing && this.connection.isHeld) this.#early.peek(chunk);
   }
 
   writable(): void {
@@ -107,13 +119,16 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
   closing({ kind, message }: CloseReason): void {
     // A client would take an error as the reply to its oldest command, which may have succeeded.
     if (kind === "shutdown" || kind === "slow-reader" || !this.#sequence.isEmpty) return;
-    const code = kind === "login-timeout" || kind === "login-ended" ? "NOAUTH" : "ERR";
     const isInput = kind === "malformed" || kind === "too-large";
+    // Otherwise the error replies to no command, which a client expects only while it connects.
+    if (!isInput && this.#sequence.caller !== undefined) return;
+    const code = kind === "login-timeout" ? "NOAUTH" : "ERR";
     this.connection.send(encodeError(`${code} ${isInput ? "Protocol error: " : ""}${message}`));
   }
 
   closed(): void {
     this.#node.connectionCount -= 1;
+    this.#early.forgetUnread();
     this.#subscriber?.close();
     this.#endTransaction()?.discard();
   }
@@ -127,13 +142,14 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
     this.send(failure === undefined ? encodeInteger(receivers) : encodeError(failureText(failure)));
   }
 
-  /** @returns false if the command must be passed again, after a run that has yet to start. */
+  /** @returns false if the command must be passed again, after a run or other subscriptions have started. */
   #handle(command: CommandParser): boolean {
     const name = command.size(0) > 128 ? "(too long)" : command.text(0, this.#lastName);
     if (name !== this.#lastName) this.#lastSpec = commandTable.get(name.toLowerCase());
     this.#lastName = name;
     const spec = this.#lastSpec;
     try {
+      if (this.#transaction === undefined && spec !== undefined && this.#mustWait(spec, command)) return false;
       if (this.#run !== undefined) return this.#extendRun(this.#run, spec, command);
       if (spec === undefined) this.#rejectUnknown(name);
       else if (this.#admit(spec, command)) this.#dispatch(spec, command);
@@ -144,6 +160,17 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
       this.#sequence.reply(encodeError(error.message));
     }
     return true;
+  }
+
+  #mustWait(spec: CommandSpec, command: Command): boolean {
+    return spec.group === "pubsub" && this.#sequence.waitsFor(this.#subscriptionsBefore(spec, command));
+  }
+
+  /** Resolves once the subscriptions that a message must reach have started. Undefined if there are none. */
+  #subscriptionsBefore({ name }: CommandSpec, command: Command): Promise<unknown> | undefined {
+    const { starting } = this.#node;
+    if (starting.isEmpty || !name.endsWith("publish") || command.length !== 3) return undefined;
+    return this.#sequence.caller && starting.whenStarted(this.#channelOf(command));
   }
 
   /** A web page can make a browser send a request here, with commands in its body. Its first lines give it away. */
@@ -282,7 +309,9 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
     const subscriber = this.#subscriber;
     // What arrives meanwhile forms the next run.
     this.connection.readAhead(runBytesMax);
-    this.#sequence.exclusive(() => subscriber.run(steps).finally(() => this.connection.readAhead(0)));
+    this.#isPreparing = true;
+    const started = this.#early.add(steps);
+    this.#sequence.exclusive(() => subscriber.run(steps, started).finally(() => this.connection.readAhead(0)));
   }
 
   #endTransaction(): Transaction | undefined {
@@ -303,6 +332,8 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
         // A few bytes of a query can have a long reply.
         for (; counted < replies.length; counted += 1) replyBytes += replies[counted]!.length;
         if (spec.group !== "pubsub" && replyBytes > transactionBytesMax) throw new ReplyError(errorTexts.longReply);
+        const started = this.#subscriptionsBefore(spec, command);
+        if (started !== undefined) await started;
         this.#dispatch(spec, command);
       } catch (error) {
         if (!(error instanceof ReplyError)) throw error;
@@ -391,13 +422,4 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
     this.#subscriber?.close();
     this.#subscriber = undefined;
   }
-}
-
-/** @param hasUser whether the user's name precedes the password. */
-function credentialsOf(command: Command, passwordAt: number, hasUser: boolean): Credentials {
-  const text = (index: number) => {
-    if (command.size(index) > credentialBytesMax) throw new ReplyError(errorTexts.wrongPassword);
-    return textOfSubject(command.text(index));
-  };
-  return { kind: "password", user: hasUser ? text(passwordAt - 1) : "default", password: text(passwordAt) };
 }

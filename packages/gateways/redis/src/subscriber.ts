@@ -49,8 +49,9 @@ export class Subscriber implements BusSubscriber<Subscription> {
   /**
    * Applies a run's changes, then replies to its commands and publishes its messages in their order.
    * A command that has a denied or invalid name changes nothing.
+   * @param started called once the new subscriptions get every later message.
    */
-  async run(steps: readonly Step[]): Promise<void> {
+  async run(steps: readonly Step[], started: () => void): Promise<void> {
     const { table } = this.#node.counts;
     const changes = steps.filter((step) => typeof step !== "function");
     const hasEnded = await this.#end(changes.filter(({ isAdding }) => !isAdding));
@@ -58,6 +59,7 @@ export class Subscriber implements BusSubscriber<Subscription> {
     const errors = new Map<Change, string | undefined>();
     for (const change of changes) if (change.isAdding) errors.set(change, await this.#prepare(change, added));
     const reply = async (failure?: string) => {
+      started();
       if (hasEnded || added.size > 0) await table.announced();
       const listedKinds = new Set<Kind>();
       for (const step of steps) {

@@ -146,3 +146,16 @@ test("a transaction that outgrows its limit is discarded, and frees its memory",
     });
   expect(await run(2)).toHaveLength(2);
 });
+
+test("an idle subscriber whose password changes is closed without a reply", async () => {
+  const { security } = (await cluster.connect()).admin;
+  await security.createUser("eve", password);
+  const client = open("eve", 2);
+  const errors: string[] = [];
+  client.on("error", ({ message }) => errors.push(message));
+  await client.subscribe("eve:a");
+  const ended = new Promise((resolve) => client.once("end", resolve));
+  await security.setPassword("eve", "another long password");
+  await ended;
+  expect(errors).toEqual([]);
+});

@@ -2,8 +2,8 @@
 
 export const tablesMax = 64;
 /** The most that a table may declare. */
-export const tableEntriesMax = 250_000;
-export const tableBytesMax = 268_435_456;
+export const tableEntriesMax = 4_000_000;
+export const tableBytesMax = 4_000_000_000;
 /** A page or a batch of updates ends once it has this much. */
 export const responseBytesTarget = 1_048_576;
 /** The recent writes that a watched table keeps. A watcher that is further behind takes a new snapshot. */

@@ -277,7 +277,7 @@ export class BusPartition implements Waiter {
     const { owner } = track;
     const { session, clientId } = owner.caller;
     if (!session.permissions.allowsKey("read", this.#topic, message.key, clientId)) return false;
-    if (!owner.isReady()) {
+    if (!owner.isReady(message)) {
       this.park(track);
       return false;
     }

@@ -4,7 +4,7 @@ import { type Failure, protocols, separatorOfTopic, translateSubject } from "@va
 import type { Clock, Timer } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
 import type { BusTopic } from "./bus-topic.ts";
-import type { BusCaller, BusCursor, BusSubscriber } from "./contract.ts";
+import type { BusCaller, BusCursor, BusMessage, BusSubscriber } from "./contract.ts";
 import type { Routes } from "./routes.ts";
 import { literalPrefix, type SubjectFilter } from "./subject-filter.ts";
 import { Track, type TrackEntry, type TrackOwner } from "./track.ts";
@@ -20,6 +20,7 @@ export type BusSubscription = readonly TrackEntry[];
 
 /** A short wait lets a raised quota take effect. */
 const quotaWaitMsMax = 1_000;
+const noStops: BusCursor = [];
 
 export class BusReader<Value> implements TrackOwner {
   readonly caller: BusCaller;
@@ -33,6 +34,7 @@ export class BusReader<Value> implements TrackOwner {
   /** Runs while the quota is used up. */
   #delay: Timer | undefined;
   #lastCursor: BusCursor | undefined;
+  #stops: BusCursor = noStops;
 
   constructor(host: ReaderHost, caller: BusCaller, subscriber: BusSubscriber<Value>, from: BusCursor | undefined) {
     this.#host = host;
@@ -90,6 +92,11 @@ export class BusReader<Value> implements TrackOwner {
     this.#isPaused = true;
   }
 
+  /** Delivers no record of these topics from these offsets on. Call `resume` after lifting a stop. */
+  stopAt(stops: BusCursor = noStops): void {
+    this.#stops = stops;
+  }
+
   resume(): void {
     this.#isPaused = false;
     for (const [topic, track] of this.#tracks) topic.resume(track);
@@ -122,8 +129,12 @@ export class BusReader<Value> implements TrackOwner {
   }
 
   /** @internal */
-  isReady(): boolean {
+  isReady(message: BusMessage): boolean {
     if (this.#isPaused || this.#delay !== undefined) return false;
+    for (const { topicId, offsets } of this.#stops) {
+      const { position } = message;
+      if (topicId === position.topicId && position.offset >= (offsets[position.partition] ?? 0)) return false;
+    }
     const delayMs = this.#quota.delayMs();
     if (delayMs === 0) return true;
     this.#delay = this.#host.clock.setTimer(Math.min(delayMs, quotaWaitMsMax), () => {

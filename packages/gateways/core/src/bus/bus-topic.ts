@@ -52,11 +52,20 @@ export class BusTopic {
   }
 
   /** The log's ends, from a lookup that starts after this call. Retries until the signal aborts. */
-  async ends(signal: AbortSignal | undefined): Promise<BusCursor[number]> {
+  ends(signal: AbortSignal | undefined): Promise<BusCursor[number]> {
+    return this.#lookUp("ends", signal);
+  }
+
+  /** As `ends`, for the log start offsets. */
+  starts(signal: AbortSignal | undefined): Promise<BusCursor[number]> {
+    return this.#lookUp("starts", signal);
+  }
+
+  async #lookUp(bound: "starts" | "ends", signal: AbortSignal | undefined): Promise<BusCursor[number]> {
     for (;;) {
       const feed = await this.feed(signal);
       try {
-        const offsets = await untilAborted(feed.ends(), signal);
+        const offsets = await untilAborted(feed[bound](), signal);
         this.#failingSinceMs = undefined;
         return { topicId: feed.reader.topicId, offsets };
       } catch (error) {

@@ -79,6 +79,18 @@ export class SubjectBus {
     return Promise.all([...topics].map((topic) => topic.ends(signal)));
   }
 
+  /** The first offsets that retention has left in the topics of these filters. Waits and throws as `locate`. */
+  logStarts(protocol: ProtocolName, filters: readonly SubjectFilter[], signal: AbortSignal): Promise<BusCursor> {
+    const topics = new Set(filters.flatMap((filter) => this.#topicsOf(protocol, filter)));
+    return Promise.all([...topics].map((topic) => topic.starts(signal)));
+  }
+
+  /** As `logStarts`, for the topics that have a subscriber on this node. Leaves out those whose lookup fails. */
+  async subscribedLogStarts(signal: AbortSignal): Promise<BusCursor> {
+    const topics = [...this.#topics.values()].filter(({ tracks }) => tracks.size > 0);
+    return (await Promise.all(topics.map((topic) => topic.starts(signal).catch(() => [])))).flat();
+  }
+
   /** @param from continues a stored session. A reader without it starts at the live position. */
   open<Value>(
     caller: BusCaller,

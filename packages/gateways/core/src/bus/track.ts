@@ -2,7 +2,7 @@
 
 import type { TopicId } from "@varve/client";
 import { type ProtocolName, protocols, type Subject } from "@varve/model";
-import type { BusCaller, BusCursor, BusSubscriber } from "./contract.ts";
+import type { BusCaller, BusCursor, BusMessage, BusSubscriber } from "./contract.ts";
 import type { SubjectFilter } from "./subject-filter.ts";
 import { SubjectTrie } from "./subject-trie.ts";
 
@@ -11,8 +11,8 @@ export interface TrackOwner {
   readonly subscriber: BusSubscriber<unknown>;
   /** Where a restored session continues. */
   readonly from: BusCursor | undefined;
-  /** False while it is paused or over its quota. It must then call `BusTopic.resume` later. */
-  isReady(): boolean;
+  /** False while it is paused, over its quota, or stops before this record. It must then call `BusTopic.resume` later. */
+  isReady(message: BusMessage): boolean;
   /** It has taken a message of this size. */
   took(bytes: number, wantsMore: boolean): void;
 }

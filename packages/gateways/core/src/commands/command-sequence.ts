@@ -20,6 +20,8 @@ export interface SequenceOwner<Message> {
 /** Reading pauses while replies of this size wait for earlier publishes. */
 const queuedReplyBytesMax = 1_048_576;
 const replyOverheadBytes = 64;
+/** A subscription may itself wait behind a login and an earlier change. Later ones must not starve the message. */
+const waitsPerMessageMax = 3;
 
 export class CommandSequence<Message extends OutgoingMessage> {
   readonly #gateway: Gateway;
@@ -38,6 +40,8 @@ export class CommandSequence<Message extends OutgoingMessage> {
   #positions: RecordPosition[] = [];
   /** Monotonic. Undefined before the first command of a turn. */
   #turnEndMs: number | undefined;
+  /** How often the next message has waited for subscriptions. */
+  #waits = 0;
   #isReporting = false;
   #emptied: PromiseWithResolvers<void> | undefined;
   #lastTask: Promise<void> | undefined;
@@ -95,6 +99,20 @@ export class CommandSequence<Message extends OutgoingMessage> {
     if (nowMs < this.#turnEndMs) return true;
     clock.defer(connection.hold());
     return false;
+  }
+
+  /**
+   * Call it before each message, with the result of `StartingSubscriptions.whenStarted`.
+   * @returns true if reading has paused for those subscriptions. Leave the command to the next `receive`.
+   */
+  waitsFor(started: Promise<unknown> | undefined): boolean {
+    if (started === undefined || this.#waits === waitsPerMessageMax) {
+      this.#waits = 0;
+      return false;
+    }
+    this.#waits += 1;
+    void started.then(this.#connection.hold());
+    return true;
   }
 
   publish(message: Message): void {

@@ -7,7 +7,7 @@ import { sleep } from "@varve/runtime";
 import type { ClusterView } from "../cluster-view.ts";
 import type { NodeClient } from "../node-client.ts";
 import type { GatewayPorts, KnownTopic } from "../options.ts";
-import { busMessageBytesMax, transientRetentionMs } from "./limits.ts";
+import { busDiskShare, busMessageBytesMax, busRetentionBytesMin, transientRetentionMs } from "./limits.ts";
 
 export interface BusTopicsOptions {
   readonly ports: GatewayPorts;
@@ -136,8 +136,7 @@ export class BusTopics {
     given: TopicSpec["config"],
   ): Promise<TopicId | undefined> {
     const { ports } = this.#options;
-    const isTransientTopic = name === "nats" || name === "redis";
-    const config = given ?? { "max.message.bytes": busMessageBytesMax, ...(isTransientTopic && transientTopicConfig) };
+    const config = given ?? (await this.#defaultConfigOf(name));
     const spec: TopicSpec = { name, partitions, replicationFactor, config };
     const result = Promise.withResolvers<Outcome<TopicSummary>>();
     this.#creations.add({ spec, result });
@@ -150,6 +149,21 @@ export class BusTopics {
     const { code, message } = outcome.failure;
     if (code !== "TOPIC_ALREADY_EXISTS") throw new ClusterError(code, `cannot create topic ${name}: ${message}`);
     return undefined;
+  }
+
+  /** Routed topics and those of jobs hold what an operator chose to keep, so they get no limit of their own. */
+  async #defaultConfigOf(name: string): Promise<TopicSpec["config"]> {
+    const { cluster } = this.#options;
+    const isTransientTopic = name === "nats" || name === "redis";
+    const config = { "max.message.bytes": busMessageBytesMax, ...(isTransientTopic && transientTopicConfig) };
+    const defaults = { ...cluster.topicDefaults(), ...config };
+    const isChosen = Number(defaults["retention.bytes"]) >= 0 || defaults["retention.ms"] === -1;
+    if (isChosen || !(isTransientTopic || name === "mqtt" || name === "zeromq")) return config;
+    const freeBytes = Math.min(await cluster.freeDiskBytes(), Number.MAX_SAFE_INTEGER);
+    const bytes = Math.max(1, Math.floor((freeBytes * busDiskShare) / busRetentionBytesMin)) * busRetentionBytesMin;
+    // Retention deletes whole segments.
+    const isCoarse = Number(defaults["segment.bytes"]) > bytes / 8;
+    return { ...config, "retention.bytes": bytes, ...(isCoarse && { "segment.bytes": bytes / 8 }) };
   }
 
   async #createAll(): Promise<void> {

@@ -115,8 +115,8 @@ export class Consumer implements QueueConsumer, LoopConsumer {
   /** @internal */
   fail(error: ClusterError): void {
     if (this.#closed !== undefined) return;
-    // A caller without the permission must not keep the queue.
-    void this.#close(error.code === "TOPIC_AUTHORIZATION_FAILED" ? 0 : undefined);
+    // A keeper keeps the queue even without the permission, which may return.
+    void this.#close(undefined);
     this.#host.ports.clock.defer(() => {
       if (!this.#isClosedByOwner) this.#subscriber.failed(error);
     });

@@ -72,6 +72,14 @@ export function scopeOf({ session, clientId }: BusCaller, queue: QueueSpec): str
   return all.length === 0 ? undefined : JSON.stringify({ all });
 }
 
+/** Whether `scopeOf` would pass. A denial is not audited. */
+export function mayConsume({ session: { permissions }, clientId }: BusCaller, queue: QueueSpec): boolean {
+  const { exact, prefix } = keysOf(queue);
+  return prefix === undefined
+    ? permissions.allowsKey("read", queue.topic, exact, clientId)
+    : permissions.allowsKeyPrefix("read", queue.topic, prefix, clientId);
+}
+
 function keysOf({ topic, filter }: QueueSpec): Keys {
   if (filter === undefined) return { exact: undefined, prefix: "", matchesKeyless: true };
   const parsed = parse(filter);

@@ -15,6 +15,27 @@ const retryMs = 200;
 /** The feed jumps to a subscriber that is further ahead. Those in between then use catch-up reads. */
 const aheadOffsetsMax = 1_000;
 
+/** Runs one lookup at a time. The callers that arrive during one share the next. */
+class SharedLookup {
+  readonly #lookUp: () => Promise<readonly number[]>;
+  #running: Promise<unknown> = Promise.resolve();
+  #next: Promise<readonly number[]> | undefined;
+
+  constructor(lookUp: () => Promise<readonly number[]>) {
+    this.#lookUp = lookUp;
+  }
+
+  next(): Promise<readonly number[]> {
+    this.#next ??= this.#running.then(() => {
+      this.#next = undefined;
+      const lookup = this.#lookUp();
+      this.#running = lookup.catch(() => {});
+      return lookup;
+    });
+    return this.#next;
+  }
+}
+
 export class Feed {
   readonly reader: TopicReader;
   /** Empty until the end offsets are known. */
@@ -31,8 +52,8 @@ export class Feed {
   #reading: AbortController | undefined;
   #consumer: Consumer | undefined;
   #onDemand: (() => void) | undefined;
-  #runningLookup: Promise<unknown> = Promise.resolve();
-  #nextLookup: Promise<readonly number[]> | undefined;
+  readonly #ends = new SharedLookup(() => this.#lookUpEnds());
+  readonly #starts = new SharedLookup(() => this.#list("earliest"));
 
   constructor(reader: TopicReader, partitionCount: number, clock: Clock, cache: ChunkCache) {
     this.reader = reader;
@@ -53,13 +74,12 @@ export class Feed {
 
   /** The last stable offsets, from a lookup that starts after this call. Concurrent callers share it. */
   ends(): Promise<readonly number[]> {
-    this.#nextLookup ??= this.#runningLookup.then(() => {
-      this.#nextLookup = undefined;
-      const lookup = this.#lookUpEnds();
-      this.#runningLookup = lookup.catch(() => {});
-      return lookup;
-    });
-    return this.#nextLookup;
+    return this.#ends.next();
+  }
+
+  /** As `ends`, for the log start offsets. */
+  starts(): Promise<readonly number[]> {
+    return this.#starts.next();
   }
 
   /** Resumes the waiter once, when there is something new. */
@@ -100,9 +120,13 @@ export class Feed {
     this.#onDemand?.();
   }
 
-  async #lookUpEnds(): Promise<readonly number[]> {
+  #list(position: "earliest" | "latest"): Promise<readonly number[]> {
     const all = Array.from({ length: this.#partitionCount }, (_, partition) => partition);
-    const ends = (await this.reader.list("latest", all, this.signal)) as readonly number[];
+    return this.reader.list(position, all, this.signal) as Promise<readonly number[]>;
+  }
+
+  async #lookUpEnds(): Promise<readonly number[]> {
+    const ends = await this.#list("latest");
     const isFirst = this.partitions.length === 0;
     for (const [partition, end] of ends.entries()) {
       if (isFirst) this.partitions.push(new FeedPartition(partition, end));

@@ -56,6 +56,23 @@ test("nodes race to create a topic, which gets its replicas from a broker that s
     expect((await run(varve.admin.describeTopic("nats"))).partitions).toMatchObject([{ replicas: { length: 3 } }]);
   }));
 
+test("only the protocols' own new topics are bounded by size", () =>
+  inGatewayWorld({}, async ({ gateway, run, varve, pass }) => {
+    await run(varve.admin.createTopic({ name: "redis", partitions: 1 }));
+    await pass(1_000);
+    const isBounded: Record<string, boolean> = {};
+    for (const name of ["mqtt", "nats", "zeromq", "redis", "zeromq.jobs", "routed"])
+      isBounded[name] = (await run(gateway(1).busTopics.ensure(name))).config["retention.bytes"] > 0;
+    expect(isBounded).toEqual({
+      mqtt: true,
+      nats: true,
+      zeromq: true,
+      redis: false,
+      "zeromq.jobs": false,
+      routed: false,
+    });
+  }));
+
 test("the first message waits for as long as there is no quorum to create its topic", () =>
   inGatewayWorld({}, async (fixture) => {
     for (const node of [2, 3]) fixture.kill(node);

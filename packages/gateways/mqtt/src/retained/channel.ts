@@ -1,11 +1,17 @@
 // One connection's writes. A message waits here for its quota, for its retained copy and those before it, for
 // the records of earlier copies, and until the subscriptions that came before it have started.
 
-import type { BusCaller, OutgoingMessage, PublishChannel, Published, PublishFailure } from "@varve/gateway";
+import type {
+  BusCaller,
+  OutgoingMessage,
+  PublishChannel,
+  Published,
+  PublishFailure,
+  StartingSubscriptions,
+} from "@varve/gateway";
 import { ClusterError, type Subject } from "@varve/model";
 import { type Message, toOutgoing } from "../mapping/index.ts";
 import type { MessageChannel } from "./contract.ts";
-import type { StartingSubscriptions } from "./starting-subscriptions.ts";
 import { memoryOf, Throttle, type ThrottleHost } from "./throttle.ts";
 import type { RetainedWriter, StoredCopy } from "./writer.ts";
 

@@ -1,7 +1,7 @@
 // A node's access to retained messages. Readers ask the catalog's leader, so a message is visible
 // on every node once it is acknowledged, and no node keeps a copy of the payloads.
 
-import { type BusCaller, FairPool, holderOf, type SubjectFilter } from "@varve/gateway";
+import { type BusCaller, FairPool, holderOf, StartingSubscriptions, type SubjectFilter } from "@varve/gateway";
 import { ClusterError, type Failure, type Subject } from "@varve/model";
 import { sleep, TimeSlicer, untilAborted } from "@varve/runtime";
 import { reasonCodeOf, reasonCodes } from "../errors.ts";
@@ -10,10 +10,9 @@ import { type ChannelHost, RetainingChannel } from "./channel.ts";
 import type { MessageChannel, Retained, RetainedMatch, RetainedQuery } from "./contract.ts";
 import { ReadLimiter } from "./read-limiter.ts";
 import { PageBudget, RetainedScan } from "./scan.ts";
-import { StartingSubscriptions } from "./starting-subscriptions.ts";
 import { type HomeTopic, homeOf, messageOfEntry, retainedTable, versionMarker } from "./table.ts";
 import { quotaRecheckMs, tryCharge, withoutQuotas } from "./throttle.ts";
-import { type RetainedLimits, retainedLimits } from "./usage.ts";
+import type { RetainedLimits } from "./usage.ts";
 import { type RetainedContext, RetainedWriter, type StoredCopy } from "./writer.ts";
 
 export type * from "./contract.ts";
@@ -21,6 +20,8 @@ export { withoutQuotas } from "./throttle.ts";
 
 /** Of one SUBSCRIBE, the filters whose first page is read at the same time. */
 const concurrentFilters = 16;
+/** MQTT promises no order before SUBACK, so publishers wait little for a subscription to start. */
+const subscribeWaits = { waitMsMax: 1_000, waitShare: 0.1, burstMs: 500 };
 const pageBytesMax = 33_554_432;
 const throttledBytesMax = 134_217_728;
 
@@ -33,7 +34,7 @@ export class RetainedStore implements Retained {
   readonly #prepared = new WeakMap<RetainedQuery, RetainedScan>();
   readonly #closed = new AbortController();
 
-  constructor(context: RetainedContext, limits: RetainedLimits = retainedLimits) {
+  constructor(context: RetainedContext, limits: RetainedLimits) {
     const { clock } = context.gateway.ports;
     this.#context = context;
     this.#reads = new ReadLimiter(context.catalog);
@@ -41,7 +42,7 @@ export class RetainedStore implements Retained {
     this.#channelHost = {
       clock,
       writer,
-      starting: new StartingSubscriptions(clock),
+      starting: new StartingSubscriptions(clock, "/", subscribeWaits),
       throttledMemory: new FairPool("bytes of messages that wait for a quota", throttledBytesMax),
       closed: this.#closed.signal,
       waitingBytes: 0,

@@ -1,8 +1,9 @@
 // Counts each user's retained messages, so that no user can fill the table.
 
+import type { CatalogTable } from "@varve/api";
 import { FairPool, PoolError } from "@varve/gateway";
 import { ClusterError, type Subject } from "@varve/model";
-import { keysStart, userOf } from "./table.ts";
+import { keysStart, retainedTable, userOf } from "./table.ts";
 
 /** Half as much again is a reserve for users who hold little. The table has capacity for both. */
 export interface RetainedLimits {
@@ -10,7 +11,14 @@ export interface RetainedLimits {
   readonly bytesMax: number;
 }
 
-export const retainedLimits: RetainedLimits = { messagesMax: 160_000, bytesMax: 167_772_160 };
+/** The table as a write declares it. The margin is for writes that other nodes have not yet counted. */
+export function tableFor({ messagesMax, bytesMax }: RetainedLimits): CatalogTable {
+  return {
+    ...retainedTable,
+    entriesMax: Math.max(retainedTable.entriesMax, Math.ceil(1.5 * messagesMax) + 10_000),
+    bytesMax: Math.max(retainedTable.bytesMax, Math.ceil(1.5 * bytesMax) + 16_777_216),
+  };
+}
 
 interface Holding {
   readonly user: string;
@@ -45,9 +53,9 @@ export class RetainedUsage {
       const { user, bytes } = after;
       const own = before?.user === user ? before : undefined;
       if (!fits(this.#messages, user, own === undefined ? 1 : 0))
-        return limitError(user, `${this.#limits.messagesMax} retained messages`);
+        return limitError(user, `${this.#limits.messagesMax} retained messages`, "mqtt.retained.messages");
       if (!fits(this.#bytes, user, bytes - (own?.bytes ?? 0)))
-        return limitError(user, `${this.#limits.bytesMax} bytes of retained messages`);
+        return limitError(user, `${this.#limits.bytesMax} bytes of retained messages`, "mqtt.retained.bytes");
     }
     this.#set(topic, after);
     return () => {
@@ -84,7 +92,7 @@ function fits(pool: FairPool, user: string, growth: number): boolean {
   return true;
 }
 
-function limitError(user: string, limit: string): ClusterError {
-  const advice = "delete some by publishing an empty retained message to their topics";
+function limitError(user: string, limit: string, setting: string): ClusterError {
+  const advice = `delete some by publishing an empty retained message to their topics, or raise ${setting}`;
   return new ClusterError("POLICY_VIOLATION", `the cluster has ${limit}, and user ${user} has its share; ${advice}`);
 }

@@ -15,7 +15,7 @@ import { type Message, toOutgoing } from "../mapping/index.ts";
 import { RecordOrder, type RecordTurn } from "./record-order.ts";
 import { RetainedSweeper } from "./sweeper.ts";
 import { changeOf, fenceOf, measure, type RetainedChange, retainedTable, versionMarker } from "./table.ts";
-import { type RetainedLimits, RetainedUsage } from "./usage.ts";
+import { type RetainedLimits, RetainedUsage, tableFor } from "./usage.ts";
 
 export interface RetainedContext {
   readonly gateway: Pick<Gateway, "ports" | "routes" | "busTopics" | "publisher" | "links" | "nodeId" | "topicOf">;
@@ -144,7 +144,8 @@ export class RetainedWriter {
     const order = this.#order.begin(changes.keys());
     try {
       const all = [fenceOf(owner), versionMarker, ...changes.values()];
-      const result = changes.size > 0 ? await this.#catalog.write(retainedTable, all, this.#signal) : undefined;
+      const result =
+        changes.size > 0 ? await this.#catalog.write(tableFor(this.#limits), all, this.#signal) : undefined;
       order.end(result?.kind === "written" ? result.version : undefined);
     } catch (thrown) {
       order.end(undefined);

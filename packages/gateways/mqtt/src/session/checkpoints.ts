@@ -1,15 +1,17 @@
 // A node's periodic work for its sessions, on one timer that runs only while it has any.
 
+import type { BusCursor, Gateway } from "@varve/gateway";
 import { failureOf } from "@varve/model";
 import { type Clock, forEachInSlices, type Timer } from "@varve/runtime";
+import { withDeadline } from "../deadline.ts";
 import type { OfflineQueues } from "../store/offline-queues.ts";
 import type { SessionStore } from "../store/session-store.ts";
 
 export interface Checkpointed {
   /** Starts to store the session. @returns about how many bytes that takes. */
   checkpoint(): number;
-  /** Whether its stored cursor is so far behind that a successor would scan for long. */
-  isStale(nowMs: number): boolean;
+  /** Whether its stored cursor is so far behind that a successor would scan for long, or find the records deleted. */
+  isStale(nowMs: number, logStarts: BusCursor): boolean;
   evict(cause: "lost"): void;
 }
 
@@ -22,6 +24,7 @@ const ticksPerPass = 30;
 
 export class Checkpoints {
   readonly #clock: Clock;
+  readonly #bus: Gateway["bus"];
   readonly #store: SessionStore;
   readonly #offline: OfflineQueues;
   readonly #signal: AbortSignal;
@@ -34,8 +37,9 @@ export class Checkpoints {
   #ticks = 0;
   #epoch: number | undefined;
 
-  constructor(clock: Clock, store: SessionStore, offline: OfflineQueues, signal: AbortSignal) {
-    this.#clock = clock;
+  constructor({ ports, bus }: Gateway, store: SessionStore, offline: OfflineQueues, signal: AbortSignal) {
+    this.#clock = ports.clock;
+    this.#bus = bus;
     this.#store = store;
     this.#offline = offline;
     this.#signal = signal;
@@ -96,10 +100,13 @@ export class Checkpoints {
   }
 
   async #pass(): Promise<void> {
+    const logStarts = await withDeadline(this.#clock, "looking up offsets", this.#signal, (signal) =>
+      this.#bus.subscribedLogStarts(signal),
+    ).catch((): BusCursor => []);
     const nowMs = this.#clock.monotonicMs();
     await forEachInSlices(this.#clock, this.#sessions, (session) => {
-      if (session.isStale(nowMs)) this.#changed.add(session);
+      if (session.isStale(nowMs, logStarts)) this.#changed.add(session);
     });
-    if (!this.#offline.isIdle) await this.#offline.pass(this.#signal);
+    if (!this.#offline.isIdle) await this.#offline.pass(logStarts, this.#signal);
   }
 }

@@ -22,7 +22,7 @@ export interface SessionHost {
   save(): Promise<void>;
   /** The state should be stored soon. */
   changed(): void;
-  /** The client can take messages again. */
+  /** The client may be able to take messages again. */
   capacityFreed(): void;
   /**
    * Runs a task that the session's last write waits for. If it throws, the connection closes.
@@ -31,6 +31,8 @@ export interface SessionHost {
   run(task: (signal: AbortSignal) => Promise<void>): void;
   /** As `run`, once the earlier messages are stored, and before any later packet. */
   whileHeld(task: (signal: AbortSignal) => Promise<void>): void;
+  /** Messages that it awaits are gone. A persistent session ends, so that its client finds Session Present 0. */
+  lose(cause: string): void;
   /** Closes the connection. MQTT 5 reports the code and the reason. @param label by default follows from the code. */
   disconnect(reasonCode: number, reason: string, label?: CloseLabel): void;
 }

@@ -46,8 +46,9 @@ export class Inbound {
   release(packetId: number): void {
     const host = this.#host;
     if (this.#received?.get(packetId) === "writing") throw protocolError("a PUBREL came before its PUBREC");
-    const code = this.#received?.delete(packetId) ? reasonCodes.success : reasonCodes.packetIdentifierNotFound;
-    const pubcomp = encodeAck(host.recipient, "pubcomp", packetId, code);
+    this.#received?.delete(packetId);
+    // A PUBREL is repeated if its PUBCOMP was lost. Clients take reason 0x92 for a failed publish.
+    const pubcomp = encodeAck(host.recipient, "pubcomp", packetId);
     if (host.expiryMs === 0) return void host.connection.send(pubcomp);
     // The client then reuses the identifier, and a successor that still had it would drop that message.
     host.save().then(

@@ -1,6 +1,7 @@
 // Pure rules for subscriptions and cursors, shared by connected and offline sessions.
 
 import type { BusCursor, RecordPosition, SubjectFilter } from "@varve/gateway";
+import type { Subject } from "@varve/model";
 import type { Qos } from "../codec/index.ts";
 import type { Message } from "../mapping/index.ts";
 import type { SubscriptionOptions } from "../store/stored-session.ts";
@@ -15,17 +16,64 @@ export interface DeliveryOptions {
 const staleOffsets = 100_000;
 const staleMs = 3_600_000;
 
-/** One delivery for all overlapping subscriptions (MQTT 5, section 3.3.4). Undefined if No Local leaves none. */
+/** A subscription that matches a message. One with an `end` is a `FormerSubscription`. */
+export interface Match extends SubscriptionOptions {
+  readonly text: Subject;
+  readonly end?: BusCursor | undefined;
+}
+
+const noCopies: readonly DeliveryOptions[] = [];
+
+/**
+ * The copies of a record that a client gets. MQTT 5 (section 3.3.4) allows one for all overlapping subscriptions,
+ * but clients such as Node-RED read only a single subscription identifier.
+ */
+export function copiesOf(
+  message: Message,
+  position: RecordPosition,
+  given: readonly Match[],
+  clientId: string,
+  isPerIdentifier: boolean,
+): readonly DeliveryOptions[] {
+  const matches = given.some(({ end }) => end !== undefined) ? inForce(message, position, given) : given;
+  if (matches.length === 1 || !isPerIdentifier) {
+    const options = combine(message, matches, clientId);
+    return options === undefined ? noCopies : [options];
+  }
+  const groups = new Map<number | undefined, Match[]>();
+  for (const match of matches) if (!groups.get(match.identifier)?.push(match)) groups.set(match.identifier, [match]);
+  return [...groups].flatMap(([identifier, group]) => {
+    const options = combine(message, group, clientId);
+    return options === undefined
+      ? []
+      : { ...options, identifiers: identifier === undefined ? undefined : [identifier] };
+  });
+}
+
+/** For each filter, the subscription that the client had when the record was written. QoS 0 is not session state. */
+function inForce(message: Message, position: RecordPosition, matches: readonly Match[]): readonly Match[] {
+  const endOf = ({ end }: Match) =>
+    end === undefined ? Number.POSITIVE_INFINITY : offsetIn(end, position.topicId, position.partition);
+  const byText = new Map<Subject, Match>();
+  for (const match of matches) {
+    if (match.end !== undefined && (message.qos === 0 || endOf(match) <= position.offset)) continue;
+    const other = byText.get(match.text);
+    if (other === undefined || endOf(match) < endOf(other)) byText.set(match.text, match);
+  }
+  return [...byText.values()];
+}
+
+/** One delivery for all the subscriptions. Undefined if No Local leaves none. @param clientId undefined ignores No Local. */
 export function combine(
   message: Message,
   matches: readonly SubscriptionOptions[],
-  clientId: string,
+  clientId: string | undefined,
 ): DeliveryOptions | undefined {
   let qos = -1;
   let retain = false;
   let identifiers: number[] | undefined;
   for (const match of matches) {
-    if (match.noLocal && message.publisher === clientId) continue;
+    if (match.noLocal && clientId !== undefined && message.publisher === clientId) continue;
     if (match.qos > qos) qos = match.qos;
     retain ||= match.retainAsPublished && message.retain;
     if (match.identifier === undefined) continue;
@@ -40,7 +88,7 @@ export function levelsOf(filter: SubjectFilter): number {
   return filter.levels.length + 1;
 }
 
-function offsetIn(cursor: BusCursor, topicId: RecordPosition["topicId"], partition: number): number {
+export function offsetIn(cursor: BusCursor, topicId: RecordPosition["topicId"], partition: number): number {
   for (const topic of cursor) if (topic.topicId === topicId) return topic.offsets[partition] ?? 0;
   return 0;
 }
@@ -54,10 +102,37 @@ export function aheadOf(start: BusCursor, cursor: BusCursor): BusCursor {
   return start.filter(({ topicId, offsets }) => offsets.some((offset, at) => offset > offsetIn(cursor, topicId, at)));
 }
 
-/** @param ageMs since `stored` was stored. */
-export function isWorthStoring(stored: BusCursor, cursor: BusCursor, ageMs: number): boolean {
+/** The higher offset in each partition. */
+export function latestOf(one: BusCursor, other: BusCursor): BusCursor {
+  const byTopic = new Map(one.map(({ topicId, offsets }) => [topicId, offsets]));
+  for (const { topicId, offsets } of other) {
+    const known = byTopic.get(topicId) ?? [];
+    const length = Math.max(known.length, offsets.length);
+    byTopic.set(
+      topicId,
+      Array.from({ length }, (_, at) => Math.max(known[at] ?? 0, offsets[at] ?? 0)),
+    );
+  }
+  return Array.from(byTopic, ([topicId, offsets]) => ({ topicId, offsets }));
+}
+
+/** Whether the cursor has passed `end` in all the partitions that it has entered. */
+export function hasReached(cursor: BusCursor, end: BusCursor): boolean {
+  return cursor.every(({ topicId, offsets }) => offsets.every((offset, at) => offset >= offsetIn(end, topicId, at)));
+}
+
+/**
+ * A stored cursor that falls behind a log's start ends its session, so one in the older half of a log is stored too.
+ * @param ageMs since `stored` was stored.
+ */
+export function isWorthStoring(stored: BusCursor, cursor: BusCursor, ageMs: number, logStarts: BusCursor): boolean {
   let distance = 0;
-  for (const { topicId, offsets } of cursor)
-    for (const [at, offset] of offsets.entries()) distance += Math.max(0, offset - offsetIn(stored, topicId, at));
+  for (const { topicId, offsets } of cursor) {
+    for (const [at, offset] of offsets.entries()) {
+      const from = offsetIn(stored, topicId, at);
+      if (offset > from && offset - from > from - offsetIn(logStarts, topicId, at)) return true;
+      distance += Math.max(0, offset - from);
+    }
+  }
   return distance >= (ageMs >= staleMs ? 1 : staleOffsets);
 }

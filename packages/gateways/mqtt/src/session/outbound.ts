@@ -1,5 +1,6 @@
 // Messages to one client: packet identifiers, Receive Maximum, topic aliases, and the steps of QoS 1 and 2.
 
+import type { RecordPosition } from "@varve/gateway";
 import type { Subject } from "@varve/model";
 import { type AckPacket, encodeAck, type Properties } from "../codec/index.ts";
 import { reasonCodes } from "../errors.ts";
@@ -46,10 +47,12 @@ export class Outbound {
   #gated: GatedPacket[] | undefined;
   #gatedBytes = 0;
   #isBehind = false;
+  /** Copies of one message for which the window had no capacity. */
+  #waiting: (readonly [packetId: number, Deliverable])[] | undefined;
 
   constructor(host: SessionHost, { receiveMaximum, topicAliasMaximum = 0 }: Properties, state: SessionState) {
     this.#host = host;
-    this.#window = Math.min(receiveMaximum ?? inFlightMax, inFlightMax);
+    this.#window = Math.min(receiveMaximum ?? host.node.inFlightDefault, inFlightMax);
     this.#aliasesMax = Math.min(topicAliasMaximum, topicAliasesMax);
     this.#lastPacketId = state.lastPacketId && (state.lastPacketId + packetIdGap) % 0xffff;
     for (const { packetId, qos, retain, identifiers, source, isQueued } of state.deliveries) {
@@ -72,7 +75,16 @@ export class Outbound {
 
   /** How many more messages the client can take now. */
   get credit(): number {
-    if (this.#isBehind || this.#gatedBytes >= gatedBytesMax || this.#sentStoredBytes >= inFlightBytesMax) return 0;
+    return this.isWritable && this.#waiting === undefined ? this.#windowLeft : 0;
+  }
+
+  /** Whether it can take messages at QoS 0, which the Receive Maximum does not limit. */
+  get isWritable(): boolean {
+    return !this.#isBehind && this.#gatedBytes < gatedBytesMax;
+  }
+
+  get #windowLeft(): number {
+    if (this.#sentStoredBytes >= inFlightBytesMax) return 0;
     return Math.max(0, (this.#host.isOverShare ? reducedInFlightMax : this.#window) - this.#sentCount);
   }
 
@@ -115,6 +127,29 @@ export class Outbound {
     this.#emit(packet, qos === 2);
   }
 
+  /** As `send`, for a further copy of a record. It waits for capacity, and is stored meanwhile. */
+  sendCopy(deliverable: Deliverable, options: DeliveryOptions, source: RecordPosition): void {
+    if (this.credit > 0) return this.send(deliverable, options, source);
+    this.#deliveries ??= new Map();
+    const packetId = nextPacketId(this.#lastPacketId, this.#deliveries);
+    this.#lastPacketId = packetId;
+    const storedBytes = storedBytesOf(source, options.identifiers);
+    const state = { shared: undefined, isQueued: true, storedBytes, isSent: false };
+    this.#deliveries.set(packetId, { ...options, packetId, source, ...state });
+    this.#waiting ??= [];
+    this.#waiting.push([packetId, deliverable]);
+    this.#host.changed();
+  }
+
+  /** Sends the copies that wait, as far as the client has capacity. */
+  sendWaiting(): void {
+    while (this.#waiting !== undefined && this.isWritable && this.#windowLeft > 0) {
+      const [packetId, deliverable] = this.#waiting.shift()!;
+      if (this.#waiting.length === 0) this.#waiting = undefined;
+      this.resend(packetId, deliverable);
+    }
+  }
+
   /** What the last connection left, oldest first. Pass each to `resend`. */
   unsent(): readonly StoredDelivery[] {
     return [...(this.#deliveries?.values() ?? [])].filter(({ isSent }) => !isSent);
@@ -149,7 +184,7 @@ export class Outbound {
 
   writable(): void {
     this.#isBehind = false;
-    if (this.credit > 0) this.#host.capacityFreed();
+    this.#host.capacityFreed();
   }
 
   state(): Pick<SessionState, "deliveries" | "lastPacketId"> {
@@ -183,7 +218,7 @@ export class Outbound {
     }
     if (delivery.shared === undefined) this.#host.changed();
     else delivery.shared.accept();
-    if (wasFull && this.credit > 0) this.#host.capacityFreed();
+    if (wasFull && this.isWritable) this.#host.capacityFreed();
   }
 
   /** Undefined if it exceeds the client's Maximum Packet Size. */
@@ -242,12 +277,12 @@ export class Outbound {
           return;
         }
       }
-      const wasFull = this.credit === 0;
+      const wasWritable = this.isWritable;
       gated.shift();
       this.#gatedBytes -= packet.length + gatedOverheadBytes;
       if (gated.length === 0) this.#gated = undefined;
       if (!this.#host.connection.send(packet)) this.#isBehind = true;
-      if (wasFull && this.credit > 0) this.#host.capacityFreed();
+      if (!wasWritable && this.isWritable) this.#host.capacityFreed();
     }
   }
 }

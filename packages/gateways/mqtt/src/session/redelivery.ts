@@ -5,6 +5,7 @@ import type { Qos } from "../codec/index.ts";
 import { type Deliverable, deliverableOf } from "../mapping/index.ts";
 import type { StoredDelivery } from "../store/stored-session.ts";
 import type { SessionHost } from "./host.ts";
+import { deletedCause } from "./lost-messages.ts";
 
 /**
  * Whether a subscriber gets the record of the retained copy with this version, and so must not get the copy.
@@ -17,11 +18,12 @@ export function arrivesLive(version: number, qos: Qos, subscribedVersion: number
 
 /** Undefined if the message is gone, or the client may no longer get it. */
 export async function findAgain(
-  { node, caller }: SessionHost,
+  host: SessionHost,
   { source, isQueued }: StoredDelivery,
   resumedVersion: number,
   signal: AbortSignal,
 ): Promise<Deliverable | undefined> {
+  const { node, caller } = host;
   if (source === undefined) return undefined;
   if ("retained" in source) {
     const query = { filter: exactFilter(source.retained, "/") };
@@ -34,6 +36,9 @@ export async function findAgain(
   if (found === undefined) {
     node.skipped.add(1, { reason: "deleted" });
     bus.reportDeleted(caller, source);
+    // Compaction removes a record only in favour of a later one, which the session also gets.
+    const isCompacted = node.gateway.topicOf(source.topic)?.config["cleanup.policy"].includes("compact");
+    if (!isCompacted) host.lose(deletedCause(source.topic, source.partition, source.offset));
   }
   const key = found instanceof RecordMessage ? found.key : undefined;
   if (!caller.session.permissions.allowsKey("read", source.topic, key, caller.clientId)) return undefined;

@@ -39,6 +39,8 @@ export interface SessionOptions {
   readonly claim: Claim;
   /** As the claim has stored it. */
   readonly stored: StoredSession;
+  /** The client's last session has just ended, because it had lost messages. */
+  readonly replacesLost: boolean;
 }
 
 export const evictions: { readonly [Cause in Parameters<ClaimHolder["evict"]>[0]]: readonly [number, string] } = {
@@ -56,6 +58,10 @@ export class Session implements SessionHost, Checkpointed {
   expiryMs: number;
   isOverShare = false;
   #isEnding = false;
+  /** No packet shows yet that CONNACK has told the client of the loss, so the next CONNACK would have to. */
+  #mayBeUntold: boolean;
+  /** The expiry before `lose`. Its shared subscriptions keep their other messages for that long. */
+  #lostExpiryMs: number | undefined;
   readonly #claim: Claim;
   readonly #inbound: Inbound;
   readonly #outbound: Outbound;
@@ -72,13 +78,17 @@ export class Session implements SessionHost, Checkpointed {
   /** Undefined while no task runs. */
   #tasks: { readonly closed: AbortController; readonly running: Set<Promise<void>> } | undefined;
 
-  constructor(node: MqttNode, { connection, recipient, caller, properties, claim, stored }: SessionOptions) {
+  constructor(
+    node: MqttNode,
+    { connection, recipient, caller, properties, claim, stored, replacesLost }: SessionOptions,
+  ) {
     this.node = node;
     this.connection = connection;
     this.recipient = recipient;
     this.caller = caller;
     this.expiryMs = stored.expiryMs;
     this.#claim = claim;
+    this.#mayBeUntold = replacesLost;
     this.#will = stored.will;
     this.#storedCursor = stored.cursor;
     this.#storedAtMs = node.gateway.ports.clock.monotonicMs();
@@ -88,15 +98,22 @@ export class Session implements SessionHost, Checkpointed {
     this.#checkShare();
   }
 
-  /** If it throws, the caller still has the claim, and the session is unusable. */
-  async restore(stored: StoredSession, signal: AbortSignal): Promise<void> {
+  /**
+   * If it throws or returns a cause, the caller still has the claim, and the session is unusable.
+   * @returns why the stored session must end, if it has lost messages.
+   */
+  async restore(stored: StoredSession, signal: AbortSignal): Promise<string | undefined> {
+    let isUsable = false;
     try {
-      await this.#subscriptions.restore(stored, signal);
+      const loss = await this.#subscriptions.restore(stored, signal);
       signal.throwIfAborted();
-    } catch (error) {
-      this.#subscriptions.stop();
-      this.#subscriptions.close(this.expiryMs);
-      throw error;
+      isUsable = loss === undefined;
+      return loss;
+    } finally {
+      if (!isUsable) {
+        this.#subscriptions.stop();
+        this.#subscriptions.close(this.expiryMs);
+      }
     }
   }
 
@@ -108,6 +125,7 @@ export class Session implements SessionHost, Checkpointed {
 
   /** @throws {PacketError} */
   handle(packet: Exclude<ClientPacket, ChangePacket>): void {
+    this.#mayBeUntold = false;
     switch (packet.type) {
       case "publish":
         // A packet that was delayed while this node was fenced must not replace a newer retained message.
@@ -128,6 +146,7 @@ export class Session implements SessionHost, Checkpointed {
 
   /** @param packets from `subscribeRun`. @throws {PacketError} */
   changeSubscriptions(packets: readonly ChangePacket[]): void {
+    this.#mayBeUntold = false;
     const subscribes = packets.filter((packet) => packet.type === "subscribe");
     const unsubscribes = packets.filter((packet) => packet.type === "unsubscribe");
     for (const { subscriptions } of subscribes) this.#checkResponse("SUBACK", subscriptions.length);
@@ -137,7 +156,7 @@ export class Session implements SessionHost, Checkpointed {
     this.whileHeld(async (signal) => {
       // Subscribing first leaves no gap when one filter replaces another.
       if (subscribes.length > 0) await this.#subscribe(subscribes, signal);
-      if (unsubscribes.length > 0) await this.#unsubscribe(unsubscribes);
+      if (unsubscribes.length > 0) await this.#unsubscribe(unsubscribes, signal);
       this.connection.readAhead(0);
     });
   }
@@ -160,6 +179,7 @@ export class Session implements SessionHost, Checkpointed {
   end(): void {
     if (this.#isEnding) return;
     this.#isEnding = true;
+    if (this.#mayBeUntold) this.expiryMs = 0;
     this.node.checkpoints.remove(this);
     this.#tasks?.closed.abort(connectionClosed);
     this.#subscriptions.stop();
@@ -168,6 +188,14 @@ export class Session implements SessionHost, Checkpointed {
 
   evict(cause: keyof typeof evictions): void {
     this.disconnect(...evictions[cause]);
+  }
+
+  lose(cause: string): void {
+    if (this.expiryMs === 0 || this.#isEnding) return;
+    this.node.reportLost(this.caller, cause);
+    this.#lostExpiryMs = this.expiryMs;
+    this.expiryMs = 0;
+    this.disconnect(reasonCodes.quotaExceeded, `the session has ended: ${cause}`);
   }
 
   disconnect(reasonCode: number, reason: string, label: CloseLabel = closeLabelOf(reasonCode)): void {
@@ -195,9 +223,9 @@ export class Session implements SessionHost, Checkpointed {
     return this.#claim.storedBytes;
   }
 
-  isStale(nowMs: number): boolean {
+  isStale(nowMs: number, logStarts: BusCursor): boolean {
     const cursor = this.expiryMs > 0 ? this.#subscriptions.queueCursor() : undefined;
-    return cursor !== undefined && isWorthStoring(this.#storedCursor, cursor, nowMs - this.#storedAtMs);
+    return cursor !== undefined && isWorthStoring(this.#storedCursor, cursor, nowMs - this.#storedAtMs, logStarts);
   }
 
   capacityFreed(): void {
@@ -261,11 +289,16 @@ export class Session implements SessionHost, Checkpointed {
     this.#subscriptions.begin();
   }
 
-  async #unsubscribe(packets: readonly UnsubscribePacket[]): Promise<void> {
-    const existed = packets.map(({ filters }) => this.#subscriptions.unsubscribe(filters));
-    if (this.expiryMs > 0 && existed.some((each) => each.includes(true))) await this.save();
-    for (const [at, { packetId }] of packets.entries()) {
-      const codes = existed[at]!.map((did) => (did ? reasonCodes.success : reasonCodes.noSubscriptionExisted));
+  async #unsubscribe(packets: readonly UnsubscribePacket[], signal: AbortSignal): Promise<void> {
+    const texts = packets.flatMap(({ filters }) => filters);
+    const existed = await withDeadline(this.node.gateway.ports.clock, "unsubscribing", signal, (within) =>
+      this.#subscriptions.unsubscribe(texts, within),
+    );
+    if (this.expiryMs > 0 && existed.includes(true)) await this.save();
+    for (const { packetId, filters } of packets) {
+      const codes = existed
+        .splice(0, filters.length)
+        .map((did) => (did ? reasonCodes.success : reasonCodes.noSubscriptionExisted));
       this.connection.send(encodeUnsuback(this.recipient, packetId, codes));
     }
   }
@@ -314,7 +347,7 @@ export class Session implements SessionHost, Checkpointed {
     await Promise.all([...(this.#tasks?.running ?? []), this.#inbound.whenIdle()]);
     this.#isLastWriteDue = true;
     await (this.#nextSave ?? this.#saving)?.catch(failureOf);
-    this.#subscriptions.close(this.expiryMs);
+    this.#subscriptions.close(this.#lostExpiryMs ?? this.expiryMs);
     const failure = await wills.finish(this.#claim, { ...this.#snapshot(), disconnectedAtMs }).catch(failureOf);
     this.#claim.release();
     if (failure !== undefined)

@@ -1,98 +1,81 @@
-// One session's subscriptions, and the order in which their messages reach the client: first those
-// that the last connection left, then retained ones, then the log.
+// One session's subscriptions: how they change, and how they are stored and restored.
 
-import {
-  type BusCursor,
-  type BusMessage,
-  type BusReader,
-  type BusSubscriber,
-  type BusSubscription,
-  SubscriptionAccount,
-  subscriptionBytes,
-} from "@varve/gateway";
+import { type BusCursor, type RecordPosition, SubscriptionAccount, subscriptionBytes } from "@varve/gateway";
 import { ClusterError, type Subject } from "@varve/model";
-import { untilAborted } from "@varve/runtime";
-import { parseTopicFilter, type Qos, type SubscribePacket, type TopicFilter } from "../codec/index.ts";
-import { reasonCodeOf, reasonCodes } from "../errors.ts";
-import { sharedSubscriptionsMax, subscriptionBytesMax, subscriptionOverheadBytes } from "../limits.ts";
-import { deliverableOf } from "../mapping/index.ts";
-import type { SharedMember, SharedSubscriber } from "../shared/index.ts";
+import { parseTopicFilter, type Qos, type SubscribePacket } from "../codec/index.ts";
+import { clusterErrorOf, reasonCodeOf, reasonCodes } from "../errors.ts";
+import { sharedSubscriptionsMax, subscriptionBytesMax } from "../limits.ts";
 import type { SessionState, SubscriptionOptions } from "../store/stored-session.ts";
+import { DeliveryOrder, type OrderOwner, settle } from "./delivery-order.ts";
 import type { SessionHost } from "./host.ts";
-import { aheadOf, combine, isBefore } from "./matching.ts";
+import { findLoss } from "./lost-messages.ts";
+import { aheadOf, isBefore } from "./matching.ts";
+import { Memberships } from "./memberships.ts";
 import type { Outbound } from "./outbound.ts";
-import { arrivesLive, findAgain } from "./redelivery.ts";
+import { bytesOf, noCursor, type Subscription, subscriptionOf } from "./subscription.ts";
 
-type Writable<Type> = { -readonly [Key in keyof Type]: Type[Key] };
-
-interface Subscription extends TopicFilter, Writable<SubscriptionOptions> {
-  start: BusCursor;
-  retained: "due" | "sending" | "sent";
-  retainedAfter: Subject | undefined;
-  /** Undefined until it is known. */
-  retainedVersion: number | undefined;
-  entries: BusSubscription | undefined;
-  member: SharedMember | undefined;
-}
-
-const noCursor: BusCursor = [];
 const quotaExceeded = (message: string) => new ClusterError("POLICY_VIOLATION", message);
+const isDirect = ({ shareName }: Subscription) => shareName === undefined;
 
-export class Subscriptions implements BusSubscriber<Subscription> {
+export class Subscriptions implements OrderOwner {
   readonly #host: SessionHost;
   readonly #outbound: Outbound;
   readonly #byText = new Map<Subject, Subscription>();
-  readonly #reader: BusReader<Subscription>;
-  /** Includes those that have left with unacknowledged messages. */
-  #members: Set<SharedMember> | undefined;
+  /** Removed or weakened subscriptions, which apply to the backlog up to their `end`. Oldest first. */
+  #formers: readonly Subscription[] = [];
+  readonly #order: DeliveryOrder;
+  /** Undefined until it has a shared subscription. */
+  #memberships: Memberships | undefined;
   #sharedCount = 0;
   #bytes = 0;
   readonly #account: SubscriptionAccount;
-  /** Where this connection began. Earlier messages are not sent at QoS 0. */
-  #resumedAt = noCursor;
-  /** The version of the retained messages then, if the last connection left any to send. */
-  #resumedVersion = 0;
-  /** "waiting" precedes CONNACK or SUBACK. "sending" lasts while older or retained messages go first. */
-  #backlog: "waiting" | "sending" | "none" = "waiting";
-  #isSending = false;
-  #onCapacity: (() => void) | undefined;
+  #isStopped = false;
 
-  constructor(host: SessionHost, outbound: Outbound, state: SessionState) {
+  constructor(host: SessionHost, outbound: Outbound, { subscriptions, formers = [], cursor }: SessionState) {
     this.#host = host;
     this.#outbound = outbound;
     this.#account = new SubscriptionAccount(host.node.gateway.subscriptionMemory, host.caller.session.principal);
-    const from = state.subscriptions.length > 0 ? state.cursor : undefined;
-    this.#reader = host.node.gateway.bus.open(host.caller, this, { from });
-    host.connection.labels.reader = this.#reader;
-    this.#reader.pause();
+    this.#order = new DeliveryOrder(
+      host,
+      outbound,
+      this,
+      subscriptions.length + formers.length > 0 ? cursor : undefined,
+    );
+    host.connection.labels.reader = this.#order.reader;
   }
 
   /**
    * Continues a stored session's subscriptions. Nothing is delivered before `begin`.
+   * @returns the cause, if the session has lost messages.
    * @throws {ClusterError} if the cluster or the node cannot serve them now.
    */
-  async restore({ subscriptions: stored, deliveries }: SessionState, signal: AbortSignal): Promise<void> {
-    if (stored.length === 0) return;
-    const all = stored.map(({ text, start, owesRetained, retainedAfter, retainedVersion, ...options }) => {
-      const subscription = subscriptionOf(parseTopicFilter(text)!, options);
-      subscription.start = start;
+  async restore(state: SessionState, signal: AbortSignal): Promise<string | undefined> {
+    const { subscriptions: stored, formers = [], deliveries } = state;
+    if (stored.length + formers.length === 0) return undefined;
+    const { node, caller } = this.#host;
+    const all = stored.map(({ text, owesRetained, ...rest }) => {
+      const subscription = Object.assign(subscriptionOf(parseTopicFilter(text)!, rest), rest);
       subscription.retained = owesRetained ? "due" : "sent";
-      subscription.retainedAfter = retainedAfter;
-      subscription.retainedVersion = retainedVersion;
       this.#admit(subscription);
       return subscription;
     });
-    const direct = all.filter(({ shareName }) => shareName === undefined);
-    this.#resumedAt = await this.#locate(direct, signal);
+    const ended = formers.map((former) =>
+      Object.assign(subscriptionOf(parseTopicFilter(former.text)!, former), former),
+    );
+    for (const former of ended) this.#count(former, 1);
+    this.#formers = ended;
+    const direct = [...all.filter(isDirect), ...ended];
+    const [resumedAt, loss] = await Promise.all([this.#locate(direct, signal), findLoss(node.gateway, state, signal)]);
+    if (loss !== undefined) return loss;
+    this.#order.bypass.startAt(resumedAt);
     if (stored.some(({ owesRetained }) => owesRetained) || deliveries.some(({ retain }) => retain))
-      this.#resumedVersion = await this.#host.node.retained.prepare(this.#host.caller, [], signal);
-    for (const subscription of direct) this.#follow(subscription, subscription.qos === 0 ? this.#resumedAt : undefined);
-    const errors = await Promise.all(all.map((subscription) => this.#join(subscription, signal)));
-    for (const [at, error] of errors.entries()) {
-      // An ordinary subscription is silent too once its permission is gone, and MQTT cannot report that.
-      if (error !== undefined && reasonCodeOf(error) === reasonCodes.notAuthorized) this.#remove(all[at]!);
-      else if (error !== undefined) throw error;
-    }
+      this.#order.resumedVersion = await node.retained.prepare(caller, [], signal);
+    const shared = all.filter((subscription) => !isDirect(subscription));
+    if (shared.length > 0) await this.#shared(state.removedJobs).restore(shared, signal);
+    if (this.#memberships?.loss !== undefined) return this.#memberships.loss;
+    // This comes last, since the reader may find a gap, and only a session that has begun can end itself.
+    for (const subscription of direct) this.#follow(subscription, subscription.qos === 0 ? resumedAt : undefined);
+    return undefined;
   }
 
   /**
@@ -101,28 +84,46 @@ export class Subscriptions implements BusSubscriber<Subscription> {
    */
   async subscribe(packet: SubscribePacket, signal: AbortSignal): Promise<readonly (Qos | ClusterError)[]> {
     const { node, caller, expiryMs } = this.#host;
+    const weakened = packet.subscriptions.flatMap((request) => {
+      const known = this.#byText.get(request.text);
+      return known !== undefined && isWeaker(request, known) && this.#mayHaveBacklog(known) ? known : [];
+    });
+    const end = weakened.length > 0 ? await this.#locate(weakened, signal) : noCursor;
+    const pending = new Set(weakened);
+    this.#order.bypass.close();
+    this.#dropFinished();
     const added: Subscription[] = [];
     const bytesBefore = this.#bytes;
+    const checkGrowth = (subscription: Subscription) => {
+      const growth = this.#bytes - bytesBefore + bytesOf(subscription);
+      const error = this.#checkLimits(subscription);
+      return error ?? (expiryMs > 0 ? node.store.mirror.checkGrowth(caller.session.principal.user, growth) : undefined);
+    };
     const results = packet.subscriptions.map((request): Subscription | ClusterError => {
       const { text, filter, shareName, noLocal, retainAsPublished } = request;
       // A group cannot keep a message for one member, as QoS 2 would need.
       const qos = shareName === undefined || request.qos < 2 ? request.qos : 1;
       const options = { qos, noLocal, retainAsPublished, identifier: packet.subscriptionIdentifier };
-      const denial = shareName === undefined ? this.#reader.check(filter) : undefined;
+      const denial = shareName === undefined ? this.#order.reader.check(filter) : undefined;
       if (denial !== undefined) return new ClusterError(denial.code, denial.message);
       const known = this.#byText.get(text);
-      if (known !== undefined) return Object.assign(known, options);
+      if (known !== undefined) {
+        const error = pending.delete(known) ? (checkGrowth(known) ?? errorOf(() => this.#keep(known, end))) : undefined;
+        return error ?? Object.assign(known, options);
+      }
       const subscription = subscriptionOf(request, options);
-      const growth = this.#bytes - bytesBefore + bytesOf(subscription);
-      const error =
-        this.#checkLimits(subscription) ??
-        (expiryMs > 0 ? node.store.mirror.checkGrowth(caller.session.principal.user, growth) : undefined) ??
-        errorOf(() => this.#admit(subscription));
+      const error = checkGrowth(subscription) ?? errorOf(() => this.#admit(subscription));
       if (error === undefined) added.push(subscription);
       return error ?? subscription;
     });
 
-    const failures = await this.#activate(added, signal);
+    const repeated = results.filter(
+      (result, at): result is Subscription =>
+        !(result instanceof ClusterError) &&
+        result.entries !== undefined &&
+        packet.subscriptions[at]!.retainHandling === 0,
+    );
+    const { failures, start } = await this.#activate(added, repeated, signal);
     const owing: Subscription[] = [];
     const outcomes = results.map((result, at) => {
       if (result instanceof ClusterError) return result;
@@ -131,6 +132,7 @@ export class Subscriptions implements BusSubscriber<Subscription> {
       if (shareName === undefined && (retainHandling === 0 || (retainHandling === 1 && isNew))) {
         result.retained = "due";
         result.retainedAfter = result.retainedVersion = undefined;
+        result.retainedBehind = start;
         if (failures.get(result) === undefined) owing.push(result);
       }
       return failures.get(result) ?? (Math.min(qos, result.qos) as Qos);
@@ -140,85 +142,119 @@ export class Subscriptions implements BusSubscriber<Subscription> {
     return outcomes;
   }
 
-  /** @returns for each filter, whether it was subscribed. */
-  unsubscribe(filters: readonly Subject[]): readonly boolean[] {
-    return filters.map((text) => {
+  /** QoS 1 and 2 messages from before the call are still delivered. @returns for each filter, whether it was subscribed. */
+  async unsubscribe(filters: readonly Subject[], signal: AbortSignal): Promise<boolean[]> {
+    const known = filters.flatMap((text) => this.#byText.get(text) ?? []);
+    const queueing = new Set(known.filter((subscription) => this.#mayHaveBacklog(subscription)));
+    const end = queueing.size > 0 ? await this.#locate([...queueing], signal) : noCursor;
+    this.#order.bypass.close();
+    const existed = filters.map((text) => {
       const subscription = this.#byText.get(text);
-      if (subscription !== undefined) this.#remove(subscription);
-      return subscription !== undefined;
+      if (subscription === undefined) return false;
+      this.#byText.delete(text);
+      settle(subscription);
+      if (queueing.has(subscription)) subscription.end = end;
+      else this.#release(subscription);
+      return true;
     });
+    this.#formers = [...this.#formers, ...queueing];
+    this.#dropFinished();
+    this.#host.connection.labels.subscriptions = this.#byText.size;
+    this.#order.resume();
+    return existed;
   }
 
   /** Call it after CONNACK and after each SUBACK. */
   begin(): void {
     this.#host.connection.labels.subscriptions = this.#byText.size;
-    const hasWork = this.#isSending || this.#outbound.unsent().length > 0 || this.#dueRetained().length > 0;
-    this.#backlog = hasWork ? "sending" : "none";
-    if (hasWork && !this.#isSending) {
-      this.#isSending = true;
-      this.#host.run((signal) => this.#sendBacklog(signal));
-    } else {
-      this.resume();
-    }
+    this.#order.begin();
   }
 
-  /** The client has capacity again. */
+  /** The client may have capacity again. */
   resume(): void {
-    if (this.#backlog === "waiting" || this.#outbound.credit === 0) return;
-    if (this.#backlog === "sending") return this.#onCapacity?.();
-    // The groups go first, or a busy subscription would leave them no credit.
-    for (const member of this.#members ?? []) member.resume();
-    this.#reader.resume();
+    this.#order.resume();
   }
 
-  deliver(message: BusMessage, matches: readonly Subscription[]): boolean {
-    const { node, caller } = this.#host;
-    const deliverable = message.encoded(deliverableOf);
-    if (deliverable === null) {
-      node.skipped.add(1, { reason: "not-a-topic" });
-      return true;
-    }
-    const options = combine(deliverable.message, matches, caller.clientId);
-    if (options === undefined) return true;
-    if (options.qos > 0) this.#outbound.send(deliverable, options, message.position);
-    else if (this.#resumedAt === noCursor || !isBefore(message.position, this.#resumedAt))
-      this.#outbound.send(deliverable, options, undefined);
-    return this.#outbound.credit > 0;
+  followed(): readonly Subscription[] {
+    return [...this.#byText.values(), ...this.#formers].filter(({ entries }) => entries !== undefined);
+  }
+
+  awaits(position: RecordPosition): boolean {
+    const { routes } = this.#host.node.gateway;
+    return this.followed().some(({ qos, filter, start, end }) => {
+      if (qos === 0 || isBefore(position, start) || (end !== undefined && !isBefore(position, end))) return false;
+      return position.topic === "mqtt" || routes.topicsOf("mqtt", filter).includes(position.topic);
+    });
+  }
+
+  resumeShared(): void {
+    this.#memberships?.resume();
   }
 
   /** Undefined if no subscription queues messages. */
   queueCursor(): BusCursor | undefined {
-    for (const { qos, entries } of this.#byText.values()) if (qos > 0 && entries) return this.#reader.cursor();
-    return undefined;
+    return this.followed().some(({ qos }) => qos > 0) ? this.#order.reader.cursor() : undefined;
   }
 
-  state(): Pick<SessionState, "subscriptions" | "cursor"> {
-    const cursor = this.#reader.cursor();
+  state(): Pick<SessionState, "subscriptions" | "formers" | "removedJobs" | "cursor"> {
+    this.#dropFinished();
+    const cursor = this.#order.reader.cursor();
     const starts = new Map<BusCursor, BusCursor>();
-    const active = [...this.#byText.values()].filter(({ entries, member }) => entries ?? member);
-    const subscriptions = active.map((subscription) => {
-      const { text, qos, noLocal, retainAsPublished, identifier, start, retained, retainedAfter, retainedVersion } =
-        subscription;
+    const storedOf = ({ text, qos, noLocal, retainAsPublished, identifier, start }: Subscription) => {
       const ahead = starts.get(start) ?? aheadOf(start, cursor);
       starts.set(start, ahead.length === 0 ? noCursor : ahead);
-      const owesRetained = retained !== "sent";
-      const progress = { start: starts.get(start)!, owesRetained, retainedAfter, retainedVersion };
-      return { text, qos, noLocal, retainAsPublished, identifier, ...progress };
+      return { text, qos, noLocal, retainAsPublished, identifier, start: starts.get(start)! };
+    };
+    const active = [...this.#byText.values()].filter((each) => each.entries ?? this.#memberships?.has(each));
+    const subscriptions = active.map((subscription) => {
+      const { retained, retainedAfter, retainedVersion, retainedBehind } = subscription;
+      const owed = { owesRetained: retained !== "sent", retainedAfter, retainedVersion, retainedBehind };
+      return { ...storedOf(subscription), ...owed };
     });
-    return { subscriptions, cursor };
+    const formers = this.#formers.map((former) => ({ ...storedOf(former), end: former.end! }));
+    return { subscriptions, formers, removedJobs: this.#memberships?.state(), cursor };
   }
 
   /** Ends deliveries. `state` stays as it is. */
   stop(): void {
-    this.#backlog = "waiting";
-    this.#reader.close();
-    this.#onCapacity?.();
+    this.#isStopped = true;
+    this.#order.stop();
+    this.#memberships?.stop();
   }
 
   /** Call it once, when no task is running. @param keepMs how long the session lasts from now. */
   close(keepMs: number): void {
-    for (const member of this.#members ?? []) member.detach(keepMs);
+    this.#memberships?.close(keepMs);
     this.#account.close();
+  }
+
+  #shared(removedJobs?: SessionState["removedJobs"]): Memberships {
+    const owner = { isLive: () => this.#order.isLive, sent: () => this.#order.sent() };
+    this.#memberships ??= new Memberships(this.#host, this.#outbound, owner, removedJobs);
+    return this.#memberships;
+  }
+
+  /** A session that is not stored and keeps up saves the lookup. It can miss only messages that are in flight. */
+  #mayHaveBacklog({ qos, entries }: Subscription): boolean {
+    return qos > 0 && entries !== undefined && (this.#host.expiryMs > 0 || this.#order.reader.lag() > 0);
+  }
+
+  /** Keeps the subscription's present options for the records before `end`. @throws as `#count` */
+  #keep(subscription: Subscription, end: BusCursor): void {
+    const former = { ...subscriptionOf(subscription, subscription), end };
+    this.#count(former, 1);
+    this.#follow(former, subscription.start);
+    this.#formers = [...this.#formers, former];
+  }
+
+  #dropFinished(): void {
+    if (this.#formers.length === 0) return;
+    const cursor = this.#order.reader.cursor();
+    const isFinished = ({ end }: Subscription) =>
+      cursor.length > 0 &&
+      aheadOf(end!, cursor).every(({ topicId }) => cursor.every((each) => each.topicId !== topicId));
+    if (!this.#isStopped) for (const former of this.#formers) if (isFinished(former)) this.#release(former);
+    this.#formers = this.#formers.filter((former) => !isFinished(former));
   }
 
   #checkLimits(subscription: Subscription): ClusterError | undefined {
@@ -229,42 +265,43 @@ export class Subscriptions implements BusSubscriber<Subscription> {
     return undefined;
   }
 
-  /** @throws {ClusterError} if the node has too many filters. */
+  /** @throws as `#count` */
   #admit(subscription: Subscription): void {
-    this.#account.take(subscriptionBytes(subscription.filter, subscription.text.length));
     this.#count(subscription, 1);
     this.#byText.set(subscription.text, subscription);
   }
 
-  #remove(subscription: Subscription): void {
-    this.#account.release(subscriptionBytes(subscription.filter, subscription.text.length));
+  #release(subscription: Subscription): void {
     this.#count(subscription, -1);
-    this.#byText.delete(subscription.text);
-    this.#host.connection.labels.subscriptions = this.#byText.size;
-    if (subscription.entries !== undefined) this.#reader.remove(subscription.entries);
-    if (subscription.member === undefined) return;
-    subscription.member.leave();
-    if (!this.#outbound.hasSharedDeliveries) this.#members!.delete(subscription.member);
+    if (subscription.entries !== undefined) this.#order.reader.remove(subscription.entries);
+    if (!isDirect(subscription)) this.#memberships?.leave(subscription);
   }
 
+  /** @throws {ClusterError} if the node has too many filters. */
   #count(subscription: Subscription, sign: 1 | -1): void {
+    const memory = subscriptionBytes(subscription.filter, subscription.text.length);
+    if (sign > 0) this.#account.take(memory);
+    else this.#account.release(memory);
     this.#bytes += sign * bytesOf(subscription);
-    if (subscription.shareName !== undefined) this.#sharedCount += sign;
+    if (!isDirect(subscription)) this.#sharedCount += sign;
   }
 
-  /** Starts new subscriptions, and removes those that fail. @returns the error of each, if any. */
-  async #activate(added: readonly Subscription[], signal: AbortSignal) {
-    const direct = added.filter(({ shareName }) => shareName === undefined);
+  /**
+   * Starts new subscriptions, and removes those that fail.
+   * @param repeated known subscriptions that get their retained messages again.
+   * @returns the error of each new one, if any, and the ends of the logs.
+   */
+  async #activate(added: readonly Subscription[], repeated: readonly Subscription[], signal: AbortSignal) {
+    const direct = added.filter(isDirect);
     const failures = new Map<Subscription, ClusterError | undefined>();
     const joining = added.map(async (subscription) =>
-      failures.set(subscription, await this.#join(subscription, signal)),
+      failures.set(subscription, isDirect(subscription) ? undefined : await this.#shared().join(subscription, signal)),
     );
     await Promise.all(joining);
     const { node, caller, expiryMs } = this.#host;
     const started = node.retained.subscribing(direct.map(({ filter }) => filter));
-    const start = await this.#locate(direct, signal).catch(clusterErrorOf);
-    this.#backlog = "waiting";
-    this.#reader.pause();
+    const start = await this.#locate([...direct, ...repeated], signal).catch(clusterErrorOf);
+    this.#order.pause();
     for (const subscription of direct) {
       if (start instanceof ClusterError) failures.set(subscription, start);
       else this.#follow(subscription, start);
@@ -272,12 +309,13 @@ export class Subscriptions implements BusSubscriber<Subscription> {
     started();
     for (const [subscription, failure] of failures) {
       if (failure === undefined) continue;
-      this.#remove(subscription);
+      this.#byText.delete(subscription.text);
+      this.#release(subscription);
       // The join may have been stored, and would keep the group for as long as the session lasts.
       if (subscription.shareName !== undefined && expiryMs > 0 && reasonCodeOf(failure) !== reasonCodes.notAuthorized)
         void node.shared.forget(caller, subscription);
     }
-    return failures;
+    return { failures, start: start instanceof ClusterError ? undefined : start };
   }
 
   async #locate(subscriptions: readonly Subscription[], signal: AbortSignal): Promise<BusCursor> {
@@ -288,104 +326,13 @@ export class Subscriptions implements BusSubscriber<Subscription> {
 
   #follow(subscription: Subscription, start: BusCursor = subscription.start): void {
     subscription.start = start;
-    subscription.entries = this.#reader.add(subscription.filter, subscription, start);
-  }
-
-  /** Does nothing for an ordinary subscription. */
-  async #join(subscription: Subscription, signal: AbortSignal): Promise<ClusterError | undefined> {
-    if (subscription.shareName === undefined) return undefined;
-    const host = this.#host;
-    const subscriber: SharedSubscriber = {
-      credit: () => (this.#backlog === "none" ? this.#outbound.credit : 0),
-      deliver: (deliverable, delivery) => {
-        this.#outbound.send(deliverable, combine(deliverable.message, [subscription], "")!, undefined, delivery);
-        if (this.#outbound.credit === 0) this.#reader.pause();
-      },
-      skipped: () => host.node.skipped.add(1, { reason: "not-a-topic" }),
-      failed: (error) => host.disconnect(reasonCodeOf(error), `a shared subscription has ended: ${error.message}`),
-    };
-    const joining = host.node.shared.join(host.caller, subscription, host.expiryMs, subscriber, signal);
-    const member = await joining.catch(clusterErrorOf);
-    if (member instanceof ClusterError) return member;
-    subscription.member = member;
-    this.#members ??= new Set();
-    this.#members.add(member);
-    return undefined;
-  }
-
-  #dueRetained(): Subscription[] {
-    return [...this.#byText.values()].filter(({ retained }) => retained === "due");
-  }
-
-  async #sendBacklog(signal: AbortSignal): Promise<void> {
-    for (const delivery of this.#outbound.unsent()) {
-      const deliverable = await untilAborted(findAgain(this.#host, delivery, this.#resumedVersion, signal), signal);
-      // A PUBREL is not subject to the Receive Maximum.
-      while (deliverable !== undefined && !this.#maySend(signal)) await this.#capacity();
-      signal.throwIfAborted();
-      this.#outbound.resend(delivery.packetId, deliverable);
-    }
-    for (let due = this.#dueRetained(); due.length > 0; due = this.#dueRetained())
-      await this.#sendRetained(due, signal);
-    this.#isSending = false;
-    if (this.#backlog === "sending") this.begin();
-  }
-
-  async #sendRetained(due: readonly Subscription[], signal: AbortSignal): Promise<void> {
-    const { node, caller } = this.#host;
-    for (const subscription of due) subscription.retained = "sending";
-    const queries = due.filter(({ retainedVersion }) => retainedVersion !== 0 || this.#resumedVersion > 0);
-    for await (const { filter: subscription, deliverable, version } of node.retained.matching(
-      caller,
-      queries,
-      signal,
-    )) {
-      while (!this.#maySend(signal)) await this.#capacity();
-      // It is stored together with the delivery. A repeated SUBSCRIBE starts over.
-      if (subscription.retained === "sending") subscription.retainedAfter = deliverable.message.topic;
-      const options = combine(deliverable.message, [subscription], caller.clientId);
-      if (options === undefined || this.#byText.get(subscription.text) !== subscription) continue;
-      if (arrivesLive(version, options.qos, subscription.retainedVersion ?? version, this.#resumedVersion)) continue;
-      this.#outbound.send(deliverable, { ...options, retain: true }, { retained: deliverable.message.topic, version });
-    }
-    for (const subscription of due) {
-      if (subscription.retained === "sending") subscription.retained = "sent";
-      subscription.retainedAfter = undefined;
-    }
-    this.#host.changed();
-  }
-
-  #maySend(signal: AbortSignal): boolean {
-    signal.throwIfAborted();
-    return this.#backlog === "sending" && this.#outbound.credit > 0;
-  }
-
-  async #capacity(): Promise<void> {
-    await new Promise<void>((resolve) => {
-      this.#onCapacity = resolve;
-    });
-    this.#onCapacity = undefined;
+    subscription.entries = this.#order.reader.add(subscription.filter, subscription, start);
   }
 }
 
-function subscriptionOf({ text, filter, shareName }: TopicFilter, options: SubscriptionOptions): Subscription {
-  const { qos, noLocal, retainAsPublished, identifier } = options;
-  // biome-ignore format: keeps the literal compact
-  return {
-    text, filter, shareName, qos, noLocal, retainAsPublished, identifier,
-    start: noCursor, retained: "sent", retainedAfter: undefined, retainedVersion: undefined,
-    entries: undefined, member: undefined,
-  };
-}
-
-/** As stored, where a byte that is not printable ASCII takes up to six. */
-function bytesOf({ text }: TopicFilter): number {
-  return subscriptionOverheadBytes + JSON.stringify(text).length + (text.match(/[\x80-\xff]/g)?.length ?? 0);
-}
-
-function clusterErrorOf(error: unknown): ClusterError {
-  if (error instanceof ClusterError) return error;
-  throw error;
+/** Whether a message could be lost, or lose its guarantee, if the new options applied to it. */
+function isWeaker(next: Pick<SubscriptionOptions, "qos" | "noLocal">, known: SubscriptionOptions): boolean {
+  return next.qos < known.qos || (next.noLocal && !known.noLocal);
 }
 
 function errorOf(action: () => void): ClusterError | undefined {

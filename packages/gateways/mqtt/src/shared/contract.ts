@@ -26,6 +26,8 @@ export interface SharedSubscriber {
 
 /** A connection's place in a group. */
 export interface SharedMember {
+  /** The ids of its queues. */
+  readonly groupIds: readonly string[];
   /** Call it when `credit` may have risen. It is cheap. */
   resume(): void;
   /**
@@ -50,6 +52,10 @@ export interface SharedSubscriptions {
     subscriber: SharedSubscriber,
     signal: AbortSignal,
   ): Promise<SharedMember>;
+  /** Whether the caller has the permission that `join` needs. A denial is not audited. */
+  mayJoin(caller: BusCaller, filter: TopicFilter): boolean;
+  /** How many unfinished messages its queues have lost so far, as to retention. @throws {ClusterError}; the signal's reason. */
+  removedJobs(member: SharedMember, signal: AbortSignal): Promise<number>;
   /** Ends a stored session's membership, as after Clean Start or a failed SUBSCRIBE. A failure is logged. */
   forget(caller: BusCaller, filter: TopicFilter): Promise<void>;
   /** Call it once all members have detached. */

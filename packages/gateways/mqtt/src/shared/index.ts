@@ -1,7 +1,7 @@
 // Shared subscriptions (MQTT 5, section 4.8.2). Each name and filter is a temporary queue, so its
 // members may be on any node.
 
-import type { BusCaller, ProtocolContext, QueueSpec } from "@varve/gateway";
+import { type BusCaller, mayConsume, type ProtocolContext, type QueueSpec } from "@varve/gateway";
 import { ClusterError, type Subject, textOfSubject, toFailure } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
 import type { TopicFilter } from "../codec/index.ts";
@@ -42,15 +42,34 @@ export class SharedGroups implements SharedSubscriptions {
     await untilAborted(Promise.resolve(this.#closing.get(filter.text)), signal);
     const member = new Member(this.#host, filter.text, subscriber);
     const options = { keeper: keepMs > 0 ? { id: keeperOf(caller), keepMs } : undefined, signal };
+    const queues = this.#queuesOf(filter);
+    // A denial comes first, so that it leaves no claim on the other queues.
+    const denied = queues.filter((queue) => !mayConsume(caller, queue));
     try {
-      for (const queue of this.#queuesOf(filter))
+      for (const queue of new Set([...denied, ...queues]))
         await member.add((each) => this.#gateway.queues.consume(caller, queue, each, options));
     } catch (error) {
       // A stored session may have been a member before, and an outage must not cost it its messages.
-      member.detach(error instanceof ClusterError && error.code === "TOPIC_AUTHORIZATION_FAILED" ? 0 : keepMs);
+      member.detach(keepMs);
       throw error;
     }
     return member;
+  }
+
+  mayJoin(caller: BusCaller, filter: TopicFilter): boolean {
+    return this.#queuesOf(filter).every((queue) => mayConsume(caller, queue));
+  }
+
+  async removedJobs({ groupIds }: SharedMember, signal: AbortSignal): Promise<number> {
+    const { admin } = await this.#gateway.node.client();
+    let count = 0;
+    for (const groupId of groupIds) {
+      for (const { status } of (await admin.queues.describe(groupId, { signal })).partitions) {
+        if (status === undefined) throw new ClusterError("LEADER_NOT_AVAILABLE", `queue ${groupId} is unavailable`);
+        count += status.removed;
+      }
+    }
+    return count;
   }
 
   forget(caller: BusCaller, filter: TopicFilter): Promise<void> {

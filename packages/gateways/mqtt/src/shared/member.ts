@@ -24,6 +24,10 @@ export class Member implements SharedMember {
     this.#filterText = filterText;
   }
 
+  get groupIds(): readonly string[] {
+    return this.#consumers.map(({ groupId }) => groupId);
+  }
+
   async add(consume: (subscriber: QueueSubscriber) => Promise<QueueConsumer>): Promise<void> {
     const consumer: QueueConsumer = await consume({
       credit: () => (this.#state === "active" ? this.#subscriber.credit() : 0),

@@ -8,7 +8,7 @@ import { forEachInSlices, turn } from "@varve/runtime";
 import { parseTopicFilter } from "../codec/index.ts";
 import { withDeadline } from "../deadline.ts";
 import { deliverableOf } from "../mapping/index.ts";
-import { combine, isWorthStoring, levelsOf } from "../session/matching.ts";
+import { copiesOf, isWorthStoring, levelsOf, type Match } from "../session/matching.ts";
 import { offlineChange } from "./claim.ts";
 import type { SessionStore } from "./session-store.ts";
 import {
@@ -16,9 +16,9 @@ import {
   decodeSession,
   hashOf,
   nextPacketId,
+  queueingSubscriptions,
   type StoredDelivery,
   type StoredSession,
-  type StoredSubscription,
 } from "./stored-session.ts";
 import { offlineCaller } from "./wills.ts";
 
@@ -28,14 +28,15 @@ export const queuedMax = 256;
 const followedLevelsMax = 250_000;
 const writesMax = 100;
 
-class OfflineQueue implements BusSubscriber<StoredSubscription> {
+class OfflineQueue implements BusSubscriber<Match> {
   readonly isStandIn = true;
   readonly levels: number;
   /** Of the entry that it continues. */
   version: number;
   readonly #key: string;
   readonly #session: StoredSession;
-  readonly #reader: BusReader<StoredSubscription>;
+  readonly #reader: BusReader<Match>;
+  readonly #copiesPerIdentifier: boolean;
   readonly #deliveries: Map<number, StoredDelivery>;
   #lastPacketId: number;
   #storedCursor: BusCursor;
@@ -43,8 +44,9 @@ class OfflineQueue implements BusSubscriber<StoredSubscription> {
   #storedCount: number;
   #isClosed = false;
 
-  constructor(gateway: Gateway, { key, version }: CatalogEntry, session: StoredSession) {
+  constructor(gateway: Gateway, { key, version }: CatalogEntry, session: StoredSession, copiesPerIdentifier: boolean) {
     this.#key = key;
+    this.#copiesPerIdentifier = copiesPerIdentifier;
     this.version = version;
     this.#session = session;
     this.#deliveries = new Map(session.deliveries.map((delivery) => [delivery.packetId, delivery]));
@@ -55,7 +57,7 @@ class OfflineQueue implements BusSubscriber<StoredSubscription> {
     const caller = offlineCaller(gateway, session.principal, clientIdOfKey(key));
     this.#reader = gateway.bus.open(caller, this, { from: session.cursor });
     let levels = 0;
-    for (const subscription of session.subscriptions.filter(isQueueing)) {
+    for (const subscription of queueingSubscriptions(session)) {
       const { filter } = parseTopicFilter(subscription.text)!;
       levels += levelsOf(filter);
       this.#reader.add(filter, subscription, subscription.start);
@@ -63,27 +65,31 @@ class OfflineQueue implements BusSubscriber<StoredSubscription> {
     this.levels = levels;
   }
 
-  deliver(message: BusMessage, matches: readonly StoredSubscription[]): boolean {
+  deliver(message: BusMessage, matches: readonly Match[]): boolean {
     const deliverable = message.encoded(deliverableOf);
-    const options = deliverable && combine(deliverable.message, matches, clientIdOfKey(this.#key));
-    if (!options || options.qos === 0) return true;
-    const packetId = nextPacketId(this.#lastPacketId, this.#deliveries);
-    this.#lastPacketId = packetId;
-    this.#deliveries.set(packetId, { ...options, packetId, source: message.position, isQueued: true });
+    if (deliverable === null) return true;
+    const { position: source } = message;
+    const clientId = clientIdOfKey(this.#key);
+    for (const options of copiesOf(deliverable.message, source, matches, clientId, this.#copiesPerIdentifier)) {
+      if (options.qos === 0) continue;
+      const packetId = nextPacketId(this.#lastPacketId, this.#deliveries);
+      this.#lastPacketId = packetId;
+      this.#deliveries.set(packetId, { ...options, packetId, source, isQueued: true });
+    }
     return this.#deliveries.size < queuedMax;
   }
 
-  /** The stored cursor stays before the gap, so the loss is reported once, when the client returns. */
+  /** The stored cursor stays before the gap, so the session ends when its client returns. */
   skipped(): void {
     this.close();
   }
 
   /** Stores its progress if that saves enough work. One call at a time. */
-  async save(store: SessionStore, nowMs: number): Promise<void> {
+  async save(store: SessionStore, nowMs: number, logStarts: BusCursor): Promise<void> {
     // The log has the messages, so positions only save time.
     if (this.#deliveries.size > this.#storedCount && !store.mirror.isHalfEmpty) return;
     const cursor = this.#reader.cursor();
-    if (this.#isClosed || !isWorthStoring(this.#storedCursor, cursor, nowMs - this.#storedAtMs)) return;
+    if (this.#isClosed || !isWorthStoring(this.#storedCursor, cursor, nowMs - this.#storedAtMs, logStarts)) return;
     const deliveries = [...this.#deliveries.values()];
     const session = { ...this.#session, cursor, deliveries, lastPacketId: this.#lastPacketId };
     const result = await store.write(offlineChange(this.#key, session, this.version)).catch(failureOf);
@@ -100,19 +106,17 @@ class OfflineQueue implements BusSubscriber<StoredSubscription> {
   }
 }
 
-function isQueueing({ qos, text }: StoredSubscription): boolean {
-  return qos > 0 && !text.startsWith("$share/");
-}
-
 export class OfflineQueues {
   readonly #gateway: Gateway;
   readonly #store: SessionStore;
   /** Entries without an owner that are not known to need nothing, and whether the last pass saw them so. */
   readonly #offline = new Map<string, boolean>();
   readonly #queues = new Map<string, OfflineQueue>();
+  readonly #copiesPerIdentifier: boolean;
   #levels = 0;
 
-  constructor(gateway: Gateway, store: SessionStore) {
+  constructor(gateway: Gateway, store: SessionStore, copiesPerIdentifier: boolean) {
+    this.#copiesPerIdentifier = copiesPerIdentifier;
     this.#gateway = gateway;
     this.#store = store;
   }
@@ -133,7 +137,7 @@ export class OfflineQueues {
   }
 
   /** Spreads the sessions that were already offline in the last pass over the MQTT nodes, and stores their progress. */
-  async pass(signal: AbortSignal): Promise<void> {
+  async pass(logStarts: BusCursor, signal: AbortSignal): Promise<void> {
     const { nodeId, ports } = this.#gateway;
     const { clock } = ports;
     const nodes = await withDeadline(clock, "calling nodes", signal, (within) => this.#store.servingNodes(within));
@@ -150,7 +154,9 @@ export class OfflineQueues {
     await forEachInSlices(clock, this.#offline, visit, () => signal.aborted);
     // All queues fall due together. In groups, they neither delay other writes nor outrun the mirror's count.
     for (let at = 0; at < running.length && !signal.aborted; at += writesMax) {
-      await Promise.all(running.slice(at, at + writesMax).map((queue) => queue.save(this.#store, clock.monotonicMs())));
+      await Promise.all(
+        running.slice(at, at + writesMax).map((queue) => queue.save(this.#store, clock.monotonicMs(), logStarts)),
+      );
       await turn(clock);
     }
   }
@@ -166,11 +172,15 @@ export class OfflineQueues {
     } catch (error) {
       failureOf(error);
     }
-    if (session === undefined || session.deliveries.length >= queuedMax || !session.subscriptions.some(isQueueing)) {
+    if (
+      session === undefined ||
+      session.deliveries.length >= queuedMax ||
+      queueingSubscriptions(session).length === 0
+    ) {
       this.#offline.delete(entry.key);
       return;
     }
-    const queue = new OfflineQueue(this.#gateway, entry, session);
+    const queue = new OfflineQueue(this.#gateway, entry, session, this.#copiesPerIdentifier);
     this.#queues.set(entry.key, queue);
     this.#levels += queue.levels;
   }

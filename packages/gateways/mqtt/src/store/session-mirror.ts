@@ -1,9 +1,9 @@
 // A node's copy of the session table. It may lag, so it only supplies guesses for a compare-and-set.
 
-import type { CatalogApi, CatalogEntry, CatalogUpdate } from "@varve/api";
+import type { CatalogApi, CatalogEntry, CatalogTable, CatalogUpdate } from "@varve/api";
 import { type GatewayPorts, type TableCopy, TableFollower } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
-import { sessionBytesMax, sessionOverheadBytes, sessionReserveBytes } from "../limits.ts";
+import { sessionOverheadBytes, sessionReserveShare } from "../limits.ts";
 import { sessionTable, userOfKey } from "./stored-session.ts";
 
 const retryMs = 500;
@@ -13,7 +13,20 @@ export class SessionMirror {
   readonly #bytesByUser = new Map<string, number>();
   /** The growth of this node's writes that the copy does not show yet. It is part of the counts. */
   readonly #reserved = new Map<string, number>();
+  readonly #bytesMax: number;
   #bytes = 0;
+
+  /** @param bytesMax the setting `mqtt.sessions.bytes`. */
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  /** With capacity for all sessions in one shard. Writes must declare it. */
+  get table(): CatalogTable {
+    const bytes = Math.ceil(this.#bytesMax * (1 + sessionReserveShare));
+    const entriesMax = Math.max(sessionTable.entriesMax, Math.ceil(bytes / sessionOverheadBytes));
+    return { ...sessionTable, entriesMax, bytesMax: Math.max(sessionTable.bytesMax, bytes) };
+  }
 
   get size(): number {
     return this.#entries.size;
@@ -25,13 +38,13 @@ export class SessionMirror {
 
   /** Whether optional state may be stored. The other half is left for sessions and their messages in flight. */
   get isHalfEmpty(): boolean {
-    return this.#bytes < sessionBytesMax / 2;
+    return this.#bytes < this.#bytesMax / 2;
   }
 
   /** Any user may fill the table. From the reserve, a user gets more only while it has less than is free. */
   hasCapacity(user: string, bytes: number): boolean {
-    if (bytes <= 0 || this.#bytes + bytes <= sessionBytesMax) return true;
-    return (this.#bytesByUser.get(user) ?? 0) + bytes <= sessionBytesMax + sessionReserveBytes - this.#bytes;
+    if (bytes <= 0 || this.#bytes + bytes <= this.#bytesMax) return true;
+    return (this.#bytesByUser.get(user) ?? 0) + bytes <= this.#bytesMax * (1 + sessionReserveShare) - this.#bytes;
   }
 
   /** @returns the error if the user may not store that much more. */
@@ -39,7 +52,10 @@ export class SessionMirror {
     if (this.hasCapacity(user, bytes)) return undefined;
     const held = this.#bytesByUser.get(user) ?? 0;
     const usage = `user ${user} has ${held} of the ${this.#bytes} bytes in use`;
-    return new ClusterError("POLICY_VIOLATION", `the cluster's MQTT sessions have reached their limit; ${usage}`);
+    return new ClusterError(
+      "POLICY_VIOLATION",
+      `the cluster's MQTT sessions have reached their limit; ${usage}; raise mqtt.sessions.bytes`,
+    );
   }
 
   /**

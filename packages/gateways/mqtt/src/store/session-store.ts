@@ -20,7 +20,7 @@ const decoder = new TextDecoder();
 type Replace = (previous: StoredSession | undefined) => StoredSession;
 
 export class SessionStore implements ClaimHost {
-  readonly mirror: SessionMirror = new SessionMirror();
+  readonly mirror: SessionMirror;
   readonly #gateway: Gateway;
   readonly #catalog: Catalog;
   readonly #writer: SessionWriter;
@@ -29,7 +29,8 @@ export class SessionStore implements ClaimHost {
   #takingCount = 0;
 
   /** @param changed called when a key's entry in the mirror changes, or its claim here ends. */
-  constructor({ gateway, catalog }: ProtocolContext, changed: (key: string) => void, signal: AbortSignal) {
+  constructor({ gateway, catalog, config }: ProtocolContext, changed: (key: string) => void, signal: AbortSignal) {
+    this.mirror = new SessionMirror(config["mqtt.sessions.bytes"]);
     this.#gateway = gateway;
     this.#catalog = catalog;
     this.#changed = changed;

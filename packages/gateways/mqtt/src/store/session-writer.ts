@@ -5,7 +5,6 @@ import { type BatchOutcome, BatchWriter } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
 import type { SessionMirror } from "./session-mirror.ts";
-import { sessionTable } from "./stored-session.ts";
 
 const batchChangesMax = 250;
 const smallBatchChanges = 8;
@@ -93,7 +92,7 @@ export class SessionWriter {
     let rest = batch;
     try {
       const changes = batch.map(({ change }) => change);
-      const result = await this.#catalog.write(sessionTable, changes, this.#signal);
+      const result = await this.#catalog.write(this.#mirror.table, changes, this.#signal);
       rest = result.kind === "written" ? [] : batch.filter(({ change }) => change.key !== result.key);
       for (const { change, resolve } of batch)
         if (result.kind === "written" || change.key === result.key) resolve(result);

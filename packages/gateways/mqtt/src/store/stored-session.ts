@@ -30,6 +30,16 @@ export interface StoredSubscription extends SubscriptionOptions {
   readonly retainedAfter?: Subject | undefined;
   /** While they are owed, the version of the retained messages at SUBACK. */
   readonly retainedVersion?: number | undefined;
+  /** While they are owed, the log's ends at SUBACK. The session's earlier messages go first. */
+  readonly retainedBehind?: BusCursor | undefined;
+}
+
+/** A subscription that was removed or weakened before the session had read all its messages. */
+export interface FormerSubscription extends SubscriptionOptions {
+  readonly text: Subject;
+  readonly start: BusCursor;
+  /** It applies to the records before this. */
+  readonly end: BusCursor;
 }
 
 /** One value of a retained message. */
@@ -61,6 +71,10 @@ export interface StoredWill {
 /** What outlives a connection. */
 export interface SessionState {
   readonly subscriptions: readonly StoredSubscription[];
+  /** Oldest first. */
+  readonly formers?: readonly FormerSubscription[] | undefined;
+  /** For each shared subscription, how many jobs its queues had lost when the session joined them. */
+  readonly removedJobs?: readonly (readonly [text: Subject, count: number])[] | undefined;
   readonly cursor: BusCursor;
   /** Oldest first. */
   readonly deliveries: readonly StoredDelivery[];
@@ -115,28 +129,56 @@ export function clientIdOfKey(key: string): string {
 }
 
 type SubscriptionRow = readonly [text: Subject, flags: number, identifier: number, start: number, owed?: OwedRetained];
-type OwedRetained = { readonly after?: Subject | undefined; readonly version?: number | undefined };
+type OwedRetained = {
+  readonly after?: Subject | undefined;
+  readonly version?: number | undefined;
+  readonly behind?: number | undefined;
+};
+type FormerRow = readonly [text: Subject, flags: number, identifier: number, start: number, end: number];
 
-interface SessionJson extends Omit<StoredSession, "subscriptions" | "will"> {
+interface SessionJson extends Omit<StoredSession, "subscriptions" | "formers" | "will"> {
+  /** It has its own cursors, since a node of 0.3.0 rewrites `starts` and copies this field. */
+  readonly former?: { readonly rows: readonly FormerRow[]; readonly cursors: readonly BusCursor[] } | undefined;
   readonly subscriptions: readonly SubscriptionRow[];
   readonly starts: readonly BusCursor[];
   readonly willDelayMs: number | undefined;
   readonly willTicket: WriteTicket | undefined;
 }
 
-export function encodeSession({ subscriptions, will, ...rest }: StoredSession): Uint8Array {
+/** Many subscriptions share a cursor, so rows hold an index. */
+function indexIn(cursors: Map<BusCursor, number>, cursor: BusCursor): number {
+  if (!cursors.has(cursor)) cursors.set(cursor, cursors.size);
+  return cursors.get(cursor)!;
+}
+
+function flagsOf({ qos, noLocal, retainAsPublished }: SubscriptionOptions): number {
+  return qos | (noLocal ? 4 : 0) | (retainAsPublished ? 8 : 0);
+}
+
+function optionsOf(flags: number, identifier: number): SubscriptionOptions {
+  const qos = (flags & 3) as Qos;
+  return { qos, noLocal: (flags & 4) !== 0, retainAsPublished: (flags & 8) !== 0, identifier: identifier || undefined };
+}
+
+export function encodeSession({ subscriptions, formers = [], will, ...rest }: StoredSession): Uint8Array {
   const starts = new Map<BusCursor, number>();
   const rows = subscriptions.map((subscription): SubscriptionRow => {
-    const { text, qos, noLocal, retainAsPublished, owesRetained, identifier = 0, start } = subscription;
-    if (!starts.has(start)) starts.set(start, starts.size);
-    const flags = qos | (noLocal ? 4 : 0) | (retainAsPublished ? 8 : 0);
-    const row = [text, flags, identifier, starts.get(start)!] as const;
-    return owesRetained ? [...row, { after: subscription.retainedAfter, version: subscription.retainedVersion }] : row;
+    const { text, owesRetained, identifier = 0, start, retainedAfter, retainedVersion, retainedBehind } = subscription;
+    const row = [text, flagsOf(subscription), identifier, indexIn(starts, start)] as const;
+    if (!owesRetained) return row;
+    const behind = retainedBehind && indexIn(starts, retainedBehind);
+    return [...row, { after: retainedAfter, version: retainedVersion, behind }];
+  });
+  const cursors = new Map<BusCursor, number>();
+  const formerRows = formers.map((former): FormerRow => {
+    const { text, identifier = 0, start, end } = former;
+    return [text, flagsOf(former), identifier, indexIn(cursors, start), indexIn(cursors, end)];
   });
   const json: SessionJson = {
     ...rest,
     subscriptions: rows,
     starts: [...starts.keys()],
+    former: formers.length === 0 ? undefined : { rows: formerRows, cursors: [...cursors.keys()] },
     willDelayMs: will?.delayMs,
     willTicket: will?.ticket,
   };
@@ -158,21 +200,25 @@ export function decodeSession({ value, releasedAtMs }: CatalogEntry): StoredSess
     throw new ClusterError("UNSUPPORTED_VERSION", "a newer release has stored this session; use an upgraded node");
   const end = headBytes + new DataView(value.buffer, value.byteOffset).getUint32(1);
   const json: SessionJson = JSON.parse(decoder.decode(value.subarray(headBytes, end)));
-  const { subscriptions, starts, willDelayMs, willTicket: ticket, ...rest } = json;
+  const { subscriptions, starts, former, willDelayMs, willTicket: ticket, ...rest } = json;
   return {
     ...rest,
     disconnectedAtMs: rest.disconnectedAtMs ?? releasedAtMs,
     will: willDelayMs === undefined ? undefined : { delayMs: willDelayMs, publication: value.subarray(end), ticket },
     subscriptions: subscriptions.map(([text, flags, identifier, start, owed]) => ({
       text,
-      qos: (flags & 3) as Qos,
-      noLocal: (flags & 4) !== 0,
-      retainAsPublished: (flags & 8) !== 0,
+      ...optionsOf(flags, identifier),
       owesRetained: owed !== undefined,
       retainedAfter: owed?.after,
       retainedVersion: owed?.version,
-      identifier: identifier || undefined,
+      retainedBehind: owed?.behind === undefined ? undefined : starts[owed.behind],
       start: starts[start]!,
+    })),
+    formers: former?.rows.map(([text, flags, identifier, start, end]) => ({
+      text,
+      ...optionsOf(flags, identifier),
+      start: former.cursors[start]!,
+      end: former.cursors[end]!,
     })),
   };
 }
@@ -193,6 +239,14 @@ export function willDueAtMs(session: StoredSession): number {
   // Its record may be on its way, whatever this node's clock says.
   if (will?.ticket !== undefined) return 0;
   return will === undefined ? Number.POSITIVE_INFINITY : timeAfter(session, Math.min(will.delayMs, expiryMs));
+}
+
+/** The subscriptions whose messages wait in the log while the client is away. */
+export function queueingSubscriptions({
+  subscriptions,
+  formers = [],
+}: SessionState): readonly (StoredSubscription | FormerSubscription)[] {
+  return [...subscriptions, ...formers].filter(({ qos, text }) => qos > 0 && !text.startsWith("$share/"));
 }
 
 export function nextPacketId(last: number, used: { has(packetId: number): boolean }): number {

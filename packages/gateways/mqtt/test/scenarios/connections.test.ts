@@ -115,8 +115,9 @@ describe("a connection", () => {
     }),
   );
 
-  test("gets one copy for overlapping filters, with their options, aliases and its own limits", () =>
-    onOneNode(async ({ connect, world }, node) => {
+  test("can get one copy for overlapping filters, with their options, aliases and its own limits", () =>
+    inMqttCluster({ nodes: 1, config: { "mqtt.copy.per.identifier": false } }, async ({ connect, world, servers }) => {
+      const node = servers[0]!;
       const properties = { receiveMaximum: 2, maximumPacketSize: 100, topicAliasMaximum: 1 };
       const [reader, writer] = [await connect(node, "reader", { properties }), await connect(node, "writer")];
       await writer.publish("a/old", "kept", 1, { retain: true });
@@ -157,7 +158,9 @@ describe("a connection", () => {
       writer.send(...sent.map((payload, at) => publishOf("t", payload, (at % 2) as 0 | 1, at + 1)));
       await world.runUntil(() => writer.packets.length === 300, 10_000);
       reader.socket.resume();
-      expect((await reader.receiveAll()).map(Number)).toEqual(sent.map(Number));
+      // QoS 0 messages pass those that wait for the window.
+      const byQos = (payloads: readonly string[]) => Object.groupBy(payloads.map(Number), (number) => number % 2);
+      expect(byQos(await reader.receiveAll())).toEqual(byQos(sent));
     }));
 });
 

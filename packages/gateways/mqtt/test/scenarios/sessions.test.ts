@@ -139,8 +139,7 @@ describe("a session", () => {
       await world.runFor(1_500);
       for (const payload of numbers(1, 5)) await writer.publish("t", payload);
       await world.runFor(100);
-      // The next delivery pauses the subscription.
-      expect(reader.packets).toHaveLength(2);
+      expect(reader.packets).toHaveLength(1);
       expect(await reader.receiveAll()).toEqual(numbers(0, 5));
       writer.send(...numbers(1, 102).map((id) => publishOf("other", "", 2, Number(id))));
       expect(await writer.closed()).toBe(0x97);

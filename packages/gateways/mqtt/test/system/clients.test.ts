@@ -7,34 +7,14 @@ import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { freePort } from "@varve/local-cluster";
-import mqtt from "mqtt";
-import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { isMissing, type Peer, startPeer } from "../../../../../test/peers/peer-servers.ts";
 import { type ProtocolCluster, startProtocolCluster } from "../../../../../test/support/processes/protocol-cluster.ts";
+import { connectTo, endClients, eventually } from "./mqtt-js.ts";
 
 const run = promisify(execFile);
-const eventually = (check) => vi.waitFor(check, { timeout: 30_000, interval: 10 });
-const clients = [];
 
-afterEach(() => Promise.all(clients.splice(0).map((client) => client.endAsync(true))));
-
-async function connectTo(url, options = {}) {
-  const client = mqtt.connect(url, { protocolVersion: 5, reconnectPeriod: 0, ...options });
-  clients.push(client);
-  const packets = [];
-  client.on("message", (_, __, packet) => packets.push(packet));
-  const [connack] = await once(client, "connect");
-  // A test sees a later error as a missing message or a closed connection.
-  client.on("error", () => {});
-  /** Takes the next messages. */
-  const take = async (count) => {
-    await eventually(() => expect(packets.length).toBeGreaterThanOrEqual(count));
-    return packets.splice(0, count);
-  };
-  const lines = async (count) => (await take(count)).map(({ topic, payload }) => `${topic}=${payload}`);
-  const send = (topic, payload, more = {}) => client.publishAsync(topic, payload, { qos: 1, ...more });
-  return Object.assign(client, { connack, packets, take, lines, send });
-}
+afterEach(endClients);
 
 /** @param server has `ports`, one per node, and `webSocketUrl` once the tests run. */
 function scenarios(server) {

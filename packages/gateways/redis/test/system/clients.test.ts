@@ -212,6 +212,27 @@ for (const server of ["Varve", "Redis"]) {
       expect(benchmark).toMatchObject({ stdout: expect.stringContaining("requests per second"), stderr: "" });
     });
 
+    test("a subscription starts when its command arrives, also behind another one", async () => {
+      const [subscriber, publisher] = [await TextClient.connect(one), await TextClient.connect(one)];
+      for (const client of [subscriber, publisher]) {
+        client.send(array("PING"));
+        await client.readThrough("PONG\r\n");
+      }
+      for (let round = 0; round < 20; round += 1) {
+        const channel = `early:${round}`;
+        const before = round % 2 === 0 ? "" : array("SUBSCRIBE", channel) + array("UNSUBSCRIBE", channel);
+        subscriber.send(before + array("SUBSCRIBE", channel));
+        // Two sockets have no order of their own. A server has read both once it has replied on the second.
+        for (const _ of ["read", "replied"]) {
+          publisher.send(array("PING"));
+          await publisher.readThrough("PONG\r\n");
+        }
+        publisher.send(array("PUBLISH", channel, "x"));
+        expect(await publisher.readThrough("\r\n")).toBe(":1\r\n");
+        await subscriber.readThrough(array("message", channel, "x"));
+      }
+    });
+
     test.each(["plain", "sharded"])(
       "two Socket.IO servers share rooms and acks through the %s adapter",
       async (kind) => {

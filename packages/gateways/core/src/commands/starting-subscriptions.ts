@@ -1,16 +1,22 @@
-// Subscriptions that are looking up their position in the log. A matching PUBLISH that reaches this node
-// after their SUBSCRIBE waits for them, since clients of a single broker rely on that order without a SUBACK.
+// Subscriptions that are looking up their position in the log. A matching message that reaches this node after
+// their command waits for them, since clients of a single broker rely on that order without a confirmation.
 
-import { type SubjectFilter, SubjectTrie } from "@varve/gateway";
 import type { Subject } from "@varve/model";
 import type { Clock } from "@varve/runtime";
+import type { SubjectFilter } from "../bus/subject-filter.ts";
+import { SubjectTrie } from "../bus/subject-trie.ts";
 
-/** A filter may span a topic that is unavailable, which must not stop publishers to the others. */
-const waitMsMax = 1_000;
-/** MQTT does not promise that order, so repeated subscriptions get only this share of the publishers' time. */
-const waitShare = 0.1;
-/** The waits that may come at once, before the share applies. */
-const burstMs = 500;
+export interface WaitLimits {
+  /** A filter may span a topic that is unavailable, which must not stop publishers to the others. */
+  readonly waitMsMax: number;
+  /** Repeated subscriptions get only this share of the publishers' time. */
+  readonly waitShare: number;
+  /** The waits that may come at once, before the share applies. */
+  readonly burstMs: number;
+}
+
+/** For protocols whose clients often subscribe without awaiting a confirmation. */
+const defaultLimits: WaitLimits = { waitMsMax: 5_000, waitShare: 0.5, burstMs: 5_000 };
 
 /** The subscriptions with one filter. A message costs the same however many there are. */
 interface Starting {
@@ -20,15 +26,22 @@ interface Starting {
 
 export class StartingSubscriptions {
   readonly #clock: Clock;
-  readonly #trie = new SubjectTrie<Starting>("/");
-  readonly #byFilter = new Map<string, Starting>();
+  readonly #limits: WaitLimits;
+  readonly #trie: SubjectTrie<Starting>;
+  readonly #byFilter = new Map<unknown, Starting>();
   /** When the last wait ended, so that overlapping ones count once. Monotonic. */
   #waitedUntilMs = Number.NEGATIVE_INFINITY;
   /** When the waits so far are within their share. Monotonic. */
   #repaidAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, separator: string, limits: WaitLimits = defaultLimits) {
     this.#clock = clock;
+    this.#limits = limits;
+    this.#trie = new SubjectTrie(separator);
+  }
+
+  get isEmpty(): boolean {
+    return this.#trie.isEmpty;
   }
 
   /** @returns a function to call once the subscriptions have started or failed. */
@@ -40,7 +53,7 @@ export class StartingSubscriptions {
       for (const remove of removals.splice(0)) remove();
       resolve();
     };
-    const timer = this.#clock.setTimer(waitMsMax, end);
+    const timer = this.#clock.setTimer(this.#limits.waitMsMax, end);
     return end;
   }
 
@@ -48,7 +61,7 @@ export class StartingSubscriptions {
   whenStarted(topic: Subject): Promise<unknown> | undefined {
     if (this.#trie.isEmpty) return undefined;
     const nowMs = this.#clock.monotonicMs();
-    if ((this.#repaidAtMs - nowMs) * waitShare > burstMs) return undefined;
+    if ((this.#repaidAtMs - nowMs) * this.#limits.waitShare > this.#limits.burstMs) return undefined;
     const matches = this.#trie.match(topic);
     if (matches.length === 0) return undefined;
     return Promise.all(matches.map(({ started }) => started)).then(() => this.#charge(nowMs));
@@ -56,7 +69,7 @@ export class StartingSubscriptions {
 
   /** @returns a function that removes it. */
   #add(filter: SubjectFilter, started: Promise<void>): () => void {
-    const key = JSON.stringify([filter.levels, filter.rest]);
+    const key = filter.test ?? JSON.stringify([filter.levels, filter.rest, filter.partial]);
     const starting = this.#byFilter.get(key) ?? { count: 0, started };
     if (starting.count === 0) {
       this.#byFilter.set(key, starting);
@@ -76,7 +89,7 @@ export class StartingSubscriptions {
   #charge(sinceMs: number): void {
     const nowMs = this.#clock.monotonicMs();
     const fromMs = Math.max(sinceMs, this.#waitedUntilMs);
-    this.#repaidAtMs = Math.max(this.#repaidAtMs, fromMs) + (nowMs - fromMs) / waitShare;
+    this.#repaidAtMs = Math.max(this.#repaidAtMs, fromMs) + (nowMs - fromMs) / this.#limits.waitShare;
     this.#waitedUntilMs = nowMs;
   }
 }

@@ -1,0 +1,150 @@
+// One session's places in the groups of its shared subscriptions.
+
+import { type ClusterError, type Subject, textOfSubject } from "@varve/model";
+import type { Timer } from "@varve/runtime";
+import { withDeadline } from "../deadline.ts";
+import { clusterErrorOf, reasonCodeOf, reasonCodes } from "../errors.ts";
+import type { SharedMember, SharedSubscriber } from "../shared/index.ts";
+import type { SessionState } from "../store/stored-session.ts";
+import type { SessionHost } from "./host.ts";
+import { combine } from "./matching.ts";
+import type { Outbound } from "./outbound.ts";
+import type { Subscription } from "./subscription.ts";
+
+export interface MembershipOwner {
+  /** False while other messages go first. */
+  isLive(): boolean;
+  /** A message has been sent. */
+  sent(): void;
+}
+
+/** How often a subscription without its permission checks for it. */
+const permissionCheckMs = 1_000;
+/** The messages that a member at QoS 0 takes at once. */
+const qos0Credit = 256;
+
+export class Memberships {
+  readonly #host: SessionHost;
+  readonly #outbound: Outbound;
+  readonly #owner: MembershipOwner;
+  readonly #current = new Map<Subscription, SharedMember>();
+  /** Includes those that have left with unacknowledged messages. */
+  readonly #members = new Set<SharedMember>();
+  /** Restored subscriptions that wait for their permission to return. MQTT cannot report that. */
+  readonly #denied = new Set<Subscription>();
+  readonly #removedJobs: Map<Subject, number>;
+  #timer: Timer | undefined;
+  #isRejoining = false;
+  #isStopped = false;
+  /** Set once a queue is found to have lost messages since the session joined it. */
+  loss: string | undefined;
+
+  constructor(host: SessionHost, outbound: Outbound, owner: MembershipOwner, removedJobs: SessionState["removedJobs"]) {
+    this.#host = host;
+    this.#outbound = outbound;
+    this.#owner = owner;
+    this.#removedJobs = new Map(removedJobs);
+  }
+
+  has(subscription: Subscription): boolean {
+    return this.#current.has(subscription) || this.#denied.has(subscription);
+  }
+
+  state(): SessionState["removedJobs"] {
+    return this.#removedJobs.size === 0 ? undefined : [...this.#removedJobs];
+  }
+
+  /** @throws {ClusterError} if the cluster cannot serve one of them now. */
+  async restore(subscriptions: readonly Subscription[], signal: AbortSignal): Promise<void> {
+    const errors = await Promise.all(subscriptions.map((subscription) => this.join(subscription, signal)));
+    for (const [at, error] of errors.entries()) {
+      if (error !== undefined && reasonCodeOf(error) !== reasonCodes.notAuthorized) throw error;
+      if (error !== undefined) this.#denied.add(subscriptions[at]!);
+    }
+  }
+
+  /** After an error, call `leave` or `close`. */
+  async join(subscription: Subscription, signal: AbortSignal): Promise<ClusterError | undefined> {
+    const { node, caller, expiryMs } = this.#host;
+    const { text } = subscription;
+    try {
+      const member = await node.shared.join(caller, subscription, expiryMs, this.#subscriberOf(subscription), signal);
+      this.#current.set(subscription, member);
+      this.#members.add(member);
+      if (expiryMs === 0) return undefined;
+      const removed = await node.shared.removedJobs(member, signal);
+      if (removed > (this.#removedJobs.get(text) ?? removed))
+        this.loss = `records were deleted before ${textOfSubject(text)} had finished them; see the topic's retention`;
+      else this.#removedJobs.set(text, removed);
+      return undefined;
+    } catch (error) {
+      return clusterErrorOf(error);
+    }
+  }
+
+  leave(subscription: Subscription): void {
+    const member = this.#current.get(subscription);
+    this.#current.delete(subscription);
+    this.#removedJobs.delete(subscription.text);
+    if (this.#denied.delete(subscription)) void this.#host.node.shared.forget(this.#host.caller, subscription);
+    if (member === undefined) return;
+    member.leave();
+    if (!this.#outbound.hasSharedDeliveries) this.#members.delete(member);
+  }
+
+  resume(): void {
+    for (const member of this.#members) member.resume();
+    this.#awaitPermission();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  /** @param keepMs how long the session lasts from now. */
+  close(keepMs: number): void {
+    for (const member of this.#members) member.detach(keepMs);
+    if (keepMs === 0) for (const subscription of this.#denied) this.leave(subscription);
+  }
+
+  #subscriberOf(subscription: Subscription): SharedSubscriber {
+    const [host, outbound] = [this.#host, this.#outbound];
+    return {
+      credit: () => {
+        if (!this.#owner.isLive() || !outbound.isWritable) return 0;
+        return subscription.qos === 0 ? qos0Credit : outbound.credit;
+      },
+      deliver: (deliverable, delivery) => {
+        outbound.send(deliverable, combine(deliverable.message, [subscription], undefined)!, undefined, delivery);
+        this.#owner.sent();
+      },
+      skipped: () => host.node.skipped.add(1, { reason: "not-a-topic" }),
+      failed: (error) => host.disconnect(reasonCodeOf(error), `a shared subscription has ended: ${error.message}`),
+    };
+  }
+
+  #awaitPermission(): void {
+    if (this.#denied.size === 0 || this.#isStopped || this.#isRejoining) return;
+    const { node, caller } = this.#host;
+    this.#timer ??= node.gateway.ports.clock.setTimer(permissionCheckMs, () => {
+      this.#timer = undefined;
+      const allowed = [...this.#denied].find((subscription) => node.shared.mayJoin(caller, subscription));
+      if (allowed === undefined) this.#awaitPermission();
+      else this.#host.run((signal) => this.#rejoin(allowed, signal));
+    });
+  }
+
+  /** A failure closes the connection, and the next one tries again. */
+  async #rejoin(subscription: Subscription, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#host.node.gateway.ports;
+    this.#isRejoining = true;
+    const error = await withDeadline(clock, "subscribing", signal, (within) => this.join(subscription, within));
+    this.#isRejoining = false;
+    if (error !== undefined) throw error;
+    // The client may have unsubscribed meanwhile.
+    if (!this.#denied.delete(subscription)) this.leave(subscription);
+    else if (this.loss !== undefined) this.#host.lose(this.loss);
+    this.resume();
+  }
+}
