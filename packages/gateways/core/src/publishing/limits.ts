@@ -6,7 +6,7 @@ export const busMessageBytesMax = 1_310_720;
 /** The `retention.ms` of the topics `nats` and `redis`, if a gateway creates them. */
 export const transientRetentionMs = 3_600_000;
 /** The `retention.bytes` of `mqtt`, `nats`, `redis` and `zeromq`, as a share of the free disk space at their creation. */
-export const busDiskShare = 1 / 8;
+export const busDiskShare = 0.125;
 export const busRetentionBytesMin = 67_108_864;
 
 /** A connection is paused while its unacknowledged messages take more than this. */
