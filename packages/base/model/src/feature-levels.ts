@@ -1,6 +1,7 @@
 // Feature levels: what a cluster may write once every node understands it. See docs/upgrading.md.
 
 import { inertTopicConfigTable } from "./config/inert-topic-config.ts";
+import { pulsarTopicConfigTable } from "./config/pulsar-topic-config.ts";
 import { configValueLengthMax, throttledReplicasTable } from "./config/throttled-replicas.ts";
 import { baseBatchBytesMax, parseTopicConfig } from "./config/topic-config.ts";
 import { ClusterError } from "./errors.ts";
@@ -117,6 +118,7 @@ const configGates: readonly ConfigGate[] = [
     { level: featureLevels.moveThrottles, key, longerThan: configValueLengthMax },
     { level: featureLevels.kafkaAdmin, key },
   ]),
+  ...Object.keys(pulsarTopicConfigTable).map((key) => ({ level: featureLevels.pulsarSettings, key })),
   ...Object.keys(inertTopicConfigTable).map((key) => ({ level: featureLevels.kafkaAdmin, key })),
 ];
 

@@ -19,7 +19,7 @@ export const start: StartProtocol = (context) => {
     topics: new Topics(gateway, broker),
     lookup: new Lookup(context),
     schemas: new Schemas(named.table(schemasTable), gateway.ports.clock),
-    producers: new Producers(),
+    producers: new Producers(gateway),
     subscriptions: new Subscriptions(named.registry("pulsar", subscriptionsTable)),
   };
   return {

@@ -13,6 +13,8 @@ export const pulsarBatchBytesMax = 8_388_608;
 export const pulsarPropertiesMax = 1_000;
 /** Characters in the name of a producer, consumer or subscription. */
 export const pulsarNameLengthMax = 512;
+/** Characters in the full name of a topic. */
+export const pulsarTopicNameLengthMax = 1_024;
 /** Producers and consumers of a connection. Each partition counts. */
 export const pulsarEndpointsMax = 10_000;
 /** What each of them takes of the node's memory for subscriptions. */

@@ -1,9 +1,9 @@
-// Keeps each topic's schema versions in the catalog, and checks a new one as Pulsar's FULL strategy does.
+// Keeps each topic's schema versions in the catalog, and checks a new one by the topic's strategy.
 
 import { type CatalogTable, catalogKeySeparator, SchemaError } from "@varve/api";
 import type { JsonTable, Row } from "@varve/gateway";
-import { bytesOfSubject, readInt64, subjectOfBytes, writeInt64 } from "@varve/model";
-import type { Clock } from "@varve/runtime";
+import { bytesOfSubject, readInt64, subjectOfBytes, type TopicConfig, writeInt64 } from "@varve/model";
+import { type Clock, turn } from "@varve/runtime";
 import { type AvroType, compareAvro, parseSchema } from "@varve/schemas";
 import { notAllowed, PulsarError } from "./errors.ts";
 import { pulsarSchemaBytesMax, pulsarSchemaVersionsMax, pulsarTopicSchemasBytesMax } from "./limits.ts";
@@ -57,9 +57,8 @@ export class Schemas {
     const stored = this.#storedFormOf(schema);
     for (;;) {
       const versions = await this.#versions(place, signal);
-      const known = indexOf(stored, versions);
-      if (known >= 0) return encodeVersion(known);
-      checkCompatible(stored, versions.at(-1));
+      const known = await this.#findOrCheck(place, stored, versions, false);
+      if (known !== undefined) return encodeVersion(known);
       if (versions.length >= pulsarSchemaVersionsMax)
         throw notAllowed(`topic ${place.topic} has ${versions.length} schema versions, which is the limit`);
       if ([...versions, stored].reduce((sum, one) => sum + JSON.stringify(one).length, 0) > pulsarTopicSchemasBytesMax)
@@ -75,15 +74,40 @@ export class Schemas {
   /** For a consumer, which registers nothing. @throws {PulsarError} IncompatibleSchema */
   async check(place: Place, schema: Schema | undefined, signal: AbortSignal): Promise<void> {
     if (schema === undefined || absentTypes.includes(schema.type)) return;
-    const stored = this.#storedFormOf(schema);
-    const versions = await this.#versions(place, signal);
-    if (indexOf(stored, versions) < 0) checkCompatible(stored, versions.at(-1));
+    await this.#findOrCheck(place, this.#storedFormOf(schema), await this.#versions(place, signal), true);
+  }
+
+  /** @returns the schema's version, or undefined for a compatible new one. @throws {PulsarError} IncompatibleSchema */
+  async #findOrCheck(
+    { config }: Place,
+    schema: StoredSchema,
+    versions: readonly StoredSchema[],
+    isConsumer: boolean,
+  ): Promise<number | undefined> {
+    const first = config["pulsar.schema.min.version"];
+    const live = versions.slice(first);
+    const known = indexOf(schema, live);
+    if (known >= 0) return first + known;
+    const type = avroTypes.includes(schema.type) ? parseAvro(schema).type : undefined;
+    const chosen = config["pulsar.schema.compatibility"];
+    if (chosen === "ALWAYS_COMPATIBLE") return undefined;
+    // A consumer adds no version.
+    const strategy = isConsumer && chosen === "ALWAYS_INCOMPATIBLE" ? "FULL" : chosen;
+    const compared = [...live.entries()].slice(strategy.endsWith("_TRANSITIVE") ? 0 : -1);
+    for (const [index, earlier] of compared.reverse()) {
+      const problem = conflictOf(schema.type, type, earlier, strategy);
+      const advice = `pulsar.schema.compatibility is ${chosen}; pulsar.schema.min.version=${versions.length} deletes the topic's schema`;
+      if (problem !== undefined) throw incompatible(`${problem} (version ${first + index}; ${advice})`);
+      if (index > 0 && compared.length > 1) await turn(this.#clock);
+    }
+    return undefined;
   }
 
   /** @param wanted by default the latest version. @throws {PulsarError} TopicNotFound, as Pulsar does. */
   async get(place: Place, wanted: Uint8Array | undefined, signal: AbortSignal): Promise<VersionedSchema> {
     const number = wanted?.length === 8 ? readInt64(wanted, 0) : (await this.#versions(place, signal)).length - 1;
-    const row = number < 0 ? undefined : await this.#table.get(keyOf(place, number), signal);
+    const lowest = wanted?.length === 8 ? 0 : place.config["pulsar.schema.min.version"];
+    const row = number < lowest ? undefined : await this.#table.get(keyOf(place, number), signal);
     if (row === undefined) throw new PulsarError("TopicNotFound", `topic ${place.topic} has no such schema`);
     const { type, definition, properties } = row.value;
     const schema = {
@@ -145,17 +169,21 @@ function indexOf(schema: StoredSchema, versions: readonly StoredSchema[]): numbe
   return parseAvro(latest).normalForm === parseAvro(schema).normalForm ? versions.length - 1 : -1;
 }
 
-function checkCompatible(schema: StoredSchema, latest: StoredSchema | undefined): void {
-  if (latest !== undefined && latest.type !== schema.type)
-    throw incompatible(`its type is ${schema.type}, and that of the topic's schema is ${latest.type}`);
-  if (!avroTypes.includes(schema.type)) return;
-  const { type } = parseAvro(schema);
-  if (latest === undefined) return;
-  const earlier = parseAvro(latest).type;
-  const [backward] = compareAvro(type, earlier);
-  if (backward !== undefined) throw incompatible(`it cannot read data of the latest version: ${backward.message}`);
-  const [forward] = compareAvro(earlier, type);
-  if (forward !== undefined) throw incompatible(`the latest version cannot read its data: ${forward.message}`);
+/** Each service names the record after its own class, so the names of records do not count. */
+function conflictOf(
+  kind: number,
+  type: AvroType | undefined,
+  version: StoredSchema,
+  strategy: TopicConfig["pulsar.schema.compatibility"],
+): string | undefined {
+  if (strategy === "ALWAYS_INCOMPATIBLE") return "the topic takes no new schema";
+  if (version.type !== kind) return `its type is ${kind}, and that of the topic's schema is ${version.type}`;
+  if (type === undefined) return undefined;
+  const [earlier, options] = [parseAvro(version).type, { ignoresRecordNames: true }];
+  const [backward] = strategy.startsWith("FORWARD") ? [] : compareAvro(type, earlier, options);
+  if (backward !== undefined) return `it cannot read the topic's data: ${backward.path}: ${backward.message}`;
+  const [forward] = strategy.startsWith("BACKWARD") ? [] : compareAvro(earlier, type, options);
+  return forward && `the topic's schema cannot read its data: ${forward.path}: ${forward.message}`;
 }
 
 function parseAvro({ definition }: StoredSchema): { readonly type: AvroType; readonly normalForm: string } {

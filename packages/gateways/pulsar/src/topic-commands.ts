@@ -3,7 +3,7 @@
 import type { CommandContext } from "./command-context.ts";
 import { notAllowed } from "./errors.ts";
 import { pulsarMessageBytesMax } from "./limits.ts";
-import { parseTopicName, requireAccess } from "./topics.ts";
+import { requireAccess } from "./topics.ts";
 import { type Command, lookupOutcomes } from "./wire/commands.ts";
 
 const nonPersistentMode = 1;
@@ -16,7 +16,7 @@ export function countPartitions({ node, client, requests }: CommandContext, comm
   const { requestId, mayCreate = true } = command;
   requests.run(
     async (signal) => {
-      const name = parseTopicName(command.topic);
+      const name = node.topics.resolve(command.topic);
       const place = await node.topics.open(client.caller, name, mayCreate, signal);
       const count = name.partition === undefined ? place.partitionCount : 1;
       client.reply("partitionsResponse", { requestId, count: count === 1 ? 0 : count, hasFailed: false });
@@ -56,7 +56,7 @@ export function getSchema({ node, client, requests }: CommandContext, command: C
   const { requestId, topic, version } = command;
   requests.run(
     async (signal) => {
-      const place = await node.topics.get(client.caller, parseTopicName(topic));
+      const place = await node.topics.get(client.caller, node.topics.resolve(topic));
       client.reply("getSchemaResponse", { requestId, ...(await node.schemas.get(place, version, signal)) });
     },
     (error) => client.reply("getSchemaResponse", { requestId, ...error.fields }),
@@ -67,7 +67,7 @@ export function addSchema({ node, client, requests }: CommandContext, command: C
   const { requestId, topic, schema } = command;
   requests.run(
     async (signal) => {
-      const place = await node.topics.get(client.caller, parseTopicName(topic));
+      const place = await node.topics.get(client.caller, node.topics.resolve(topic));
       requireAccess(client.caller, "write", place.topic);
       client.reply("addSchemaResponse", { requestId, version: await node.schemas.add(place, schema, signal) });
     },

@@ -1,44 +1,17 @@
-// Maps Pulsar's topic names to topics and partitions, and creates topics on first use.
+// Finds and lists the topics of Pulsar's clients, and creates them on first use.
 
 import type { BusCaller, Gateway, KnownTopic, LocalBroker } from "@varve/gateway";
-import { type AclOperation, ClusterError, clusterResource, internalTopicNames, topicNameProblem } from "@varve/model";
-import { untilAborted } from "@varve/runtime";
-import { noTransactions, notAllowed, PulsarError } from "./errors.ts";
+import { type AclOperation, ClusterError, clusterResource, failureOf } from "@varve/model";
+import { sleep, untilAborted } from "@varve/runtime";
+import { gatewayNodePrincipal } from "@varve/security";
+import { notAllowed, PulsarError } from "./errors.ts";
 import { pulsarBatchBytesMax } from "./limits.ts";
-
-export interface TopicName {
-  /** In the cluster. */
-  readonly topic: string;
-  /** From the suffix `-partition-N`. */
-  readonly partition: number | undefined;
-}
+import { isShareable, listedName, ownerOf, resolveTopicName, type TopicCatalog, type TopicName } from "./topic-names.ts";
 
 export interface Place extends TopicName, KnownTopic {}
 
-const scheme = "persistent://";
-const defaultNamespace = "public/default";
-
-/** @throws {PulsarError} */
-export function parseTopicName(name: string): TopicName {
-  if (name.startsWith(`non-${scheme}`)) throw notAllowed("Varve has no non-persistent topics; use persistent://");
-  const path = name.startsWith(scheme) ? name.slice(scheme.length) : name;
-  const split = path.lastIndexOf("/");
-  const namespace = split < 0 ? defaultNamespace : path.slice(0, split);
-  // Clients look for the transaction coordinators there.
-  if (namespace === "pulsar/system") throw noTransactions();
-  const local = path.slice(split + 1);
-  const suffix = /-partition-(0|[1-9][0-9]{0,8})$/.exec(local);
-  const topic = prefixOf(namespace) + local.slice(0, suffix?.index);
-  const problem = internalTopicNames.includes(topic) ? "is reserved" : topicNameProblem(topic);
-  if (problem !== undefined) throw new PulsarError("InvalidTopicName", `the topic name ${problem}`);
-  return { topic, partition: suffix === null ? undefined : Number(suffix[1]) };
-}
-
-function prefixOf(namespace: string): string {
-  if (namespace === defaultNamespace) return "";
-  if (/^[^/]+\/[^/]+$/.test(namespace)) return `${namespace.replace("/", ".")}.`;
-  throw new PulsarError("InvalidTopicName", "a namespace has the form TENANT/NAMESPACE");
-}
+/** A producer waits this long for the controller to record its namespace. */
+const namespaceWaitMs = 1_000;
 
 /** Audits a denial. @throws {ClusterError} */
 export function requireAccess({ session }: BusCaller, operation: AclOperation, topic: string): void {
@@ -48,11 +21,16 @@ export function requireAccess({ session }: BusCaller, operation: AclOperation, t
 
 export class Topics {
   readonly #gateway: Gateway;
-  readonly #broker: LocalBroker;
+  readonly #catalog: TopicCatalog;
 
   constructor(gateway: Gateway, broker: LocalBroker) {
     this.#gateway = gateway;
-    this.#broker = broker;
+    this.#catalog = { topicOf: gateway.topicOf, topicNames: () => broker.topicNames() };
+  }
+
+  /** @throws {PulsarError} */
+  resolve(text: string): TopicName {
+    return resolveTopicName(text, this.#catalog);
   }
 
   /** Undefined if the topic does not exist. */
@@ -69,14 +47,16 @@ export class Topics {
   /** @throws {PulsarError} TopicNotFound */
   async get(caller: BusCaller, name: TopicName): Promise<Place> {
     const place = await this.#find(caller, name);
-    if (place === undefined) throw new PulsarError("TopicNotFound", `topic ${name.topic} does not exist`);
+    if (place === undefined) throw new PulsarError("TopicNotFound", `topic ${name.isRenamed ? name.fullName : name.topic} does not exist`);
     return place;
   }
 
   /** Undefined also for a name that no topic can have: Java's client looks up its topic patterns too. */
   async locate(caller: BusCaller, text: string): Promise<Place | undefined> {
     try {
-      return await this.#find(caller, parseTopicName(text));
+      const name = this.resolve(text);
+      const isMissing = name.isRenamed && this.#gateway.topicOf(name.topic) === undefined;
+      return isMissing ? undefined : await this.#find(caller, name);
     } catch (error) {
       if (error instanceof PulsarError && error.code === "InvalidTopicName") return undefined;
       throw error;
@@ -91,19 +71,48 @@ export class Topics {
       permissions.allows("create", { type: "topic", name: topic }) || permissions.isGranted("create", clusterResource);
     if (partition !== undefined || !creates || !mayCreate) return this.get(caller, name);
     requireAccess(caller, "describe", topic);
-    const creation = this.#gateway.busTopics.ensure(topic, { "max.message.bytes": pulsarBatchBytesMax });
-    return placeIn(await untilAborted(creation, signal), name);
+    return placeIn(await untilAborted(this.#create(name), signal), name);
+  }
+
+  /** Below the feature level of its settings, names share their plain topic, as they do on the older nodes. */
+  async #create(name: TopicName): Promise<KnownTopic> {
+    const { busTopics } = this.#gateway;
+    const config = { "max.message.bytes": pulsarBatchBytesMax };
+    if (!isShareable(name)) return busTopics.ensure(name.topic, config);
+    try {
+      return await busTopics.ensure(name.topic, { ...config, "pulsar.topic.name": name.fullName });
+    } catch (error) {
+      if (!isBelowFeatureLevel(error)) throw error;
+      if (name.isRenamed) throw notAllowed(`the name ${name.fullName} needs every node to be upgraded`);
+      return busTopics.ensure(name.topic, config);
+    }
+  }
+
+  /** Keeps the patterns of other namespaces from finding a topic that the gateway has not created for one name. */
+  async recordNamespace(place: Place): Promise<void> {
+    const { topic, namespace, config } = place;
+    if (!isShareable(place) || ownerOf(place) !== undefined || config["pulsar.namespace"] !== "") return;
+    const { ports, node } = this.#gateway;
+    const record = async () => {
+      try {
+        using lease = await this.#gateway.acquire(gatewayNodePrincipal("pulsar"), node.signal);
+        await lease.varve.admin.alterConfigs(topic, { set: { "pulsar.namespace": namespace } }, { signal: node.signal });
+      } catch (error) {
+        if (!isBelowFeatureLevel(error) && !node.signal.aborted)
+          ports.logger.warn("cannot set pulsar.namespace", { topic, namespace, cause: failureOf(error).message });
+      }
+    };
+    await Promise.race([record(), sleep(ports.clock, namespaceWaitMs, node.signal)]);
   }
 
   /** The topics that the caller may describe. A partitioned one is listed as its partitions. */
   list({ session }: BusCaller, namespace: string): string[] {
-    const prefix = prefixOf(namespace);
     const names: string[] = [];
-    for (const topic of this.#broker.topicNames()) {
-      if (!topic.startsWith(prefix) || internalTopicNames.includes(topic)) continue;
-      if (!session.permissions.allows("describe", { type: "topic", name: topic })) continue;
-      const name = `${scheme}${namespace}/${topic.slice(prefix.length)}`;
-      const count = this.#gateway.topicOf(topic)?.partitionCount ?? 0;
+    for (const topic of this.#catalog.topicNames()) {
+      const known = this.#gateway.topicOf(topic);
+      const name = known && listedName(topic, known, namespace);
+      if (name === undefined || !session.permissions.allows("describe", { type: "topic", name: topic })) continue;
+      const count = known?.partitionCount ?? 0;
       for (let partition = 0; partition < count; partition += 1)
         names.push(count === 1 ? name : `${name}-partition-${partition}`);
     }
@@ -111,8 +120,15 @@ export class Topics {
   }
 }
 
+function isBelowFeatureLevel(error: unknown): boolean {
+  return error instanceof ClusterError && error.code === "UNSUPPORTED_VERSION";
+}
+
 function placeIn(known: KnownTopic, name: TopicName): Place {
   const { topicId, partitionCount, config } = known;
+  // The client asks again, and by then the name resolves to a topic of its own.
+  if ((ownerOf(known) ?? name.fullName) !== name.fullName)
+    throw new PulsarError("ServiceNotReady", `topic ${name.topic} was just created for another name`);
   if ((name.partition ?? 0) < partitionCount) return { ...name, topicId, partitionCount, config };
   // This node may not know yet of partitions that were just added.
   throw new PulsarError("ServiceNotReady", `topic ${name.topic} has no partition ${name.partition}`);

@@ -27,6 +27,8 @@ export const types = {
     lookupResponse: 24,
     lastId: 29,
     lastIdResponse: 30,
+    listTopics: 32,
+    listTopicsResponse: 33,
     ackResponse: 38,
   },
 } as const;
@@ -76,6 +78,10 @@ export class Decoded {
 
   text(number: number): string {
     return String(this.int(number) ?? "");
+  }
+
+  texts(number: number): string[] {
+    return this.#fields.filter(([one]) => one === number).map(([, bytes]) => String(bytes));
   }
 
   nested(number: number): Decoded[] {

@@ -3,6 +3,7 @@
 import { inertTopicConfigTable, inertValueProblem } from "./inert-topic-config.ts";
 import type { Table, Values } from "./property.ts";
 import { parseValue } from "./property.ts";
+import { pulsarTopicConfigTable } from "./pulsar-topic-config.ts";
 import { throttledReplicasTable, valueLengthMaxOf } from "./throttled-replicas.ts";
 import { tieredTopicConfigTable } from "./tiered-topic-config.ts";
 
@@ -197,10 +198,12 @@ coreTable satisfies Table;
 
 export const topicConfigTable: typeof coreTable &
   typeof tieredTopicConfigTable &
+  typeof pulsarTopicConfigTable &
   typeof throttledReplicasTable &
   typeof inertTopicConfigTable = {
   ...coreTable,
   ...tieredTopicConfigTable,
+  ...pulsarTopicConfigTable,
   ...throttledReplicasTable,
   ...inertTopicConfigTable,
 };
@@ -217,7 +220,7 @@ export function parseTopicConfig(
   for (const [key, text] of texts) {
     if (!Object.hasOwn(topicConfigTable, key)) {
       problems.push(
-        `${JSON.stringify(key)} is not a topic configuration; valid keys are ${Object.keys({ ...coreTable, ...tieredTopicConfigTable }).join(", ")}`,
+        `${JSON.stringify(key)} is not a topic configuration; valid keys are ${Object.keys({ ...coreTable, ...tieredTopicConfigTable, ...pulsarTopicConfigTable }).join(", ")}`,
       );
       continue;
     }

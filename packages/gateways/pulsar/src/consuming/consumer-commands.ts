@@ -6,7 +6,7 @@ import { Endpoints, type Opened } from "../endpoints.ts";
 import { noTransactions, notAllowed, PulsarError, pulsarErrorOf } from "../errors.ts";
 import { LedPartition } from "../led-partition.ts";
 import { pulsarEndpointsMax, pulsarNameLengthMax } from "../limits.ts";
-import { type Place, parseTopicName, requireAccess } from "../topics.ts";
+import { type Place, requireAccess } from "../topics.ts";
 import { type Command, subscriptionTypes } from "../wire/commands.ts";
 import type { Long } from "../wire/protobuf.ts";
 import { lastMessageOf } from "./last-message.ts";
@@ -132,7 +132,7 @@ export class ConsumerCommands {
       throw notAllowed(`a consumer's name has at most ${pulsarNameLengthMax} characters`);
     if (!isDurable && (type !== "Exclusive" || command.keySharing !== undefined))
       throw notAllowed("a reader or a non-durable subscription must be Exclusive, without key hash ranges");
-    const topicName = parseTopicName(command.topic);
+    const topicName = node.topics.resolve(command.topic);
     requireAccess(client.caller, "read", topicName.topic);
     const place = await node.topics.open(client.caller, topicName, command.mayCreateTopic ?? true, signal);
     if (missesPartitions(place, place.partitionCount))

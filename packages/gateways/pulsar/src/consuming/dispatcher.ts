@@ -10,6 +10,7 @@ import { pulsarLookAheadBytesMax, pulsarLookAheadMax, pulsarUnackedMax } from ".
 import type { SubscriptionType } from "../wire/commands.ts";
 import { Assignment } from "./assignment.ts";
 import type { Consumer } from "./consumer.ts";
+import { DelayWatch } from "./delay-watch.ts";
 import { type Job, lockMs, type QueuePartition, type Verdict } from "./queue-partition.ts";
 
 interface WaitingJob extends Job {
@@ -202,11 +203,13 @@ export class Dispatcher {
   async #take(): Promise<void> {
     const { assignment, signal } = this;
     const from = this.#nextOffset;
-    const jobs = await this.#queue.take(this.#wanted(), signal);
+    const fail = (error: unknown) => this.fail(failureOf(error).message);
+    const watch = assignment.isOrdered ? new DelayWatch(this.partition, this.#queue, from, fail) : undefined;
+    const jobs = await this.#queue.take(this.#wanted(), signal).finally(() => watch?.stop());
     const end = (jobs.at(-1)?.message.offset ?? from - 1) + 1;
     // A cumulative ack would cover a delayed message that others have overtaken, so Pulsar ignores delays there.
     const mayOvertake = assignment.isOrdered && end - from > jobs.length;
-    const overtakes = mayOvertake && (await this.#queue.promote(from, end, signal));
+    const overtakes = mayOvertake && (watch?.hasPromoted || (await this.#queue.promote(from, end, signal)));
     this.#nextOffset = Math.max(from, end);
     for (const { message, redeliveryCount } of jobs) {
       if (message.offset > this.#cancelledUpTo && !this.#cancelled.has(message.offset))

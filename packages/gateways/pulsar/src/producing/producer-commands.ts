@@ -6,7 +6,7 @@ import { Endpoints } from "../endpoints.ts";
 import { notAllowed } from "../errors.ts";
 import { LedPartition } from "../led-partition.ts";
 import { pulsarNameLengthMax } from "../limits.ts";
-import { parseTopicName, requireAccess } from "../topics.ts";
+import { requireAccess } from "../topics.ts";
 import type { Command } from "../wire/commands.ts";
 import type { Producer } from "./producer.ts";
 
@@ -34,10 +34,11 @@ export class ProducerCommands {
         throw notAllowed(`a producer's name has at most ${pulsarNameLengthMax} characters`);
       let schemaVersion: Uint8Array | undefined;
       const { lastSequenceId } = await this.producers.open(producerId, async (disconnect) => {
-        const topicName = parseTopicName(command.topic);
+        const topicName = node.topics.resolve(command.topic);
         requireAccess(caller, "write", topicName.topic);
         const place = await node.topics.open(caller, topicName, true, signal);
         const partition = new LedPartition(gateway, broker, place);
+        await node.topics.recordNamespace(place);
         schemaVersion = await node.schemas.add(place, command.schema, signal);
         if (initialSubscription)
           await node.subscriptions.ensure(caller, place, initialSubscription, "earliest", signal);

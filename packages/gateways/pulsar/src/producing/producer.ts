@@ -1,4 +1,5 @@
-// One producer on one partition: checks its sends, drops duplicates, and responds in order once they are committed.
+// One producer on one partition: checks its sends, drops duplicates if the topic asks for that, and responds in
+// order once they are committed.
 
 import { type FairPool, quotaRecheckMs } from "@varve/gateway";
 import { ClusterError, failureOf, jobDelayMsMax } from "@varve/model";
@@ -26,6 +27,7 @@ export interface ProducerOptions extends SequenceIdsOptions {
   readonly memory: FairPool;
   readonly disconnect: Disconnect;
   readonly closed: () => void;
+  readonly countDuplicates: (messages: number) => void;
 }
 
 interface Send {
@@ -136,7 +138,10 @@ export class Producer implements Endpoint {
       const { key } = records.find((record) => record.key === null) ?? { key: "" };
       const problem = new RecordRules(config, () => clock.wallMs()).check({ key, timestamp });
       if (problem !== undefined) throw notAllowed(`topic ${place.topic} cannot store the message: ${problem.message}`);
-      if (this.#sequenceIds.isDuplicate(sequenceId, entry.metadata)) return { ...empty, quotaBytes: bytes };
+      if (config["pulsar.deduplication.enable"] && this.#sequenceIds.isDuplicate(sequenceId, entry.metadata)) {
+        this.#options.countDuplicates(records.length);
+        return { ...empty, quotaBytes: bytes };
+      }
       return {
         command,
         records,

@@ -1,6 +1,6 @@
 // A node's producers. A name has one producer per partition at a time.
 
-import { FairPool } from "@varve/gateway";
+import { FairPool, type Gateway } from "@varve/gateway";
 import type { Client, Disconnect } from "../client.ts";
 import { PulsarError } from "../errors.ts";
 import { KeyedMutex } from "../keyed-mutex.ts";
@@ -24,6 +24,15 @@ export class Producers {
   /** A closed producer stays until its last write has ended. */
   readonly #byName = new Map<string, Producer>();
   readonly #mutex = new KeyedMutex();
+  readonly #countDuplicates: (messages: number) => void;
+
+  constructor({ ports }: Gateway) {
+    const duplicates = ports.metrics.counter({
+      name: "varve_pulsar_duplicates_total",
+      help: "Pulsar messages that were confirmed but not stored, because of their sequence id.",
+    });
+    this.#countDuplicates = (messages) => duplicates.add(messages);
+  }
 
   /** @throws {PulsarError} ProducerBusy */
   open(request: ProducerRequest, signal: AbortSignal): Promise<Producer> {
@@ -41,7 +50,8 @@ export class Producers {
       const log = new ProducerLog(partition, name);
       const last = await log.open(name, signal);
       const closed = () => this.#byName.get(key) === producer && this.#byName.delete(key);
-      const producer: Producer = new Producer({ ...request, name, log, last, memory: this.#memory, closed });
+      const shared = { memory: this.#memory, countDuplicates: this.#countDuplicates };
+      const producer: Producer = new Producer({ ...request, ...shared, name, log, last, closed });
       this.#byName.set(key, producer);
       return producer;
     });

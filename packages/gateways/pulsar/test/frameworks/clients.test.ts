@@ -19,6 +19,7 @@ async function start(server: "Varve" | "Pulsar", resources: AsyncDisposableStack
   if (server === "Varve") {
     const cluster = resources.use(await startProtocolCluster({ enable: ["pulsar"] }));
     await cluster.varve.admin.createTopics(partitionedTopics.map((name) => ({ name, partitions: 3 })));
+    await cluster.varve.admin.createTopic({ name: "deduplication", config: { "pulsar.deduplication.enable": true } });
     return cluster.protocolAddresses.pulsar;
   }
   const settings = {

@@ -56,7 +56,7 @@ test("no message is lost, doubled or reordered, and none returns after its ack",
     // A Java client takes two seconds to shut down.
     repeatEvery: messageCount < 10_000 ? 4 : 100,
     async create({ varve }) {
-      await varve.admin.createTopics([{ name: topic, partitions: 1 }]);
+      await varve.admin.createTopics([{ name: topic, partitions: 1, config: { "pulsar.deduplication.enable": true } }]);
       return topic;
     },
     producer: open,

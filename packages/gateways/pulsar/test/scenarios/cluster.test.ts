@@ -21,6 +21,7 @@ afterEach(() => {
 const exclusive = { 3: subscriptionTypes.exclusive };
 const keyShared = { 3: subscriptionTypes.keyShared };
 const reader = { ...exclusive, 8: 0 };
+const deduplicated = { "pulsar.deduplication.enable": true };
 const nowMs = () => Math.floor(world.node("sdk").ports.clock.wallMs());
 const codeOf = (call: Promise<unknown>) => stage.run(call.then(() => "ok").catch((error) => error.code));
 
@@ -57,7 +58,7 @@ async function arrivals(connection: PulsarConnection) {
 const valuesOf = async (connection: PulsarConnection) => (await arrivals(connection)).map(({ value }) => value);
 
 test.each([2, 30])("sends that are repeated after the leader died %i ms into them are stored once", async (delayMs) => {
-  const { topic, leader, other } = await newTopic();
+  const { topic, leader, other } = await newTopic([], deduplicated);
   const values = numbered(20);
   const first = await stage.run(clientOf().producer(topic, { 4: "p" }));
   send(first.connection, 0, "0");
@@ -76,7 +77,7 @@ test.each([2, 30])("sends that are repeated after the leader died %i ms into the
 });
 
 test("a reconnected producer continues a chunked message after its last stored chunk", async () => {
-  const { topic } = await newTopic();
+  const { topic } = await newTopic([], deduplicated);
   for (const [epoch, chunks] of [
     ["a", "b"],
     ["a", "b", "c"],
@@ -93,7 +94,7 @@ test.each([
   { isNamed: 0, before: [0, 3], after: [2, 1] },
   { isNamed: 1, before: [0, 3], after: [2, 1], version: "Pulsar Go v0.21.0" },
 ])("overtaken sends are stored, also after a reconnection: %j", async ({ isNamed, before, after, version }) => {
-  const { topic } = await newTopic();
+  const { topic } = await newTopic([], deduplicated);
   for (const [epoch, ids] of [before, after].entries()) {
     const client = Object.assign(clientOf(), version && { version });
     const { connection } = await stage.run(client.producer(topic, { 4: "p", 8: epoch, 9: isNamed }));
@@ -106,7 +107,7 @@ test.each([
 });
 
 test("a named producer's ids may skip, and a repeated one is stored once", async () => {
-  const { topic } = await newTopic();
+  const { topic } = await newTopic([], deduplicated);
   const { connection } = await stage.run(clientOf().producer(topic, { 4: "p" }));
   for (const id of [10, 20, 10, 20, 30]) send(connection, id, String(id));
   await stage.settle();
@@ -145,7 +146,7 @@ test.each([
   send(connection, 1, "next");
   expect(await codeOf(expectFrame(connection, types.receipt))).toBe("ok");
   expect(await stage.stored(topic, "")).toEqual(["next"]);
-  expect(await codeOf(client.producer("a:b"))).toBe(expected.name);
+  expect(await codeOf(client.producer("a/b"))).toBe(expected.name);
 });
 
 test("a leader that is cut off serves its Exclusive consumer and its producer no further", async () => {

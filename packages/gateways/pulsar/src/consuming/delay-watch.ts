@@ -1,0 +1,47 @@
+// Ends the delays of an Exclusive or Failover subscription while its dispatcher waits for jobs. The queue yields
+// no delayed job, so the last message of a partition would otherwise wait for a successor.
+
+import { sleep, type Timer } from "@varve/runtime";
+import type { LedPartition } from "../led-partition.ts";
+import type { QueuePartition } from "./queue-partition.ts";
+
+/** A take that has jobs responds sooner, so a busy subscription makes no further call. */
+const graceMs = 50;
+const pollMs = 30_000;
+
+export class DelayWatch {
+  /** It has ended a delay, which the take may have missed. Final once `stop` has resolved. */
+  hasPromoted = false;
+  readonly #timer: Timer;
+  #stopping: AbortController | undefined;
+  #watching: Promise<void> | undefined;
+
+  /**
+   * @param from the offset of the first job that the dispatcher has not taken.
+   * @param fail is told of an error.
+   */
+  constructor(partition: LedPartition, queue: QueuePartition, from: number, fail: (error: unknown) => void) {
+    this.#timer = partition.gateway.ports.clock.setTimer(graceMs, () => {
+      this.#stopping = new AbortController();
+      const { signal } = this.#stopping;
+      this.#watching = this.#watch(partition, queue, from, signal).catch((error) => {
+        if (!signal.aborted) fail(error);
+      });
+    });
+  }
+
+  async stop(): Promise<void> {
+    this.#timer.cancel();
+    this.#stopping?.abort();
+    await this.#watching;
+  }
+
+  async #watch(partition: LedPartition, queue: QueuePartition, from: number, signal: AbortSignal): Promise<void> {
+    const { ports, node } = partition.gateway;
+    for (let end = await partition.end(signal); ; await sleep(ports.clock, graceMs, signal)) {
+      // `stop` does not abort this call, since it must know the result.
+      if (from < end && (await queue.promote(from, end, node.signal))) this.hasPromoted = true;
+      else end = (await partition.read(end, { maxBytes: 1, waitMs: pollMs }, signal)).nextOffset;
+    }
+  }
+}

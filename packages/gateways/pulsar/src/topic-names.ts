@@ -1,0 +1,99 @@
+// Parses Pulsar's topic names, and finds the topic that each one stands for.
+//
+// A name's parts joined with dots are its plain topic name, which several Pulsar names may share. The gateway
+// records in `pulsar.topic.name` for which of them it has created a topic, and the others get a hashed name.
+// A topic without that setting, as from an earlier release, serves every name that joins to it.
+
+import { hashedName, type KnownTopic, unifiedTopicName } from "@varve/gateway";
+import { internalTopicNames, topicNameProblem } from "@varve/model";
+import { noTransactions, notAllowed, PulsarError } from "./errors.ts";
+import { pulsarTopicNameLengthMax } from "./limits.ts";
+
+export interface TopicName {
+  /** In the cluster. */
+  readonly topic: string;
+  /** From the suffix `-partition-N`. */
+  readonly partition: number | undefined;
+  /** As in `persistent://public/default/orders`, without that suffix. */
+  readonly fullName: string;
+  /** As in `public/default`. */
+  readonly namespace: string;
+  /** The topic is not the plain one. */
+  readonly isRenamed: boolean;
+}
+
+/** This node's metadata. */
+export interface TopicCatalog {
+  topicOf(topic: string): KnownTopic | undefined;
+  topicNames(): Iterable<string>;
+}
+
+const scheme = "persistent://";
+const defaultNamespace = "public/default";
+
+/** @returns the topic that has the name, or else the one to create for it. @throws {PulsarError} */
+export function resolveTopicName(text: string, catalog: TopicCatalog): TopicName {
+  if (text.startsWith(`non-${scheme}`)) throw notAllowed("Varve has no non-persistent topics; use persistent://");
+  if (text.length > pulsarTopicNameLengthMax) throw invalid(`has over ${pulsarTopicNameLengthMax} characters`);
+  const [, namespace = "", local = "", partition] =
+    /^persistent:\/\/([^/]+\/[^/]+)\/(.*?)(?:-partition-(0|[1-9][0-9]{0,8}))?$/.exec(qualified(text)) ?? [];
+  // Clients look for the transaction coordinators there.
+  if (namespace === "pulsar/system") throw noTransactions();
+  if (local === "" || /\p{Cc}|\s$/u.test(text)) throw invalid("must be TOPIC or persistent://TENANT/NAMESPACE/TOPIC");
+  const plain = prefixOf(namespace) + local;
+  if (internalTopicNames.includes(plain)) throw invalid("is reserved");
+  const fullName = `${scheme}${namespace}/${local}`;
+  const topic = topicFor(fullName, plain, catalog);
+  return { topic, partition: partition ? Number(partition) : undefined, fullName, namespace, isRenamed: topic !== plain };
+}
+
+function topicFor(fullName: string, plain: string, catalog: TopicCatalog): string {
+  const known = catalog.topicOf(plain);
+  if (ownerOf(known) === fullName) return plain;
+  const hashed = hashedName(plain, [fullName]);
+  if (ownerOf(catalog.topicOf(hashed)) === fullName) return hashed;
+  if (known !== undefined && ownerOf(known) === undefined) return plain;
+  let isFree = known === undefined && topicNameProblem(plain) === undefined;
+  const unified = unifiedTopicName(plain);
+  for (const topic of catalog.topicNames()) {
+    if (ownerOf(catalog.topicOf(topic)) === fullName) return topic;
+    isFree &&= topic.length !== plain.length || unifiedTopicName(topic) !== unified;
+  }
+  return isFree ? plain : hashed;
+}
+
+/** The only Pulsar name of the topic, if it has one. */
+export function ownerOf(known: KnownTopic | undefined): string | undefined {
+  const name = known?.config["pulsar.topic.name"];
+  return name ? qualified(name) : undefined;
+}
+
+/** Whether another Pulsar name could stand for the same topic. */
+export function isShareable({ topic, isRenamed }: TopicName): boolean {
+  return isRenamed || /.\..+\../.test(topic);
+}
+
+/** @returns the full name under which the namespace's patterns find the topic, if they do. */
+export function listedName(topic: string, known: KnownTopic, namespace: string): string | undefined {
+  const start = `${scheme}${namespace}/`;
+  const owner = ownerOf(known);
+  if (owner !== undefined) return owner.startsWith(start) ? owner : undefined;
+  const prefix = prefixOf(namespace);
+  const isInNamespace = topic.startsWith(prefix) && (known.config["pulsar.namespace"] || namespace) === namespace;
+  return isInNamespace && !internalTopicNames.includes(topic) ? start + topic.slice(prefix.length) : undefined;
+}
+
+function qualified(name: string): string {
+  if (name.startsWith(scheme)) return name;
+  return name.includes("/") ? scheme + name : `${scheme}${defaultNamespace}/${name}`;
+}
+
+function prefixOf(namespace: string): string {
+  if (namespace === defaultNamespace) return "";
+  if (/^[^/]+\/[^/]+$/.test(namespace)) return `${namespace.replace("/", ".")}.`;
+  throw new PulsarError("InvalidTopicName", "a namespace has the form TENANT/NAMESPACE");
+}
+
+function invalid(problem: string): PulsarError {
+  return new PulsarError("InvalidTopicName", `the topic name ${problem}`);
+}
