@@ -160,4 +160,6 @@ export interface Catalog extends CatalogApi {
    * entries of the earlier one are lost. A broker without metadata learns of that late.
    */
   readonly owner: CatalogOwner | undefined;
+  /** The cluster's, from this broker's metadata. It decides which forms of an entry may be stored. */
+  readonly featureLevel: number;
 }

@@ -20,6 +20,14 @@ export type CompatibilityLevel = (typeof compatibilityLevels)[number];
 export const registryModes = ["READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT"] as const;
 export type RegistryMode = (typeof registryModes)[number];
 
+/** Confluent's policies for JSON Schema. LENIENT lets an open object gain properties, or be closed. */
+export const compatibilityPolicies = ["STRICT", "LENIENT"] as const;
+export type CompatibilityPolicy = (typeof compatibilityPolicies)[number];
+
+/** Whether the message indexes of a Protobuf record count the entry messages of maps. */
+export const mapEntryCountings = ["COUNTED", "SKIPPED"] as const;
+export type MapEntryCounting = (typeof mapEntryCountings)[number];
+
 export interface SubjectVersion {
   readonly subject: string;
   readonly version: number;
@@ -56,6 +64,8 @@ export interface RegisteredSchema extends SchemaDefinition {
 export interface ResolvedSchema extends RegisteredSchema {
   /** Direct and indirect references, each name once, and each after those that it needs. */
   readonly dependencies: readonly SchemaDependency[];
+  /** From the settings of the subjects that have the schema, unless they disagree. */
+  readonly protobufMapEntries?: MapEntryCounting | undefined;
 }
 
 export interface VersionedSchema extends RegisteredSchema, SubjectVersion {
@@ -100,6 +110,9 @@ export interface RegistrySettings {
   readonly mode?: RegistryMode | undefined;
   /** Stored for clients. Schemas are always compared in normal form. */
   readonly normalize?: boolean | undefined;
+  /** This and the next need `featureLevels.registrySettings`. */
+  readonly compatibilityPolicy?: CompatibilityPolicy | undefined;
+  readonly protobufMapEntries?: MapEntryCounting | undefined;
 }
 
 export interface RegistrySettingsReport {

@@ -8484,11 +8484,15 @@ export interface GetSchemaVersionRequest {
 export interface GetSchemaVersionResponseInput {
   schema?: VersionedSchemaInput | null | undefined;
   dependencies?: readonly SchemaDependencyInput[] | undefined;
+  protobufMapEntries?: string | undefined;
+  _protobufMapEntries?: "protobufMapEntries" | undefined;
 }
 
 export interface GetSchemaVersionResponse {
   schema: VersionedSchema | null;
   dependencies: readonly SchemaDependency[];
+  protobufMapEntries?: string | undefined;
+  _protobufMapEntries?: "protobufMapEntries" | undefined;
 }
 
 export interface ListSchemaVersionsRequestInput {
@@ -8583,18 +8587,38 @@ export interface RegistrySettingsInput {
   compatibility?: string | undefined;
   mode?: string | undefined;
   normalize?: boolean | undefined;
+  /**
+   * "STRICT" or "LENIENT". This and the next need feature level 6.
+   */
+  compatibilityPolicy?: string | undefined;
+  /**
+   * "COUNTED" or "SKIPPED": whether the message indexes of a record count the entry messages of maps.
+   */
+  protobufMapEntries?: string | undefined;
   _compatibility?: "compatibility" | undefined;
   _mode?: "mode" | undefined;
   _normalize?: "normalize" | undefined;
+  _compatibilityPolicy?: "compatibilityPolicy" | undefined;
+  _protobufMapEntries?: "protobufMapEntries" | undefined;
 }
 
 export interface RegistrySettings {
   compatibility?: string | undefined;
   mode?: string | undefined;
   normalize?: boolean | undefined;
+  /**
+   * "STRICT" or "LENIENT". This and the next need feature level 6.
+   */
+  compatibilityPolicy?: string | undefined;
+  /**
+   * "COUNTED" or "SKIPPED": whether the message indexes of a record count the entry messages of maps.
+   */
+  protobufMapEntries?: string | undefined;
   _compatibility?: "compatibility" | undefined;
   _mode?: "mode" | undefined;
   _normalize?: "normalize" | undefined;
+  _compatibilityPolicy?: "compatibilityPolicy" | undefined;
+  _protobufMapEntries?: "protobufMapEntries" | undefined;
 }
 
 export interface RegistrySettingsReportInput {
@@ -8622,6 +8646,11 @@ export interface ResolvedSchemaInput {
    * Direct and indirect references, each after those that it needs.
    */
   dependencies?: readonly SchemaDependencyInput[] | undefined;
+  /**
+   * As in RegistrySettings, from the subjects that have the schema.
+   */
+  protobufMapEntries?: string | undefined;
+  _protobufMapEntries?: "protobufMapEntries" | undefined;
 }
 
 export interface ResolvedSchema {
@@ -8631,6 +8660,11 @@ export interface ResolvedSchema {
    * Direct and indirect references, each after those that it needs.
    */
   dependencies: readonly SchemaDependency[];
+  /**
+   * As in RegistrySettings, from the subjects that have the schema.
+   */
+  protobufMapEntries?: string | undefined;
+  _protobufMapEntries?: "protobufMapEntries" | undefined;
 }
 
 export interface SchemaDefinitionInput {

@@ -40470,6 +40470,13 @@ this[ks[i]] = p[ks[i]];
 ResolvedSchema.prototype.id = 0;
 ResolvedSchema.prototype.definition = null;
 ResolvedSchema.prototype.dependencies = $util.emptyArray;
+ResolvedSchema.prototype.protobufMapEntries = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ResolvedSchema.prototype, "_protobufMapEntries", {
+get: $util.oneOfGetter($oneOfFields = ["protobufMapEntries"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 ResolvedSchema.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -40485,6 +40492,8 @@ if (m.dependencies != null && m.dependencies.length) {
 for (var i = 0; i < m.dependencies.length; ++i)
 $root.varve.v1.SchemaDependency.encode(m.dependencies[i], w.uint32(26).fork(), q + 1).ldelim();
 }
+if (m.protobufMapEntries != null && Object.hasOwnProperty.call(m, "protobufMapEntries"))
+w.uint32(34).string(m.protobufMapEntries);
 return w;
 };
 ResolvedSchema.decode = function decode(r, l, e, n) {
@@ -40512,6 +40521,10 @@ case 3: {
 if (!(m.dependencies && m.dependencies.length))
 m.dependencies = [];
 m.dependencies.push($root.varve.v1.SchemaDependency.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 4: {
+m.protobufMapEntries = r.string();
 break;
 }
 default:
@@ -40547,6 +40560,11 @@ d.dependencies = [];
 for (var j = 0; j < m.dependencies.length; ++j) {
 d.dependencies[j] = $root.varve.v1.SchemaDependency.toObject(m.dependencies[j], o, q + 1);
 }
+}
+if (m.protobufMapEntries != null && Object.hasOwnProperty.call(m, "protobufMapEntries")) {
+d.protobufMapEntries = m.protobufMapEntries;
+if (o.oneofs)
+d._protobufMapEntries = "protobufMapEntries";
 }
 return d;
 };
@@ -41292,6 +41310,13 @@ this[ks[i]] = p[ks[i]];
 }
 GetSchemaVersionResponse.prototype.schema = null;
 GetSchemaVersionResponse.prototype.dependencies = $util.emptyArray;
+GetSchemaVersionResponse.prototype.protobufMapEntries = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(GetSchemaVersionResponse.prototype, "_protobufMapEntries", {
+get: $util.oneOfGetter($oneOfFields = ["protobufMapEntries"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 GetSchemaVersionResponse.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -41305,6 +41330,8 @@ if (m.dependencies != null && m.dependencies.length) {
 for (var i = 0; i < m.dependencies.length; ++i)
 $root.varve.v1.SchemaDependency.encode(m.dependencies[i], w.uint32(18).fork(), q + 1).ldelim();
 }
+if (m.protobufMapEntries != null && Object.hasOwnProperty.call(m, "protobufMapEntries"))
+w.uint32(26).string(m.protobufMapEntries);
 return w;
 };
 GetSchemaVersionResponse.decode = function decode(r, l, e, n) {
@@ -41328,6 +41355,10 @@ case 2: {
 if (!(m.dependencies && m.dependencies.length))
 m.dependencies = [];
 m.dependencies.push($root.varve.v1.SchemaDependency.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 3: {
+m.protobufMapEntries = r.string();
 break;
 }
 default:
@@ -41359,6 +41390,11 @@ d.dependencies = [];
 for (var j = 0; j < m.dependencies.length; ++j) {
 d.dependencies[j] = $root.varve.v1.SchemaDependency.toObject(m.dependencies[j], o, q + 1);
 }
+}
+if (m.protobufMapEntries != null && Object.hasOwnProperty.call(m, "protobufMapEntries")) {
+d.protobufMapEntries = m.protobufMapEntries;
+if (o.oneofs)
+d._protobufMapEntries = "protobufMapEntries";
 }
 return d;
 };
@@ -42168,6 +42204,8 @@ this[ks[i]] = p[ks[i]];
 RegistrySettings.prototype.compatibility = null;
 RegistrySettings.prototype.mode = null;
 RegistrySettings.prototype.normalize = null;
+RegistrySettings.prototype.compatibilityPolicy = null;
+RegistrySettings.prototype.protobufMapEntries = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(RegistrySettings.prototype, "_compatibility", {
@@ -42184,6 +42222,16 @@ Object.defineProperty(RegistrySettings.prototype, "_normalize", {
 get: $util.oneOfGetter($oneOfFields = ["normalize"]),
 set: $util.oneOfSetter($oneOfFields)
 });
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(RegistrySettings.prototype, "_compatibilityPolicy", {
+get: $util.oneOfGetter($oneOfFields = ["compatibilityPolicy"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(RegistrySettings.prototype, "_protobufMapEntries", {
+get: $util.oneOfGetter($oneOfFields = ["protobufMapEntries"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 RegistrySettings.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -42197,6 +42245,10 @@ if (m.mode != null && Object.hasOwnProperty.call(m, "mode"))
 w.uint32(18).string(m.mode);
 if (m.normalize != null && Object.hasOwnProperty.call(m, "normalize"))
 w.uint32(24).bool(m.normalize);
+if (m.compatibilityPolicy != null && Object.hasOwnProperty.call(m, "compatibilityPolicy"))
+w.uint32(34).string(m.compatibilityPolicy);
+if (m.protobufMapEntries != null && Object.hasOwnProperty.call(m, "protobufMapEntries"))
+w.uint32(42).string(m.protobufMapEntries);
 return w;
 };
 RegistrySettings.decode = function decode(r, l, e, n) {
@@ -42222,6 +42274,14 @@ break;
 }
 case 3: {
 m.normalize = r.bool();
+break;
+}
+case 4: {
+m.compatibilityPolicy = r.string();
+break;
+}
+case 5: {
+m.protobufMapEntries = r.string();
 break;
 }
 default:
@@ -42253,6 +42313,16 @@ if (m.normalize != null && Object.hasOwnProperty.call(m, "normalize")) {
 d.normalize = m.normalize;
 if (o.oneofs)
 d._normalize = "normalize";
+}
+if (m.compatibilityPolicy != null && Object.hasOwnProperty.call(m, "compatibilityPolicy")) {
+d.compatibilityPolicy = m.compatibilityPolicy;
+if (o.oneofs)
+d._compatibilityPolicy = "compatibilityPolicy";
+}
+if (m.protobufMapEntries != null && Object.hasOwnProperty.call(m, "protobufMapEntries")) {
+d.protobufMapEntries = m.protobufMapEntries;
+if (o.oneofs)
+d._protobufMapEntries = "protobufMapEntries";
 }
 return d;
 };

@@ -2,7 +2,7 @@
 
 import type { SchemaDependency, SchemaFormat } from "@varve/api";
 import type { AvroType } from "./avro/avro-type.ts";
-import { AvroParser } from "./avro/parse.ts";
+import { type AvroFlaw, AvroParser } from "./avro/parse.ts";
 import type { JsonSchema } from "./json/json-schema-node.ts";
 import { parseJsonSchema } from "./json/parse.ts";
 import { type Json, readJson, sortedJson } from "./json-text.ts";
@@ -33,6 +33,8 @@ export type ParsedSchema = ParsedAvro | ParsedProtobuf | ParsedJsonSchema;
 export interface ParseOptions {
   /** Also rejects an invalid Avro name, and a default that is not of its field's type. */
   readonly isNew?: boolean | undefined;
+  /** With `isNew`: an earlier version, whose invalid names and defaults the schema may keep. */
+  readonly predecessor?: SchemaSource | undefined;
 }
 
 /** @throws {SchemaError} "invalidSchema", also for one that exceeds `schemaLimits`. */
@@ -53,11 +55,28 @@ export function parseSchema(source: SchemaSource, options: ParseOptions = {}): P
     normalForm: [sortedJson(normal), ...longNumbers].join(" "),
   });
   if (format === "JSON") return { format, ...parseJsonSchema(value, dependencies, budget), ...textsOf(value) };
+  const parser = avroParser(dependencies, budget);
+  const { type, normal } = parser.parseDocument(value);
+  if (options.isNew === true) rejectNewFlaws(parser.flaws(), options.predecessor);
+  return { format, type, ...textsOf(normal) };
+}
+
+function avroParser(dependencies: readonly SchemaDependency[], budget: Budget): AvroParser {
   const parser = new AvroParser(budget);
   for (const dependency of dependencies) parser.parseDocument(readJson(dependency.text, budget).value);
-  const { type, normal } = parser.parseDocument(value);
-  if (options.isNew === true) parser.checkAsNew();
-  return { format, type, ...textsOf(normal) };
+  return parser;
+}
+
+function rejectNewFlaws(flaws: readonly AvroFlaw[], predecessor: SchemaSource | undefined): void {
+  const inherited = new Set<string>();
+  if (flaws.length > 0 && predecessor?.format === "AVRO") {
+    const budget = new Budget();
+    const parser = avroParser(predecessor.dependencies ?? [], budget);
+    parser.parseDocument(readJson(predecessor.text, budget).value);
+    for (const { key } of parser.flaws()) inherited.add(key);
+  }
+  const flaw = flaws.find(({ key }) => !inherited.has(key));
+  if (flaw !== undefined) throw invalidSchema(flaw.message);
 }
 
 function checkSize(text: string, dependencies: readonly SchemaDependency[]): void {

@@ -70,19 +70,33 @@ test("names the message by its indexes, without counting the entries of maps", (
   expect(() => schema.encode({}, "Return")).toThrow("it has shop.Order, shop.Refund");
 });
 
-test("counts a map's entry that the text spells out, as Confluent's Java serializer does", () => {
-  const spelledOut = new TestSchema(
-    "PROTOBUF",
-    `message Shop {
-      repeated TagsEntry tags = 1;
-      message TagsEntry { option map_entry = true; optional string key = 1; optional string value = 2; }
-      message Order { optional int32 total = 1; }
-      message Refund { optional int32 amount = 1; }
-    }`,
-  );
-  expect(spelledOut.json(framed(4, 0, 2, 8, 5))).toBe('{"total":5}');
-  expect(spelledOut.encode({ amount: 5 }, "Shop.Refund")).toEqual(framed(4, 0, 4, 8, 5));
+const spelledOut = `message Shop {
+  repeated TagsEntry tags = 1;
+  message TagsEntry { option map_entry = true; optional string key = 1; optional string value = 2; }
+  message Order { optional int32 total = 1; }
+  message Refund { optional int32 amount = 1; }
+}`;
+
+test("indexes that name two messages after a spelled-out map entry are neither read nor written", () => {
+  const undecided = new TestSchema("PROTOBUF", spelledOut);
+  expect(undecided.errorOf(framed(4, 0, 2, 8, 5))).toMatch(/ambiguous: they name Shop.Order if .* Shop.Refund if/);
+  expect(() => undecided.encode({ total: 5 }, "Shop.Order")).toThrow("ambiguous");
+  expect(undecided.json(framed(4, 0, 0, 8, 5))).toBe('{"total":5}');
+  expect(undecided.encode({ amount: 5 }, "Shop.Refund")).toEqual(framed(4, 0, 4, 8, 5));
 });
+
+test.each([spelledOut, spelledOut.replace(/repeated.*\n.*/, "map<string, string> tags = 1;")])(
+  "the chosen counting of map entries decides reads and writes: %#",
+  (source) => {
+    const counted = new TestSchema("PROTOBUF", source, "COUNTED");
+    expect(counted.json(framed(4, 0, 2, 8, 5))).toBe('{"total":5}');
+    expect(counted.encode({ amount: 5 }, "Shop.Refund")).toEqual(framed(4, 0, 4, 8, 5));
+    const skipped = new TestSchema("PROTOBUF", source, "SKIPPED");
+    expect(skipped.json(framed(4, 0, 2, 8, 5))).toBe('{"amount":5}');
+    expect(skipped.encode({ total: 5 }, "Shop.Order")).toEqual(framed(4, 0, 0, 8, 5));
+    expect(skipped.errorOf(framed(4, 0, 4, 8, 5))).toBe("the schema has no message at [0, 2]");
+  },
+);
 
 test("merges occurrences, lets the last of a oneof win, and skips unknown fields", () => {
   const payloads = [

@@ -1,6 +1,6 @@
 // Encodes and decodes values with a schema that has id 7.
 
-import type { SchemaFormat } from "@varve/api";
+import type { MapEntryCounting, SchemaFormat } from "@varve/api";
 import { Serde } from "../src/index.ts";
 
 const testPattern = (pattern: string, text: string): boolean => new RegExp(pattern, "u").test(text);
@@ -10,8 +10,9 @@ export const framed = (...payload: readonly number[]): Uint8Array => Uint8Array.
 export class TestSchema {
   readonly #serde: Serde;
 
-  constructor(format: SchemaFormat, schema: unknown) {
-    this.#serde = new Serde({ id: 7, format, text: typeof schema === "string" ? schema : JSON.stringify(schema) });
+  constructor(format: SchemaFormat, schema: unknown, protobufMapEntries?: MapEntryCounting) {
+    const text = typeof schema === "string" ? schema : JSON.stringify(schema);
+    this.#serde = new Serde({ id: 7, format, text, protobufMapEntries });
   }
 
   encode(value: unknown, message?: string): Uint8Array {

@@ -74,6 +74,9 @@ export function createCatalog(
         invariant(!isStarted && !services.has(table.name), `${table.name} is hosted too late, or twice`);
         services.set(table.name, { table, start });
       },
+      get featureLevel() {
+        return metadata.image.featureLevel;
+      },
       get owner() {
         const isRegistered = metadata.image.brokers.get(nodeId)?.epoch === context.membership.epoch;
         return isRegistered ? catalogOwnerOf(metadata.image, nodeId) : undefined;

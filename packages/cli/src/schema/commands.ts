@@ -3,7 +3,7 @@
 import { type Command, command } from "../definition/command.ts";
 import { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { changeFlags } from "../group/flags.ts";
-import { deletedFlags, fileFlags, levelFlags, removeFlags } from "./flags.ts";
+import { deletedFlags, fileFlags, levelFlags, mapEntriesFlags, removeFlags } from "./flags.ts";
 
 const flags = { ...formatFlags, ...connectionFlags, ...timeoutFlags };
 const shared = Object.keys(flags);
@@ -55,6 +55,15 @@ export const schemaCommands: readonly Command[] = [
     shared,
     example: "schema level orders-value --set FULL_TRANSITIVE",
     load: () => import("../commands/schema-level.ts"),
+  }),
+  command({
+    path: "schema map-entries",
+    about: "Show or change whether Protobuf message indexes count the entries of maps",
+    arguments: [{ usage: "[subject]", about: "Without it, the global choice" }],
+    flags: { ...flags, ...mapEntriesFlags },
+    shared,
+    example: "schema map-entries orders-value --set SKIPPED",
+    load: () => import("../commands/schema-map-entries.ts"),
   }),
   command({
     path: "schema remove",

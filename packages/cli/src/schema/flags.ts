@@ -1,6 +1,6 @@
 // Flags of the `varve schema` commands.
 
-import { type CompatibilityLevel, compatibilityLevels } from "@varve/api";
+import { type CompatibilityLevel, compatibilityLevels, type MapEntryCounting, mapEntryCountings } from "@varve/api";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 
 export type SchemaFlags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags;
@@ -33,5 +33,13 @@ export const levelFlags = {
     kind: "choice",
     choices: [...compatibilityLevels, "default"] as readonly (CompatibilityLevel | "default")[],
     about: "Change the level; default returns to the global one, or to BACKWARD",
+  },
+} as const;
+
+export const mapEntriesFlags = {
+  set: {
+    kind: "choice",
+    choices: [...mapEntryCountings, "default"] as readonly (MapEntryCounting | "default")[],
+    about: "SKIPPED suits Confluent's JavaScript client, COUNTED the others; default returns to the global choice, or to none",
   },
 } as const;

@@ -160,6 +160,25 @@ export class SchemaAdmin {
     await this.#call("setting a compatibility level", (api, within) => api.changeSettings(change, within), signal);
   }
 
+  /**
+   * Says whether the serializers of a subject count map entries in a Protobuf record's message indexes.
+   * @param counting null returns to the global choice, or to none.
+   */
+  async setProtobufMapEntries(
+    subject: string | undefined,
+    counting: api.MapEntryCounting | null,
+    { signal }: CallOptions = {},
+  ): Promise<void> {
+    const change: api.RegistrySettingsChange =
+      counting === null
+        ? { subject, set: {}, clear: ["protobufMapEntries"] }
+        : { subject, set: { protobufMapEntries: counting } };
+    await this.#call("setting protobufMapEntries", (api, within) => api.changeSettings(change, within), signal);
+    // A broker of an earlier release ignores the field.
+    if (counting !== null && (await this.settings(subject, { signal })).own.protobufMapEntries === undefined)
+      throw new ClusterError("UNSUPPORTED_VERSION", "setting protobufMapEntries needs every node to be upgraded");
+  }
+
   async #call<Result>(what: string, call: Call<Result>, signal: AbortSignal | undefined): Promise<Result> {
     try {
       return await this.#context.brokers.lookUp(what, ({ schemas }, within) => call(schemas, within), signal);

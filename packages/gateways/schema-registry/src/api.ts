@@ -150,7 +150,7 @@ export class CallerApi implements SchemaApi {
       const { compatibility } = index.settingsOf(subject);
       const versions = version === undefined ? index.versionsOf(subject) : [index.versionOf(subject, version)];
       const { loader } = this.#registry;
-      await loader.checkNew(index, candidate, limited);
+      await loader.checkNew(index, subject, candidate, limited);
       return loader.compare(index, candidate, compatibility, versionsToCompare(compatibility, versions), limited);
     });
   }
@@ -176,10 +176,15 @@ export class CallerApi implements SchemaApi {
   async changeSettings(change: RegistrySettingsChange, signal: AbortSignal): Promise<RegistrySettingsReport> {
     if (change.subject !== undefined) this.#check("alter-configs", change.subject);
     if (change.subject === undefined || change.set.mode === "IMPORT") this.#access.checkOperator();
-    const { store } = this.#registry;
+    const { store, catalog } = this.#registry;
     return this.#change("changeRegistrySettings", change.subject, signal, (limited) =>
-      store.write((index) => decideSettings(index, change), limited),
+      store.write((index) => decideSettings(index, change, catalog.featureLevel), limited),
     );
+  }
+
+  /** As `RegistryIndex.unqualified`. */
+  async unqualified(subject: string, signal: AbortSignal): Promise<string> {
+    return subject.startsWith(":.:") ? this.#read(signal, (index) => index.unqualified(subject)) : subject;
   }
 
   /** The text of a schema that this caller has read; for Protobuf, as a base64 descriptor. */
@@ -206,7 +211,7 @@ export class CallerApi implements SchemaApi {
       }, signal);
       if (next.kind === "registered") return next;
       if (next.kind === "validate") {
-        await loader.checkNew(next.index, candidate, signal);
+        await loader.checkNew(next.index, request.subject, candidate, signal);
         progress.isValidated = true;
       } else if (next.kind === "inherit") {
         const { contractJson } = await store.bodyOf(next.from.id, signal);

@@ -9,13 +9,15 @@ import { SchemaLoader } from "./schema-loader.ts";
 import { Store, type StoreOptions } from "./store/store.ts";
 
 export class Registry {
+  readonly catalog: ProtocolContext["catalog"];
   readonly store: Store;
   readonly queue: ParsingQueue;
   readonly loader: SchemaLoader;
   readonly #clock: Clock;
 
-  constructor(options: StoreOptions & { readonly ports: { readonly hashing: Hashing } }) {
+  constructor(options: StoreOptions & Pick<ProtocolContext, "catalog"> & { readonly ports: { readonly hashing: Hashing } }) {
     this.#clock = options.ports.clock;
+    this.catalog = options.catalog;
     this.store = new Store(options);
     this.queue = new ParsingQueue(this.#clock);
     this.loader = new SchemaLoader(this.store, this.queue, options.ports.hashing);

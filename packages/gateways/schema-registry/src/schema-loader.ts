@@ -46,7 +46,9 @@ export class SchemaLoader {
     const { format, references } = index.schemaOf(id);
     const dependencies = await this.#dependenciesOf(index, references, signal);
     const named = references.map(({ name, subject, version }) => ({ name, subject, version }));
-    return { id, format, references: named, dependencies, ...(await this.#store.bodyOf(id, signal)) };
+    const protobufMapEntries = format === "PROTOBUF" ? index.mapEntriesOf(id) : undefined;
+    const body = await this.#store.bodyOf(id, signal);
+    return { id, format, references: named, dependencies, ...body, ...(protobufMapEntries && { protobufMapEntries }) };
   }
 
   /** @throws {SchemaError} "invalidSchema" */
@@ -79,11 +81,17 @@ export class SchemaLoader {
     }, signal);
   }
 
-  /** What only a new schema must pass. An old registry may have stored schemas that do not. */
-  async checkNew(index: RegistryIndex, { format, text, references }: Candidate, signal: AbortSignal): Promise<void> {
-    if (format !== "AVRO") return;
+  /**
+   * What only a new schema must pass. An old registry may have stored schemas that do not: those may go to other
+   * subjects, and a subject's next version may keep their flaws.
+   */
+  async checkNew(index: RegistryIndex, subject: string, candidate: Candidate, signal: AbortSignal): Promise<void> {
+    const { format, text, references, fingerprint } = candidate;
+    if (format !== "AVRO" || index.schemasWith(fingerprint).length > 0) return;
     const dependencies = await this.#dependenciesOf(index, references, signal);
-    await this.#queue.step(() => parseSchema({ format, text, dependencies }, { isNew: true }), signal);
+    const latest = index.versionsOf(subject).at(-1);
+    const predecessor = latest && (await this.resolve(index, latest.id, signal));
+    await this.#queue.step(() => parseSchema({ format, text, dependencies }, { isNew: true, predecessor }), signal);
   }
 
   /** @returns the conflicts with the first of `versions` that has any. */
@@ -94,10 +102,12 @@ export class SchemaLoader {
     versions: readonly VersionEntry[],
     signal: AbortSignal,
   ): Promise<readonly VersionIncompatibility[]> {
-    for (const { id, version } of versions) {
+    for (const { id, subject, version } of versions) {
       const source = await this.resolve(index, id, signal);
       const registered = await this.#queue.step(() => parseSchema(source), signal);
-      const found = await this.#queue.step(() => checkEvolution(level, candidate.parsed, registered, version), signal);
+      const isLenient = index.settingOf(subject, "compatibilityPolicy") === "LENIENT";
+      const check = () => checkEvolution(level, candidate.parsed, registered, version, isLenient);
+      const found = await this.#queue.step(check, signal);
       if (found.length > 0) return found;
     }
     return [];

@@ -2,15 +2,20 @@
 
 import {
   compatibilityLevels,
+  mapEntryCountings,
   type RegistrySettings,
   type RegistrySettingsChange,
   type RegistrySettingsReport,
   registryModes,
   SchemaError,
 } from "@varve/api";
+import { featureLevels, requireFeature } from "@varve/model";
 import { put, remove, type SettingsEntry } from "./store/entries.ts";
 import type { RegistryIndex } from "./store/registry-index.ts";
 import type { Decision } from "./store/store.ts";
+
+/** The settings under Confluent's `/config`. */
+export const configKeys: readonly (keyof RegistrySettings)[] = ["compatibility", "normalize", "compatibilityPolicy", "protobufMapEntries"];
 
 /** @param subject undefined for the global settings. */
 export function checkWritable(index: RegistryIndex, subject: string | undefined): void {
@@ -21,18 +26,22 @@ export function checkWritable(index: RegistryIndex, subject: string | undefined)
 export function decideSettings(
   index: RegistryIndex,
   { subject, set, clear = [], force = false }: RegistrySettingsChange,
+  featureLevel: number,
 ): Decision<RegistrySettingsReport> {
   if (set.compatibility !== undefined && !compatibilityLevels.includes(set.compatibility))
     throw new SchemaError("invalidLevel", `The compatibility level must be one of ${compatibilityLevels.join(", ")}.`);
   const modes = registryModes.filter((mode) => subject === undefined || mode !== "READONLY_OVERRIDE");
   if (set.mode !== undefined && !modes.includes(set.mode))
     throw new SchemaError("invalidMode", `The mode must be one of ${modes.join(", ")}.`);
+  if (set.protobufMapEntries !== undefined && !mapEntryCountings.includes(set.protobufMapEntries))
+    throw new SchemaError("invalidLevel", `protobufMapEntries must be one of ${mapEntryCountings.join(", ")}.`);
+  for (const key of ["compatibilityPolicy", "protobufMapEntries"] as const)
+    if (set[key] !== undefined) requireFeature(key, featureLevels.registrySettings, featureLevel);
   const before = index.settingsOf(subject);
   const after = <Key extends keyof RegistrySettings>(key: Key): RegistrySettings[Key] =>
     set[key] ?? (clear.includes(key) ? undefined : before.own[key]);
-  const settings = { compatibility: after("compatibility"), mode: after("mode"), normalize: after("normalize") };
-  const changesConfig =
-    settings.compatibility !== before.own.compatibility || settings.normalize !== before.own.normalize;
+  const settings: RegistrySettings = Object.fromEntries([...configKeys, "mode" as const].map((key) => [key, after(key)]));
+  const changesConfig = configKeys.some((key) => settings[key] !== before.own[key]);
   if (!changesConfig && settings.mode === before.own.mode) return { result: before, changes: [] };
   if (changesConfig) checkWritable(index, subject);
   if (set.mode === "IMPORT" && before.mode !== "IMPORT" && !force) {

@@ -32,7 +32,8 @@ export function pinReferences(
   if (references.length > schemaLimits.referencesMax)
     throw new SchemaError("invalidSchema", `the schema has more than ${schemaLimits.referencesMax} references`);
   const pinned = new Map<string, PinnedReference>();
-  for (const { name, subject, version: wanted } of references) {
+  for (const { name, subject: written, version: wanted } of references) {
+    const subject = index.unqualified(written);
     try {
       checkSubject(subject);
       if (name === "" || name.length > schemaLimits.nameCharactersMax)

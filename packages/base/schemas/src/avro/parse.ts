@@ -19,6 +19,13 @@ export interface AvroDefinition {
   readonly normal: Json;
 }
 
+/** An invalid name or default. Old registries accepted these, so only new schemas must avoid them. */
+export interface AvroFlaw {
+  /** Equal for the same flaw in two versions of a schema. */
+  readonly key: string;
+  readonly message: string;
+}
+
 /** Parses a schema's dependencies and then the schema, which share one set of names. */
 export class AvroParser {
   readonly #budget: Budget;
@@ -26,7 +33,7 @@ export class AvroParser {
   /** Those of the latest document. */
   readonly #defined = new Set<string>();
   #defaults: { readonly path: string; readonly field: AvroField }[] = [];
-  #invalidName: { readonly name: string; readonly path: string } | undefined;
+  #invalidNames: { readonly name: string; readonly path: string }[] = [];
 
   constructor(budget: Budget) {
     this.#budget = budget;
@@ -35,18 +42,25 @@ export class AvroParser {
   parseDocument(json: Json): AvroDefinition {
     this.#defined.clear();
     this.#defaults = [];
-    this.#invalidName = undefined;
+    this.#invalidNames = [];
     return this.#parse(json, "", "the schema");
   }
 
-  /** Checks the latest document. Old registries accepted invalid names and defaults, which only new schemas must avoid. */
-  checkAsNew(): void {
-    const invalid = this.#invalidName;
-    if (invalid !== undefined) fail(invalid.path, `${JSON.stringify(brief(invalid.name))} is not a valid name`);
-    for (const { path, field } of this.#defaults) {
-      if (!this.#accepts(field.type, field.default as Json))
-        fail(path, `its default ${brief(JSON.stringify(field.default))} is not of its type`);
-    }
+  /** Those of the latest document. */
+  flaws(): AvroFlaw[] {
+    const flaw = (path: string, text: string, problem: string): AvroFlaw => ({
+      key: `${path} ${text}`,
+      message: `${brief(path)}: ${problem}`,
+    });
+    const names = this.#invalidNames.map(({ name, path }) =>
+      flaw(path, name, `${JSON.stringify(brief(name))} is not a valid name`),
+    );
+    const misfits = this.#defaults.filter(({ field }) => !this.#accepts(field.type, field.default as Json));
+    const defaults = misfits.map(({ path, field }) => {
+      const text = JSON.stringify(field.default);
+      return flaw(path, text, `its default ${brief(text)} is not of its type`);
+    });
+    return [...names, ...defaults];
   }
 
   #parse(json: Json | undefined, namespace: string, path: string): AvroDefinition {
@@ -145,7 +159,7 @@ export class AvroParser {
 
   #noteName(name: string, path: string): void {
     if (name.length > schemaLimits.nameCharactersMax) fail(path, "a name is too long");
-    if (!identifier.test(name)) this.#invalidName ??= { name, path };
+    if (!identifier.test(name)) this.#invalidNames.push({ name, path });
   }
 
   #accepts(type: AvroType, value: Json): boolean {

@@ -1,5 +1,6 @@
 // Finds the messages of a parsed .proto file by index or by name, and prepares them for reads and writes.
 
+import type { MapEntryCounting } from "@varve/api";
 import {
   defaultJsonName,
   indexedMessages,
@@ -44,15 +45,48 @@ export interface EnumPlan {
   readonly numbers: ReadonlyMap<unknown, number>;
 }
 
+type Counting = (scope: ProtoScope) => readonly ProtoMessage[];
+
+const countings: Record<MapEntryCounting, Counting> = {
+  COUNTED: ({ messages }) => messages,
+  SKIPPED: ({ messages }) => messages.filter(({ isMapEntry }) => !isMapEntry),
+};
+
+function messageAt(file: ProtoScope, indexes: readonly number[], counting: Counting): ProtoMessage | undefined {
+  let message: ProtoMessage | undefined;
+  for (const index of indexes) {
+    message = counting(message ?? file)[index];
+    if (message?.isMapEntry !== false) return undefined;
+  }
+  return message;
+}
+
+export function ambiguity(indexes: readonly number[], messages: readonly ProtoMessage[]): ValueError {
+  const [counted, skipped] = messages.map(({ fullName }) => fullName);
+  return new ValueError(
+    `the message indexes [${indexes.join(", ")}] are ambiguous: they name ${counted} if map entries are counted, and ${skipped} if they are skipped, as by Confluent's JavaScript client; choose with \`varve schema map-entries SUBJECT --set COUNTED\` or SKIPPED`,
+  );
+}
+
 const wrapperName = /^google\.protobuf\.(?:Double|Float|U?Int(?:32|64)|Bool|String|Bytes)Value$/;
 
 export class ProtobufPlan {
   readonly #schema: ProtoSchema;
   readonly #messages = new Map<string, MessagePlan>();
-  readonly #messagesAt = new Map<string, ProtoMessage>();
+  readonly #messagesAt = new Map<string, readonly ProtoMessage[]>();
   readonly #enums = new Map<string, EnumPlan>();
 
-  constructor(schema: ProtoSchema) {
+  /** The ways in which a record's indexes may have been counted. Writes use the first. */
+  readonly #countings: readonly [Counting, ...Counting[]];
+  readonly #fallbacks: readonly Counting[];
+
+  /**
+   * Without a choice, `map<K, V>` counts as its text says. But an entry that the text spells out may come from
+   * Confluent's JavaScript serializer, which skips it, or from any other, which counts it.
+   */
+  constructor(schema: ProtoSchema, mapEntries: MapEntryCounting | undefined) {
+    this.#countings = mapEntries === undefined ? [indexedMessages, countings.SKIPPED] : [countings[mapEntries]];
+    this.#fallbacks = mapEntries === undefined ? [countings.COUNTED] : [];
     this.#schema = schema;
   }
 
@@ -72,30 +106,27 @@ export class ProtobufPlan {
     return plan;
   }
 
-  /**
-   * Serializers differ in whether they count the entries of maps, so an index that names no message is tried both ways.
-   * @throws {ValueError}
-   */
-  messageAt(indexes: readonly number[]): ProtoMessage {
-    let message = this.#messagesAt.get(indexes.join());
-    if (message !== undefined) return message;
-    for (const index of indexes) {
-      const scope: ProtoScope = message ?? this.#schema.file;
-      const countings = [indexedMessages(scope), scope.messages, scope.messages.filter((one) => !one.isMapEntry)];
-      message = countings.map((messages) => messages[index]).find((one) => one?.isMapEntry === false);
-      if (message === undefined) break;
-    }
-    if (message === undefined) throw new ValueError(`the schema has no message at [${indexes.join(", ")}]`);
-    this.#messagesAt.set(indexes.join(), message);
-    return message;
+  /** @returns each message that the indexes can name; at least one. @throws {ValueError} */
+  messagesAt(indexes: readonly number[]): readonly ProtoMessage[] {
+    const known = this.#messagesAt.get(indexes.join());
+    if (known !== undefined) return known;
+    const find = (ways: readonly Counting[]): ProtoMessage[] => [
+      ...new Set(ways.flatMap((counting) => messageAt(this.#schema.file, indexes, counting) ?? [])),
+    ];
+    const likely = find(this.#countings);
+    const messages = likely.length > 0 ? likely : find(this.#fallbacks);
+    if (messages.length === 0) throw new ValueError(`the schema has no message at [${indexes.join(", ")}]`);
+    this.#messagesAt.set(indexes.join(), messages);
+    return messages;
   }
 
   /** @param name with or without the package. Undefined selects the first message. @throws {ValueError} */
   indexesOf(name: string | undefined): readonly number[] {
     if (name === undefined) return [0];
     const { file } = this.#schema;
+    const [counting] = this.#countings;
     const search = (scope: ProtoScope): number[] | undefined => {
-      for (const [index, nested] of indexedMessages(scope).entries()) {
+      for (const [index, nested] of counting(scope).entries()) {
         const { fullName, isMapEntry } = nested;
         if (isMapEntry) continue;
         const rest = fullName === name || fullName === `${file.package}.${name}` ? [] : search(nested);

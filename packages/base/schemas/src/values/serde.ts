@@ -1,6 +1,7 @@
 // Converts between values and Confluent's wire format: a zero byte, the schema's id in four bytes, for Protobuf
 // the indexes of the message in its file, and then the payload.
 
+import type { ResolvedSchema } from "@varve/api";
 import { compact, schemaIdBytes } from "@varve/record";
 import { type ParsedSchema, parseSchema, type SchemaSource } from "../schema.ts";
 import { type AvroPlan, planAvro } from "./avro-plan.ts";
@@ -9,7 +10,7 @@ import { writeAvro } from "./avro-write.ts";
 import { ByteWriter, ValueReader } from "./bytes.ts";
 import { valueFromJson, valueToJson } from "./json.ts";
 import { type PatternTest, validateJson } from "./json-validate.ts";
-import { ProtobufPlan } from "./protobuf-plan.ts";
+import { ambiguity, ProtobufPlan } from "./protobuf-plan.ts";
 import { readProtobuf } from "./protobuf-read.ts";
 import { writeProtobuf } from "./protobuf-write.ts";
 import { fromUtf8, toBytes, toUtf8 } from "./scalars.ts";
@@ -42,12 +43,12 @@ export class Serde {
   readonly #protobuf: ProtobufPlan | undefined;
 
   /** @throws {SchemaError} as `parseSchema`. */
-  constructor(source: SchemaSource & { readonly id: number }) {
+  constructor(source: SchemaSource & Pick<ResolvedSchema, "id" | "protobufMapEntries">) {
     const schema = parseSchema(source);
     this.#id = source.id;
     this.#schema = schema;
     this.#avro = schema.format === "AVRO" ? planAvro(schema) : undefined;
-    this.#protobuf = schema.format === "PROTOBUF" ? new ProtobufPlan(schema) : undefined;
+    this.#protobuf = schema.format === "PROTOBUF" ? new ProtobufPlan(schema, source.protobufMapEntries) : undefined;
   }
 
   /**
@@ -102,7 +103,9 @@ export class Serde {
     const count = Number(input.zigzag());
     if (count < 0 || count > valueDepthMax) throw new ValueError("the message indexes are invalid");
     const indexes = count === 0 ? [0] : Array.from({ length: count }, () => Number(input.zigzag()));
-    const { fullName } = this.#protobuf!.messageAt(indexes);
+    const messages = this.#protobuf!.messagesAt(indexes);
+    if (messages.length > 1) throw ambiguity(indexes, messages);
+    const { fullName } = messages[0]!;
     const plan = reader.#protobuf?.hasMessage(fullName) ? reader.#protobuf : this.#protobuf!;
     return readProtobuf(input.take(input.remaining), plan, fullName, budget);
   }
@@ -140,7 +143,9 @@ function avroWriter(plan: AvroPlan): WritePayload {
 
 function protobufWriter(plan: ProtobufPlan, message: string | undefined): WritePayload {
   const indexes = plan.indexesOf(message);
-  const { fullName } = plan.messageAt(indexes);
+  const messages = plan.messagesAt(indexes);
+  if (messages.length > 1) throw ambiguity(indexes, messages);
+  const { fullName } = messages[0]!;
   // The first message, which is the common case, takes one byte.
   const prefix = indexes.length === 1 && indexes[0] === 0 ? [0] : [indexes.length, ...indexes];
   return (output, value) => {

@@ -7,6 +7,9 @@ export interface Call {
   readonly api: CallerApi;
   readonly request: RestRequest;
   readonly signal: AbortSignal;
+  readonly featureLevel: number;
+  /** Logs the text, and sends it in a `Warning` header. */
+  warn(text: string): void;
 }
 
 /** A response body that is not wrapped in JSON. */

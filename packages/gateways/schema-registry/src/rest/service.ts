@@ -47,8 +47,15 @@ export function registryService(context: ProtocolContext): HttpService {
       try {
         const api = new CallerApi(registryOf(context), await logins.sessionOf(http));
         const request = new RestRequest(http.target, http.body);
-        const result = await dispatch(routes, http.method, { api, request, signal: http.signal });
-        return response(200, result instanceof RawText ? result.text : JSON.stringify(result), http.headers);
+        const warning: { warning?: string } = {};
+        const warn = (text: string): void => {
+          context.gateway.ports.logger.warn("a schema registry request is applied in part", { cause: text });
+          warning.warning = `299 - ${JSON.stringify(text)}`;
+        };
+        const { featureLevel } = context.catalog;
+        const result = await dispatch(routes, http.method, { api, request, signal: http.signal, featureLevel, warn });
+        const ok = response(200, result instanceof RawText ? result.text : JSON.stringify(result), http.headers);
+        return { ...ok, headers: { ...ok.headers, ...warning } };
       } catch (error) {
         if (http.signal.aborted) return errorResponse(503, "The connection has closed.", http.headers);
         return errorResponse(codeOf(error), (error as Error).message, http.headers);
@@ -70,7 +77,7 @@ function routeTable(routes: Routes): Route[] {
   });
 }
 
-function dispatch(routes: readonly Route[], method: string, call: Call): unknown {
+async function dispatch(routes: readonly Route[], method: string, call: Call): Promise<unknown> {
   const { segments } = call.request;
   const matches = routes.filter(
     ({ pattern }) =>
@@ -80,7 +87,12 @@ function dispatch(routes: readonly Route[], method: string, call: Call): unknown
   if (matches.length === 0) throw new RestError(404, "HTTP 404 Not Found");
   const route = matches.find((candidate) => candidate.method === (method === "HEAD" ? "GET" : method));
   if (route === undefined) throw new RestError(405, "HTTP 405 Method Not Allowed");
-  return route.handle(call, ...segments.filter((_, at) => route.pattern[at] === "*"));
+  const [first, ...rest] = segments.filter((_, at) => route.pattern[at] === "*");
+  if (first === undefined) return route.handle(call);
+  // Any other route starts with a subject. The default context itself has the global settings.
+  const subject = segments[0] === "schemas" ? first : await call.api.unqualified(first, call.signal);
+  const isGlobal = subject === "" && (segments[0] === "config" || segments[0] === "mode");
+  return isGlobal ? route.handle(call) : route.handle(call, subject, ...rest);
 }
 
 /** @throws the error, if it is unexpected. */

@@ -1,6 +1,8 @@
 // The routes under /config and /mode. Without a subject they act on the global settings.
 
-import { type CompatibilityLevel, type RegistryMode, SchemaError } from "@varve/api";
+import { type CompatibilityLevel, compatibilityPolicies, type MapEntryCounting, type RegistryMode, type RegistrySettingsReport, SchemaError } from "@varve/api";
+import { featureLevels } from "@varve/model";
+import { configKeys } from "../settings.ts";
 import { RestError, unlessEmpty } from "./request.ts";
 import type { Call, Routes } from "./route.ts";
 
@@ -30,31 +32,44 @@ export const settingsRoutes: Routes = {
 };
 
 async function getConfig({ api, request, signal }: Call, subject?: string): Promise<object> {
-  const { own, compatibility } = await api.getSettings(subject, signal);
-  if (subject !== undefined && (own.compatibility ?? own.normalize) === undefined && !request.flag("defaultToGlobal"))
+  const report = await api.getSettings(subject, signal);
+  if (subject !== undefined && !hasConfig(report) && !request.flag("defaultToGlobal"))
     throw new SchemaError("levelNotConfigured", `Subject '${subject}' has no compatibility level of its own.`);
-  return { compatibilityLevel: compatibility, normalize: own.normalize };
+  return configJson(report);
 }
 
-async function putConfig({ api, request: { json }, signal }: Call, subject?: string): Promise<object> {
+async function putConfig({ api, request: { json }, signal, featureLevel, warn }: Call, subject?: string): Promise<object> {
   const rejected = unsupported.find((key) => (typeof json[key] === "string" ? json[key] : unlessEmpty(json[key])));
   if (rejected !== undefined) throw new RestError(422, `The setting ${rejected} is not supported.`);
   const level = json.compatibility || json.compatibilityLevel || undefined;
+  const policies = featureLevel < featureLevels.registrySettings ? [] : compatibilityPolicies;
   const set = {
     compatibility: level === undefined ? undefined : (upperCase(level) as CompatibilityLevel),
     normalize: typeof json.normalize === "boolean" ? json.normalize : undefined,
+    compatibilityPolicy: policies.find((policy) => policy === upperCase(json.compatibilityPolicy)),
+    protobufMapEntries: json.protobufMapEntries ? (upperCase(json.protobufMapEntries) as MapEntryCounting) : undefined,
   };
   await api.changeSettings({ subject, set }, signal);
+  const applied = Object.entries(set).flatMap(([key, value]) => (value === undefined ? [] : key));
+  const known = new Set([...applied, ...unsupported, "compatibilityLevel"]);
+  const ignored = Object.keys(json).filter((key) => json[key] && !known.has(key));
+  if (ignored.length > 0) warn(`these settings have no effect: ${ignored.join(", ").replace(/[^\w, ]/g, "?").slice(0, 200)}`);
   return set;
 }
 
 async function deleteConfig({ api, signal }: Call, subject?: string): Promise<object> {
-  const { own, compatibility } = await api.changeSettings(
-    { subject, set: {}, clear: ["compatibility", "normalize"] },
-    signal,
-  );
-  if (subject !== undefined && (own.compatibility ?? own.normalize) === undefined) throw nothingToDelete(subject);
-  return { compatibilityLevel: compatibility, normalize: own.normalize };
+  const report = await api.changeSettings({ subject, set: {}, clear: configKeys }, signal);
+  if (subject !== undefined && !hasConfig(report)) throw nothingToDelete(subject);
+  return configJson(report);
+}
+
+function hasConfig({ own }: RegistrySettingsReport): boolean {
+  return configKeys.some((key) => own[key] !== undefined);
+}
+
+function configJson({ own, compatibility }: RegistrySettingsReport): object {
+  const { normalize, compatibilityPolicy, protobufMapEntries } = own;
+  return { compatibilityLevel: compatibility, normalize, compatibilityPolicy, protobufMapEntries };
 }
 
 async function getMode({ api, request, signal }: Call, subject?: string): Promise<object> {

@@ -115,6 +115,23 @@ export class RegistryIndex {
     };
   }
 
+  /** The subject's own value, or else the global one. */
+  settingOf<Key extends keyof RegistrySettings>(subject: string | undefined, key: Key): RegistrySettings[Key] {
+    return this.#settings.get(subject ?? "")?.[key] ?? this.#settings.get("")?.[key];
+  }
+
+  /** A record names only its id, so the subjects that share a schema must not disagree. */
+  mapEntriesOf(id: number): RegistrySettings["protobufMapEntries"] {
+    const chosen = new Set(this.usesOf(id).flatMap(({ subject }) => this.#settings.get(subject)?.protobufMapEntries ?? []));
+    return chosen.size > 1 ? undefined : ([...chosen][0] ?? this.settingOf(undefined, "protobufMapEntries"));
+  }
+
+  /** `:.:S` is the subject S in Confluent's default context, unless a subject has that very name. */
+  unqualified(subject: string): string {
+    const isQualified = subject.startsWith(":.:") && this.versionsOf(subject, true).length === 0;
+    return isQualified && !this.#settings.has(subject) ? subject.slice(3) : subject;
+  }
+
   #toggle(entry: IndexEntry, isPresent: boolean): void {
     if (entry.kind === "version") {
       this.#versionsOfSubject.toggle(entry.subject, entry, isPresent);

@@ -2,6 +2,8 @@
 
 import {
   compatibilityLevels,
+  compatibilityPolicies,
+  mapEntryCountings,
   type RegistrySettings,
   type RegistrySettingsReport,
   registryModes,
@@ -16,7 +18,7 @@ import { defineOperations, type Operations } from "./table.ts";
 import type * as values from "./values.gen.ts";
 import { type SchemaService, schemaService } from "./values.gen.ts";
 
-const settingNames = ["compatibility", "mode", "normalize"] as const;
+const settingNames = ["compatibility", "mode", "normalize", "compatibilityPolicy", "protobufMapEntries"] as const;
 /** The registry's own limit is lower. */
 const bounds = { references: 1_024 };
 
@@ -44,7 +46,7 @@ export const schemaOperations: Operations<SchemaServiceApi> = defineOperations<S
       route: "any",
       request: ["id"],
       result: {
-        decode: ({ definition, ...rest }) => ({ ...rest, ...toDefinition(definition) }),
+        decode: ({ definition, protobufMapEntries, ...rest }) => ({ ...rest, ...toDefinition(definition), ...toCounting(protobufMapEntries) }),
         encode: (schema) => ({ ...schema, definition: schema }),
       },
     },
@@ -55,8 +57,8 @@ export const schemaOperations: Operations<SchemaServiceApi> = defineOperations<S
         encode: withVersionNumber,
       },
       result: {
-        decode: ({ schema, dependencies }) => ({ ...toVersioned(schema), dependencies }),
-        encode: (schema) => ({ schema: fromVersioned(schema), dependencies: schema.dependencies }),
+        decode: ({ schema, dependencies, protobufMapEntries }) => ({ ...toVersioned(schema), dependencies, ...toCounting(protobufMapEntries) }),
+        encode: (schema) => ({ schema: fromVersioned(schema), dependencies: schema.dependencies, protobufMapEntries: schema.protobufMapEntries }),
       },
     },
     getHighestId: { route: "any", request: [], result: "id" },
@@ -133,11 +135,17 @@ function fromVersioned(schema: VersionedSchema): values.VersionedSchemaInput {
   return { ...schema, definition: schema };
 }
 
+function toCounting(given: string | undefined): Pick<RegistrySettings, "protobufMapEntries"> {
+  return given === undefined ? {} : { protobufMapEntries: oneOf(mapEntryCountings, given, "protobufMapEntries") };
+}
+
 function toSettings(message: values.RegistrySettings | undefined): RegistrySettings {
-  const { compatibility, mode, normalize } = message ?? {};
+  const { compatibility, mode, normalize, compatibilityPolicy: policy, protobufMapEntries } = message ?? {};
   return {
     ...(compatibility !== undefined && { compatibility: oneOf(compatibilityLevels, compatibility, "compatibility") }),
     ...(mode !== undefined && { mode: oneOf(registryModes, mode, "mode") }),
     ...(normalize !== undefined && { normalize }),
+    ...(policy !== undefined && { compatibilityPolicy: oneOf(compatibilityPolicies, policy, "compatibilityPolicy") }),
+    ...toCounting(protobufMapEntries),
   };
 }

@@ -6991,17 +6991,20 @@ export type ResolvedSchema = {
   readonly id: number;
   readonly definition: SchemaDefinition | undefined;
   readonly dependencies: readonly SchemaDependency[];
+  readonly protobufMapEntries: string | undefined;
 };
 export type ResolvedSchemaInput = {
   readonly id?: number | undefined;
   readonly definition?: SchemaDefinitionInput | undefined;
   readonly dependencies?: readonly SchemaDependencyInput[] | undefined;
+  readonly protobufMapEntries?: string | undefined;
 };
 export function toResolvedSchema(message: contract.ResolvedSchema, bounds: Bounds): ResolvedSchema {
 return {
   id: message.id,
   definition: message.definition != null ? toSchemaDefinition(message.definition, bounds) : undefined,
   dependencies: withinBound(message.dependencies, "dependencies", bounds.dependencies).map((item) => toSchemaDependency(item, bounds)),
+  protobufMapEntries: message.protobufMapEntries != null ? message.protobufMapEntries : undefined,
 };
 }
 export function fromResolvedSchema(value: ResolvedSchemaInput): contract.ResolvedSchemaInput {
@@ -7009,6 +7012,7 @@ return {
   id: value.id,
   definition: value.definition === undefined ? undefined : fromSchemaDefinition(value.definition),
   dependencies: value.dependencies === undefined ? undefined : value.dependencies.map((item) => fromSchemaDependency(item)),
+  protobufMapEntries: value.protobufMapEntries,
 };
 }
 
@@ -7107,21 +7111,25 @@ return {
 export type GetSchemaVersionResponse = {
   readonly schema: VersionedSchema | undefined;
   readonly dependencies: readonly SchemaDependency[];
+  readonly protobufMapEntries: string | undefined;
 };
 export type GetSchemaVersionResponseInput = {
   readonly schema?: VersionedSchemaInput | undefined;
   readonly dependencies?: readonly SchemaDependencyInput[] | undefined;
+  readonly protobufMapEntries?: string | undefined;
 };
 export function toGetSchemaVersionResponse(message: contract.GetSchemaVersionResponse, bounds: Bounds): GetSchemaVersionResponse {
 return {
   schema: message.schema != null ? toVersionedSchema(message.schema, bounds) : undefined,
   dependencies: withinBound(message.dependencies, "dependencies", bounds.dependencies).map((item) => toSchemaDependency(item, bounds)),
+  protobufMapEntries: message.protobufMapEntries != null ? message.protobufMapEntries : undefined,
 };
 }
 export function fromGetSchemaVersionResponse(value: GetSchemaVersionResponseInput): contract.GetSchemaVersionResponseInput {
 return {
   schema: value.schema === undefined ? undefined : fromVersionedSchema(value.schema),
   dependencies: value.dependencies === undefined ? undefined : value.dependencies.map((item) => fromSchemaDependency(item)),
+  protobufMapEntries: value.protobufMapEntries,
 };
 }
 
@@ -7434,17 +7442,23 @@ export type RegistrySettings = {
   readonly compatibility: string | undefined;
   readonly mode: string | undefined;
   readonly normalize: boolean | undefined;
+  readonly compatibilityPolicy: string | undefined;
+  readonly protobufMapEntries: string | undefined;
 };
 export type RegistrySettingsInput = {
   readonly compatibility?: string | undefined;
   readonly mode?: string | undefined;
   readonly normalize?: boolean | undefined;
+  readonly compatibilityPolicy?: string | undefined;
+  readonly protobufMapEntries?: string | undefined;
 };
 export function toRegistrySettings(message: contract.RegistrySettings, _bounds: Bounds): RegistrySettings {
 return {
   compatibility: message.compatibility != null ? message.compatibility : undefined,
   mode: message.mode != null ? message.mode : undefined,
   normalize: message.normalize != null ? message.normalize : undefined,
+  compatibilityPolicy: message.compatibilityPolicy != null ? message.compatibilityPolicy : undefined,
+  protobufMapEntries: message.protobufMapEntries != null ? message.protobufMapEntries : undefined,
 };
 }
 export function fromRegistrySettings(value: RegistrySettingsInput): contract.RegistrySettingsInput {
@@ -7452,6 +7466,8 @@ return {
   compatibility: value.compatibility,
   mode: value.mode,
   normalize: value.normalize,
+  compatibilityPolicy: value.compatibilityPolicy,
+  protobufMapEntries: value.protobufMapEntries,
 };
 }
 
