@@ -64,3 +64,15 @@ test("references resolve, and a removed subject is listed only on request", asyn
   expect(out).toMatch(/FULL\nbill version 1 soft-deleted\n.*Money sum = 1;.*COMPATIBILITY\nmoney +PROTOBUF/s);
   expect(await run(["schema", "get", "bill"])).toMatchObject({ code: 3 });
 });
+
+test("CSV cells take the types of their fields, and an error quotes the cell", async () => {
+  const properties = { id: { type: "integer", maximum: 9 }, paid: { type: ["boolean", "null"] } };
+  await run(["schema", "add", "rows", file("rows.json", JSON.stringify({ properties })), "--type", "json"]);
+  await run(["topic", "create", "rows"]);
+  const path = file("rows.csv", "ID,paid\n1,TRUE\n2,\n30,false\n");
+  expect(await run(["produce", "rows", path, "-i", "csv", "--value-schema", "rows"])).toMatchObject({
+    code: 6,
+    err: expect.stringMatching(/line 4: .*id: expected at most 9; the cell is "30"/),
+  });
+  expect((await run(["consume", "rows", "--decode"])).out).toBe('{"id":1,"paid":true}\n{"id":2,"paid":null}\n');
+});

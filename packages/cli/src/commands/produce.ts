@@ -49,7 +49,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
 
   return withCluster({ ...invocation, isStreaming: true }, async (varve) => {
     const rules = await TopicRules.load(varve, topic, signal);
-    const encode = await loadSchemaEncoding(varve, flags, signal);
+    const encode = await loadSchemaEncoding(varve, flags, warnings, signal);
     const tracker = new ResumeTracker(remainder, rules.partitionCount);
     const upload = new Upload({ varve, topic, flags, headers, job, rules, tracker, warnings, signal });
     const { outcome } = upload;

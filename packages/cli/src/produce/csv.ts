@@ -1,4 +1,4 @@
-// `-i csv`: one record per row. Cells stay text, so 007 and 1,50 are stored as written.
+// `-i csv`: one record per row. Without a schema cells stay text, so 007 and 1,50 are stored as written.
 
 import { excerpt } from "@varve/record";
 import { counted } from "../terminal/table.ts";
@@ -128,6 +128,7 @@ class Header {
       inputBytes,
       key: key || undefined,
       value: this.#valueAt === undefined ? this.#toJson(cells) : cells[this.#valueAt]!,
+      row: this.#valueAt === undefined ? { header: this.#names, cells } : undefined,
     };
   }
 

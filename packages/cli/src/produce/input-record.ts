@@ -14,6 +14,8 @@ export interface InputRecord {
   /** Undefined leaves it to --key. */
   readonly key: Field | undefined;
   readonly value: Field;
+  /** The CSV row whose JSON object is the value. All rows share one `header`. */
+  readonly row?: { readonly header: readonly string[]; readonly cells: readonly string[] } | undefined;
   readonly headers?: Headers | undefined;
   readonly timestamp?: number | undefined;
   readonly partition?: number | undefined;

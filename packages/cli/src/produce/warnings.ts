@@ -21,6 +21,11 @@ const messages = {
   swallowedRows:
     "a quoted cell spans lines that look like rows, and they are stored as one record; --literal-quotes reads quotes as text",
   repeatedHeader: "a repetition of the header is skipped",
+  numericDate:
+    "a number in a date column is stored as days since 1970, but spreadsheets count from 1900; write dates as 2026-05-01",
+  numericTime: "a number in a time column is stored in the field's unit since midnight; write times as 12:00:00",
+  timestampUnit:
+    "a number in a timestamp column gives a time before 1973 or after 2286, so it may not be in the field's unit; write times as 2026-05-01T12:00:00Z",
   notEnvelope:
     'stored whole despite its "key" or "value", because the first record is not an envelope; -i json-value confirms that',
   jobFields:

@@ -33,7 +33,7 @@ export async function createEncoder(schema: ResolvedSchema, options: EncoderOpti
     try {
       return convert();
     } catch (error) {
-      throw error instanceof ValueError ? new ClusterError(code, prefix + error.message) : error;
+      throw error instanceof ValueError ? new ClusterError(code, prefix + error.message, { cause: error }) : error;
     }
   };
   const serde = (await options.cache?.serdeOf(schema)) ?? new Serde(schema);

@@ -14,6 +14,8 @@ export const encodeStepsMax = 2_000_000;
 /** Bytes or a value do not fit their schema. */
 export class ValueError extends Error {
   override readonly name: string = "ValueError";
+  /** The top-level field that holds the problem, if one does. */
+  field: string | undefined;
   readonly #problem: string;
   #path = "";
 
@@ -26,6 +28,7 @@ export class ValueError extends Error {
   static within(step: string | number, error: unknown): unknown {
     if (!(error instanceof ValueError) || error instanceof LimitError) return error;
     error.#path = (typeof step === "number" ? `[${step}]` : `.${step.slice(0, 64)}`) + error.#path;
+    error.field = typeof step === "string" ? step : undefined;
     error.message = `${error.#path.replace(/^\./, "")}: ${error.#problem}`;
     return error;
   }
