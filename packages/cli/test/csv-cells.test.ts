@@ -76,7 +76,14 @@ test("JSON Schema types are found through references and combinators, and column
     $defs: { id: { type: "integer" } },
   };
   const row = { "Order ID": "1", PAID: "true", zip: "01", count: "", total: "", size: "2", other: "3" };
-  expect(store("JSON", schema, row).value).toEqual({ orderId: 1, paid: true, zip: "01", total: null, size: 2, other: "3" });
+  expect(store("JSON", schema, row).value).toEqual({
+    orderId: 1,
+    paid: true,
+    zip: "01",
+    total: null,
+    size: 2,
+    other: "3",
+  });
   expect(() => store("JSON", schema, { orderId: "" })).toThrow("column orderId: expected an integer");
 });
 
@@ -84,5 +91,10 @@ test("an empty cell leaves a Protobuf field unset", () => {
   const schema = `syntax = "proto3"; import "google/protobuf/timestamp.proto"; enum Kind { A = 0; B = 1; }
     message R { int32 order_id = 1; optional int32 count = 2; bool paid = 3; Kind kind = 4; google.protobuf.Timestamp at = 5; }`;
   const row = { ORDER_ID: "1", count: "", paid: "Yes", kind: "1", at: "2026-03-04 10:00:00 UTC" };
-  expect(store("PROTOBUF", schema, row).value).toEqual({ order_id: 1, paid: true, kind: "B", at: expect.stringMatching(/^2026-03-04T10:00:00/) });
+  expect(store("PROTOBUF", schema, row).value).toEqual({
+    order_id: 1,
+    paid: true,
+    kind: "B",
+    at: expect.stringMatching(/^2026-03-04T10:00:00/),
+  });
 });

@@ -81,10 +81,13 @@ export class CellConverter {
       return emptyJson;
     const tried = preference.filter((kind) => kinds.includes(kind));
     for (const kind of tried) {
-      const json = kind === "boolean" && tried.length > 1 && /^\d/.test(text) ? undefined : this.#as(kind, type, text, line);
+      const json =
+        kind === "boolean" && tried.length > 1 && /^\d/.test(text) ? undefined : this.#as(kind, type, text, line);
       if (json !== undefined) return json;
     }
-    const expected = (kinds.includes("number") ? tried.filter((kind) => kind !== "integer") : tried).map((kind) => expectations[kind]);
+    const expected = (kinds.includes("number") ? tried.filter((kind) => kind !== "integer") : tried).map(
+      (kind) => expectations[kind],
+    );
     const got = text === "" ? "an empty cell" : excerpt(cell);
     throw new InputError(line, `${what}: expected ${expected.join(", or ") || "an empty cell"}, got ${got}`);
   }
@@ -150,5 +153,8 @@ function isJsonContainer(text: string): boolean {
 }
 
 function fold(name: string): string {
-  return name.normalize().toLowerCase().replace(/[\s_-]/g, "");
+  return name
+    .normalize()
+    .toLowerCase()
+    .replace(/[\s_-]/g, "");
 }

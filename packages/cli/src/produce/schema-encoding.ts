@@ -35,14 +35,19 @@ export async function loadSchemaEncoding(
     if (field === null || encoding === undefined) return field;
     const converter = isCell ? encoding.converter : undefined;
     const row = name === "value" ? valueRow : undefined;
-    const text = row ? converter?.row(row.header, row.cells, line) : converter?.whole(String(field), `the ${name}`, line);
+    const text = row
+      ? converter?.row(row.header, row.cells, line)
+      : converter?.whole(String(field), `the ${name}`, line);
     try {
       return encoding.encoder.encodeText(text ?? field);
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
       const at = row && converter?.fieldNamesOf(row.header).indexOf((error.cause as ValueError).field ?? "");
       const cell = row ? row.cells[at ?? -1] : converter && String(field);
-      throw new InputError(line, `the ${name} ${error.message}${cell === undefined ? "" : `; the cell is ${excerpt(cell)}`}`);
+      throw new InputError(
+        line,
+        `the ${name} ${error.message}${cell === undefined ? "" : `; the cell is ${excerpt(cell)}`}`,
+      );
     }
   }
 
@@ -67,11 +72,15 @@ async function loadEncoder(
   signal: AbortSignal,
 ): Promise<Encoding | undefined> {
   const [selector, message] = [flags[`${name}-schema`], flags[`${name}-message`]];
-  if (selector === undefined && message !== undefined) throw new UsageError([`--${name}-message needs --${name}-schema`]);
+  if (selector === undefined && message !== undefined)
+    throw new UsageError([`--${name}-message needs --${name}-schema`]);
   if (selector === undefined) return undefined;
   const schema = await admin.schemas.get(parseSchemaSelector(selector), { signal });
   const encoder = await createEncoder(schema, { message });
   if (flags.input !== "csv") return { encoder, converter: undefined };
-  const [{ cellTypeOf, parseSchema }, { CellConverter }] = await Promise.all([import("@varve/schemas"), import("./cells.ts")]);
+  const [{ cellTypeOf, parseSchema }, { CellConverter }] = await Promise.all([
+    import("@varve/schemas"),
+    import("./cells.ts"),
+  ]);
   return { encoder, converter: new CellConverter(cellTypeOf(parseSchema(schema), message), warnings) };
 }

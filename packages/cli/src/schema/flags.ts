@@ -40,6 +40,7 @@ export const mapEntriesFlags = {
   set: {
     kind: "choice",
     choices: [...mapEntryCountings, "default"] as readonly (MapEntryCounting | "default")[],
-    about: "SKIPPED suits Confluent's JavaScript client, COUNTED the others; default returns to the global choice, or to none",
+    about:
+      "SKIPPED suits Confluent's JavaScript client, COUNTED the others; default returns to the global choice, or to none",
   },
 } as const;

@@ -44,7 +44,13 @@ export function resolveTopicName(text: string, catalog: TopicCatalog): TopicName
   if (internalTopicNames.includes(plain)) throw invalid("is reserved");
   const fullName = `${scheme}${namespace}/${local}`;
   const topic = topicFor(fullName, plain, catalog);
-  return { topic, partition: partition ? Number(partition) : undefined, fullName, namespace, isRenamed: topic !== plain };
+  return {
+    topic,
+    partition: partition ? Number(partition) : undefined,
+    fullName,
+    namespace,
+    isRenamed: topic !== plain,
+  };
 }
 
 function topicFor(fullName: string, plain: string, catalog: TopicCatalog): string {

@@ -6,7 +6,14 @@ import { sleep, untilAborted } from "@varve/runtime";
 import { gatewayNodePrincipal } from "@varve/security";
 import { notAllowed, PulsarError } from "./errors.ts";
 import { pulsarBatchBytesMax } from "./limits.ts";
-import { isShareable, listedName, ownerOf, resolveTopicName, type TopicCatalog, type TopicName } from "./topic-names.ts";
+import {
+  isShareable,
+  listedName,
+  ownerOf,
+  resolveTopicName,
+  type TopicCatalog,
+  type TopicName,
+} from "./topic-names.ts";
 
 export interface Place extends TopicName, KnownTopic {}
 
@@ -47,7 +54,8 @@ export class Topics {
   /** @throws {PulsarError} TopicNotFound */
   async get(caller: BusCaller, name: TopicName): Promise<Place> {
     const place = await this.#find(caller, name);
-    if (place === undefined) throw new PulsarError("TopicNotFound", `topic ${name.isRenamed ? name.fullName : name.topic} does not exist`);
+    if (place === undefined)
+      throw new PulsarError("TopicNotFound", `topic ${name.isRenamed ? name.fullName : name.topic} does not exist`);
     return place;
   }
 
@@ -96,7 +104,11 @@ export class Topics {
     const record = async () => {
       try {
         using lease = await this.#gateway.acquire(gatewayNodePrincipal("pulsar"), node.signal);
-        await lease.varve.admin.alterConfigs(topic, { set: { "pulsar.namespace": namespace } }, { signal: node.signal });
+        await lease.varve.admin.alterConfigs(
+          topic,
+          { set: { "pulsar.namespace": namespace } },
+          { signal: node.signal },
+        );
       } catch (error) {
         if (!isBelowFeatureLevel(error) && !node.signal.aborted)
           ports.logger.warn("cannot set pulsar.namespace", { topic, namespace, cause: failureOf(error).message });

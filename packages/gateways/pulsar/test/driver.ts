@@ -12,7 +12,15 @@ import {
   types,
 } from "./connection.ts";
 
-export const errors = { login: 3, denied: 4, consumerBusy: 5, notReady: 6, checksum: 9, incompatibleSchema: 18, notAllowed: 22 } as const;
+export const errors = {
+  login: 3,
+  denied: 4,
+  consumerBusy: 5,
+  notReady: 6,
+  checksum: 9,
+  incompatibleSchema: 18,
+  notAllowed: 22,
+} as const;
 export const subscriptionTypes = { exclusive: 0, shared: 1, failover: 2, keyShared: 3 } as const;
 
 const kinds: Record<number, QueueError["kind"]> = { 3: "login", 4: "denied", 22: "unsupported" };

@@ -15,7 +15,9 @@ export class Registry {
   readonly loader: SchemaLoader;
   readonly #clock: Clock;
 
-  constructor(options: StoreOptions & Pick<ProtocolContext, "catalog"> & { readonly ports: { readonly hashing: Hashing } }) {
+  constructor(
+    options: StoreOptions & Pick<ProtocolContext, "catalog"> & { readonly ports: { readonly hashing: Hashing } },
+  ) {
     this.#clock = options.ports.clock;
     this.catalog = options.catalog;
     this.store = new Store(options);

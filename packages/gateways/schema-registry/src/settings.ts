@@ -15,7 +15,12 @@ import type { RegistryIndex } from "./store/registry-index.ts";
 import type { Decision } from "./store/store.ts";
 
 /** The settings under Confluent's `/config`. */
-export const configKeys: readonly (keyof RegistrySettings)[] = ["compatibility", "normalize", "compatibilityPolicy", "protobufMapEntries"];
+export const configKeys: readonly (keyof RegistrySettings)[] = [
+  "compatibility",
+  "normalize",
+  "compatibilityPolicy",
+  "protobufMapEntries",
+];
 
 /** @param subject undefined for the global settings. */
 export function checkWritable(index: RegistryIndex, subject: string | undefined): void {
@@ -40,7 +45,9 @@ export function decideSettings(
   const before = index.settingsOf(subject);
   const after = <Key extends keyof RegistrySettings>(key: Key): RegistrySettings[Key] =>
     set[key] ?? (clear.includes(key) ? undefined : before.own[key]);
-  const settings: RegistrySettings = Object.fromEntries([...configKeys, "mode" as const].map((key) => [key, after(key)]));
+  const settings: RegistrySettings = Object.fromEntries(
+    [...configKeys, "mode" as const].map((key) => [key, after(key)]),
+  );
   const changesConfig = configKeys.some((key) => settings[key] !== before.own[key]);
   if (!changesConfig && settings.mode === before.own.mode) return { result: before, changes: [] };
   if (changesConfig) checkWritable(index, subject);

@@ -7,7 +7,8 @@ export const pulsarTopicConfigTable = {
     type: "boolean",
     default: false,
     restart: false,
-    about: "Confirm but do not store a Pulsar message whose sequence id is not above the last one of its producer's name.",
+    about:
+      "Confirm but do not store a Pulsar message whose sequence id is not above the last one of its producer's name.",
   },
   "pulsar.topic.name": {
     type: "text",

@@ -1,7 +1,7 @@
 // Describes the fields of a schema of any format by what a cell of text may hold for them.
 
-import type { JsonSchema, JsonSchemaNode } from "../json/json-schema-node.ts";
 import { declaredKinds, enumOf, kindOf, valueKinds } from "../json/constraints.ts";
+import type { JsonSchema, JsonSchemaNode } from "../json/json-schema-node.ts";
 import { isJsonObject, type Json, type JsonObject } from "../json-text.ts";
 import type { ParsedSchema } from "../schema.ts";
 import { type AvroPlan, planAvro } from "./avro-plan.ts";
@@ -105,7 +105,13 @@ class JsonCells {
     const own = this.#kindsOf(node, 0);
     if (own.length === valueKinds.length) return { kinds: ["text"], empty: undefined };
     const kinds = own.flatMap((kind): CellKind[] =>
-      kind === "null" ? [] : kind === "string" ? ["text"] : kind === "array" || kind === "object" ? ["json"] : [kind as CellKind],
+      kind === "null"
+        ? []
+        : kind === "string"
+          ? ["text"]
+          : kind === "array" || kind === "object"
+            ? ["json"]
+            : [kind as CellKind],
     );
     const restricts = (it: JsonObject): boolean =>
       enumOf(it)?.includes("") === false || Boolean(it.minLength) || (it.pattern ?? it.format) !== undefined;

@@ -41,7 +41,16 @@ async function listed(namespace: string): Promise<string[]> {
 
 describe("names", () => {
   test("distinct names are distinct topics, and each is listed in its own namespace only", async () => {
-    const names = ["a/b/c.d", "a/b.c/d", "a.b/c/d", "public/default/a.b.c.d", "a/b/c_d", "a/b/c:d", "a/b/c=d", "a/b/c/d"];
+    const names = [
+      "a/b/c.d",
+      "a/b.c/d",
+      "a.b/c/d",
+      "public/default/a.b.c.d",
+      "a/b/c_d",
+      "a/b/c:d",
+      "a/b/c=d",
+      "a/b/c/d",
+    ];
     const [first = "", ...others] = names.map((name) => `persistent://${name}`);
     for (const name of [first, ...others]) await send(name, [[0, name]]);
     for (const name of [first, ...others]) expect(await received(name)).toEqual([name]);
@@ -90,7 +99,11 @@ test.each([
 ])("a repeated sequence id is dropped only if the topic asks for that: %j", async (config, expected) => {
   const name = stage.name("topic");
   await stage.run(admin.createTopic({ name, partitions: 1, config }));
-  await send(name, [0, 5, 5, 9, 0].map((id) => [id, String(id)] as const), { 4: "p" });
+  await send(
+    name,
+    [0, 5, 5, 9, 0].map((id) => [id, String(id)] as const),
+    { 4: "p" },
+  );
   expect(await received(name)).toEqual(expected);
 });
 
@@ -98,22 +111,33 @@ test.each(["exclusive", "failover"] as const)("a delayed last message reaches an
   const topic = stage.name("topic");
   const consumer = await stage.run(client.consumer(topic, 99, { 3: subscriptionTypes[type] }));
   const delayed = { 19: nowMs() + 3_600_000 };
-  await send(topic, [[0, "first"], [1, "second", delayed]]);
+  await send(topic, [
+    [0, "first"],
+    [1, "second", delayed],
+  ]);
   expect(await valuesOf(consumer)).toEqual(["first", "second"]);
   await stage.world.runFor(45_000);
-  await send(topic, [[0, "third", delayed], [1, "fourth", delayed]]);
+  await send(topic, [
+    [0, "third", delayed],
+    [1, "fourth", delayed],
+  ]);
   expect(await valuesOf(consumer)).toEqual(["third", "fourth"]);
   const late = await stage.run(client.consumer(topic, 99, { 2: "late", 3: subscriptionTypes[type] }));
   expect(await valuesOf(late)).toEqual(["first", "second", "third", "fourth"]);
 });
 
 describe("schemas", () => {
-  const avro = (name: string, ...fields: object[]) => ({ 1: "s", 3: JSON.stringify({ type: "record", name, fields }), 4: 4 });
+  const avro = (name: string, ...fields: object[]) => ({
+    1: "s",
+    3: JSON.stringify({ type: "record", name, fields }),
+    4: 4,
+  });
   const [a, b] = ["a", "b"].map((name) => ({ name, type: "int" })) as [object, object];
   const produce = (topic: string, schema: Fields) => codeOf(client.producer(topic, { 7: schema }));
 
   test("classes with other names and the same fields share a topic", async () => {
-    const order = (name: string) => avro(name, { name: "line", type: ["null", { type: "record", name: `${name}Line`, fields: [a] }] });
+    const order = (name: string) =>
+      avro(name, { name: "line", type: ["null", { type: "record", name: `${name}Line`, fields: [a] }] });
     expect(await produce("classes", order("Order"))).toBe("ok");
     expect(await codeOf(client.consumer("classes", 0, { 12: order("OrderEvent") }))).toBe("ok");
     expect(await produce("classes", order("OrderEvent"))).toBe("ok");

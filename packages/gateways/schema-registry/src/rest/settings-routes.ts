@@ -1,6 +1,13 @@
 // The routes under /config and /mode. Without a subject they act on the global settings.
 
-import { type CompatibilityLevel, compatibilityPolicies, type MapEntryCounting, type RegistryMode, type RegistrySettingsReport, SchemaError } from "@varve/api";
+import {
+  type CompatibilityLevel,
+  compatibilityPolicies,
+  type MapEntryCounting,
+  type RegistryMode,
+  type RegistrySettingsReport,
+  SchemaError,
+} from "@varve/api";
 import { featureLevels } from "@varve/model";
 import { configKeys } from "../settings.ts";
 import { RestError, unlessEmpty } from "./request.ts";
@@ -38,7 +45,10 @@ async function getConfig({ api, request, signal }: Call, subject?: string): Prom
   return configJson(report);
 }
 
-async function putConfig({ api, request: { json }, signal, featureLevel, warn }: Call, subject?: string): Promise<object> {
+async function putConfig(
+  { api, request: { json }, signal, featureLevel, warn }: Call,
+  subject?: string,
+): Promise<object> {
   const rejected = unsupported.find((key) => (typeof json[key] === "string" ? json[key] : unlessEmpty(json[key])));
   if (rejected !== undefined) throw new RestError(422, `The setting ${rejected} is not supported.`);
   const level = json.compatibility || json.compatibilityLevel || undefined;
@@ -53,7 +63,13 @@ async function putConfig({ api, request: { json }, signal, featureLevel, warn }:
   const applied = Object.entries(set).flatMap(([key, value]) => (value === undefined ? [] : key));
   const known = new Set([...applied, ...unsupported, "compatibilityLevel"]);
   const ignored = Object.keys(json).filter((key) => json[key] && !known.has(key));
-  if (ignored.length > 0) warn(`these settings have no effect: ${ignored.join(", ").replace(/[^\w, ]/g, "?").slice(0, 200)}`);
+  if (ignored.length > 0)
+    warn(
+      `these settings have no effect: ${ignored
+        .join(", ")
+        .replace(/[^\w, ]/g, "?")
+        .slice(0, 200)}`,
+    );
   return set;
 }
 

@@ -122,7 +122,9 @@ export class RegistryIndex {
 
   /** A record names only its id, so the subjects that share a schema must not disagree. */
   mapEntriesOf(id: number): RegistrySettings["protobufMapEntries"] {
-    const chosen = new Set(this.usesOf(id).flatMap(({ subject }) => this.#settings.get(subject)?.protobufMapEntries ?? []));
+    const chosen = new Set(
+      this.usesOf(id).flatMap(({ subject }) => this.#settings.get(subject)?.protobufMapEntries ?? []),
+    );
     return chosen.size > 1 ? undefined : ([...chosen][0] ?? this.settingOf(undefined, "protobufMapEntries"));
   }
 

@@ -52,8 +52,8 @@ test("the guide's script copies all that those clients registered, and is safe t
   for (const line of ["GET /schemas?deleted=true", "GET /config/a%2Fb", "GET /mode"])
     expect((await target(line)).json).toEqual((await source(line)).json);
   await source("POST /subjects/:.dev:o/versions", avro());
-  await expect(run(process.execPath, ["--input-type=module", "-e", script, "script", url, `http://${to}`])).rejects.toThrow(
-    "Varve has no contexts",
-  );
+  await expect(
+    run(process.execPath, ["--input-type=module", "-e", script, "script", url, `http://${to}`]),
+  ).rejects.toThrow("Varve has no contexts");
   expect((await target("GET /mode")).json).toEqual({ mode: "READWRITE" });
 });

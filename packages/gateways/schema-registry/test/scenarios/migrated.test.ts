@@ -12,13 +12,17 @@ async function start(config = {}) {
 }
 
 const { stage, call } = await start();
-const register = async (subject: string, body: object) => (await call(`POST /subjects/${subject}/versions`, body)).status;
+const register = async (subject: string, body: object) =>
+  (await call(`POST /subjects/${subject}/versions`, body)).status;
 const openObject = (properties: object) => ({ schemaType: "JSON", schema: JSON.stringify({ properties }) });
 
 test("the policy LENIENT lets an open object gain a property, until it is deleted", async () => {
   await register("open", openObject({}));
   await call("PUT /config/open", { compatibility: "BACKWARD", compatibilityPolicy: "LENIENT" });
-  expect((await call("GET /config/open")).json).toEqual({ compatibilityLevel: "BACKWARD", compatibilityPolicy: "LENIENT" });
+  expect((await call("GET /config/open")).json).toEqual({
+    compatibilityLevel: "BACKWARD",
+    compatibilityPolicy: "LENIENT",
+  });
   expect(await register("open", openObject({ a: { type: "string" } }))).toBe(200);
   await call("DELETE /config/open");
   expect(await register("open", openObject({ b: { type: "string" } }))).toBe(409);
@@ -47,7 +51,9 @@ test("an imported default that does not fit its type may stay, but no new one ma
 test("a subject may be qualified with the default context", async () => {
   expect((await call("POST /subjects/:.:o/versions", avro())).json).toMatchObject({ subject: "o", version: 1 });
   expect((await call("GET /subjects/:.:o/versions")).json).toEqual([1]);
-  expect(await register("user", { schema: '["Order"]', references: [{ name: "Order", subject: ":.:o", version: 1 }] })).toBe(200);
+  expect(
+    await register("user", { schema: '["Order"]', references: [{ name: "Order", subject: ":.:o", version: 1 }] }),
+  ).toBe(200);
   expect((await call("GET /config/:.:")).json).toEqual({ compatibilityLevel: "BACKWARD" });
 });
 
@@ -65,8 +71,12 @@ test("a schema has the counting of map entries on which its subjects agree", asy
 
 test("below feature level 6 neither setting is stored", async () => {
   const old = await start({ "feature.level.max": 5 });
-  expect((await old.call("PUT /config", { compatibilityPolicy: "LENIENT" })).head).toContain("no effect: compatibilityPolicy");
-  await expect(old.stage.run(old.stage.varve.admin.schemas.setProtobufMapEntries("s", "SKIPPED"))).rejects.toMatchObject({
+  expect((await old.call("PUT /config", { compatibilityPolicy: "LENIENT" })).head).toContain(
+    "no effect: compatibilityPolicy",
+  );
+  await expect(
+    old.stage.run(old.stage.varve.admin.schemas.setProtobufMapEntries("s", "SKIPPED")),
+  ).rejects.toMatchObject({
     code: "UNSUPPORTED_VERSION",
   });
 });

@@ -1,5 +1,6 @@
 // Confluent's and KafkaJS's registry clients against real nodes, with TLS, logins and a kill.
 
+import { Buffer } from "node:buffer";
 import { Agent } from "node:https";
 import { setTimeout as sleep } from "node:timers/promises";
 import { create, createFileRegistry } from "@bufbuild/protobuf";
@@ -7,6 +8,7 @@ import { FileDescriptorProtoSchema, file_google_protobuf_timestamp } from "@bufb
 import confluent from "@confluentinc/schemaregistry";
 import kafkajs from "@kafkajs/confluent-schema-registry";
 import { nodeTcp } from "@varve/runtime/node";
+import { Serde } from "@varve/schemas";
 import { afterAll, describe, expect, test } from "vitest";
 import { startProtocolCluster } from "../../../../../test/support/processes/protocol-cluster.ts";
 import { admin, freeAddresses, SecureCluster } from "../../../../../test/support/security/secure-cluster.ts";
@@ -67,6 +69,30 @@ describe("@confluentinc/schemaregistry, writing through one node and reading thr
       value,
     );
     expect((await reader.getLatestSchemaMetadata("proto-value")).schema).toContain(".Line line = 1;");
+  });
+
+  test("a nested Protobuf message after a map is never taken for another", async () => {
+    const text = (name: string, number = 1) => ({ name, number, label: 1, type: 9 });
+    const nestedType = [
+      { name: "TagsEntry", options: { mapEntry: true }, field: [text("key"), text("value", 2)] },
+      { name: "Paid", field: [text("payer")] },
+      { name: "Refunded", field: [text("payee")] },
+    ];
+    const tags = { name: "tags", number: 1, label: 3, type: 11, typeName: ".Sale.TagsEntry" };
+    const messageType = [{ name: "Sale", field: [tags], nestedType }];
+    const file = create(FileDescriptorProtoSchema, { name: "sale.proto", syntax: "proto3", messageType });
+    const type = createFileRegistry(file, () => undefined).getMessage("Sale.Refunded")!;
+    const serializer = new confluent.ProtobufSerializer(writer, VALUE, { autoRegisterSchemas: true });
+    serializer.registry.add(type);
+    const refund = await serializer.serialize("nested", create(type, { payee: "bob" }));
+    const { schemas } = cluster.varve.admin;
+    const serde = async () => new Serde(await schemas.get({ subject: "nested-value" }));
+    expect((await serde()).decode(refund).error).toContain("ambiguous");
+    await schemas.setProtobufMapEntries("nested-value", "SKIPPED");
+    expect((await serde()).decode(refund)).toMatchObject({ value: { payee: "bob" } });
+    const paid = (await serde()).encoder({ message: "Sale.Paid", testPattern: () => true }).encode({ payer: "al" });
+    const deserializer = new confluent.ProtobufDeserializer(reader, VALUE, {});
+    expect(await deserializer.deserialize("nested", Buffer.from(paid))).toMatchObject({ $typeName: "Sale.Paid" });
   });
 
   test("levels, checks and deletes", async () => {

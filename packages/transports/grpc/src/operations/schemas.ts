@@ -46,7 +46,11 @@ export const schemaOperations: Operations<SchemaServiceApi> = defineOperations<S
       route: "any",
       request: ["id"],
       result: {
-        decode: ({ definition, protobufMapEntries, ...rest }) => ({ ...rest, ...toDefinition(definition), ...toCounting(protobufMapEntries) }),
+        decode: ({ definition, protobufMapEntries, ...rest }) => ({
+          ...rest,
+          ...toDefinition(definition),
+          ...toCounting(protobufMapEntries),
+        }),
         encode: (schema) => ({ ...schema, definition: schema }),
       },
     },
@@ -57,8 +61,16 @@ export const schemaOperations: Operations<SchemaServiceApi> = defineOperations<S
         encode: withVersionNumber,
       },
       result: {
-        decode: ({ schema, dependencies, protobufMapEntries }) => ({ ...toVersioned(schema), dependencies, ...toCounting(protobufMapEntries) }),
-        encode: (schema) => ({ schema: fromVersioned(schema), dependencies: schema.dependencies, protobufMapEntries: schema.protobufMapEntries }),
+        decode: ({ schema, dependencies, protobufMapEntries }) => ({
+          ...toVersioned(schema),
+          dependencies,
+          ...toCounting(protobufMapEntries),
+        }),
+        encode: (schema) => ({
+          schema: fromVersioned(schema),
+          dependencies: schema.dependencies,
+          protobufMapEntries: schema.protobufMapEntries,
+        }),
       },
     },
     getHighestId: { route: "any", request: [], result: "id" },
