@@ -270,6 +270,7 @@ ${header}
 | A message or chunk as sent; a command or a message's metadata | ${size(pulsar.pulsarMessageBytesMax)}; ${size(pulsar.pulsarHeadBytesMax)} | Connection closed |
 | A message or batch after decompression | ${size(pulsar.pulsarBatchBytesMax)}, or the topic's lower \`max.message.bytes\` | \`NotAllowedError\` |
 | Properties of a message; characters of a producer's, consumer's or subscription's name | ${count(pulsar.pulsarPropertiesMax)}; ${pulsar.pulsarNameLengthMax} | \`NotAllowedError\` |
+| Characters of a topic's name | ${count(pulsar.pulsarTopicNameLengthMax)} | \`InvalidTopicName\` |
 | Producers of a connection, and its consumers | ${count(pulsar.pulsarEndpointsMax)} each. Each counts as a subscription of ${size(pulsar.pulsarEndpointBytes)}. | \`NotAllowedError\` |
 | Unconfirmed sends of a connection; its unfinished requests | ${size(pulsar.pulsarSendBytesMax)}; ${pulsar.pulsarRequestsMax} | The connection is paused |
 | Unconfirmed sends of a node † | ${size(pulsar.pulsarNodeSendBytesMax)} | The producer reconnects and sends again |

@@ -31,6 +31,8 @@ test.each<[unknown, string, unknown]>([
   ["int", " +007.0 ", 7],
   ["long", "9007199254740993", 9007199254740993n],
   ["double", ".5", 0.5],
+  ["double", "\u2212\uff11.5", -1.5],
+  ["double", "-inf", Number.NEGATIVE_INFINITY],
   ["boolean", "TRUE", true],
   ["boolean", "f", false],
   [{ type: "array", items: "int" }, "[1, 2]", [1, 2]],
@@ -57,11 +59,19 @@ test.each([
 });
 
 test.each([
+  ["double", "1.200", "--decimal-comma"],
   [date, "46085", "spreadsheets count from 1900"],
   [timestamp, "1772618400", "may not be in the field's unit"],
   [timestamp, "1772618400000000", "may not be in the field's unit"],
 ])("a number for %j gets a warning: %s", (type, cell, message) => {
   expect(avro(type, cell).warnings).toEqual([expect.stringContaining(message)]);
+});
+
+test("a decimal comma is read on request, and then a point only separates thousands", () => {
+  const converter = new CellConverter({ kinds: ["number"], empty: undefined }, new Warnings(), true);
+  const cells = ["1.234,5", "1\u00a0234", "-0,25", "1.200"];
+  expect(cells.map((cell) => converter.whole(cell, "the value", 1))).toEqual(["1234.5", "1234", "-0.25", "1200"]);
+  expect(() => converter.whole("1.5", "the value", 1)).toThrow('got "1.5"');
 });
 
 test("JSON Schema types are found through references and combinators, and columns by a loose name", () => {

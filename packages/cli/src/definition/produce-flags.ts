@@ -33,6 +33,7 @@ export const produceFlags = {
   columns: { kind: "text", value: "name,…", about: "The column names of CSV that has no header" },
   delimiter: { kind: "text", value: "text", about: "The CSV delimiter; comma, semicolon, tab and pipe are detected" },
   "literal-quotes": { kind: "switch", about: "Read quotes in CSV as ordinary text, as tab-separated files often need" },
+  "decimal-comma": { kind: "switch", about: "With a schema, read numbers in CSV as in 1.234,5" },
   key: { kind: "text", short: "k", value: "key", about: "The key of every record" },
   "key-separator": {
     kind: "text",

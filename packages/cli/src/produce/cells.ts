@@ -5,11 +5,12 @@ import type { CellKind, CellType, TimeKind } from "@varve/schemas";
 import { InputError } from "./input-record.ts";
 import type { Warnings } from "./warnings.ts";
 
+const numberExpectation = "a number such as 1234.5, or with --decimal-comma 1.234,5";
 const expectations: Record<Exclude<CellKind, "text">, string> = {
   boolean: "true or false",
   integer: "an integer without separators",
-  number: "a number with a decimal point and no other separator",
-  digits: "a number with a decimal point and no other separator",
+  number: numberExpectation,
+  digits: numberExpectation,
   date: "a date such as 2026-05-01",
   time: "a time such as 12:00:00",
   timestamp: "a time with its zone, such as 2026-05-01 12:00:00Z",
@@ -29,10 +30,14 @@ const [plausibleSecondsMin, plausibleSecondsMax] = [1e8, 1e10];
 export class CellConverter {
   readonly #type: CellType;
   readonly #warnings: Warnings;
+  readonly #hasDecimalComma: boolean;
+  /** A number has shown that points are decimal points in this input. */
+  #hasDecimalPoint = false;
   #header: readonly string[] | undefined;
   #fieldNames: readonly string[] = [];
 
-  constructor(type: CellType, warnings: Warnings) {
+  constructor(type: CellType, warnings: Warnings, hasDecimalComma = false) {
+    this.#hasDecimalComma = hasDecimalComma;
     this.#type = type;
     this.#warnings = warnings;
   }
@@ -93,16 +98,17 @@ export class CellConverter {
   }
 
   #as(kind: keyof typeof expectations, type: CellType, text: string, line: number): string | undefined {
+    const number = this.#plainNumber(text);
     switch (kind) {
       case "boolean":
         return /^(true|t|yes|y|1)$/i.test(text) ? "true" : /^(false|f|no|n|0)$/i.test(text) ? "false" : undefined;
       case "integer":
         // Data frames write 7.0 in a column that has gaps. But 7.000 may be seven thousand.
-        return /^[+-]?\d+(\.(0|00|0{4,}))?$/.test(text) ? numberOf(text.split(".")[0]!) : undefined;
+        return /^[+-]?\d+(\.(0|00|0{4,}))?$/.test(number) ? numberOf(number.split(".")[0]!) : undefined;
       case "number":
-        return numberOf(text);
+        return this.#fraction(number, line);
       case "digits": {
-        const digits = /^(NaN|-?Infinity)$/.test(text) ? text : numberOf(text);
+        const digits = /^(nan|-?inf(inity)?)$/i.test(text) ? text.replace(/nan/i, "NaN").replace(/inf.*/i, "Infinity") : this.#fraction(number, line);
         return digits && JSON.stringify(digits);
       }
       case "json":
@@ -112,6 +118,26 @@ export class CellConverter {
       default:
         return /^-?\d+$/.test(text) ? this.#storedTime(kind, type, text, line) : isoTime(kind, text);
     }
+  }
+
+  /** With ASCII signs and digits, and a decimal point. Empty if the text has a point that --decimal-comma rules out. */
+  #plainNumber(text: string): string {
+    const ascii = text.replace(/[\uff0b-\uff19]/g, (wide) => wide.normalize("NFKC")).replace("\u2212", "-");
+    if (!this.#hasDecimalComma) return ascii;
+    const isGrouped = /^[+-]?[1-9]\d{0,2}([.\s]\d{3})+(,|$)/.test(ascii);
+    const plain = isGrouped ? ascii.replace(/^[^,]*/, (whole) => whole.replace(/[.\s]/g, "")) : ascii;
+    return plain.includes(".") ? "" : plain.replace(",", ".");
+  }
+
+  #fraction(number: string, line: number): string | undefined {
+    if (!this.#hasDecimalComma && !this.#hasDecimalPoint && number.includes(".")) {
+      if (/^[+-]?[1-9]\d{0,2}\.\d{3}$/.test(number)) this.#warnings.add("thousandsPoint", line);
+      else {
+        this.#hasDecimalPoint = true;
+        this.#warnings.withdraw("thousandsPoint");
+      }
+    }
+    return numberOf(number);
   }
 
   #storedTime(kind: TimeKind, { unitsPerSecond }: CellType, text: string, line: number): string | undefined {

@@ -19,6 +19,7 @@ const formatsOfFlag: readonly (readonly [keyof ProduceFlags, readonly ProduceFla
   ["columns", ["csv"]],
   ["delimiter", ["csv"]],
   ["literal-quotes", ["csv"]],
+  ["decimal-comma", ["csv"]],
   ["encoding", ["text", "csv", "json", "json-value", "json-envelope"]],
 ];
 
@@ -40,6 +41,8 @@ export function readerFor(
   const separator = flags["key-separator"] === undefined ? undefined : separatorBytes(flags["key-separator"]);
   if (separator !== undefined && input === "csv")
     throw new UsageError(["-i csv takes --key-column and --delimiter, not --key-separator"]);
+  if (flags["decimal-comma"] && (flags["value-schema"] ?? flags["key-schema"]) === undefined)
+    throw new UsageError(["--decimal-comma needs --value-schema or --key-schema; without one, cells stay text"]);
   if (flags.delimiter === "") throw new UsageError(["--delimiter is empty"]);
   const encoding = flags.encoding === undefined ? undefined : parseEncoding(flags.encoding);
 

@@ -82,5 +82,5 @@ async function loadEncoder(
     import("@varve/schemas"),
     import("./cells.ts"),
   ]);
-  return { encoder, converter: new CellConverter(cellTypeOf(parseSchema(schema), message), warnings) };
+  return { encoder, converter: new CellConverter(cellTypeOf(parseSchema(schema), message), warnings, flags["decimal-comma"]) };
 }

@@ -21,6 +21,8 @@ const messages = {
   swallowedRows:
     "a quoted cell spans lines that look like rows, and they are stored as one record; --literal-quotes reads quotes as text",
   repeatedHeader: "a repetition of the header is skipped",
+  thousandsPoint:
+    "a number such as 1.200 is read with a decimal point; if the point separates thousands, --decimal-comma reads it so",
   numericDate:
     "a number in a date column is stored as days since 1970, but spreadsheets count from 1900; write dates as 2026-05-01",
   numericTime: "a number in a time column is stored in the field's unit since midnight; write times as 12:00:00",
@@ -51,6 +53,11 @@ export class Warnings {
     const seen = this.#seen.get(kind);
     if (seen === undefined) this.#seen.set(kind, { firstLine: line, count: 1 });
     else seen.count += 1;
+  }
+
+  /** Later input has removed the doubt. */
+  withdraw(kind: Kind): void {
+    this.#seen.delete(kind);
   }
 
   /** Whether a warning suggests other flags, and so invites a second run. */
