@@ -108,7 +108,9 @@ export class CellConverter {
       case "number":
         return this.#fraction(number, line);
       case "digits": {
-        const digits = /^(nan|-?inf(inity)?)$/i.test(text) ? text.replace(/nan/i, "NaN").replace(/inf.*/i, "Infinity") : this.#fraction(number, line);
+        const digits = /^(nan|-?inf(inity)?)$/i.test(text)
+          ? text.replace(/nan/i, "NaN").replace(/inf.*/i, "Infinity")
+          : this.#fraction(number, line);
         return digits && JSON.stringify(digits);
       }
       case "json":

@@ -82,5 +82,8 @@ async function loadEncoder(
     import("@varve/schemas"),
     import("./cells.ts"),
   ]);
-  return { encoder, converter: new CellConverter(cellTypeOf(parseSchema(schema), message), warnings, flags["decimal-comma"]) };
+  return {
+    encoder,
+    converter: new CellConverter(cellTypeOf(parseSchema(schema), message), warnings, flags["decimal-comma"]),
+  };
 }
