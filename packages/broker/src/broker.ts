@@ -26,6 +26,7 @@ import { logPositions } from "./handlers/log-positions.ts";
 import { logSizes } from "./handlers/log-sizes.ts";
 import { producerState } from "./handlers/producer-state.ts";
 import { readIntactBatches } from "./handlers/read-intact-batches.ts";
+import { verifyLog } from "./handlers/verify-log.ts";
 import { corruptionFindings, corruptLogs } from "./health/corruption-findings.ts";
 import { diskFindings } from "./health/disk-findings.ts";
 import { HealthSources } from "./health/health-sources.ts";
@@ -333,6 +334,7 @@ export function createBroker(
     logSizes: (ids) => logSizes(context, ids),
     producerState: (query) => producerState(context, query),
     readIntactBatches: (query) => readIntactBatches(logs, query),
+    verifyLog: (query) => verifyLog(context, query),
     logPositions: (queries) => logPositions(logs, clock, incarnation, queries),
     async drain(graceMs) {
       await drain(draining, graceMs);

@@ -62,7 +62,7 @@ export interface BrokerContext {
   /** When a client that names its rack last fetched, by the monotonic clock. */
   readonly rackReaders: { lastFetchMs: number };
   /** Undefined on a single node. */
-  readonly repairs: Pick<Repairs, "failureOf" | "isExpected"> | undefined;
+  readonly repairs: Pick<Repairs, "failureOf" | "isExpected" | "isLost"> | undefined;
   readonly tiering: Tiering;
   readonly restores: RestoreApi;
   readonly health: HealthSources;

@@ -27,6 +27,8 @@ import type {
   ScheduleStore,
   SecurityStore,
   TransactionPeerApi,
+  VerifiedRange,
+  VerifyLogQuery,
 } from "@varve/api";
 import type { HighWatermarkCheckpoint } from "@varve/log";
 import type { MetadataImage } from "@varve/metadata";
@@ -85,6 +87,8 @@ export interface Broker {
   logBounds(ids: readonly PartitionId[]): readonly LogBounds[];
   /** `NodeApi.logSizes`. */
   logSizes(ids: readonly PartitionId[]): Promise<LogSizes>;
+  /** `NodeApi.verifyLog`. */
+  verifyLog(query: VerifyLogQuery): Promise<VerifiedRange>;
   /** `NodeApi.readIntactBatches`. */
   readIntactBatches(query: IntactBatchesQuery): Promise<IntactCopies>;
   /** `NodeApi.producerState`. */

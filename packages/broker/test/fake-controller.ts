@@ -111,6 +111,8 @@ export class FakeController {
         logBounds: unplayed,
         producerState: unplayed,
         readIntactBatches: unplayed,
+        verifyLog: unplayed,
+        locateNode: unplayed,
         logSizes: unplayed,
         logPositions: unplayed,
         healthFindings: unplayed,

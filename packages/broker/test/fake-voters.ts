@@ -122,6 +122,8 @@ export function connectTo(voters: readonly FakeVoter[]): ConnectPeer {
       logBounds: unplayed,
       producerState: unplayed,
       readIntactBatches: unplayed,
+      verifyLog: unplayed,
+      locateNode: unplayed,
       logSizes: unplayed,
       logPositions: unplayed,
       healthFindings: unplayed,

@@ -33,6 +33,7 @@ import { LogSurveys } from "./log-survey.ts";
 import { MetadataFollowers } from "./metadata-followers.ts";
 import type { Leadership, MetadataLog } from "./metadata-log.ts";
 import type { Quorum } from "./quorum/quorum.ts";
+import { ShrinkVerifier } from "./shrink-verifier.ts";
 import { SilentLeaders } from "./silent-leaders.ts";
 import { Snapshots } from "./snapshots.ts";
 import { StateMachine } from "./state-machine.ts";
@@ -129,6 +130,7 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
       if (entry === undefined) followers.replaced();
       else followers.committed(entry);
       balancer.follow();
+      shrinks.follow();
       tasks.follow(committed);
       publishVoters();
       if (hasStarted) snapshots.maybeSnapshot();
@@ -145,6 +147,7 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
         silentLeaders.stop();
       }
       balancer.setActive(leadership.kind === "leader" && closing === undefined);
+      shrinks.setActive(leadership.kind === "leader" && closing === undefined);
       if (leadership.kind === "stopped") {
         options.onStorageFailure(leadership.error);
         identified.reject(leadership.error);
@@ -174,6 +177,7 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
     ports.metrics,
     options.balancing ?? defaults(balanceConfigTable),
   );
+  const shrinks: ShrinkVerifier = new ShrinkVerifier({ clock, logger, connect, loop, image: () => state.committed });
   const assignClusterId = (): void => {
     const clusterId = options.clusterId ?? freshUuid(entropy);
     // If this node loses leadership first, the next leader assigns the id.
@@ -212,6 +216,7 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
     tasks.stop();
     upgrade.stop();
     balancer.setActive(false);
+    shrinks.setActive(false);
     silentLeaders.stop();
     followers.close();
     await loop.close();
@@ -222,7 +227,7 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
   const api = controllerApi(loop, tasks.sessions, upgrade, { clock, entropy }, options.defaults, log, surveys);
 
   return {
-    api: { ...silentLeaders.observing(api), ...balancer.api },
+    api: { ...shrinks.observing(silentLeaders.observing(api)), ...balancer.api },
     get image() {
       return state.committed;
     },

@@ -4,7 +4,7 @@
 import type { BrokerHeartbeat, ConnectPeer, ControllerApi } from "@varve/api";
 import type { BrokerImage, MetadataImage } from "@varve/metadata";
 import { ClusterError, InvariantError, type NodeId } from "@varve/model";
-import { type Counter, type Ports, SilenceDetector, type Timer, tickWhileAwake } from "@varve/runtime";
+import { type Counter, PauseHistory, type Ports, SilenceDetector, type Timer, tickWhileAwake } from "@varve/runtime";
 import { deposeSilentLeader } from "./decide/depose-silent-leader.ts";
 import type { DecisionLoop } from "./decision-loop.ts";
 
@@ -41,6 +41,8 @@ export class SilentLeaders {
   readonly #options: SilentLeadersOptions;
   readonly #timeoutMs: number;
   readonly #moves: Counter;
+  /** Outlives the suspects, so that one false alarm protects every leader. */
+  readonly #pauses: PauseHistory;
   /** The latest report of each broker that suspects another. */
   readonly #reports = new Map<NodeId, Report>();
   readonly #suspects = new Map<NodeId, Suspect>();
@@ -59,6 +61,7 @@ export class SilentLeaders {
     this.#ports = ports;
     this.#options = options;
     this.#timeoutMs = options.connect === undefined ? 0 : (options.silenceTimeoutMs ?? 0);
+    this.#pauses = new PauseHistory(ports.clock, this.#timeoutMs);
     this.#moves = ports.metrics.counter({
       name: "varve_controller_silent_leader_moves_total",
       help: "Leaderships taken from a silent broker ahead of its fencing.",
@@ -132,6 +135,7 @@ export class SilentLeaders {
       clock: this.#ports.clock,
       timeoutMs: this.#timeoutMs,
       timeoutMsMax: this.#options.sessionTimeoutMs,
+      pauses: this.#pauses,
       probe: () => connection.node.describeNode(closing.signal),
     });
     const suspect = { epoch, detector, closing, deposeAtMs: 0 };
@@ -140,6 +144,7 @@ export class SilentLeaders {
   }
 
   #forget(id: NodeId): void {
+    this.#suspects.get(id)?.detector.close();
     this.#suspects.get(id)?.closing.abort(new ClusterError("NETWORK_EXCEPTION", `broker ${id} is no longer suspected`));
     this.#suspects.delete(id);
   }

@@ -111,8 +111,10 @@ test("a new reassignment replaces the current one, and targeting the original re
   ]);
 });
 
-test("shrinking or reordering replicas completes at once", () => {
-  expect(partitionStates(reassign(wide, 2, 3))).toEqual([{ replicas: [2, 3], leader: 2, leaderEpoch: 1, isr: [2, 3] }]);
+test("reordering replicas completes at once, but dropping one waits for a verification", () => {
+  expect(partitionStates(reassign(wide, 2, 3))).toEqual([
+    { replicas: [1, 2, 3], leader: 1, leaderEpoch: 0, isr: [1, 2, 3], target: [2, 3] },
+  ]);
   expect(partitionStates(reassign(wide, 3, 2, 1))).toEqual([
     { replicas: [3, 2, 1], leader: 1, leaderEpoch: 0, isr: [1, 2, 3] },
   ]);

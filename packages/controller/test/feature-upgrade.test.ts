@@ -41,6 +41,8 @@ function withPeers(
             describeNode: () => describeNode(nodeId),
             logBounds: async () => [],
             producerState: async ({ offset }) => ({ offset }),
+            verifyLog: async ({ fromOffset }) => ({ nextOffset: fromOffset, logEnd: fromOffset }),
+            locateNode: async () => [],
             readIntactBatches: async ({ fromOffset }) => ({
               copies: [],
               cleanedOffset: fromOffset,

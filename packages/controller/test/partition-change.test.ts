@@ -207,6 +207,19 @@ test("a reassignment adds the new replicas, and drops the old ones once all new 
   expect(done).not.toHaveProperty("addingReplicas");
 });
 
+test("a move ends while a replica that stays is down, unless min ISR needs the one that leaves", () => {
+  const copied = { change: { inSyncReplicas: [1, 2, 4] }, down: [3] };
+  expect(line(after(after(parsed("1* 2+ 3 @7"), moving([1, 2, 3, 4], [4, 2, 3], [4]))!, copied)!)).toBe("4* 2+ 3 @8");
+  const alone = after(parsed("1* 2 3 @7"), moving([1, 2, 3, 4], [4, 2, 3], [4]))!;
+  expect(line(after(alone, { change: { inSyncReplicas: [1, 4] }, down: [2, 3] })!)).toBe("1* 2 3 4+ @7 > 4 2 3");
+});
+
+test("a move that only drops replicas ends once it is verified, and all that stay are in sync", () => {
+  const begun = after(parsed("1* 2+ 3+ @7"), moving([1, 2, 3], [2, 3], []))!;
+  expect(line(after(begun, { change: { isVerified: true } })!)).toBe("2* 3+ @8");
+  expect(line(after(begun, { change: { isVerified: true }, down: [3] })!)).toBe("1* 2+ 3 @7 > 2 3");
+});
+
 test("a replica with a lost log is elected last until it rejoins the ISR", () => {
   const lost = after(parsed("1* 2 3 @7"), { min: 1, change: { restarted: 1, lossy: 1, isLogLost: true } })!;
   expect([line(lost), lost.lostReplicas]).toEqual(["1 2 3 @8", [1]]);

@@ -17,6 +17,7 @@ import { parseCron } from "./cron/cron.ts";
 import type { ExitReason } from "./exit-codes.ts";
 import { reportedFeatureLevels, watchFeatureLevel } from "./feature-level.ts";
 import { Gateways, type ServeGateway } from "./gateways.ts";
+import { DuplicateSearch } from "./lifecycle/duplicate-id.ts";
 import { NodeStatus } from "./lifecycle/node-status.ts";
 import { leaveCluster } from "./lifecycle/shutdown.ts";
 import { followLogLevel } from "./log-level.ts";
@@ -96,6 +97,7 @@ class Components {
 /**
  * Resolves once the server is serving. Waits for free disk space and, in a cluster, for a quorum.
  * @throws {DataDirectoryError} if the directory belongs to another process, node or cluster.
+ * @throws {ConfigError} if another process runs with this node's id.
  * @throws {CorruptionError} if stored data is corrupt.
  * @throws {Error} if an address is in use; the signal's reason.
  */
@@ -166,6 +168,10 @@ async function start(
           }),
           closeComponent,
         );
+  const duplicates =
+    peers && components.add(new DuplicateSearch({ clock, identity, voters, connect: peers.connect }), closeComponent);
+  await duplicates?.start();
+  const joining = duplicates === undefined ? signal : AbortSignal.any([signal, duplicates.found]);
   let broker: Broker | undefined;
   const replicas = () => broker?.partitions() ?? [];
   const checkpoint =
@@ -228,7 +234,7 @@ async function start(
   const clusterListener =
     peers && components.add(await listenForPeers(config, ports, identity, relay, api), (listener) => listener.close(0));
   status.waitsFor(quorumWait);
-  await metadataSource?.whenReady(signal);
+  await metadataSource?.whenReady(joining);
   const known = controller?.image.clusterId;
   if (known !== undefined && known !== clusterId) throw foreignMetadata(clusterId, known);
   if (metadataSource !== undefined) probes.admitScrapes();
@@ -264,8 +270,10 @@ async function start(
   const clusterAddress = config["advertised.cluster.listener"] || (clusterListener?.address ?? "");
   const advertised = advertisedAddresses(config, { addresses, kafkaAddresses }, clusterAddress, logger);
   status.waitsFor(() => (cluster.hasQuorumLeader() ? "registration with the active controller" : quorumWait));
+  await duplicates?.whenSearched();
   // Registration needs the bound addresses. Requests are rejected until the broker has started.
-  await broker?.start(advertised, signal);
+  await broker?.start(advertised, joining);
+  duplicates?.close();
   probes.admitScrapes();
   const node = { logs, broker, controller, quorum, connect: peers?.connect };
   components.add(status, closeComponent).join({ ...node, hasLocalMetadata: metadataSource !== undefined });

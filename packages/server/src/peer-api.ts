@@ -4,6 +4,7 @@ import type { ControllerApi, LinkPeerApi, NodeDescription, PeerApi } from "@varv
 import type { Broker } from "@varve/broker";
 import type { Controller, Quorum } from "@varve/controller";
 import { ClusterError } from "@varve/model";
+import { addressesOf } from "./lifecycle/duplicate-id.ts";
 import type { FiguresApi } from "./monitoring/node-figures.ts";
 
 export interface NodeRoles {
@@ -28,6 +29,8 @@ export function peerApi(
       logSizes: async (ids) => requireRole(broker, "broker").logSizes(ids),
       producerState: async (query) => requireRole(broker, "broker").producerState(query),
       readIntactBatches: async (query) => requireRole(broker, "broker").readIntactBatches(query),
+      verifyLog: async (query) => requireRole(broker, "broker").verifyLog(query),
+      locateNode: async (nodeId) => addressesOf((controller ?? broker!).image, nodeId),
       logPositions: async (queries) => requireRole(broker, "broker").logPositions(queries),
       get catalog() {
         return requireRole(broker, "broker").catalogPeerApi;

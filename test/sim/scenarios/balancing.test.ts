@@ -20,7 +20,7 @@ import {
 import { type SmallCluster, settings } from "./small-world.ts";
 import { sendAll, start, stop } from "./steps.ts";
 
-test("a balance survives the controller's death, waits for it, and ends even", () =>
+test("a balance survives the controller's death, waits for a target that is down, and ends even", () =>
   inGrowingCluster(1, async (cluster) => {
     const { world, varve, servers } = cluster;
     const { balancing } = varve.admin;
@@ -40,15 +40,16 @@ test("a balance survives the controller's death, waits for it, and ends even", (
     const controller = servers.find(({ view }) => view?.controller?.isActive)!;
     controller.kill("power");
     await untilStatus(cluster, () => controller.isUp);
-    await stop(cluster, controller);
-    await untilStatus(cluster, ({ obstacles }) => obstacles.includes(`broker ${controller.nodeId} is down`));
+    const target = cluster.joiners[0]!;
+    await stop(cluster, target);
+    await untilStatus(cluster, ({ obstacles }) => obstacles.includes(`broker ${target.nodeId} is down`));
     await world.run(balancing.setThrottle(0), 60_000);
     await world.runFor(70_000);
     expect(await findings(cluster)).toMatchObject([
-      { kind: "balance-stalled", what: expect.stringContaining(`broker ${controller.nodeId} is down`) },
+      { kind: "balance-stalled", what: expect.stringContaining(`broker ${target.nodeId} is down`) },
     ]);
 
-    await start(cluster, controller);
+    await start(cluster, target);
     expect(await untilDone(cluster)).toMatchObject({ planId: 1, movesDone: 36, movesTotal: 36 });
     await world.runFor(2_000);
     expect(await world.run(balancing.balance())).toMatchObject({ planId: 2, moves: 0, leaderChanges: 0 });

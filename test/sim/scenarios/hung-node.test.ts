@@ -147,6 +147,25 @@ test("repeated pauses above the timeout stop changing the ISR, until they have c
     await expectQuickFailover(cluster, bystander);
   }));
 
+test.each([
+  ["three nodes", threeNodes],
+  ["six nodes", withBrokers],
+])("after one false alarm, leaders stay put while %s pause in turn", (_, shape) =>
+  inHangCluster({ shape }, async ({ servers, observer, writeFor }) => {
+    const epochs = () => [...observer.topic("t")!.partitions.values()].map(({ leaderEpoch }) => leaderEpoch);
+    servers[0]!.node.pause(1_800);
+    // Long enough for its leaderships to return.
+    await writeFor(12_000);
+    const before = epochs();
+    for (const [at, { node }] of [...servers, ...servers].reverse().entries()) {
+      const pauseMs = 1_200 + 400 * (at % 3);
+      node.pause(pauseMs);
+      expect(Math.max(...(await writeFor(pauseMs + 700)))).toBeLessThan(pauseMs + 500);
+    }
+    expect(epochs()).toEqual(before);
+  }),
+);
+
 test.each(["another broker", "the active controller"])("a broken link to %s does not depose a leader", (peer) =>
   inHangCluster({}, async ({ world, servers, observer, bystander, partitions, logged }) => {
     const leaders = () => partitions().map(({ leader }) => leader);

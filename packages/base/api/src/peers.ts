@@ -140,6 +140,17 @@ export interface IntactCopies {
   readonly targetOffset: Offset;
 }
 
+export interface VerifyLogQuery {
+  readonly id: PartitionId;
+  readonly fromOffset: Offset;
+}
+
+export interface VerifiedRange {
+  /** Below this offset, no other replica has an intact batch that this one lacks. */
+  readonly nextOffset: Offset;
+  readonly logEnd: number;
+}
+
 /** Of each kind in one `BrokerSample`. */
 export const sampledBacklogsMax = 500;
 
@@ -176,6 +187,13 @@ export interface NodeApi {
   producerState(query: ProducerStateQuery, signal: AbortSignal): Promise<ReplicaStart>;
   /** Served by a replica in any role, committed or not. An older release rejects the call. */
   readIntactBatches(query: IntactBatchesQuery, signal: AbortSignal): Promise<IntactCopies>;
+  /**
+   * Checks the next few MiB of a replica on its disk. Rejects with KAFKA_STORAGE_ERROR at a corrupt
+   * range that another replica may have, and starts its repair. An older release rejects the call.
+   */
+  verifyLog(query: VerifyLogQuery, signal: AbortSignal): Promise<VerifiedRange>;
+  /** The cluster addresses that the metadata has for a node. An older release rejects the call. */
+  locateNode(nodeId: NodeId, signal: AbortSignal): Promise<readonly string[]>;
   /** The broker's own findings. An older release rejects the call. */
   healthFindings(signal: AbortSignal): Promise<readonly HealthFinding[]>;
   /** This and `brokerSample` are served from `featureLevels.nodeFigures`. */

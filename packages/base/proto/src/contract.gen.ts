@@ -2528,6 +2528,34 @@ export interface LeaderMessage {
   entries: readonly LeaderEntry[];
 }
 
+/**
+ * From a starting node, which checks that no other process runs with its id.
+ */
+export interface LocateNodeRequestInput {
+  nodeId?: number | undefined;
+}
+
+/**
+ * From a starting node, which checks that no other process runs with its id.
+ */
+export interface LocateNodeRequest {
+  nodeId: number;
+}
+
+export interface LocateNodeResponseInput {
+  /**
+   * The node's cluster listener, as a controller and as a broker.
+   */
+  addresses?: readonly string[] | undefined;
+}
+
+export interface LocateNodeResponse {
+  /**
+   * The node's cluster listener, as a controller and as a broker.
+   */
+  addresses: readonly string[];
+}
+
 export interface LogBoundsPartitionInput {
   topicId?: Uint8Array | undefined;
   partition?: number | undefined;
@@ -3303,6 +3331,40 @@ export interface ReportDamageResponse {
    * One for each replica, in order.
    */
   results: readonly DamageResult[];
+}
+
+/**
+ * From the active controller to a replica that stays when a reassignment drops others.
+ */
+export interface VerifyLogRequestInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  fromOffset?: number | undefined;
+}
+
+/**
+ * From the active controller to a replica that stays when a reassignment drops others.
+ */
+export interface VerifyLogRequest {
+  topicId: Uint8Array;
+  partition: number;
+  fromOffset: number;
+}
+
+export interface VerifyLogResponseInput {
+  /**
+   * Below this offset, no other replica has an intact batch that this one lacks.
+   */
+  nextOffset?: number | undefined;
+  logEnd?: number | undefined;
+}
+
+export interface VerifyLogResponse {
+  /**
+   * Below this offset, no other replica has an intact batch that this one lacks.
+   */
+  nextOffset: number;
+  logEnd: number;
 }
 
 export interface ConnectionDescriptionInput {

@@ -13947,6 +13947,324 @@ return d;
 };
 return ReadIntactBatchesResponse;
 })();
+v1.VerifyLogRequest = (function() {
+function VerifyLogRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+VerifyLogRequest.prototype.topicId = $util.newBuffer([]);
+VerifyLogRequest.prototype.partition = 0;
+VerifyLogRequest.prototype.fromOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+VerifyLogRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.fromOffset != null && Object.hasOwnProperty.call(m, "fromOffset"))
+w.uint32(24).int64(m.fromOffset);
+return w;
+};
+VerifyLogRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.VerifyLogRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.fromOffset = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+VerifyLogRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.fromOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.fromOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.fromOffset != null && Object.hasOwnProperty.call(m, "fromOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.fromOffset = typeof m.fromOffset === "number" ? BigInt(m.fromOffset) : $util.Long.fromBits(m.fromOffset.low >>> 0, m.fromOffset.high >>> 0, false).toBigInt();
+else if (typeof m.fromOffset === "number")
+d.fromOffset = o.longs === String ? String(m.fromOffset) : m.fromOffset;
+else
+d.fromOffset = o.longs === String ? $util.Long.prototype.toString.call(m.fromOffset) : o.longs === Number ? new $util.LongBits(m.fromOffset.low >>> 0, m.fromOffset.high >>> 0).toNumber() : m.fromOffset;
+}
+return d;
+};
+return VerifyLogRequest;
+})();
+v1.VerifyLogResponse = (function() {
+function VerifyLogResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+VerifyLogResponse.prototype.nextOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+VerifyLogResponse.prototype.logEnd = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+VerifyLogResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.nextOffset != null && Object.hasOwnProperty.call(m, "nextOffset"))
+w.uint32(8).int64(m.nextOffset);
+if (m.logEnd != null && Object.hasOwnProperty.call(m, "logEnd"))
+w.uint32(16).int64(m.logEnd);
+return w;
+};
+VerifyLogResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.VerifyLogResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.nextOffset = r.int64();
+break;
+}
+case 2: {
+m.logEnd = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+VerifyLogResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.nextOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.nextOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.logEnd = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.logEnd = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.nextOffset != null && Object.hasOwnProperty.call(m, "nextOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.nextOffset = typeof m.nextOffset === "number" ? BigInt(m.nextOffset) : $util.Long.fromBits(m.nextOffset.low >>> 0, m.nextOffset.high >>> 0, false).toBigInt();
+else if (typeof m.nextOffset === "number")
+d.nextOffset = o.longs === String ? String(m.nextOffset) : m.nextOffset;
+else
+d.nextOffset = o.longs === String ? $util.Long.prototype.toString.call(m.nextOffset) : o.longs === Number ? new $util.LongBits(m.nextOffset.low >>> 0, m.nextOffset.high >>> 0).toNumber() : m.nextOffset;
+}
+if (m.logEnd != null && Object.hasOwnProperty.call(m, "logEnd")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.logEnd = typeof m.logEnd === "number" ? BigInt(m.logEnd) : $util.Long.fromBits(m.logEnd.low >>> 0, m.logEnd.high >>> 0, false).toBigInt();
+else if (typeof m.logEnd === "number")
+d.logEnd = o.longs === String ? String(m.logEnd) : m.logEnd;
+else
+d.logEnd = o.longs === String ? $util.Long.prototype.toString.call(m.logEnd) : o.longs === Number ? new $util.LongBits(m.logEnd.low >>> 0, m.logEnd.high >>> 0).toNumber() : m.logEnd;
+}
+return d;
+};
+return VerifyLogResponse;
+})();
+v1.LocateNodeRequest = (function() {
+function LocateNodeRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+LocateNodeRequest.prototype.nodeId = 0;
+LocateNodeRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId"))
+w.uint32(8).int32(m.nodeId);
+return w;
+};
+LocateNodeRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LocateNodeRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.nodeId = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+LocateNodeRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.nodeId = 0;
+}
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId")) {
+d.nodeId = m.nodeId;
+}
+return d;
+};
+return LocateNodeRequest;
+})();
+v1.LocateNodeResponse = (function() {
+function LocateNodeResponse(p) {
+this.addresses = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+LocateNodeResponse.prototype.addresses = $util.emptyArray;
+LocateNodeResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.addresses != null && m.addresses.length) {
+for (var i = 0; i < m.addresses.length; ++i)
+w.uint32(10).string(m.addresses[i]);
+}
+return w;
+};
+LocateNodeResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LocateNodeResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.addresses && m.addresses.length))
+m.addresses = [];
+m.addresses.push(r.string());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+LocateNodeResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.addresses = [];
+}
+if (m.addresses && m.addresses.length) {
+d.addresses = [];
+for (var j = 0; j < m.addresses.length; ++j) {
+d.addresses[j] = m.addresses[j];
+}
+}
+return d;
+};
+return LocateNodeResponse;
+})();
 v1.HealthFindingsRequest = (function() {
 function HealthFindingsRequest(p) {
 if (p)

@@ -273,6 +273,8 @@ export const clusterMethods: {
   readonly LogSizes: MethodCodec<contract.LogSizesRequestInput, contract.LogSizesRequest, contract.LogSizesResponseInput, contract.LogSizesResponse>;
   readonly ProducerState: MethodCodec<contract.ProducerStateRequestInput, contract.ProducerStateRequest, contract.ProducerStateResponseInput, contract.ProducerStateResponse>;
   readonly ReadIntactBatches: MethodCodec<contract.ReadIntactBatchesRequestInput, contract.ReadIntactBatchesRequest, contract.ReadIntactBatchesResponseInput, contract.ReadIntactBatchesResponse>;
+  readonly VerifyLog: MethodCodec<contract.VerifyLogRequestInput, contract.VerifyLogRequest, contract.VerifyLogResponseInput, contract.VerifyLogResponse>;
+  readonly LocateNode: MethodCodec<contract.LocateNodeRequestInput, contract.LocateNodeRequest, contract.LocateNodeResponseInput, contract.LocateNodeResponse>;
   readonly HealthFindings: MethodCodec<contract.HealthFindingsRequestInput, contract.HealthFindingsRequest, contract.HealthFindingsResponseInput, contract.HealthFindingsResponse>;
   readonly NodeDetails: MethodCodec<contract.NodeDetailsRequestInput, contract.NodeDetailsRequest, contract.NodeDetailsResponseInput, contract.NodeDetailsResponse>;
   readonly BrokerSample: MethodCodec<contract.BrokerSampleRequestInput, contract.BrokerSampleRequest, contract.BrokerSampleResponseInput, contract.BrokerSampleResponse>;
@@ -309,6 +311,8 @@ export const clusterMethods: {
   LogSizes: ["LogSizesRequest", "LogSizesResponse"],
   ProducerState: ["ProducerStateRequest", "ProducerStateResponse"],
   ReadIntactBatches: ["ReadIntactBatchesRequest", "ReadIntactBatchesResponse"],
+  VerifyLog: ["VerifyLogRequest", "VerifyLogResponse"],
+  LocateNode: ["LocateNodeRequest", "LocateNodeResponse"],
   HealthFindings: ["HealthFindingsRequest", "HealthFindingsResponse"],
   NodeDetails: ["NodeDetailsRequest", "NodeDetailsResponse"],
   BrokerSample: ["BrokerSampleRequest", "BrokerSampleResponse"],

@@ -33,10 +33,40 @@ export function tickWhileAwake(clock: Clock, timeoutMs: number, onTick: (awakeMs
   return { cancel: () => timer.cancel() };
 }
 
+/**
+ * The pauses that one observer has seen lately, of any peer or of itself. They share a history
+ * because what pauses one node, such as a CPU quota or a busy host, usually pauses the others too.
+ */
+export class PauseHistory {
+  readonly #clock: Clock;
+  readonly #timeoutMs: number;
+  #backoffMs = 0;
+  #lastPauseMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Clock, timeoutMs: number) {
+    this.#clock = clock;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** A timeout that outlasts the recent pauses; 0 without any. */
+  get backoffMs(): number {
+    return this.#clock.monotonicMs() - this.#lastPauseMs < calmTimeouts * this.#timeoutMs ? this.#backoffMs : 0;
+  }
+
+  /** Records a silence that has ended. One that was too short for an alarm, or too long for a pause, is ignored. */
+  record(silentMs: number): void {
+    const { backoffMs } = this;
+    if (silentMs < this.#timeoutMs || silentMs >= Math.max(pauseTimeouts * this.#timeoutMs, 2 * backoffMs)) return;
+    this.#backoffMs = Math.max(backoffMs, 2 * silentMs);
+    this.#lastPauseMs = this.#clock.monotonicMs();
+  }
+}
+
 export interface SilenceOptions {
   readonly clock: Clock;
   readonly timeoutMs: number;
-  /** Repeated pauses and a slow link extend the timeout up to this. */
+  readonly pauses: PauseHistory;
+  /** Recent pauses and a slow link extend the timeout up to this. */
   readonly timeoutMsMax: number;
   /** Makes a call that the peer serves from memory. Rejects if no response arrives. */
   readonly probe: () => Promise<unknown>;
@@ -63,10 +93,6 @@ export class SilenceDetector {
   #silentMs: number | undefined;
   /** The duration of the last probe, if it was overdue; otherwise 0. */
   #latencyMs = 0;
-  /** Since the last pause ended. */
-  #calmMs = Number.POSITIVE_INFINITY;
-  /** The timeout after repeated pauses; otherwise 0. */
-  #backoffMs = 0;
 
   constructor(options: SilenceOptions) {
     this.#options = options;
@@ -81,8 +107,8 @@ export class SilenceDetector {
 
   /** The timeout in effect. */
   get timeoutMs(): number {
-    const { timeoutMs, timeoutMsMax } = this.#options;
-    return Math.max(timeoutMs, Math.min(timeoutMsMax, Math.max(timeoutMs + 2 * this.#latencyMs, this.#backoffMs)));
+    const { timeoutMs, timeoutMsMax, pauses } = this.#options;
+    return Math.max(timeoutMs, Math.min(timeoutMsMax, Math.max(timeoutMs + 2 * this.#latencyMs, pauses.backoffMs)));
   }
 
   /** Records any message from the peer. Cheap enough for the data path. */
@@ -92,8 +118,7 @@ export class SilenceDetector {
 
   /** @param awakeMs from `tickWhileAwake`. */
   tick(awakeMs: number, interest: PeerInterest): void {
-    this.#calmMs += Math.abs(awakeMs);
-    if (this.#calmMs >= calmTimeouts * this.#options.timeoutMs) this.#backoffMs = 0;
+    if (awakeMs < 0) this.#options.pauses.record(-awakeMs);
     if (this.#isHeard) {
       this.#endSilence();
       // A second probe tells a slow link from a pause that is over.
@@ -107,16 +132,16 @@ export class SilenceDetector {
     if (this.#silentMs !== undefined) void this.#probe();
   }
 
-  /** From the second pause on, the timeout outlasts such pauses. */
+  /** Call before discarding the detector, so that a pause that has just ended is recorded. */
+  close(): void {
+    if (this.#isHeard) this.#endSilence();
+  }
+
   #endSilence(): void {
-    const { timeoutMs } = this.#options;
-    const silentMs = this.#silentMs ?? 0;
+    this.#options.pauses.record(this.#silentMs ?? 0);
     this.#isHeard = false;
     this.#quietMs = 0;
     this.#silentMs = undefined;
-    if (silentMs < timeoutMs || silentMs >= Math.max(pauseTimeouts * timeoutMs, 2 * this.#backoffMs)) return;
-    if (this.#calmMs < calmTimeouts * timeoutMs) this.#backoffMs = Math.max(this.#backoffMs, 2 * silentMs);
-    this.#calmMs = 0;
   }
 
   async #probe(): Promise<void> {

@@ -1,14 +1,16 @@
 import { expect, test } from "vitest";
 import type { Clock } from "../src/clock.ts";
-import { type PeerInterest, SilenceDetector } from "../src/silence-detector.ts";
+import { PauseHistory, type PeerInterest, SilenceDetector } from "../src/silence-detector.ts";
 
 /** A detector with a timeout of 1 s, whose peer responds after `responseMs`. */
 function watchedPeer() {
   let nowMs = 0;
   let pending: { readonly sentMs: number; readonly resolve: () => void } | undefined;
   const peer = { responseMs: 0, probes: 0 };
+  const clock = { monotonicMs: () => nowMs } as Clock;
   const detector = new SilenceDetector({
-    clock: { monotonicMs: () => nowMs } as Clock,
+    clock,
+    pauses: new PauseHistory(clock, 1_000),
     timeoutMs: 1_000,
     timeoutMsMax: 6_000,
     probe: () =>

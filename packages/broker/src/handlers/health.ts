@@ -7,6 +7,8 @@ import { TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { balanceFindings } from "../health/balance-findings.ts";
 import { gather, mostSevere } from "../health/health-sources.ts";
+import { moveFindings } from "../health/move-findings.ts";
+import { placementFindings } from "../health/placement-findings.ts";
 
 /** Partitions listed per category; the rest are only counted. */
 export const namedPartitionsMax = 100;
@@ -30,9 +32,11 @@ export async function describeHealth(
   // Only the first partitions are named, and an operator looks for the users' topics.
   for (const topic of [...all.filter((one) => !isInternal(one)), ...all.filter(isInternal)]) {
     for (const [partition, state] of topic.partitions) {
-      const { leader, inSyncReplicas, replicas } = state;
+      const { leader, inSyncReplicas, replicas, addingReplicas } = state;
       if (leader === undefined) leaderless.add(topic, partition);
-      if (inSyncReplicas.length < replicas.length) underReplicated.add(topic, partition);
+      // A replica that a move is still copying takes nothing from the partition's redundancy.
+      if (replicas.some((id) => !inSyncReplicas.includes(id) && !addingReplicas?.includes(id)))
+        underReplicated.add(topic, partition);
       if (isBelowMinInSync(topic, state)) belowMinInSync.add(topic, partition);
     }
     if (slicer.shouldYield) await slicer.yieldNow();
@@ -73,7 +77,9 @@ async function clusterFindings(context: BrokerContext, signal: AbortSignal): Pro
     gather(clock, findingsWaitMsMax, signal, live, ({ id }, within) =>
       id === nodeId ? health.findings(within) : peers.node(id).healthFindings(within),
     ),
-    gather(clock, findingsWaitMsMax, signal, [context], balanceFindings),
+    gather(clock, findingsWaitMsMax, signal, [balanceFindings, placementFindings, moveFindings], (source, within) =>
+      source(context, within),
+    ),
   ]);
   return mostSevere(found.flat());
 }

@@ -8,6 +8,7 @@ import {
   type Clock,
   type Logger,
   type Metrics,
+  PauseHistory,
   type PeerSilence,
   SilenceDetector,
   type Timer,
@@ -61,6 +62,7 @@ interface Peer {
 export class PeerMonitor {
   readonly #options: PeerMonitorOptions;
   readonly #peers = new Map<NodeId, Peer>();
+  readonly #pauses: PauseHistory;
   #brokers: MetadataImage["brokers"] | undefined;
   #neighbours: readonly NodeId[] = [];
   #source: MetadataSource | undefined;
@@ -72,6 +74,7 @@ export class PeerMonitor {
 
   constructor(options: PeerMonitorOptions) {
     this.#options = options;
+    this.#pauses = new PauseHistory(options.clock, options.timeoutMs);
     options.metrics.gauge(
       { name: "varve_silent_peers", help: "Nodes that have not responded for broker.silence.timeout.ms." },
       () => [...this.#peers.values()].filter(({ state }) => state === "silent").length,
@@ -143,7 +146,7 @@ export class PeerMonitor {
     const peer: Peer = {
       address,
       brokerEpoch: broker?.epoch,
-      detector: new SilenceDetector({ clock, timeoutMs, timeoutMsMax: sessionTimeoutMs, probe }),
+      detector: new SilenceDetector({ clock, timeoutMs, timeoutMsMax: sessionTimeoutMs, pauses: this.#pauses, probe }),
       close() {
         closing.abort(new ClusterError("NETWORK_EXCEPTION", `node ${nodeId} is no longer watched`));
         void connection.close();

@@ -114,6 +114,13 @@ export class Repairs {
     return failure.mayBeInSyncElsewhere && inSyncReplicas.length > 1;
   }
 
+  /** Whether every replica has responded, and none has the record at `offset` intact. */
+  isLost(id: PartitionId, offset: Offset): boolean {
+    const failure = this.failureOf(id);
+    if (failure === undefined || failure.problems.length > 0 || failure.mayBeInSyncElsewhere) return false;
+    return failure.ranges.some((range) => holds(range, offset));
+  }
+
   #enqueue(repair: Repair, lane: Lane): void {
     repair.timer?.cancel();
     repair.timer = undefined;

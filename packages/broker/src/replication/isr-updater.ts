@@ -70,7 +70,7 @@ export class IsrUpdater {
     let count = 0;
     for (const partition of this.#watched.values()) {
       const led = partition.led(undefined);
-      if (led.kind === "leader" && led.leadership.inSyncReplicas.length < led.leadership.replicas.length) count += 1;
+      if (led.kind === "leader" && led.leadership.isUnderReplicated) count += 1;
     }
     return count;
   }

@@ -81,7 +81,7 @@ export class Replication {
     metrics.gauge(
       {
         name: "varve_under_replicated_partitions",
-        help: "Partitions led by this broker with a replica outside the ISR.",
+        help: "Partitions led by this broker with a replica outside the ISR, unless a move is adding it.",
       },
       () => this.#isrUpdater.underReplicated,
     );

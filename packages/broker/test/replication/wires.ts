@@ -108,6 +108,8 @@ export class Wires {
           logBounds: unused,
           producerState: unused,
           readIntactBatches: unused,
+          verifyLog: unused,
+          locateNode: unused,
           logSizes: unused,
           logPositions: unused,
           healthFindings: unused,

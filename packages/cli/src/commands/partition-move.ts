@@ -7,6 +7,7 @@ import { withCluster } from "../cluster/connection.ts";
 import { planEvacuation, runningEvacuation } from "../cluster/evacuation.ts";
 import { inChunks, partitionsPerCall } from "../cluster/in-chunks.ts";
 import { listPartitions } from "../cluster/list-partitions.ts";
+import { warnBelowMinInSync, warnOfFullDisks } from "../cluster/move-warnings.ts";
 import { pollUntil } from "../cluster/polling.ts";
 import type { partitionMoveFlags } from "../definition/cluster-flags.ts";
 import { type Invocation, UsageError } from "../definition/command.ts";
@@ -44,14 +45,17 @@ async function moveOne(invocation: Invocation<Flags>, topic: string, partition: 
         throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${topic} has no partition ${partition}`);
       return described;
     };
-    await poll();
+    const before = await poll();
     const move = { topic, partition, replicas: to, throttleBytesPerSecond: flags.throttle };
     const [outcome] = await varve.admin.reassignPartitions([move], { signal });
     if (outcome?.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
-    const isDone = ({ replicas, inSyncReplicas }: Awaited<ReturnType<typeof poll>>) =>
+    if (!flags.cancel && to.length < before.replicas.length)
+      await warnBelowMinInSync(varve, topic, to.length, invocation);
+    const added = to.filter((id) => !before.inSyncReplicas.includes(id));
+    if (added.length > 0) await warnOfFullDisks(varve, added, invocation);
+    const isDone = ({ replicas, targetReplicas }: Awaited<ReturnType<typeof poll>>) =>
       !flags.wait ||
-      (inSyncReplicas.length === replicas.length &&
-        (flags.cancel || String([...replicas].sort()) === String([...to].sort())));
+      (targetReplicas.length === 0 && (flags.cancel || String([...replicas].sort()) === String([...to].sort())));
     return { described: await pollUntil(poll, isDone, { timeoutMs: flags.timeout, signal }), isDone };
   });
   const { replicas, inSyncReplicas, leader } = found.described;
@@ -77,6 +81,8 @@ async function evacuate(invocation: Invocation<Flags>, nodeId: number): Promise<
       varve.admin.reassignPartitions(chunk, { signal }),
     );
     const failures = outcomes.flatMap((outcome) => (outcome.kind === "failed" ? [outcome.failure] : []));
+    const targets = moves.flatMap(({ replicas }) => replicas);
+    if (moves.length > 0) await warnOfFullDisks(varve, targets, invocation);
     const poll = async () =>
       (await listPartitions(varve, undefined, signal)).filter(({ replicas }) => replicas.includes(nodeId)).length;
     const isDone = (count: number) => !flags.wait || count <= failures.length;

@@ -177,6 +177,13 @@ export function effectiveMinInSync(
   return Math.min(minInSyncReplicas, state.replicas.length - (state.addingReplicas?.length ?? 0));
 }
 
+/** Whether a reassignment only drops replicas, and waits for nothing but the verification of one that stays. */
+export function awaitsVerification(state: PartitionState): boolean {
+  const { replicas, targetReplicas, addingReplicas = [], inSyncReplicas } = state;
+  if (targetReplicas.length === 0 || targetReplicas.length === replicas.length) return false;
+  return addingReplicas.length === 0 && targetReplicas.every((node) => inSyncReplicas.includes(node));
+}
+
 /**
  * Kafka reports metrics under names in which `.` and `_` are the same, so two topics that differ
  * only there collide.

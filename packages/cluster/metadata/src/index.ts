@@ -6,6 +6,7 @@ export type { MetadataDelta, TopicDelta } from "./delta.ts";
 export { deltaBetween } from "./delta.ts";
 export type { BrokerImage, MetadataImage, PartitionImage, SettingTexts, TopicImage } from "./image.ts";
 export {
+  awaitsVerification,
   brokerAddress,
   canCollide,
   defaultTopicConfig,

@@ -142,6 +142,11 @@ export class Leadership {
     return this.#state.replicas;
   }
 
+  /** A replica that a reassignment is still adding does not count. */
+  get isUnderReplicated(): boolean {
+    return this.replicas.some((id) => !this.inSyncReplicas.includes(id) && !this.#state.addingReplicas?.includes(id));
+  }
+
   /** The committed ISR. */
   get inSyncReplicas(): readonly NodeId[] {
     return this.#isr.committed;

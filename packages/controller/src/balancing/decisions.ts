@@ -109,7 +109,10 @@ export function advancePlan(image: MetadataImage, stored: BalancePlan, candidate
   };
   for (const move of plan.running) {
     if (move.added.length > 0) occupy(move);
-    const obstacle = obstacleOf(image, move) ?? diskObstacle(move, 1, spareBytes);
+    // A move that has been copied runs on only while min ISR needs a replica that is to leave.
+    const isCopied = move.added.every((id) => stateOf(image, move)!.inSyncReplicas.includes(id));
+    const obstacle =
+      obstacleOf(image, move, isCopied ? move.replicas : move.added) ?? diskObstacle(move, 1, spareBytes);
     if (obstacle !== undefined) obstacles.add(obstacle);
   }
   const chosen: QueuedMove[] = [];
@@ -122,7 +125,9 @@ export function advancePlan(image: MetadataImage, stored: BalancePlan, candidate
       stale.push(move);
       continue;
     }
-    const obstacle = obstacleOf(image, move) ?? diskObstacle(move, move.bytes, spareBytes);
+    // Emptying a broker is urgent. A mere balance starts no move of a partition that lacks a replica.
+    const needed = plan.leaving.length > 0 ? move.added : move.replicas;
+    const obstacle = obstacleOf(image, move, needed) ?? diskObstacle(move, move.bytes, spareBytes);
     if (obstacle !== undefined) obstacles.add(obstacle);
     else if (move.replicas.every((id) => state.inSyncReplicas.includes(id))) chosen.push(move);
     else if (slots > 0 && brokersOf(move).every((id) => (load.get(id) ?? 0) < movesPerBrokerMax)) {
@@ -165,11 +170,11 @@ export function advancePlan(image: MetadataImage, stored: BalancePlan, candidate
   };
 }
 
-/** A reassignment needs a leader to copy from, and all of its target replicas. */
-function obstacleOf(image: MetadataImage, move: RunningMove): string | undefined {
-  const down = move.replicas.find((id) => image.brokers.get(id)?.isFenced !== false);
-  if (down !== undefined) return `broker ${down} is down`;
+/** A reassignment needs a leader to copy from, and the `needed` brokers. */
+function obstacleOf(image: MetadataImage, move: RunningMove, needed: readonly NodeId[]): string | undefined {
   const { leader, replicas } = stateOf(image, move)!;
+  const down = needed.find((id) => image.brokers.get(id)?.isFenced !== false);
+  if (down !== undefined) return `broker ${down} is down`;
   return leader === undefined ? `a partition on broker ${replicas.join(", ")} has no leader` : undefined;
 }
 

@@ -47,6 +47,8 @@ export interface PartitionChange {
    * reported.
    */
   readonly isNewEpoch?: true;
+  /** A target replica has verified its log, so a reassignment that only drops replicas may end. */
+  readonly isVerified?: true;
 }
 
 export function brokerStateIn(image: MetadataImage): (node: NodeId) => BrokerState {
@@ -71,7 +73,7 @@ export function rulesFor(image: MetadataImage, { config }: Pick<TopicImage, "con
  * - Fenced brokers leave the ISR. If that empties it, the first live ELR member joins.
  * - The leader stays unless it is draining or out of the ISR; then the first live member leads.
  * - Nothing commits below min ISR, so former ISR and ELR members stay eligible meanwhile.
- * - A reassignment completes when all target replicas are in the ISR.
+ * - A reassignment completes as `isMoveComplete` says.
  * - The leader epoch is bumped when the leader changes, restarts or is lost.
  */
 export function changedPartition(
@@ -83,8 +85,9 @@ export function changedPartition(
   const { lossy, isLogLost = false } = change;
   const lost = [...(before.lostReplicas ?? []), ...(lossy !== undefined && isLogLost ? [lossy] : [])];
   let inSync = inSyncAfter(before, change, replicas, lost, rules);
-  if (targetReplicas.length > 0 && targetReplicas.every((node) => inSync.includes(node))) {
-    [replicas, targetReplicas, addingReplicas, inSync] = [targetReplicas, [], [], targetReplicas];
+  if (isMoveComplete({ replicas, targetReplicas, addingReplicas, inSyncReplicas: inSync }, change, rules)) {
+    const remaining = targetReplicas.filter((node) => inSync.includes(node));
+    [replicas, targetReplicas, addingReplicas, inSync] = [targetReplicas, [], [], remaining];
   }
   const throttleBytesPerSecond =
     addingReplicas.length === 0 ? undefined : (change.assignment ?? before).throttleBytesPerSecond;
@@ -118,6 +121,24 @@ export function changedPartition(
     leaderEpoch: before.leaderEpoch + (isNewLeadership ? 1 : 0),
     partitionEpoch: before.partitionEpoch + 1,
   };
+}
+
+/**
+ * New replicas verify each batch as they copy it. A move without any needs `isVerified` instead,
+ * since a replica that it drops may hold the only intact copy of a batch.
+ */
+function isMoveComplete(
+  state: Required<Pick<PartitionState, "replicas" | "targetReplicas" | "addingReplicas" | "inSyncReplicas">>,
+  { isVerified }: PartitionChange,
+  { minInSyncReplicas }: PartitionRules,
+): boolean {
+  const { replicas, targetReplicas, addingReplicas, inSyncReplicas } = state;
+  if (targetReplicas.length === 0 || !addingReplicas.every((node) => inSyncReplicas.includes(node))) return false;
+  const remaining = targetReplicas.filter((node) => inSyncReplicas.includes(node)).length;
+  if (targetReplicas.length < replicas.length - addingReplicas.length)
+    return remaining === targetReplicas.length && (addingReplicas.length > 0 || isVerified === true);
+  // A replica that stays may be down, unless writes then depend on one that leaves.
+  return remaining >= Math.min(minInSyncReplicas, targetReplicas.length, inSyncReplicas.length);
 }
 
 /**

@@ -1,5 +1,5 @@
-// Reassigns partitions: adds the new replicas, and drops the old ones once all targets are in the
-// ISR.
+// Reassigns partitions: adds the new replicas, and drops the old ones once the move is complete
+// (partition-change.ts).
 
 import type { Outcome, Reassignment } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";

@@ -113,6 +113,7 @@ export class Peers {
   acceptQuorum(from: PeerIdentity, stream: PeerStream<never>): PeerStreamEvents<Uint8Array> {
     const { nodeId, incarnation, address = "" } = from;
     this.requireCurrentIncarnation(from);
+    this.rejectDuplicate(from);
     this.requireCapacity(nodeId);
     if (address !== "") this.advertisedAddresses.set(nodeId, address);
     this.incoming.get(nodeId)?.close();
@@ -226,6 +227,21 @@ export class Peers {
       "INVALID_REQUEST",
       `node ${nodeId} is not a quorum member, and too many non-members are connected: ${nonMembers.join(", ")}`,
     );
+  }
+
+  /** While a member is connected from its own address, no process elsewhere can take its place. */
+  private rejectDuplicate({ nodeId, incarnation, address = "" }: PeerIdentity): void {
+    if (!this.members.has(nodeId) || !this.incoming.has(nodeId) || this.incarnations.get(nodeId) === incarnation)
+      return;
+    const running = this.advertisedAddresses.get(nodeId);
+    if (address === "" || address === running || running !== this.links.get(nodeId)?.address) return;
+    if (this.lastRejected !== incarnation)
+      this.ports.logger.warn("rejecting a second process with the id of a running controller", {
+        node: nodeId,
+        address,
+      });
+    this.lastRejected = incarnation;
+    throw new ClusterError("DUPLICATE_BROKER_REGISTRATION", `controller ${nodeId} is already running at ${running}`);
   }
 
   private requireCurrentIncarnation(from: PeerIdentity): void {

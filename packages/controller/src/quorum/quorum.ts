@@ -34,7 +34,7 @@ export interface Quorum extends MetadataLog {
   /**
    * Accepts a peer's message stream.
    * @throws {ClusterError} INVALID_REQUEST for a stale incarnation or too many non-members;
-   * NOT_CONTROLLER unless running.
+   * DUPLICATE_BROKER_REGISTRATION for a second process with a member's id; NOT_CONTROLLER unless running.
    */
   acceptQuorum(from: PeerIdentity, stream: PeerStream<never>): PeerStreamEvents<Uint8Array>;
   /** @throws {ClusterError} as `acceptQuorum`. */

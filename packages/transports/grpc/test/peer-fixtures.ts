@@ -128,6 +128,8 @@ export class PlayedNode {
         describeNode: () => Promise.reject(new Error("not played")),
         logBounds: async () => [],
         producerState: async ({ offset }) => ({ offset }),
+        verifyLog: async ({ fromOffset }) => ({ nextOffset: fromOffset, logEnd: fromOffset }),
+        locateNode: async () => [],
         readIntactBatches: async ({ fromOffset }) => ({
           copies: [],
           cleanedOffset: fromOffset,

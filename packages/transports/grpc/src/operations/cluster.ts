@@ -126,6 +126,8 @@ export const nodeOperations: Operations<OwnNodeApi> = defineOperations<OwnNodeAp
     resultBounds: { copies: entriesMax },
     large: "response",
   },
+  verifyLog: { route: "any", request: ["*"], result: "*" },
+  locateNode: { route: "any", request: ["nodeId"], result: "addresses", resultBounds: { addresses: entriesMax } },
   nodeDetails: { route: "any", request: [], result: "*" },
   brokerSample: {
     route: "any",

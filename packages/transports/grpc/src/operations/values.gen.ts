@@ -305,6 +305,8 @@ export interface ClusterService {
   readonly logSizes: Rpc<ValueCodec<LogSizesRequestInput, LogSizesRequest, "partitions">, ValueCodec<LogSizesResponseInput, LogSizesResponse, "sizes">>;
   readonly producerState: Rpc<ValueCodec<ProducerStateRequestInput, ProducerStateRequest, never>, ValueCodec<ProducerStateResponseInput, ProducerStateResponse, never>>;
   readonly readIntactBatches: Rpc<ValueCodec<ReadIntactBatchesRequestInput, ReadIntactBatchesRequest, never>, ValueCodec<ReadIntactBatchesResponseInput, ReadIntactBatchesResponse, "copies">>;
+  readonly verifyLog: Rpc<ValueCodec<VerifyLogRequestInput, VerifyLogRequest, never>, ValueCodec<VerifyLogResponseInput, VerifyLogResponse, never>>;
+  readonly locateNode: Rpc<ValueCodec<LocateNodeRequestInput, LocateNodeRequest, never>, ValueCodec<LocateNodeResponseInput, LocateNodeResponse, "addresses">>;
   readonly healthFindings: Rpc<ValueCodec<HealthFindingsRequestInput, HealthFindingsRequest, never>, ValueCodec<HealthFindingsResponseInput, HealthFindingsResponse, "findings" | "topicNames" | "groupIds" | "transactionalIds">>;
   readonly nodeDetails: Rpc<ValueCodec<NodeDetailsRequestInput, NodeDetailsRequest, never>, ValueCodec<NodeDetailsResponseInput, NodeDetailsResponse, "protocolListeners">>;
   readonly brokerSample: Rpc<ValueCodec<BrokerSampleRequestInput, BrokerSampleRequest, never>, ValueCodec<BrokerSampleResponseInput, BrokerSampleResponse, "groupLags" | "queueDepths">>;
@@ -343,6 +345,8 @@ return {
   logSizes: rpc(proto.clusterMethods.LogSizes, toLogSizesRequest, fromLogSizesRequest, toLogSizesResponse, fromLogSizesResponse),
   producerState: rpc(proto.clusterMethods.ProducerState, toProducerStateRequest, fromProducerStateRequest, toProducerStateResponse, fromProducerStateResponse),
   readIntactBatches: rpc(proto.clusterMethods.ReadIntactBatches, toReadIntactBatchesRequest, fromReadIntactBatchesRequest, toReadIntactBatchesResponse, fromReadIntactBatchesResponse),
+  verifyLog: rpc(proto.clusterMethods.VerifyLog, toVerifyLogRequest, fromVerifyLogRequest, toVerifyLogResponse, fromVerifyLogResponse),
+  locateNode: rpc(proto.clusterMethods.LocateNode, toLocateNodeRequest, fromLocateNodeRequest, toLocateNodeResponse, fromLocateNodeResponse),
   healthFindings: rpc(proto.clusterMethods.HealthFindings, toHealthFindingsRequest, fromHealthFindingsRequest, toHealthFindingsResponse, fromHealthFindingsResponse),
   nodeDetails: rpc(proto.clusterMethods.NodeDetails, toNodeDetailsRequest, fromNodeDetailsRequest, toNodeDetailsResponse, fromNodeDetailsResponse),
   brokerSample: rpc(proto.clusterMethods.BrokerSample, toBrokerSampleRequest, fromBrokerSampleRequest, toBrokerSampleResponse, fromBrokerSampleResponse),
@@ -8502,6 +8506,82 @@ return {
   fromOffset: value.fromOffset,
   belowOffset: value.belowOffset,
   isQuarantined: value.isQuarantined,
+};
+}
+
+export type VerifyLogResponse = {
+  readonly nextOffset: Offset;
+  readonly logEnd: number;
+};
+export type VerifyLogResponseInput = {
+  readonly nextOffset?: number | undefined;
+  readonly logEnd?: number | undefined;
+};
+export function toVerifyLogResponse(message: contract.VerifyLogResponse, _bounds: Bounds): VerifyLogResponse {
+return {
+  nextOffset: toOffset(message.nextOffset, "next_offset"),
+  logEnd: toSafeInteger(message.logEnd, "log_end"),
+};
+}
+export function fromVerifyLogResponse(value: VerifyLogResponseInput): contract.VerifyLogResponseInput {
+return {
+  nextOffset: value.nextOffset,
+  logEnd: value.logEnd,
+};
+}
+
+export type VerifyLogRequest = {
+  readonly id: PartitionId;
+  readonly fromOffset: Offset;
+};
+export type VerifyLogRequestInput = {
+  readonly id: PartitionId;
+  readonly fromOffset?: number | undefined;
+};
+export function toVerifyLogRequest(message: contract.VerifyLogRequest, _bounds: Bounds): VerifyLogRequest {
+return {
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  fromOffset: toOffset(message.fromOffset, "from_offset"),
+};
+}
+export function fromVerifyLogRequest(value: VerifyLogRequestInput): contract.VerifyLogRequestInput {
+return {
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  fromOffset: value.fromOffset,
+};
+}
+
+export type LocateNodeResponse = {
+  readonly addresses: readonly string[];
+};
+export type LocateNodeResponseInput = {
+  readonly addresses?: readonly string[] | undefined;
+};
+export function toLocateNodeResponse(message: contract.LocateNodeResponse, bounds: Bounds): LocateNodeResponse {
+return {
+  addresses: withinBound(message.addresses, "addresses", bounds.addresses),
+};
+}
+export function fromLocateNodeResponse(value: LocateNodeResponseInput): contract.LocateNodeResponseInput {
+return {
+  addresses: value.addresses,
+};
+}
+
+export type LocateNodeRequest = {
+  readonly nodeId: number;
+};
+export type LocateNodeRequestInput = {
+  readonly nodeId?: number | undefined;
+};
+export function toLocateNodeRequest(message: contract.LocateNodeRequest, _bounds: Bounds): LocateNodeRequest {
+return {
+  nodeId: message.nodeId,
+};
+}
+export function fromLocateNodeRequest(value: LocateNodeRequestInput): contract.LocateNodeRequestInput {
+return {
+  nodeId: value.nodeId,
 };
 }
 

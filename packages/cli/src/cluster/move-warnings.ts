@@ -1,0 +1,43 @@
+// Warns of the risks of a reassignment that the controller has accepted.
+
+import type { Varve } from "@varve/client";
+import { failureOf } from "@varve/model";
+
+export interface MoveWarningOptions {
+  readonly say: (line: string) => void;
+  readonly signal: AbortSignal;
+}
+
+/** Repeats what health says about disks that moves are filling, or have filled. */
+export async function warnOfFullDisks(
+  { admin }: Varve,
+  targets: readonly number[],
+  { say, signal }: MoveWarningOptions,
+): Promise<void> {
+  const health = await admin.describeHealth({ signal }).catch((error: unknown) => ignore(error, signal));
+  for (const { kind, brokerId, what, next } of health?.findings ?? [])
+    if (kind === "move-fills-disk" || (kind === "disk-full" && targets.includes(brokerId)))
+      say(`varve: warning: ${what}; ${next}`);
+}
+
+/** Call when a move lowers the number of replicas to `replicaCount`. */
+export async function warnBelowMinInSync(
+  { admin }: Varve,
+  topic: string,
+  replicaCount: number,
+  { say, signal }: MoveWarningOptions,
+): Promise<void> {
+  const entries = await admin.describeConfigs(topic, { signal }).catch((error: unknown) => ignore(error, signal));
+  const minInSync = Number(entries?.find(({ key }) => key === "min.insync.replicas")?.value ?? 0);
+  if (replicaCount >= minInSync) return;
+  const brokers = replicaCount === 1 ? "1 broker" : `${replicaCount} brokers`;
+  say(
+    `varve: warning: ${topic} has min.insync.replicas=${minInSync}, but acks=all writes will be stored on only ${brokers}`,
+  );
+}
+
+/** The move has started, so a warning that cannot be looked up must not fail the command. */
+function ignore(error: unknown, signal: AbortSignal): undefined {
+  signal.throwIfAborted();
+  failureOf(error);
+}

@@ -1,0 +1,170 @@
+// Ends reassignments that only drop replicas, once a replica that stays has verified its whole log.
+// Until then the leaving replicas remain sources for its repair. A new controller starts over.
+
+import type { ConnectPeer, ControllerApi, Reassignment, VerifiedRange, VerifyLogQuery } from "@varve/api";
+import { awaitsVerification, type BrokerImage, type MetadataImage, type PartitionState } from "@varve/metadata";
+import { failureOf, type NodeId, type Offset, offsetZero, type PartitionId, partitionKey } from "@varve/model";
+import { type Clock, type Logger, sleep } from "@varve/runtime";
+import { decideEach } from "./decide/each-partition.ts";
+import type { DecisionLoop } from "./decision-loop.ts";
+
+const callTimeoutMs = 15_000;
+const retryBackoffMs = 1_000;
+/** A request waits this long for its verifications, so that a small log has moved by the response. */
+const responseDelayMsMax = 1_000;
+
+export interface ShrinkVerifierOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Undefined on a single node, which has no replica to drop. */
+  readonly connect: ConnectPeer | undefined;
+  readonly loop: DecisionLoop;
+  /** The committed image. */
+  readonly image: () => MetadataImage;
+}
+
+/** How far one registration of a broker has verified a log. */
+interface Progress {
+  readonly brokerEpoch: number;
+  nextOffset: Offset;
+  /** The log end at the first response. Later batches were checked as they were appended. */
+  end: number;
+  problem?: string;
+}
+
+export class ShrinkVerifier {
+  readonly #options: ShrinkVerifierOptions;
+  /** By partition key. */
+  readonly #running = new Map<string, Promise<void>>();
+  /** Each broker's latest call. A broker gets one at a time, which bounds the load on its disk. */
+  readonly #calls = new Map<NodeId, Promise<unknown>>();
+  /** Undefined unless this controller is active. */
+  #leadership: AbortController | undefined;
+  #topics: MetadataImage["topics"] | undefined;
+
+  constructor(options: ShrinkVerifierOptions) {
+    this.#options = options;
+  }
+
+  /** Call when this controller gains or loses leadership. */
+  setActive(isActive: boolean): void {
+    this.#leadership?.abort();
+    this.#running.clear();
+    this.#leadership = isActive && this.#options.connect !== undefined ? new AbortController() : undefined;
+    this.#topics = undefined;
+    if (this.#leadership === undefined) return;
+    this.#topics = this.#options.image().topics;
+    for (const { topicId, partitions } of this.#topics.values())
+      for (const [partition, state] of partitions) this.#consider({ topicId, partition }, state);
+  }
+
+  /** Call after each commit. */
+  follow(): void {
+    if (this.#topics === undefined) return;
+    const { topics } = this.#options.image();
+    for (const topic of topics.changesSince(this.#topics)) {
+      if (topic.kind !== "changed") continue;
+      const { topicId, partitions } = topic.after;
+      for (const change of partitions.changesSince(topic.before.partitions))
+        if (change.kind !== "removed") this.#consider({ topicId, partition: change.key }, change.after);
+    }
+    this.#topics = topics;
+  }
+
+  /** Wraps the API to delay the response to a reassignment while it is being verified. */
+  observing<Api extends Pick<ControllerApi, "reassignPartitions">>(api: Api): Api {
+    return {
+      ...api,
+      reassignPartitions: async (changes: readonly Reassignment[], signal: AbortSignal) => {
+        const outcomes = await api.reassignPartitions(changes, signal);
+        const running = changes.flatMap(({ id }) => this.#running.get(partitionKey(id)) ?? []);
+        if (running.length === 0) return outcomes;
+        const timeout = Promise.withResolvers<void>();
+        const timer = this.#options.clock.setTimer(responseDelayMsMax, () => timeout.resolve());
+        await Promise.race([Promise.all(running), timeout.promise]);
+        timer.cancel();
+        return outcomes;
+      },
+    };
+  }
+
+  #consider(id: PartitionId, state: PartitionState): void {
+    if (!awaitsVerification(state) || this.#running.has(partitionKey(id))) return;
+    // A derived signal keeps one listener per partition off the leadership's own.
+    const signal = AbortSignal.any([this.#leadership!.signal]);
+    const running = this.#run(id, signal).catch((error: unknown) => {
+      if (!signal.aborted || error !== signal.reason) throw error;
+    });
+    this.#running.set(partitionKey(id), running);
+  }
+
+  async #run(id: PartitionId, signal: AbortSignal): Promise<void> {
+    const { clock, logger, image } = this.#options;
+    const progresses = new Map<NodeId, Progress>();
+    for (let failures = 0; ; ) {
+      signal.throwIfAborted();
+      const targets = awaitedTargets(image(), id);
+      if (targets.length === 0) return void this.#running.delete(partitionKey(id));
+      // Another replica may succeed where one fails, for example because it runs an older release.
+      const broker = image().brokers.get(targets[failures % targets.length]!)!;
+      const known = progresses.get(broker.id);
+      const progress: Progress =
+        known?.brokerEpoch === broker.epoch
+          ? known
+          : { brokerEpoch: broker.epoch, nextOffset: offsetZero, end: Number.POSITIVE_INFINITY };
+      progresses.set(broker.id, progress);
+      try {
+        const { nextOffset, logEnd } = await this.#call(broker, { id, fromOffset: progress.nextOffset }, signal);
+        progress.nextOffset = nextOffset;
+        progress.end = Math.min(progress.end, logEnd);
+        if (nextOffset >= progress.end) await this.#finish(id, broker, signal);
+      } catch (error) {
+        signal.throwIfAborted();
+        const { code, message: reason } = failureOf(error);
+        const fields = { partition: partitionKey(id), broker: broker.id, code, reason };
+        if (code !== progress.problem) logger.warn("a move waits until a replica that stays is verified", fields);
+        progress.problem = code;
+        failures += 1;
+        if (failures % targets.length === 0) await sleep(clock, retryBackoffMs, signal);
+      }
+    }
+  }
+
+  #call({ id, clusterAddress }: BrokerImage, query: VerifyLogQuery, signal: AbortSignal): Promise<VerifiedRange> {
+    const { clock, connect } = this.#options;
+    const call = async (): Promise<VerifiedRange> => {
+      signal.throwIfAborted();
+      const connection = connect!(clusterAddress, id);
+      const timer = clock.setTimer(callTimeoutMs, () => void connection.close());
+      try {
+        return await connection.node.verifyLog(query, signal);
+      } finally {
+        timer.cancel();
+        void connection.close();
+      }
+    };
+    const result = (this.#calls.get(id) ?? Promise.resolve()).then(call, call);
+    this.#calls.set(id, result);
+    return result;
+  }
+
+  async #finish(id: PartitionId, verified: BrokerImage, signal: AbortSignal): Promise<void> {
+    await this.#options.loop.submit((image) => {
+      // The move may have been replaced, or the broker restarted, while this was queued.
+      const isCurrent =
+        awaitedTargets(image, id).includes(verified.id) && image.brokers.get(verified.id)?.epoch === verified.epoch;
+      return decideEach(
+        image,
+        isCurrent ? [{ id }] : [],
+        () => ({ isVerified: true }),
+        () => undefined,
+      );
+    }, signal);
+  }
+}
+
+/** The replicas whose verification would end the partition's move; empty if there is no such move. */
+function awaitedTargets({ topics }: MetadataImage, { topicId, partition }: PartitionId): readonly NodeId[] {
+  const state = topics.get(topicId)?.partitions.get(partition);
+  return state !== undefined && awaitsVerification(state) ? state.targetReplicas : [];
+}
