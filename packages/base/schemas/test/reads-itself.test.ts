@@ -26,13 +26,15 @@ function jsonSchemas(): fc.Arbitrary<Annotated<string>> {
     keyword: fc.oneof(
       fc
         .tuple(fc.constantFrom(...single, "unevaluatedProperties", "unevaluatedItems"), tie("node"))
-        .map(([key, child]) => (note) => ({ [key]: child(note) })),
+        .map(([key, child]) => (note: string | undefined) => ({ [key]: child(note) })),
       fc
         .tuple(fc.constantFrom("allOf", "anyOf", "oneOf", "prefixItems"), fc.array(tie("node"), { maxLength: 3 }))
-        .map(([key, children]) => (note) => ({ [key]: children.map((child) => child(note)) })),
+        .map(([key, children]) => (note: string | undefined) => ({ [key]: children.map((child) => child(note)) })),
       fc
         .tuple(fc.constantFrom("properties", "patternProperties", "dependentSchemas"), names, tie("node"))
-        .map(([key, keys, child]) => (note) => ({ [key]: Object.fromEntries(keys.map((it) => [it, child(note)])) })),
+        .map(([key, keys, child]) => (note: string | undefined) => ({
+          [key]: Object.fromEntries(keys.map((it) => [it, child(note)])),
+        })),
     ) as fc.Arbitrary<Annotated<object>>,
     node: fc.oneof(
       { maxDepth: 3 },
