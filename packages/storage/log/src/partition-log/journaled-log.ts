@@ -3,7 +3,6 @@
 
 import {
   ClusterError,
-  CorruptionError,
   type Failure,
   InvariantError,
   type Offset,
@@ -39,6 +38,7 @@ import { JournalView } from "./journal-view.ts";
 import { JournaledTiering } from "./journaled-tiering.ts";
 import { ignoreClusterError, LogChanges } from "./log-changes.ts";
 import { LogRetention } from "./log-retention.ts";
+import { LogRewrites } from "./log-rewrites.ts";
 import type { JournaledLogOptions, OpenedLog } from "./options.ts";
 import { PendingReads } from "./pending-reads.ts";
 import { SegmentRoller } from "./segment-roller.ts";
@@ -54,6 +54,7 @@ export class JournaledLog implements PartitionLog {
   #listener: (() => void) | undefined;
   readonly #changes: LogChanges;
   readonly #retention: LogRetention;
+  readonly #rewrites: LogRewrites;
   readonly #truncator: Truncator;
   readonly #roller: SegmentRoller;
   readonly #pins = new Pins();
@@ -80,13 +81,21 @@ export class JournaledLog implements PartitionLog {
     });
     this.#changes = new LogChanges(id, options, this.#truncator);
     this.#roller = new SegmentRoller(segments, options.journal, this.partition, this.#changes);
-    this.#retention = new LogRetention({
+    const parts = {
       segments,
       journal: options.journal,
       partition: this.partition,
       changes: this.#changes,
       highWatermark: () => this.#highWatermark,
       roll: () => this.#roller.rollIdle(),
+    };
+    this.#retention = new LogRetention(parts);
+    this.#rewrites = new LogRewrites({
+      ...parts,
+      pins: this.#pins,
+      truncator: this.#truncator,
+      repairFreeBytesMin: options.repairFreeBytesMin,
+      onCompacted: () => this.#listener?.(),
     });
   }
 
@@ -323,35 +332,11 @@ export class JournaledLog implements PartitionLog {
 
   /** See `SegmentedLog.compact`. */
   compact(resources: PassResources): Promise<PassResult | undefined> {
-    return this.segments.compact({
-      ...resources,
-      highWatermark: () => this.#highWatermark,
-      isOnline: () => this.#changes.offline === undefined,
-      pinned: (work) => this.#pins.hold(work),
-      exclusive: (work) => this.#changes.atStart(work).then(() => this.#listener?.()),
-      roll: () => this.#roller.rollIdle(),
-      advanceRecoveryPoint: () => this.#options.journal.saveRecoveryPoint(this.partition),
-    });
+    return this.#rewrites.compact(resources);
   }
 
-  async repair(sources: readonly RepairSource[]): Promise<void> {
-    const changes = this.#changes;
-    const repair = () =>
-      this.segments.repair({
-        sources,
-        freeBytesMin: this.#options.repairFreeBytesMin,
-        isOnline: () => changes.offline === undefined,
-        pinned: (work) => this.#pins.hold(work),
-        exclusive: (work) => changes.atStart(work),
-        withoutAppends: (work) => changes.exclusive(work),
-        roll: () => this.#roller.rollIdle(),
-        moveRecoveryPoint: (end) => this.#moveRecoveryPoint(end),
-      });
-    try {
-      await changes.handleDiskErrors(repair, "allow-appends");
-    } catch (error) {
-      throw error instanceof CorruptionError ? new ClusterError("KAFKA_STORAGE_ERROR", error.message) : error;
-    }
+  repair(sources: readonly RepairSource[]): Promise<void> {
+    return this.#rewrites.repair(sources);
   }
 
   /** Verifies about `bytesMax` bytes. */
@@ -453,21 +438,6 @@ export class JournaledLog implements PartitionLog {
     this.#options.onAppended(batches.length, writeClass);
     if (!this.partition.isJournaled) this.#flushes.appended(segments.logEnd - logEnd, this.#config);
     return undefined;
-  }
-
-  /** See `RepairHost.moveRecoveryPoint`. */
-  async #moveRecoveryPoint(end: Offset): Promise<void> {
-    const { journal } = this.#options;
-    await this.sync();
-    if (this.partition.saved.position.segmentBase >= end) return;
-    // A roll alone gives no newer recovery point. A truncation does, even if it removes nothing.
-    await this.#changes.exclusive(async () => {
-      const { logEnd, latestEpoch } = this.segments;
-      if (!this.partition.writesFrames) await journal.saveRecoveryPoint(this.partition);
-      await journal.control(this.partition, { kind: "truncate", end: logEnd, leaderEpoch: latestEpoch?.epoch ?? 0 });
-      await this.#truncator.apply(() => this.segments.truncate(logEnd));
-      await journal.saveRecoveryPoint(this.partition);
-    });
   }
 
   async #reset(start: Offset): Promise<void> {
