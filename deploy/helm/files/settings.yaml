@@ -44,11 +44,13 @@ gateway.listener: {}
 gateway.routes: {}
 gateway.trusted.proxies: {}
 group.consumer.max.size: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"1","max":"10000"}
+group.share.lock.expiry: {"pattern":"^(excuse|count)$","form":"one of excuse, count"}
 http.listener: {}
 insecure: {"pattern":"^(true|false|1|0)$","form":"true or false"}
 journal.file.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"65536","max":"1073741824"}
 journal.files: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"2","max":"64"}
 journal.waiting.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"65536","max":"1073741824"}
+kafka.list.internal.topics: {"pattern":"^(true|false|1|0)$","form":"true or false"}
 kafka.listener: {}
 leader.replication.throttled.rate: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"1","max":"9223372036854775807"}
 listener: {}

@@ -1,7 +1,7 @@
 // Opens a broker's gRPC and Kafka listeners, which share one pool of request memory.
 
 import type { Broker } from "@varve/broker";
-import { effectiveSetting, type MetadataImage } from "@varve/metadata";
+import { effectiveSetting, type MetadataImage, settingAcrossUpgrade } from "@varve/metadata";
 import { type ListenerId, type NodeId, relayListener, type ServerConfig } from "@varve/model";
 import type { MemoryPool } from "@varve/runtime";
 import type { AccessControl, ExchangeApiFor, SchemaApiFor } from "@varve/security";
@@ -91,6 +91,7 @@ async function listenForKafka(
     pool,
     limits: { connectionsMax: config.connections, idleMsMax: config["connections.max.idle.ms"] },
     autoCreateTopics: () => effectiveSetting(broker.image, config, "auto.create.topics.enable", config["node.id"]),
+    listsInternalTopics: () => settingAcrossUpgrade(broker.image, config, "kafka.list.internal.topics"),
     isServing: () => health.isServing && canServeKafka(broker.image, config["node.id"]),
   });
 }

@@ -1,4 +1,4 @@
-// Opens a data directory written by 0.1.0: see ../upgrade/fixtures/README.md. Needs no git history.
+// Opens a data directory written by 0.1.0: see ../../support/fixtures/README.md. Needs no git history.
 
 import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -28,6 +28,25 @@ test("the list of all topics has the internal ones, with their flag", async () =
   expect((await call(schemas.DescribeTopicPartitions, 0, {})).topics).toMatchObject(expected);
 });
 
+test("deleting every listed topic leaves the internal ones", async () => {
+  await call(schemas.CreateTopics, 7, { topics: [topic("scratch")] });
+  const { topics } = await call(schemas.Metadata, 12, { topics: [{ name: "__consumer_offsets" }] });
+  const refused = { errorCode: 44, errorMessage: expect.stringContaining("every consumer group") };
+  const byName = [{ name: "__consumer_offsets" }, { name: "scratch" }];
+  const remove = async (topics) => (await call(schemas.DeleteTopics, 6, { topics, timeoutMs: 10_000 })).responses;
+  expect(await remove(byName)).toMatchObject([refused, { errorCode: 0 }]);
+  expect(await remove([{ name: null, topicId: topics[0].topicId }])).toMatchObject([refused]);
+});
+
+test("kafka.list.internal.topics=false keeps them out of lists, but not from a request by name", async () => {
+  await using varve = await cluster.connect();
+  await varve.admin.settings.alter({ set: { "kafka.list.internal.topics": false } });
+  const listed = async (topics) => (await call(schemas.Metadata, 12, { topics })).topics;
+  await expect.poll(() => listed(null)).toMatchObject([{ name: "orders" }]);
+  expect((await call(schemas.DescribeTopicPartitions, 0, {})).topics).toMatchObject([{ name: "orders" }]);
+  expect(await listed([{ name: "__consumer_offsets" }])).toMatchObject([{ errorCode: 0, isInternal: true }]);
+});
+
 test("ApiVersions reports a finalized metadata.version", async () => {
   expect((await call(schemas.ApiVersions, 4, {})).finalizedFeatures).toContainEqual({
     name: "metadata.version",

@@ -22,6 +22,8 @@ export interface ProduceEntry {
   readonly leaderEpoch: number | undefined;
   /** One record batch with base offset 0. The broker takes ownership and modifies it in place. */
   readonly batch: Uint8Array;
+  /** The producer's first batch was rejected, so this one fails unless the log has that by now. Never sent over gRPC. */
+  readonly awaitsFirstBatch?: boolean;
 }
 
 export type ProduceResult =

@@ -13,6 +13,19 @@ export const internalTopicNames: readonly string[] = [
   catalogTopicName,
 ];
 
+/** What is lost with each internal topic. */
+export const internalTopicContents: ReadonlyMap<string, string> = new Map([
+  [offsetsTopicName, "every consumer group and its offsets"],
+  [transactionTopicName, "every open transaction"],
+  [queueTopicName, "every queue's settings and progress"],
+  [catalogTopicName, "all schedules, schemas, gateway state and lists of tiered segments"],
+]);
+
+/** False for a user's topic of such a name from an older release, which is never compacted. */
+export function isStateTopic(name: string, config: { readonly "cleanup.policy": readonly string[] }): boolean {
+  return internalTopicNames.includes(name) && config["cleanup.policy"].includes("compact");
+}
+
 /** Ordinary topics in which AMQP and STOMP keep the messages of many users' queues. */
 export const amqpCommonTopics = {
   temporary: "amqp.temporary",

@@ -32,6 +32,10 @@ const outsideTransaction: Failure = {
   code: "INVALID_REQUEST",
   message: "a transactional batch needs a transactional id and acks=all",
 };
+const beforeFirstBatch: Failure = {
+  code: "NOT_LEADER_OR_FOLLOWER",
+  message: "the producer's first batch failed and must be retried first",
+};
 const mixedProducers: Failure = {
   code: "INVALID_RECORD",
   message: "a request's transactional batches must share a producer id and epoch",
@@ -212,6 +216,10 @@ function isSameProducer(one: Uint8Array, other: Uint8Array): boolean {
   return producerIdOf(one, 0) === producerIdOf(other, 0) && producerEpochOf(one, 0) === producerEpochOf(other, 0);
 }
 
+function knowsProducer({ log }: Partition, batch: Uint8Array): boolean {
+  return log.producer(producerIdOf(batch, 0))?.epoch === producerEpochOf(batch, 0);
+}
+
 function write(
   context: BrokerContext,
   acks: Acks,
@@ -298,6 +306,7 @@ function append(
   const { leadership, partition } = led;
   const failure = (acks === "all" ? leadership.tooFewInSync : undefined) ?? check?.(partition, leadership);
   if (failure !== undefined) return pending.fail(index, failure);
+  if (entry.awaitsFirstBatch && !knowsProducer(partition, entry.batch)) return pending.fail(index, beforeFirstBatch);
   const result = leadership.append(entry.batch, context.clock.wallMs(), writeClassOf(context, entry));
   if (result.kind === "refused") return pending.fail(index, result.failure);
   if (result.kind === "appended") {

@@ -11,6 +11,7 @@ import { DeadLetters } from "./dead-letters.ts";
 import { ExpiryReader } from "./expiry-reader.ts";
 import { FilterViews } from "./filter-views.ts";
 import { GroupCommit } from "./group-commit.ts";
+import { withInherited } from "./inherited-config.ts";
 import type { JobRecord } from "./job-record.ts";
 import { queueIdleMsMax } from "./limits.ts";
 import { instant, type QueueContext, type QueuePlace } from "./queue-context.ts";
@@ -71,9 +72,9 @@ export class LoadedQueue {
     this.place = place;
     this.#context = context;
     this.#options = options;
-    this.#config = options.config;
+    this.#config = withInherited(context.broker, options.config);
     this.#cache = new RecordCache(context.cacheBudget);
-    this.jobs = new JobQueue(parseQueueConfig(options.config), {
+    this.jobs = new JobQueue(parseQueueConfig(this.#config), {
       count: (event, jobs) => context.metrics.jobs.add(jobs, { event }),
       finished: (offset, ending, isTracked, last) => {
         this.#cache.delete(offset);
@@ -299,7 +300,8 @@ export class LoadedQueue {
     }
   }
 
-  #configure(config: QueueConfig): void {
+  #configure(own: QueueConfig): void {
+    const config = withInherited(this.#context.broker, own);
     if (config.size === this.#config.size && [...config].every(([key, value]) => this.#config.get(key) === value))
       return;
     this.#config = config;

@@ -16,6 +16,7 @@ import { produce } from "../handlers/produce.ts";
 import { jobPeerApi } from "../jobs/job-api.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import { appendTicks } from "../schedules/append-ticks.ts";
+import { withInherited } from "./inherited-config.ts";
 import { outcomeOf } from "./outcomes.ts";
 import type { QueueContext } from "./queue-context.ts";
 import type { QueueMonitor } from "./queue-monitor.ts";
@@ -64,7 +65,8 @@ export function queuePeerApi(
       );
       return { ...shard.heartbeat(request), problems: monitor.problemsOf(groupId, topicNames), missingTopic };
     },
-    describeQueueConfig: async (groupId, signal) => (await confirmed(shardOf(groupId), signal)).config(groupId),
+    describeQueueConfig: async (groupId, signal) =>
+      withInherited(broker, await (await confirmed(shardOf(groupId), signal)).config(groupId)),
     async alterQueueConfig(change, signal) {
       const { groupId, set, unset } = change;
       const shard = shardOf(groupId);
@@ -85,7 +87,8 @@ export function queuePeerApi(
       shardOf(groupId).takePermits(groupId, wanted, unused),
     async describeQueue(groupId, signal) {
       const { config, members, topicIds } = await (await confirmed(shardOf(groupId), signal)).describe(groupId);
-      return { groupId, config, members, partitions: await queueStatuses(context, { groupId, topicIds }, signal) };
+      const partitions = await queueStatuses(context, { groupId, topicIds }, signal);
+      return { groupId, config: withInherited(broker, config), members, partitions };
     },
     deleteQueue: async (groupId, topicIds, ifOwner, signal) =>
       (await confirmed(shardOf(groupId), signal)).delete(groupId, topicIds, ifOwner),

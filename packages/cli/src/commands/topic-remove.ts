@@ -1,6 +1,7 @@
 // `varve topic rm`: deletes topics. Without --yes it prints the plan and exits with 7.
 
 import type { Outcome, TopicDescription } from "@varve/client";
+import { internalTopicContents } from "@varve/model";
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
@@ -32,6 +33,11 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   if (flags.format === "json") output.json(results);
   else for (const result of results) output.print(lineOf(result));
   await output.flush();
+  for (const { name, error } of results) {
+    const contents = internalTopicContents.get(name);
+    if (contents !== undefined && error === undefined)
+      say(`varve: warning: ${name} is an internal topic; deleting it loses ${contents}`);
+  }
   const failed = outcomes.flatMap((outcome) => (outcome.kind === "failed" ? [outcome.failure] : []));
   if (failed.length > 0) return exitOfItems(failed, outcomes.length, say);
   if (shouldDelete || flags["dry-run"]) return exitCodes.ok.code;

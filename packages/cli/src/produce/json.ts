@@ -66,6 +66,7 @@ export async function* readJson(
       { has: (field) => sources.has(field), source: (field) => sources.get(field)! },
       { isStrict: false, ignoresPartition, onDroppedField: () => warnings.add("droppedField", line) },
     );
+    if (declared === undefined && sources.has("delayMs")) warnings.add("delayField", line);
     if (!sources.has("value")) warnings.add("noValue", line);
     if (wasNormalized(sources.get("key"), envelope.key)) warnings.add("keySpelling", line);
     return { line, inputBytes, ...envelope };

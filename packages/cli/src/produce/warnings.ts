@@ -32,6 +32,8 @@ const messages = {
     'stored whole despite its "key" or "value", because the first record is not an envelope; -i json-value confirms that',
   jobFields:
     'stored whole, because a field such as "priority" or "jobId" may be data; -i json-envelope reads job options, and -i json-value confirms whole objects',
+  delayField:
+    '"delayMs" delays the record and is not stored in its value; -i json-envelope confirms that, and -i json-value stores whole objects',
   droppedField:
     'the envelope\'s "topic" or "offset" is not stored, and it does not look like an export; -i json-value stores whole objects',
   noValue: 'the envelope has no "value", so null is stored; -i json-value stores whole objects',

@@ -102,10 +102,7 @@ export class HandlerError extends Error {
   readonly topic: string;
   readonly partition: number;
   readonly offset: Offset;
-  /**
-   * The `code` of `cause`, if it has one. Release 0.2 ended a pipeline with the handler's own
-   * error, and callers test its code.
-   */
+  /** The `code` of `cause`, if it has one. */
   declare readonly code?: unknown;
 
   constructor(
@@ -119,4 +116,29 @@ export class HandlerError extends Error {
     this.offset = offset;
     if (typeof cause === "object" && cause !== null && "code" in cause) this.code = cause.code;
   }
+
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    // biome-ignore lint/complexity/noThisInStatic: a subclass inherits this method
+    const { prototype } = this;
+    if (prototype === HandlerError.prototype && blended.has(value as object)) return true;
+    return Object.prototype.isPrototypeOf.call(prototype, value as object);
+  }
+}
+
+const blended = new WeakSet<object>();
+
+/**
+ * Makes `error` also an instance of its cause's class, with the cause's fields and methods.
+ * Release 0.2 ended a pipeline with the handler's own error, and callers test for it.
+ */
+export function blendWithCause(error: HandlerError): HandlerError {
+  const { cause } = error;
+  if (!(cause instanceof Error)) return error;
+  blended.add(error);
+  // Getters and methods may use private fields, which only the cause itself has.
+  const get = (_: object, key: string | symbol): unknown => {
+    const value: unknown = Reflect.get(cause, key);
+    return typeof value === "function" && !(key in Error.prototype) ? value.bind(cause) : value;
+  };
+  return Object.setPrototypeOf(error, new Proxy(Object.create(cause), { get }));
 }

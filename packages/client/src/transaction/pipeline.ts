@@ -4,7 +4,7 @@
 import { ClusterError, codecs, transactionalIdLengthMax } from "@varve/model";
 import { Backoff, sleep } from "@varve/runtime";
 import { retryIndefinitely } from "../consumer/locator.ts";
-import { HandlerError } from "../errors/errors.ts";
+import { blendWithCause, HandlerError } from "../errors/errors.ts";
 import { checkChoice } from "../group/group-options.ts";
 import { Member } from "../group/member.ts";
 import { isFencing } from "../group/session.ts";
@@ -144,13 +144,20 @@ class PipelineRunner {
       await this.#producer.idle;
       const { afterAbort, deadLetterError } = this.#attempts;
       if (afterAbort === "rewind" && member.closing.aborted) return;
-      if (afterAbort === "end" || member.closing.aborted) throw error;
+      if (afterAbort === "end") throw this.#isPlain && error instanceof HandlerError ? blendWithCause(error) : error;
+      if (member.closing.aborted) throw error;
       if (afterAbort === undefined && !(isRepeatable(error) || isFencing(error))) throw deadLetterError ?? error;
       return this.#recover(inputs, error);
     }
     this.#failures = 0;
     this.#handlerTimeouts = 0;
     inputs.committed();
+  }
+
+  /** Whether the caller has left the handler's failures to its own `catch`. */
+  get #isPlain(): boolean {
+    const { retry, deadLetter, onError } = this.#options;
+    return retry === undefined && deadLetter === undefined && onError === undefined;
   }
 
   /** A handler call can outlast its transaction, and the next one must not run beside it. */

@@ -4,6 +4,7 @@ export type { BalancePlan, RunningMove } from "./balance-records.ts";
 export { decodeRecord, encodeRecord } from "./codec.ts";
 export type { MetadataDelta, TopicDelta } from "./delta.ts";
 export { deltaBetween } from "./delta.ts";
+export { formerDefaultRecords, settingAcrossUpgrade } from "./former-defaults.ts";
 export type { BrokerImage, MetadataImage, PartitionImage, SettingTexts, TopicImage } from "./image.ts";
 export {
   awaitsVerification,

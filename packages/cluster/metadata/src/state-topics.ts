@@ -1,12 +1,12 @@
 // Finds the internal topics that hold the coordinators' state.
 
-import { offsetsTopicName } from "@varve/model";
+import { isStateTopic, offsetsTopicName } from "@varve/model";
 import { type MetadataImage, type TopicImage, topicByName } from "./image.ts";
 
 /** Undefined also for an uncompacted topic of that name, which a user created with an older release. */
 export function stateTopicOf(image: MetadataImage, name: string): TopicImage | undefined {
   const topic = topicByName(image, name);
-  return topic?.config["cleanup.policy"].includes("compact") ? topic : undefined;
+  return topic !== undefined && isStateTopic(name, topic.config) ? topic : undefined;
 }
 
 export function offsetsTopicOf(image: MetadataImage): TopicImage | undefined {

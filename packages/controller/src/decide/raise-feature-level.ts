@@ -1,6 +1,6 @@
 // Raises the feature level to the highest that every registered broker and quorum member supports.
 
-import type { MetadataImage } from "@varve/metadata";
+import { formerDefaultRecords, type MetadataImage } from "@varve/metadata";
 import type { NodeId } from "@varve/model";
 import { listedProblemsMax } from "../limits.ts";
 import type { Decision } from "./decision.ts";
@@ -30,7 +30,8 @@ export function raiseFeatureLevel(
     return { records: [], response: blockers.join("; ") + (rest > 0 ? `; and ${rest} more` : "") };
   }
   const level = Math.min(...nodes.map((nodeId) => reports.get(nodeId)!.levelMax));
-  return { records: [{ kind: "feature-level", level, quorumId }], response: "" };
+  const kept = formerDefaultRecords(image.featureLevel, level);
+  return { records: [{ kind: "feature-level", level, quorumId }, ...kept], response: "" };
 }
 
 function blocker(image: MetadataImage, nodeId: NodeId, report: LevelReport | undefined): string | undefined {

@@ -4,6 +4,7 @@ import type { Compression } from "@varve/model";
 import type { Clock, Entropy, Hashing } from "@varve/runtime";
 import type { ClientServices, Session } from "@varve/security";
 import type { FetchSessions } from "./fetch-sessions.ts";
+import type { FirstBatchGuard } from "./handlers/data/first-batch-guard.ts";
 import type { ConnectionLogin } from "./login.ts";
 import type { MissingTopicLog } from "./missing-topic-log.ts";
 import type { ShareSessions } from "./share-sessions.ts";
@@ -19,6 +20,8 @@ export interface ConnectionAddresses {
 /** What all requests of one listener share. */
 export interface ListenerServices {
   readonly autoCreateTopics: () => boolean;
+  readonly listsInternalTopics: () => boolean;
+  readonly firstBatches: FirstBatchGuard;
   readonly missingTopicLog: MissingTopicLog;
   readonly clock: Clock;
   readonly entropy: Entropy;

@@ -17,6 +17,7 @@ import { Connection } from "./connection.ts";
 import type { ConnectionHost } from "./connection-host.ts";
 import { Dispatcher } from "./dispatch.ts";
 import { FetchSessions } from "./fetch-sessions.ts";
+import { FirstBatchGuard } from "./handlers/data/first-batch-guard.ts";
 import { defaultKafkaLimits, type KafkaLimits, waitingPoolShareMax } from "./limits.ts";
 import { kafkaMetrics } from "./metrics.ts";
 import { MissingTopicLog } from "./missing-topic-log.ts";
@@ -40,6 +41,7 @@ export interface KafkaListenerOptions extends Pick<Ports, "clock" | "entropy" | 
   readonly pool: MemoryPool;
   readonly limits?: Partial<KafkaLimits>;
   readonly autoCreateTopics: () => boolean;
+  readonly listsInternalTopics: () => boolean;
   /** Connections are closed while this is false: a starting broker would report every topic as unknown. */
   readonly isServing: () => boolean;
 }
@@ -88,7 +90,7 @@ class KafkaServer implements KafkaListener {
 
   constructor(options: KafkaListenerOptions) {
     this.#options = options;
-    const { clock, entropy, compression, hashing, autoCreateTopics } = options;
+    const { clock, entropy, compression, hashing, autoCreateTopics, listsInternalTopics } = options;
     const sendPressure = () => this.#unsentBytes / this.#shared.limits.unsentBytesMax;
     this.#shared = {
       services: {
@@ -97,6 +99,8 @@ class KafkaServer implements KafkaListener {
         compression,
         hashing,
         autoCreateTopics,
+        listsInternalTopics,
+        firstBatches: new FirstBatchGuard(clock),
         missingTopicLog: new MissingTopicLog(options.logger, clock),
         sendPressure,
         fetchSessions: new FetchSessions(clock, entropy, options.metrics),

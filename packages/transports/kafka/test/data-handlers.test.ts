@@ -84,7 +84,7 @@ test("a failed acks=0 write closes the connection", async () => {
   expect([socket.isClosed, socket.written]).toEqual([true, []]);
 });
 
-test("batches behind a rejected first batch fail until it has been retried", async () => {
+test("batches behind a rejected first batch await it until it has been retried", async () => {
   const { connect, calls } = await startRig();
   const socket = connect();
   for (const sequence of [0, 1, 2, 0, 1]) socket.send(Produce, 9, produceOf(batchOf({ sequence })));
@@ -92,8 +92,7 @@ test("batches behind a rejected first batch fail until it has been retried", asy
     call.resolve(call === calls[0] ? failed("LEADER_NOT_AVAILABLE") : stored(0));
     await tick();
   }
-  expect(calls.map(({ request }) => request.entries.length)).toEqual([1, 0, 0, 1, 1]);
-  expect(partitionsOf(socket, Produce, 9).map(({ errorCode }) => errorCode)).toEqual([6, 6, 6, 0, 0]);
+  expect(calls.map(({ request }) => request.entries[0].awaitsFirstBatch)).toEqual([false, true, true, false, false]);
 });
 
 test("an unset max timestamp is computed, but corruption is not covered up", async () => {

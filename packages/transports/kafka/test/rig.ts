@@ -66,6 +66,7 @@ export async function startRig(options = {}) {
     pool,
     isServing: () => true,
     autoCreateTopics: () => false,
+    listsInternalTopics: () => true,
     ...options,
   });
   const accept = await accepted.promise;

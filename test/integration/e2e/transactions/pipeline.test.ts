@@ -1,5 +1,6 @@
 // `varve.pipeline`: every input record has its output committed exactly once.
 
+import { inspect } from "node:util";
 import { CommitUnknownError, HandlerError, type PipelineHandler } from "@varve/client";
 import { expect, test } from "vitest";
 import { aborted, values } from "../groups/fixture.ts";
@@ -77,6 +78,32 @@ test("a handler's error aborts the transaction and ends the pipeline", () =>
     });
     expect(await errorOf(failing)).toMatchObject({ code: "E_BOOM", message: expect.stringContaining("boom") });
     expect([await read("out"), await committed()]).toEqual([values(0, 0, 4), [4]]);
+  }));
+
+test("a pipeline's error passes both for a HandlerError and for the handler's own", () =>
+  scenario({}, async ({ varve, write }) => {
+    class Fraud extends Error {
+      readonly account = "a1";
+      readonly #score = 7;
+      get score() {
+        return this.#score;
+      }
+      isAbove(limit) {
+        return this.#score > limit;
+      }
+    }
+    const fail = () => Promise.reject(new Fraud("stolen card"));
+    await write(0, 0, 1);
+    const error = await errorOf(varve.pipeline(endless, fail));
+    expect([Fraud, HandlerError, Error, TypeError].map((type) => error instanceof type)).toEqual([
+      true,
+      true,
+      true,
+      false,
+    ]);
+    expect([error.account, error.score, error.isAbove(5), error.offset]).toEqual(["a1", 7, true, 0]);
+    expect(inspect(error)).toContain("offset 0: the handler failed on attempt 1: stolen card");
+    expect(await errorOf(varve.pipeline({ ...endless, retry: { attempts: 1 } }, fail))).not.toBeInstanceOf(Fraud);
   }));
 
 test("an output that no retry can store ends the pipeline", () =>

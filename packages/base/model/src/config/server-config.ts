@@ -203,6 +203,19 @@ const generalConfigTable = {
     restart: false,
     about: "Create a missing topic when a Kafka client asks for its metadata. The SDK and the CLI are not affected.",
   },
+  "kafka.list.internal.topics": {
+    type: "boolean",
+    default: true,
+    restart: false,
+    about: "Include the internal topics when a Kafka client lists all topics, as Kafka does.",
+  },
+  "group.share.lock.expiry": {
+    type: "choice",
+    choices: ["excuse", "count"],
+    default: "excuse",
+    restart: false,
+    about: "Default of the queue setting share.lock.expiry.",
+  },
   "follower.reads.enable": {
     type: "boolean",
     default: true,

@@ -7,7 +7,7 @@ import type { Handler } from "../../handler.ts";
 import { describedPartitionsMax } from "../../limits.ts";
 import { DescribeTopicPartitions } from "../../schemas/index.ts";
 import type { Response } from "../../wire/schema.ts";
-import { partitionMetadata } from "../cluster/topic-metadata.ts";
+import { listedTopics, partitionMetadata } from "../cluster/topic-metadata.ts";
 import { authorizedOperations, topicDenial } from "../permissions.ts";
 import { errorNumber } from "../values.ts";
 import { missingTopic } from "./shared/errors.ts";
@@ -20,7 +20,7 @@ export const describeTopicPartitions: Handler<typeof DescribeTopicPartitions> = 
   async handle({ topics: requested, cursor, responsePartitionLimit }, context) {
     const { api, clock, signal } = context;
     const wantsAll = requested.length === 0;
-    const names = groupBy(wantsAll ? api.viewTopics() : requested, ({ name }) => name).map(([{ name }]) => name);
+    const names = groupBy(wantsAll ? listedTopics(context) : requested, ({ name }) => name).map(([{ name }]) => name);
     if (cursor !== null && (cursor.partitionIndex < 0 || !(wantsAll || names.includes(cursor.topicName)))) {
       return { topics: names.map((name) => ({ name, errorCode: errorNumber("INVALID_REQUEST") })) };
     }

@@ -11,7 +11,7 @@ import { type Request, zeroUuid } from "../../wire/schema.ts";
 import { mapSliced } from "../admin/shared/items.ts";
 import { authorizedOperations, topicDenial } from "../permissions.ts";
 import { attempt, endpointOf, errorNumber } from "../values.ts";
-import { advertisedController, partitionMetadata } from "./topic-metadata.ts";
+import { advertisedController, listedTopics, partitionMetadata } from "./topic-metadata.ts";
 
 /** Leaders of existing topics must not stay hidden behind a controller that does not respond. */
 const autoCreateWaitMs = 2_000;
@@ -94,7 +94,7 @@ async function requestedTopics(
   context: RequestContext,
 ): Promise<readonly TopicReference[]> {
   const wantsAll = topics === null || (context.version === 0 && topics.length === 0);
-  if (wantsAll) return mapSliced(context.clock, context.api.viewTopics(), ({ name }) => ({ name }));
+  if (wantsAll) return mapSliced(context.clock, listedTopics(context), ({ name }) => ({ name }));
   const references = new Map<string, TopicReference>();
   await forEachInSteps(context.clock, topics, ({ name, topicId }) => {
     if (topicId === zeroUuid) references.set(`name ${name}`, { name: name ?? "" });

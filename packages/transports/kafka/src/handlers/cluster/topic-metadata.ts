@@ -1,7 +1,8 @@
 // Cluster and topic descriptions shared by Metadata, DescribeCluster and DescribeTopicPartitions.
 
-import type { ClusterDescription, PartitionDescription } from "@varve/api";
-import type { NodeId } from "@varve/model";
+import type { ClusterDescription, PartitionDescription, TopicView } from "@varve/api";
+import { isStateTopic, type NodeId } from "@varve/model";
+import type { RequestContext } from "../../handler.ts";
 import type { Metadata } from "../../schemas/index.ts";
 import type { Decoded } from "../../wire/schema.ts";
 import { errorNumber } from "../values.ts";
@@ -28,4 +29,10 @@ export function partitionMetadata(
     isrNodes: inSyncReplicas,
     offlineReplicas: replicas.filter((id) => !reachable.has(id)),
   };
+}
+
+/** The topics for a request that names none. */
+export function* listedTopics({ api, listsInternalTopics }: RequestContext): Iterable<TopicView> {
+  const listsAll = listsInternalTopics();
+  for (const topic of api.viewTopics()) if (listsAll || !isStateTopic(topic.name, topic.config)) yield topic;
 }

@@ -1,42 +1,56 @@
-// Keeps a pipelined batch from overtaking its producer's rejected first batch.
+// Keeps a later batch from overtaking its producer's rejected first batch.
 //
 // A partition accepts any sequence from a producer it does not know, since the producer's state may
 // have expired. If sequence 0 fails because the leader is not ready and the batch behind it succeeds,
-// the retry of sequence 0 is out of order forever. So the batches behind it must fail too.
+// the retry of sequence 0 is out of order forever. So later batches fail until the log knows the
+// producer, which it also learns if the retry went to another leader.
 
-import type { Failure } from "@varve/model";
+import type { ProduceResult } from "@varve/api";
+import { errorTable } from "@varve/model";
 import { baseSequenceOf, batchHeaderBytes, producerEpochOf, producerIdOf } from "@varve/record";
+import type { Clock } from "@varve/runtime";
 
-/** Clients allow five requests in flight per idempotent producer, so four can follow the first. */
-const followersMax = 4;
-const entriesMax = 1_000;
+/** A client that has not retried for this long has given up, or the log has forgotten it since. */
+const rejectionMs = 60_000;
+const entriesMax = 20_000;
 
 export function isFirstBatch(batch: Uint8Array): boolean {
   return isIdempotent(batch) && baseSequenceOf(batch, 0) === 0;
 }
 
-/** One per connection. Partitions are named as in the request. */
+/** One per broker, since a client may reconnect. Partitions are named as in the request. */
 export class FirstBatchGuard {
-  readonly #rejected = new Map<string, { readonly failure: Failure; followersLeft: number }>();
+  readonly #clock: Clock;
+  /** When each first batch was last rejected, oldest first. */
+  readonly #rejectedMs = new Map<string, number>();
 
-  /** Records the result of a first batch. @param failure undefined unless the client will retry. */
-  settle(partition: string, batch: Uint8Array, failure: Failure | undefined): void {
-    const key = keyOf(partition, batch);
-    if (failure === undefined) this.#rejected.delete(key);
-    else this.#rejected.set(key, { failure, followersLeft: followersMax });
-    if (this.#rejected.size > entriesMax) this.#rejected.delete(this.#rejected.keys().next().value!);
+  constructor(clock: Clock) {
+    this.#clock = clock;
   }
 
-  /** The error for a later batch. The count ends the rejections if the retry went to another broker. */
-  check(partition: string, batch: Uint8Array): Failure | undefined {
-    if (this.#rejected.size === 0 || !isIdempotent(batch) || isFirstBatch(batch)) return undefined;
+  /** Records the result of a first batch. */
+  settle(partition: string, batch: Uint8Array, result: ProduceResult): void {
     const key = keyOf(partition, batch);
-    const entry = this.#rejected.get(key);
-    if (entry === undefined) return undefined;
-    entry.followersLeft -= 1;
-    if (entry.followersLeft === 0) this.#rejected.delete(key);
-    return entry.failure;
+    this.#rejectedMs.delete(key);
+    if (isRetried(result)) this.#rejectedMs.set(key, this.#clock.monotonicMs());
+    if (this.#rejectedMs.size > entriesMax) this.#rejectedMs.delete(this.#rejectedMs.keys().next().value!);
   }
+
+  /** See `ProduceEntry.awaitsFirstBatch`. */
+  awaitsFirstBatch(partition: string, batch: Uint8Array): boolean {
+    if (this.#rejectedMs.size === 0 || !isIdempotent(batch) || isFirstBatch(batch)) return false;
+    for (const [key, atMs] of this.#rejectedMs) {
+      if (this.#clock.monotonicMs() - atMs < rejectionMs) break;
+      this.#rejectedMs.delete(key);
+    }
+    return this.#rejectedMs.has(keyOf(partition, batch));
+  }
+}
+
+function isRetried(result: ProduceResult): boolean {
+  if (result.kind === "stored") return false;
+  const { code } = result.failure;
+  return errorTable[code].retriable || code === "BROKER_NOT_AVAILABLE";
 }
 
 function isIdempotent(batch: Uint8Array): boolean {

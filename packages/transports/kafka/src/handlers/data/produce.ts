@@ -1,10 +1,10 @@
 // Produce. Unlike Kafka, the connection does not wait for the ack before it starts the next request,
 // so pipelined requests share one group commit.
 
-import type { Acks, ProduceEntry, ProduceResult, TransactionalWrite } from "@varve/api";
-import { type ErrorCode, errorTable, type Failure, topicNameLengthMax } from "@varve/model";
+import type { Acks, ProduceEntry, TransactionalWrite } from "@varve/api";
+import { type ErrorCode, type Failure, topicNameLengthMax } from "@varve/model";
 import { runInSteps, TimeSlicer, turn } from "@varve/runtime";
-import type { ConnectionAddresses, Handler, RequestContext } from "../../handler.ts";
+import type { Handler, RequestContext } from "../../handler.ts";
 import { errorTextLengthMax, produceTimeoutMsMax } from "../../limits.ts";
 import { Produce } from "../../schemas/index.ts";
 import { mapTopics, StepCounter } from "../../steps.ts";
@@ -12,7 +12,7 @@ import { ProtocolError } from "../../wire/protocol-error.ts";
 import { errorText } from "../error-text.ts";
 import { earlyDenial } from "../permissions.ts";
 import { errorNumber } from "../values.ts";
-import { FirstBatchGuard, isFirstBatch } from "./first-batch-guard.ts";
+import { isFirstBatch } from "./first-batch-guard.ts";
 import { fillMaxTimestamp, lacksMaxTimestamp } from "./max-timestamp.ts";
 import { awaitNewPartitions } from "./new-partitions.ts";
 import { PartitionCall } from "./partition-call.ts";
@@ -26,22 +26,19 @@ const acksByNumber: ReadonlyMap<number, Acks> = new Map([
 const invalidAcks: Failure = { code: "INVALID_REQUIRED_ACKS", message: "acks must be -1, 0 or 1" };
 const unknownPartition: Failure = { code: "UNKNOWN_TOPIC_OR_PARTITION", message: "the partition does not exist" };
 const noBatch = new Uint8Array(0);
-const guards = new WeakMap<ConnectionAddresses, FirstBatchGuard>();
 
 export const produce: Handler<typeof Produce> = {
   schema: Produce,
   // Older librdkafka compresses only if version 0 is advertised (KAFKA-18659). 0 to 2 are rejected.
   versions: { min: 0, max: Produce.versions.max },
   async handle(request, context) {
-    const { api, version, connection, signal, clock, throttle, produceQuota, allowPipelining } = context;
+    const { api, version, firstBatches, signal, clock, throttle, produceQuota, allowPipelining } = context;
     if (throttle.inheritDebt(produceQuota) > 0) await throttle.unmuted();
     // Charging before the append keeps pipelined requests from starting.
     const throttleTimeMs = throttle.charge(produceQuota, context.requestBytes);
     const creating = awaitNewPartitions(request.topicData, context);
     if (creating !== undefined) await creating;
     const acks = acksByNumber.get(request.acks);
-    if (!guards.has(connection)) guards.set(connection, new FirstBatchGuard());
-    const guard = guards.get(connection)!;
     const call = new PartitionCall<ProduceEntry>(context, "write");
     let hasFirstBatch = false;
     let slicer: TimeSlicer | undefined;
@@ -61,9 +58,9 @@ export const produce: Handler<typeof Produce> = {
           unreadable = filling instanceof Promise ? await filling : filling;
         }
         hasFirstBatch ||= isFirstBatch(batch);
-        const failure = acks === undefined ? invalidAcks : guard.check(`${name || topicId}-${index}`, batch);
-        if (failure !== undefined) call.reject(topic, failure);
-        else call.add(topic, index, (id) => unreadable ?? { id, batch, leaderEpoch: undefined });
+        const awaitsFirstBatch = firstBatches.awaitsFirstBatch(`${name || topicId}-${index}`, batch);
+        if (acks === undefined) call.reject(topic, invalidAcks);
+        else call.add(topic, index, (id) => unreadable ?? { id, batch, leaderEpoch: undefined, awaitsFirstBatch });
       }
     }
     // As in Kafka, the timeout bounds only the wait for replicas.
@@ -88,7 +85,7 @@ export const produce: Handler<typeof Produce> = {
         const result = nextResult();
         const batch = records?.[0] ?? noBatch;
         if (isFirstBatch(batch) && name.length <= topicNameLengthMax)
-          guard.settle(`${name || topicId}-${index}`, batch, retriableFailure(result));
+          firstBatches.settle(`${name || topicId}-${index}`, batch, result);
         if (result.kind === "stored")
           return {
             index,
@@ -121,16 +118,6 @@ function completeBatch(
   if (topic === undefined || partition < 0 || partition >= topic.partitionCount) return unknownPartition;
   const denial = earlyDenial(context, "write", { type: "topic", name: topic.name });
   return denial ?? runInSteps(context.clock, fillMaxTimestamp(batch, context.compression));
-}
-
-function retriableFailure(result: ProduceResult): Failure | undefined {
-  if (result.kind === "stored") return undefined;
-  const { code } = result.failure;
-  if (!errorTable[code].retriable && code !== "BROKER_NOT_AVAILABLE") return undefined;
-  return {
-    code: "NOT_LEADER_OR_FOLLOWER",
-    message: `the producer's first batch failed with ${code} and must be retried first`,
-  };
 }
 
 function produceError(code: ErrorCode, version: number): number {
