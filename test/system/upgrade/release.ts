@@ -1,7 +1,7 @@
 // Earlier releases, extracted from git history and run from source.
 
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
+import { existsSync, globSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { connect } from "@varve/client";
@@ -10,7 +10,9 @@ import type { connect } from "@varve/client";
 export const releaseCommit = "c6a998ebc99a3aedb5c9489dee567d2399af0078";
 /** The release at feature level 4, with groups, access control, transactions and queues. */
 export const level4ReleaseCommit = "d695f719d9a8e9daef225e6a0dc58d97d7eec037";
-const root = join(import.meta.dirname, "../../..");
+/** The release at feature level 5, with job options, the gateways and tiered storage. */
+export const level5ReleaseCommit = "75eb1105a6ae9a86e1f76a47c8aa199a9ba17504";
+export const root = join(import.meta.dirname, "../../..");
 
 export interface Release {
   /** The script of its `varve` command. */
@@ -23,28 +25,36 @@ export function hasRelease(commit = releaseCommit): boolean {
   return spawnSync("git", ["cat-file", "-e", `${commit}^{tree}`], { cwd: root }).status === 0;
 }
 
-/** Third-party dependencies are linked from this checkout's root, which lists them all, so no registry is needed. */
+/** Third-party dependencies are linked from this checkout, so no registry is needed. */
 export async function extractRelease(directory: string, commit = releaseCommit): Promise<Release> {
   const archive = join(directory, "release.tar");
   execFileSync("git", ["archive", "-o", archive, commit, "package.json", "tsconfig.json", "packages", "proto"], {
     cwd: root,
   });
   execFileSync("tar", ["-xf", archive, "-C", directory]);
-  const packages = join(directory, "packages");
-  for (const name of readdirSync(packages)) {
-    const manifest = JSON.parse(readFileSync(join(packages, name, "package.json"), "utf8")) as Record<
-      string,
-      object | undefined
-    >;
-    for (const dependency of Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies })) {
-      const link = join(name, "node_modules", dependency);
-      const target = dependency.startsWith("@varve/")
-        ? join(packages, dependency.slice("@varve/".length))
-        : join(root, "node_modules", dependency);
-      mkdirSync(dirname(join(packages, link)), { recursive: true });
-      symlinkSync(target, join(packages, link));
+  const workspace = packagesIn(directory);
+  for (const path of workspace.values()) {
+    const { dependencies, optionalDependencies, peerDependencies } = manifestOf(path);
+    for (const dependency of Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies })) {
+      const link = join(path, "node_modules", dependency);
+      const installed = [root, join(root, "test"), path.replace(directory, root)].map((owner) =>
+        join(owner, "node_modules", dependency),
+      );
+      mkdirSync(dirname(link), { recursive: true });
+      symlinkSync(workspace.get(dependency) ?? installed.find(existsSync) ?? installed[0]!, link);
     }
   }
+  const packages = join(directory, "packages");
   const client = (await import(pathToFileURL(join(packages, "client/src/index.ts")).href)) as Pick<Release, "connect">;
   return { cli: join(packages, "cli/src/main.ts"), connect: client.connect };
+}
+
+/** The directories of a tree's workspace packages, by name. */
+export function packagesIn(tree: string): Map<string, string> {
+  const files = globSync(["packages/*/package.json", "packages/*/*/package.json"], { cwd: tree });
+  return new Map(files.map((file) => join(tree, dirname(file))).map((path) => [manifestOf(path).name, path]));
+}
+
+function manifestOf(path: string) {
+  return JSON.parse(readFileSync(join(path, "package.json"), "utf8"));
 }

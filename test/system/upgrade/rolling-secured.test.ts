@@ -1,4 +1,4 @@
-// Rolls a cluster of the level 4 release to this tree, node by node. The release's SDK creates all
+// Rolls a cluster of each release with access control to this tree, node by node. The release's SDK creates all
 // state and stays connected throughout; both SDKs check the result through public calls.
 
 import { connect, type Job, type Varve } from "@varve/client";
@@ -6,7 +6,7 @@ import { supportedFeatureLevels } from "@varve/model";
 import { expect, test } from "vitest";
 import { varve as currentCli } from "../../support/processes/server-process.ts";
 import { readAll, startLoad } from "./load.ts";
-import { extractRelease, hasRelease, level4ReleaseCommit } from "./release.ts";
+import { extractRelease, hasRelease, level4ReleaseCommit, level5ReleaseCommit } from "./release.ts";
 import { loginOf, passwordOf, planSecuredCluster } from "./secured-cluster.ts";
 
 const patiently = { timeout: 60_000, interval: 200 };
@@ -106,12 +106,14 @@ async function stateOf(varve: Varve) {
     });
   const offsets = async (group: string) =>
     (await groups.offsets(group)).map(({ topic, offset }) => ({ topic, offset }));
+  // The test checks this inherited setting apart.
+  const { "share.lock.expiry": _, ...settings } = await queues.config("app.mailer");
   return {
     users: (await security.listUsers()).map(({ name }) => name),
     acls: await security.listAcls(),
     offsets: await offsets("app.billing"),
     ledger: [...(await readAll(varve, "app.ledger")).values()],
-    settings: await queues.config("app.mailer"),
+    settings,
     jobs: await peek(false),
     deadLetters: await peek(true),
     redriveProgress: await offsets("app.mailer.redrive"),
@@ -151,109 +153,124 @@ function startTraffic(app: Varve) {
   };
 }
 
-test("a rolling upgrade from level 4 keeps users, offsets, transactions and queues", { timeout: 400_000 }, async ({
-  skip,
-}) => {
-  skip(
-    !hasRelease(level4ReleaseCommit),
-    `commit ${level4ReleaseCommit} is not in this clone; run git fetch --unshallow`,
-  );
-  const { directory, bootstrap, nodes } = await planSecuredCluster();
-  const release = await extractRelease(directory, level4ReleaseCommit);
-  await Promise.all(nodes.map((node) => node.start(release.cli)));
-  await using oldAdmin = await release.connect(bootstrap, loginOf("admin"));
-  const health = () => oldAdmin.admin.describeHealth();
-  await expect.poll(health, patiently).toMatchObject({ featureLevel: 4 });
-  await createTopicsAndUsers(oldAdmin);
+const formerDefaults = {
+  "group.share.lock.expiry": "count",
+  "kafka.list.internal.topics": "false",
+  "log.retention.strict": "true",
+};
 
-  await using app = await release.connect(bootstrap, loginOf("app"));
-  for (const value of ["billed", "unbilled"]) await app.send("app.orders", { value });
-  await app.admin.groups.seek("app.billing", { offset: 1 }, { topics: ["app.orders"] });
-  await (await openTransaction(app, "app.first", "aborted before")).abort();
-  await (await openTransaction(app, "app.first", "committed before")).commit();
-  const toAbort = await openTransaction(app, "app.first", "aborted after");
-  const toCommit = await openTransaction(app, "app.second", "committed after");
-  await app.send("app.ledger", { value: "behind both" });
-  const { holder, locked } = await prepareQueue(app, oldAdmin);
+test.for([
+  [4, level4ReleaseCommit, formerDefaults],
+  [5, level5ReleaseCommit, {}],
+] as const)(
+  "a rolling upgrade from level %i keeps users, offsets, transactions and queues",
+  { timeout: 400_000 },
+  async ([featureLevel, commit, keptDefaults], { skip }) => {
+    skip(!hasRelease(commit), `commit ${commit} is not in this clone; run git fetch --unshallow`);
+    const { directory, bootstrap, nodes } = await planSecuredCluster();
+    const release = await extractRelease(directory, commit);
+    await Promise.all(nodes.map((node) => node.start(release.cli)));
+    await using oldAdmin = await release.connect(bootstrap, loginOf("admin"));
+    const health = () => oldAdmin.admin.describeHealth();
+    await expect.poll(health, patiently).toMatchObject({ featureLevel });
+    await createTopicsAndUsers(oldAdmin);
 
-  const waiting = [
-    { value: "delayed", state: "delayed", deliveryCount: 0 },
-    { value: "in backoff", state: "delayed", deliveryCount: 1 },
-  ];
-  await expect
-    .poll(() => stateOf(oldAdmin), patiently)
-    .toMatchObject({
-      users: ["admin", "app", "guest"],
-      acls: { length: 4 },
-      offsets: [{ topic: "app.orders", offset: 1 }],
-      ledger: ["committed before"],
-      settings: { "share.delivery.count.limit": "7" },
-      jobs: [
-        { value: "locked", state: "locked", deliveryCount: 1 },
-        ...waiting,
-        { value: "retried", state: "ready", deliveryCount: 1 },
-        { value: "redriven", state: "ready", deliveryCount: 0 },
-        { value: "new", state: "ready", deliveryCount: 0 },
-      ],
-      deadLetters: [{ value: "dead", error: expect.stringContaining("no such mailbox") }],
-      redriveProgress: [{ topic: "app.dead", offset: 1 }],
-    });
-  const before = await stateOf(oldAdmin);
+    await using app = await release.connect(bootstrap, loginOf("app"));
+    for (const value of ["billed", "unbilled"]) await app.send("app.orders", { value });
+    await app.admin.groups.seek("app.billing", { offset: 1 }, { topics: ["app.orders"] });
+    await (await openTransaction(app, "app.first", "aborted before")).abort();
+    await (await openTransaction(app, "app.first", "committed before")).commit();
+    const toAbort = await openTransaction(app, "app.first", "aborted after");
+    const toCommit = await openTransaction(app, "app.second", "committed after");
+    await app.send("app.ledger", { value: "behind both" });
+    const { holder, locked } = await prepareQueue(app, oldAdmin);
 
-  const traffic = startTraffic(app);
-  await traffic.progress();
-  for (const node of nodes) {
-    expect(await health()).toMatchObject({ featureLevel: 4 });
-    // One node's journal is left for the new version to replay.
-    await node.stop(node === nodes[1] ? "SIGKILL" : "SIGTERM");
-    await node.start(currentCli);
-    await expect.poll(health, patiently).toMatchObject({ underReplicated: { count: 0 } });
+    const waiting = [
+      { value: "delayed", state: "delayed", deliveryCount: 0 },
+      { value: "in backoff", state: "delayed", deliveryCount: 1 },
+    ];
+    await expect
+      .poll(() => stateOf(oldAdmin), patiently)
+      .toMatchObject({
+        users: ["admin", "app", "guest"],
+        acls: { length: 4 },
+        offsets: [{ topic: "app.orders", offset: 1 }],
+        ledger: ["committed before"],
+        settings: { "share.delivery.count.limit": "7" },
+        jobs: [
+          { value: "locked", state: "locked", deliveryCount: 1 },
+          ...waiting,
+          { value: "retried", state: "ready", deliveryCount: 1 },
+          { value: "redriven", state: "ready", deliveryCount: 0 },
+          { value: "new", state: "ready", deliveryCount: 0 },
+        ],
+        deadLetters: [{ value: "dead", error: expect.stringContaining("no such mailbox") }],
+        redriveProgress: [{ topic: "app.dead", offset: 1 }],
+      });
+    const before = await stateOf(oldAdmin);
+
+    const traffic = startTraffic(app);
     await traffic.progress();
-    expect(await stateOf(oldAdmin)).toEqual(before);
-  }
-  await expect.poll(health, patiently).toMatchObject({ featureLevel: supportedFeatureLevels.max });
-  await traffic.progress();
-  await traffic.finish();
-  await using admin = await connect(bootstrap, loginOf("admin"));
-  for (const client of [oldAdmin, admin]) expect(await stateOf(client)).toEqual(before);
+    for (const node of nodes) {
+      expect(await health()).toMatchObject({ featureLevel });
+      // One node's journal is left for the new version to replay.
+      await node.stop(node === nodes[1] ? "SIGKILL" : "SIGTERM");
+      await node.start(currentCli);
+      await expect.poll(health, patiently).toMatchObject({ underReplicated: { count: 0 } });
+      await traffic.progress();
+      expect(await stateOf(oldAdmin)).toEqual(before);
+    }
+    await expect.poll(health, patiently).toMatchObject({ featureLevel: supportedFeatureLevels.max });
+    await traffic.progress();
+    await traffic.finish();
+    await using admin = await connect(bootstrap, loginOf("admin"));
+    for (const client of [oldAdmin, admin]) expect(await stateOf(client)).toEqual(before);
+    const stored = (await admin.admin.settings.describe()).filter(({ source }) => source === "cluster");
+    expect(Object.fromEntries(stored.map(({ key, value }) => [key, value]))).toEqual(keptDefaults);
+    expect((await admin.admin.queues.config("app.mailer"))["share.lock.expiry"]).toBe(
+      featureLevel === 4 ? "count" : undefined,
+    );
 
-  await using guest = await release.connect(bootstrap, loginOf("guest"));
-  await expect(guest.send("app.orders", { value: "x" })).rejects.toMatchObject({ code: "TOPIC_AUTHORIZATION_FAILED" });
-  await expect(app.send("app.secret", { value: "x" })).rejects.toMatchObject({ code: "TOPIC_AUTHORIZATION_FAILED" });
-  const wrongLogin = { auth: { username: "app", password: passwordOf("guest") } };
-  await expect(release.connect(bootstrap, wrongLogin)).rejects.toMatchObject({ code: "SASL_AUTHENTICATION_FAILED" });
+    await using guest = await release.connect(bootstrap, loginOf("guest"));
+    await expect(guest.send("app.orders", { value: "x" })).rejects.toMatchObject({
+      code: "TOPIC_AUTHORIZATION_FAILED",
+    });
+    await expect(app.send("app.secret", { value: "x" })).rejects.toMatchObject({ code: "TOPIC_AUTHORIZATION_FAILED" });
+    const wrongLogin = { auth: { username: "app", password: passwordOf("guest") } };
+    await expect(release.connect(bootstrap, wrongLogin)).rejects.toMatchObject({ code: "SASL_AUTHENTICATION_FAILED" });
 
-  const billing = app.consume("app.orders", { group: "app.billing", from: "earliest", until: "end" });
-  expect(await Array.fromAsync(billing, (record) => record.text())).toEqual(["unbilled"]);
-  await toCommit.commit();
-  await toAbort.abort();
+    const billing = app.consume("app.orders", { group: "app.billing", from: "earliest", until: "end" });
+    expect(await Array.fromAsync(billing, (record) => record.text())).toEqual(["unbilled"]);
+    await toCommit.commit();
+    await toAbort.abort();
 
-  holder.close();
-  await locked.accept();
-  expect(await admin.admin.queues.redrive("app.mailer")).toMatchObject({ redriven: 1, more: false });
-  const deliveries: [value: string | null, deliveryCount: number][] = [];
-  const worker = app.work("app.mail", oneAtATime, (job) => {
-    if (deliveries.push([job.text(), job.deliveryCount]) === 4) worker.close();
-  });
-  await worker;
-  expect(deliveries).toEqual([
-    ["retried", 2],
-    ["redriven", 1],
-    ["new", 1],
-    ["dead", 1],
-  ]);
+    holder.close();
+    await locked.accept();
+    expect(await admin.admin.queues.redrive("app.mailer")).toMatchObject({ redriven: 1, more: false });
+    const deliveries: [value: string | null, deliveryCount: number][] = [];
+    const worker = app.work("app.mail", oneAtATime, (job) => {
+      if (deliveries.push([job.text(), job.deliveryCount]) === 4) worker.close();
+    });
+    await worker;
+    expect(deliveries).toEqual([
+      ["retried", 2],
+      ["redriven", 1],
+      ["new", 1],
+      ["dead", 1],
+    ]);
 
-  const after = {
-    ...before,
-    offsets: [{ topic: "app.orders", offset: 2 }],
-    ledger: ["committed before", "committed after", "behind both"],
-    jobs: before.jobs.filter(({ state }) => state === "delayed"),
-    deadLetters: [],
-    redriveProgress: [{ topic: "app.dead", offset: 2 }],
-  };
-  await expect.poll(() => stateOf(admin), patiently).toEqual(after);
-  // The logs now hold state that both versions wrote, which a restart must load together.
-  await Promise.all(nodes.map((node) => node.stop("SIGKILL")));
-  await Promise.all(nodes.map((node) => node.start(currentCli)));
-  await expect.poll(() => stateOf(admin), patiently).toEqual(after);
-});
+    const after = {
+      ...before,
+      offsets: [{ topic: "app.orders", offset: 2 }],
+      ledger: ["committed before", "committed after", "behind both"],
+      jobs: before.jobs.filter(({ state }) => state === "delayed"),
+      deadLetters: [],
+      redriveProgress: [{ topic: "app.dead", offset: 2 }],
+    };
+    await expect.poll(() => stateOf(admin), patiently).toEqual(after);
+    // The logs now hold state that both versions wrote, which a restart must load together.
+    await Promise.all(nodes.map((node) => node.stop("SIGKILL")));
+    await Promise.all(nodes.map((node) => node.start(currentCli)));
+    await expect.poll(() => stateOf(admin), patiently).toEqual(after);
+  },
+);
