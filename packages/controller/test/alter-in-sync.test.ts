@@ -133,7 +133,12 @@ test("a request about too many partitions fails as a whole", () => {
 });
 
 test("the last target replica to join completes a reassignment and replaces a departing leader", () => {
-  const moving = withPartition(cluster, 0, { replicas: [1, 2, 3], targetReplicas: [2, 3], inSyncReplicas: [1, 2] });
+  const moving = withPartition(cluster, 0, {
+    replicas: [1, 2, 3],
+    targetReplicas: [2, 3],
+    addingReplicas: [3],
+    inSyncReplicas: [1, 2],
+  });
   const { records, response } = alterInSync(moving, 1, 1, [change({ leaderEpoch: 2, partitionEpoch: 2 })]);
   expect([values(response), partitionStates(replayAll(moving, records))[0]]).toEqual([
     [{ partitionEpoch: 3 }],

@@ -248,7 +248,7 @@ test("each change is audited once, under its caller's name", () =>
 test("other nodes finish the creations and deletions of a node that died at any step", () =>
   inNamedWorld({}, async ({ registry, create, run, pass, kill, catalog, topics, groups }) => {
     const steps = Array.from({ length: 8 }, (_, at) => at);
-    for (const at of steps) await create(1, `old${at}`);
+    for (const name of [...steps.map((at) => `old${at}`), "kept"]) await create(1, name);
     await run(registry(2).cached("old0", signal));
     for (const at of steps) {
       registry(3)
