@@ -102,6 +102,31 @@ test("a partition that was written before the store came back keeps the bucket's
     expect(await readAll(restored, "t")).toEqual([...written.slice(0, 7), ...later]);
     expect(await restored.findings()).toEqual(["remote-segments-unknown"]);
     expect(await readCopy(restored, (topicId) => topicId.startsWith("kept0-"))).toEqual(written.slice(6));
+    // What is left once an operator has deleted an earlier kept history.
+    const { objects } = world.objectStore;
+    for (const [key, object] of [...objects].filter(([key]) => key.includes("/kept0-"))) {
+      objects.delete(key);
+      objects.set(key.replace("/kept0-", "/kept1-"), object);
+    }
+    await world.runFor(70_000);
+    expect(await restored.findings()).toEqual(["remote-segments-unknown"]);
+  }));
+
+test("a topic that waits for its restore holds up no rolling restart", () =>
+  inTieredWorld({ topic }, async (tiered) => {
+    const { world, varve, servers, findings } = tiered;
+    const config = { "remote.storage.enable": true, "remote.storage.restore": true };
+    await world.run(varve.admin.createTopic({ name: "waiting", replicationFactor: 3, config }), 60_000);
+    const problems = (checks) => checks.flatMap(({ problem }) => problem ?? []);
+    for (const server of servers) {
+      expect(problems(await world.run(server.probes!.stopChecks()))).toEqual([]);
+      await stop(tiered, server);
+      await start(tiered, server);
+      await world.runFor(10_000);
+      expect(problems(server.probes!.readiness())).toEqual([]);
+    }
+    expect(await world.run(varve.admin.describeHealth())).toMatchObject({ underReplicated: { count: 0 } });
+    expect(await findings()).toEqual(["topic-restoring"]);
   }));
 
 /** Restores a topic of the bucket as a new one, and reads that. */

@@ -34,6 +34,8 @@ export async function describeHealth(
     for (const [partition, state] of topic.partitions) {
       const { leader, inSyncReplicas, replicas, addingReplicas } = state;
       if (leader === undefined) leaderless.add(topic, partition);
+      // Its followers cannot catch up yet, and a finding names the restore.
+      if (topic.config["remote.storage.restore"]) continue;
       // A replica that a move is still copying takes nothing from the partition's redundancy.
       if (replicas.some((id) => !inSyncReplicas.includes(id) && !addingReplicas?.includes(id)))
         underReplicated.add(topic, partition);

@@ -6,6 +6,7 @@ import type { RetriedTask } from "./retried-task.ts";
 import type { TieredReplica } from "./tiered-replica.ts";
 
 const checkStore = "check the object store, and remote.storage.url on that broker";
+const awaitRestore = "wait for the restore, or run it again";
 const putBack =
   "put the object back, or read past it with --skip-damaged; DeleteRecords also deletes all older records";
 
@@ -21,13 +22,7 @@ export function replicaFinding(nodeId: NodeId, replica: TieredReplica): LocalFin
   const task = replica.tasks.find(({ failure }) => failure !== undefined);
   if (task?.failure?.code === "LEADER_NOT_AVAILABLE") {
     const what = `${subject} is offline: ${task.failure.message}`;
-    return {
-      kind: "topic-restoring",
-      severity: "warning",
-      what,
-      next: "wait for the restore, or run it again",
-      resources,
-    };
+    return { kind: "topic-restoring", severity: "warning", what, next: awaitRestore, resources };
   }
   if (task?.failure?.code === "CORRUPT_MESSAGE" && task.action.startsWith("upload")) {
     const next =
@@ -51,9 +46,13 @@ export function replicaFinding(nodeId: NodeId, replica: TieredReplica): LocalFin
     return { kind: "remote-segment-corrupt", severity: "problem", what, next: putBack, resources };
   }
   if (readFailure?.code === "KAFKA_STORAGE_ERROR") return failing("read remote segments", readFailure);
+  if (partition.config["remote.storage.restore"]) {
+    const what = `${subject} is restored, but its topic's restore has not ended, so health and readiness ignore its replicas`;
+    return { kind: "topic-restoring", severity: "warning", what, next: awaitRestore, resources };
+  }
   if (keptTopics.length > 0) {
     const what = `${subject} lacks records that were in the bucket, as after the restore of an older backup; they are kept there as topic ${keptTopics.join(", ")}`;
-    const next = `copy them into a new topic with \`varve topic restore ${keptTopics[0]} --as NAME\`, then delete that id's directory from the bucket`;
+    const next = `copy each into a new topic, as with \`varve topic restore ${keptTopics[0]} --as NAME\`, then delete that id's directory from the bucket`;
     return { kind: "remote-segments-unknown", severity: "warning", what, next, resources };
   }
   if (leader.hasUnknownSegments) {

@@ -62,7 +62,7 @@ export class IsrRejoin {
     logger.info("this broker has rejoined its ISRs", { milliseconds: Math.round(clock.monotonicMs() - beganMs) });
   }
 
-  /** Skips partitions without a leader to copy from, and replicas that a move is still adding. */
+  /** Skips partitions without a leader to copy from, topics that are being restored, and replicas that a move is still adding. */
   #behind(): Behind {
     const { nodeId, image } = this.#options;
     const { topics } = image();
@@ -70,7 +70,8 @@ export class IsrRejoin {
       return this.#scan.behind;
     const first: Behind["first"][number][] = [];
     let count = 0;
-    for (const { topicId, partitions } of topics.values()) {
+    for (const { topicId, partitions, config } of topics.values()) {
+      if (config["remote.storage.restore"]) continue;
       for (const [partition, { replicas, inSyncReplicas, addingReplicas, leader }] of partitions) {
         if (leader === undefined || inSyncReplicas.includes(nodeId)) continue;
         if (!replicas.includes(nodeId) || addingReplicas?.includes(nodeId)) continue;

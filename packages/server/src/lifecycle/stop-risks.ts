@@ -43,6 +43,8 @@ export function replicaRisk(image: MetadataImage, nodeId: NodeId, { available, e
   let [count, curableCount, withoutSpareCount] = [0, 0, 0];
   let firstCurable: string | undefined;
   for (const topic of image.topics.values()) {
+    // No follower can rejoin until the restore ends, and its source is still in the bucket.
+    if (topic.config["remote.storage.restore"]) continue;
     let partition = -1;
     for (const state of topic.partitions.values()) {
       partition += 1;

@@ -16,7 +16,7 @@ export const clusterErrors = {
     code: 2,
     retriable: true,
     about:
-      "A record batch failed its checksum or length checks, or its remote object is missing. Resend it; if it was read, run `varve cluster health`, or `varve log verify` on the disk.",
+      "A record batch failed its checksum or length checks, or its remote object is missing. After a write, resend it. After a read, run `varve cluster health`; `varve consume --skip-damaged` reads past it.",
   },
   UNKNOWN_TOPIC_OR_PARTITION: {
     code: 3,

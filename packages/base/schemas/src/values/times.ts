@@ -54,7 +54,10 @@ export function parseInstant(value: unknown, digits: number, hasZone: boolean): 
 /** @returns days since 1970. @throws {ValueError} */
 export function parseDate(value: unknown): bigint {
   const text = isDate(value) ? value.toJSON()?.slice(0, 10) : value;
-  return parsedAs("a date such as 2026-05-01", value, `${text}T00:00`, 0) / secondsPerDay;
+  const expected = /^\d{4}-\d\d-\d\d$/.test(String(text))
+    ? `a date that exists, unlike ${text}`
+    : "a date such as 2026-05-01";
+  return parsedAs(expected, value, `${text}T00:00`, 0) / secondsPerDay;
 }
 
 /** @throws {ValueError} */

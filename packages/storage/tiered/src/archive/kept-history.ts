@@ -19,10 +19,11 @@ function keptId({ topicId, partition }: PartitionId, index: number): PartitionId
 /** See `Archive.keptTopics`. */
 export async function keptTopics(view: ClusterView, id: PartitionId, signal: AbortSignal): Promise<TopicId[]> {
   const topicIds: TopicId[] = [];
-  while (topicIds.length < historiesMax) {
-    const kept = keptId(id, topicIds.length);
-    if ((await view.manifests(kept, signal)).length === 0) break;
-    topicIds.push(kept.topicId);
+  // An operator may have deleted any of them.
+  const existing = new Set(await view.topics(signal));
+  for (let index = 0; index < historiesMax; index++) {
+    const kept = keptId(id, index);
+    if (existing.has(kept.topicId) && (await view.manifests(kept, signal)).length > 0) topicIds.push(kept.topicId);
   }
   return topicIds;
 }
