@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { orders, signal } from "../broker-rig.ts";
-import { withQueues } from "./queue-rig.ts";
+import { withJobs } from "./queue-rig.ts";
 
 const settings = { "errors.deadletterqueue.topic.name": "dlq", "share.record.lock.duration.ms": 1_000 };
 const numbers = (count) => Array.from({ length: count }, (_, at) => `${at}`);
@@ -15,7 +15,7 @@ test.each([
 ])(
   "with %i attempts, a job that kills its workers has fewer and fewer neighbours, and alone is dead-lettered",
   (limit, expected) =>
-    withQueues(async (rig) => {
+    withJobs(async (rig) => {
       await rig.configure({ ...settings, "share.delivery.count.limit": limit });
       await rig.send(numbers(100));
       const crashes = [];
@@ -35,7 +35,7 @@ test.each([
 );
 
 test("a suspect is withheld from a worker that would run it beside others", () =>
-  withQueues(async (rig) => {
+  withJobs(async (rig) => {
     await rig.configure({ ...settings, "share.delivery.count.limit": 1 });
     await rig.send(numbers(2));
     const request = { groupId: "g", memberId: "a", partitions: [{ topicId: orders, partition: 0 }], from: "earliest" };
@@ -58,7 +58,7 @@ test("a suspect is withheld from a worker that would run it beside others", () =
   }));
 
 test("a neighbour's crash leaves a job all its attempts", () =>
-  withQueues(async (rig) => {
+  withJobs(async (rig) => {
     await rig.configure({ ...settings, "share.delivery.count.limit": 3 });
     await rig.send(["a"]);
     await rig.acquire();
@@ -69,7 +69,7 @@ test("a neighbour's crash leaves a job all its attempts", () =>
   }));
 
 test("a late accept counts unless another worker has the job, and an accept can be repeated", () =>
-  withQueues(async (rig) => {
+  withJobs(async (rig) => {
     await rig.configure(settings);
     await rig.send(["taken", "own again", "free"]);
     await rig.acquire();
@@ -87,7 +87,7 @@ test("a late accept counts unless another worker has the job, and an accept can 
   }));
 
 test("an accept is rejected for a job that was never delivered, is dead-lettered, or does not exist", () =>
-  withQueues(async (rig) => {
+  withJobs(async (rig) => {
     await rig.configure(settings);
     await rig.send(["dead", "waiting"]);
     await rig.acquire({ maxRecords: 1 });

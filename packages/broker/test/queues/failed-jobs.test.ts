@@ -5,14 +5,14 @@ import { batchHeaderBytes, stampChecksum } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
 import { batchOf, machine, orders, ordersPartition, signal, topicId, topicRecords } from "../broker-rig.ts";
-import { controllerWith, dlq, newEpoch, setting, withQueues } from "./queue-rig.ts";
+import { controllerWith, dlq, newEpoch, setting, withJobs, withQueues } from "./queue-rig.ts";
 
 const deadLetterTopic = "errors.deadletterqueue.topic.name";
 const jobsTotal = (rig, event) => rig.metrics.value("varve_queue_jobs_total", { event });
 const lostTotal = (rig, cause) => rig.metrics.value("varve_queue_lost_jobs_total", { cause });
 
 test("rejected, exhausted and malformed jobs become dead letters with their causes", () =>
-  withQueues(async (rig) => {
+  withJobs(async (rig) => {
     await rig.configure({
       [deadLetterTopic]: "dlq",
       "share.delivery.count.limit": 1,
