@@ -57,13 +57,13 @@ export const schemaCommands: readonly Command[] = [
     load: () => import("../commands/schema-level.ts"),
   }),
   command({
-    path: "schema map-entries",
+    path: "schema indexes",
     about: "Show or change whether Protobuf message indexes count the entries of maps",
     arguments: [{ usage: "[subject]", about: "Without it, the global choice" }],
     flags: { ...flags, ...mapEntriesFlags },
     shared,
-    example: "schema map-entries orders-value --set SKIPPED",
-    load: () => import("../commands/schema-map-entries.ts"),
+    example: "schema indexes orders-value --set SKIPPED",
+    load: () => import("../commands/schema-indexes.ts"),
   }),
   command({
     path: "schema remove",

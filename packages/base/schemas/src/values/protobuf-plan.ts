@@ -64,7 +64,7 @@ function messageAt(file: ProtoScope, indexes: readonly number[], counting: Count
 export function ambiguity(indexes: readonly number[], messages: readonly ProtoMessage[]): ValueError {
   const [counted, skipped] = messages.map(({ fullName }) => fullName);
   return new ValueError(
-    `the message indexes [${indexes.join(", ")}] are ambiguous: they name ${counted} if map entries are counted, and ${skipped} if they are skipped, as by Confluent's JavaScript client; choose with \`varve schema map-entries SUBJECT --set COUNTED\` or SKIPPED`,
+    `the message indexes [${indexes.join(", ")}] are ambiguous: they name ${counted} if map entries are counted, and ${skipped} if they are skipped, as by Confluent's JavaScript client; choose with \`varve schema indexes SUBJECT --set COUNTED\` or SKIPPED`,
   );
 }
 

@@ -1,4 +1,4 @@
-// `varve schema map-entries`: shows or changes how the message indexes of Protobuf records are counted.
+// `varve schema indexes`: shows or changes how the message indexes of Protobuf records are counted.
 
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
