@@ -3,8 +3,8 @@
 import { healthyObjectStore } from "@varve/sim";
 import { expect, test } from "vitest";
 import { filesOf } from "./cold-copy.ts";
-import { readAll } from "./steps.ts";
-import { inTieredWorld, tieredConfig } from "./tiered-world.ts";
+import { readAll, start, stop } from "./steps.ts";
+import { inTieredWorld, type TieredWorld, tieredConfig } from "./tiered-world.ts";
 
 test.each(["droppedPutRate", "corruptPutRate"])("records stay on disk while the store has a %s of 1", (fault) =>
   inTieredWorld({}, async (tiered) => {
@@ -49,6 +49,25 @@ test("an object that vanishes before its records leave the disk is uploaded agai
     expect(await readAll(tiered, "t")).toEqual(written);
   }));
 
+test("uploaded records stay on disk while the store is down, unless they expire", () =>
+  inTieredWorld({ topic: { ...tieredConfig, "local.retention.ms": -1 } }, async (tiered) => {
+    const { world, varve, written, write, awaitTiered, segmentKeys, leader, replicaOn, findings } = tiered;
+    await write(10);
+    await world.runFor(240_000);
+    world.objectStore.objects.delete(segmentKeys()[2]!);
+    world.objectStore.outage = "failing";
+    await world.run(varve.admin.alterConfigs("t", { set: { "local.retention.ms": 0 } }));
+    await world.runFor(45_000);
+    expect(replicaOn(leader())!.log.logStart).toBe(0);
+    expect(await findings()).toEqual(["remote-storage-failing"]);
+    await world.run(varve.admin.alterConfigs("t", { set: { "retention.bytes": 7_000 } }));
+    await world.runFor(5_000);
+    expect(replicaOn(leader())!.log.logStart).toBe(3);
+    world.objectStore.outage = undefined;
+    await awaitTiered();
+    expect(await readAll(tiered, "t")).toEqual(written.slice(3));
+  }));
+
 test.each([100, 1_500, 3_000])("the only replica uploads around a batch that is corrupt at byte %i", (position) =>
   inTieredWorld({ replicationFactor: 1, topic: { ...tieredConfig, "local.retention.ms": -1 } }, async (tiered) => {
     const { world, varve, written, write, awaitTiered, leader, replicaOn } = tiered;
@@ -62,15 +81,33 @@ test.each([100, 1_500, 3_000])("the only replica uploads around a batch that is 
     await world.run(varve.admin.alterConfigs("t", { set: { "local.retention.ms": 0 } }));
     await awaitTiered();
     expect(replicaOn(leader())!.log.logStart).toBe(10);
-    const read = async () => {
-      const values: string[] = [];
-      for await (const record of varve.consume("t", { from: "earliest", until: "end", onDamaged: "skip" }))
-        values.push(record.text());
-      return values;
-    };
-    expect(await world.run(read(), 60_000)).toEqual(written.toSpliced(3 + Math.floor(position / 1_075), 1));
+    expect(await readIntact(tiered)).toEqual(written.toSpliced(3 + Math.floor(position / 1_075), 1));
   }),
 );
+
+test("a batch that is corrupt on every replica is left out of the upload, once each has responded", () =>
+  inTieredWorld({ topic: { ...tieredConfig, "local.retention.ms": -1 } }, async (tiered) => {
+    const { world, varve, servers, written, write, awaitTiered, awaitHealthy, leader, replicaOn, findings } = tiered;
+    world.objectStore.outage = "failing";
+    await write(10);
+    await world.runFor(6_000);
+    const brokers = servers.filter(({ isBroker }) => isBroker);
+    const [absent, ...present] = brokers;
+    // A running replica would supply the batch from memory.
+    for (const server of brokers) await stop(tiered, server);
+    for (const { node } of brokers)
+      node.disk.flipBit([...filesOf(node).keys()].find((file) => file.endsWith("00003.log"))!, 1_500);
+    world.objectStore.outage = undefined;
+    for (const server of present) await start(tiered, server);
+    await world.run(varve.admin.alterConfigs("t", { set: { "local.retention.ms": 0 } }));
+    await world.runFor(30_000);
+    expect(replicaOn(leader())!.log.logStart).toBe(3);
+    expect(await findings()).toContain("remote-storage-failing");
+    await start(tiered, absent!);
+    await awaitTiered();
+    await awaitHealthy();
+    expect(await readIntact(tiered)).toEqual(written.toSpliced(4, 1));
+  }));
 
 test.each([{ "retention.bytes": 3_000 }, { "retention.ms": 1_000 }])(
   "records past %j leave the disk although they were never uploaded",
@@ -89,3 +126,11 @@ test.each([{ "retention.bytes": 3_000 }, { "retention.ms": 1_000 }])(
       expect(await readAll(tiered, "t")).toEqual(written.slice(logStart));
     }),
 );
+
+function readIntact({ world, varve }: TieredWorld): Promise<string[]> {
+  const records = varve.consume("t", { from: "earliest", until: "end", onDamaged: "skip" });
+  return world.run(
+    Array.fromAsync(records, (record) => record.text()),
+    60_000,
+  );
+}

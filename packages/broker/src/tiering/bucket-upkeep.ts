@@ -22,8 +22,6 @@ const listingMsMin = 10_000;
 const listingMsMax = 3_600_000;
 /** While something is reported, listings repeat at least this often. A check is also good for this long. */
 const recheckMs = 60_000;
-/** Local deletion waits this long for a check, since an outage of the store must not stop it. */
-const checkWaitMsMax = 30_000;
 /** Each copy holds the whole manifest, so a long one is written less often. */
 const copyDelayMsPerSegment = 1;
 
@@ -38,7 +36,6 @@ export class BucketUpkeep {
   #copied: { readonly manifest: Manifest; readonly topic: TopicImage; readonly atMs: number } | undefined;
   #missing: readonly RemoteSegment[] = [];
   #checkedMs = Number.NEGATIVE_INFINITY;
-  #checkWantedMs: number | undefined;
   #listingMs = listingMsMin;
   #listingDueMs: number;
 
@@ -65,9 +62,8 @@ export class BucketUpkeep {
     const { clock } = this.#context;
     const nowMs = clock.monotonicMs();
     if (clock.wallMs() - uploadedAtMs < recheckMs || nowMs - this.#checkedMs < recheckMs) return true;
-    this.#checkWantedMs ??= nowMs;
     this.#listingDueMs = Math.min(this.#listingDueMs, nowMs);
-    return nowMs - this.#checkWantedMs > checkWaitMsMax;
+    return false;
   }
 
   expectLeftovers(): void {
@@ -122,7 +118,6 @@ export class BucketUpkeep {
     const knownCount = this.missing.length;
     this.#missing = await findMissing(tier, before, inventory);
     this.#checkedMs = clock.monotonicMs();
-    this.#checkWantedMs = undefined;
     const { missing } = this;
     if (missing.length > knownCount) {
       const fields = { partition: tier.name, segments: missing.length, firstOffset: missing[0]!.baseOffset };

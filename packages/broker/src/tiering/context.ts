@@ -8,6 +8,7 @@ import type { Clock, Entropy, Logger, Semaphore } from "@varve/runtime";
 import type { Archive } from "@varve/tiered";
 import type { PeerLinks } from "../coordinators/peer-links.ts";
 import type { HealthSources } from "../health/health-sources.ts";
+import type { Repairs } from "../repair/repairs.ts";
 
 export interface TieringContext {
   readonly broker: {
@@ -16,6 +17,8 @@ export interface TieringContext {
     readonly metadata: { readonly image: MetadataImage };
     readonly peers: PeerLinks;
     readonly health: HealthSources;
+    /** Undefined on a node that has no peers. */
+    readonly repairs: Pick<Repairs, "isLost"> | undefined;
   };
   readonly clock: Clock;
   readonly entropy: Entropy;

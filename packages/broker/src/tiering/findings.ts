@@ -30,7 +30,11 @@ export function replicaFinding(nodeId: NodeId, replica: TieredReplica): LocalFin
     return failing(task.action, task.failure, next);
   }
   if (task?.failure !== undefined)
-    return failing(task.action, task.failure, `${checkStore}; records stay on disk until they are uploaded or expire`);
+    return failing(
+      task.action,
+      task.failure,
+      `${checkStore}; records stay on disk, also past local.retention.*, until the store confirms them or they expire`,
+    );
   if (restoreFailure !== undefined && partition.log.tiering.lacksProducerState)
     return failing("start replicating", restoreFailure);
   if (leader === undefined) return undefined;

@@ -1,5 +1,5 @@
 // The background work of a tiered partition's leader: uploads, retention, and the bucket's upkeep.
-// Each is a task of its own, so a store that hangs stops neither retention nor local deletion.
+// Each is a task of its own, so a store that hangs does not stop retention.
 
 import type { TierSizes } from "@varve/api";
 import { ClusterError, type Failure, type Offset, type TopicId } from "@varve/model";
@@ -158,16 +158,15 @@ export class TierLeader {
 
   async #uploadNext(): Promise<boolean> {
     const { broker, logger } = this.#context;
-    const { topicId, partition } = this.#partition.id;
     try {
       return await uploadNext(this.#tier, this.#leadership.lastStableOffset);
     } catch (error) {
       // Another replica may have the range intact, and would delete it once the manifest has passed it.
-      const replicas = broker.metadata.image.topics.get(topicId)?.partitions.get(partition)?.replicas;
-      if (!(error instanceof LocalCorruptionError) || replicas?.length !== 1) throw error;
+      if (!(error instanceof LocalCorruptionError) || broker.repairs?.isLost(this.#partition.id, error.from) === false)
+        throw error;
       await uploadAround(this.#tier, this.#leadership.lastStableOffset, error);
       const fields = { partition: this.#tier.name, from: error.from, resumeAt: error.resumeAt, reason: error.message };
-      logger.error("the only replica is corrupt; its remote segments have a gap there", fields);
+      logger.error("no replica has a corrupt range intact; the remote segments have a gap there", fields);
       return true;
     }
   }
@@ -190,10 +189,13 @@ export class TierLeader {
     // The disks have the last copy of a missing segment.
     const held = this.missingSegments.find(({ endOffset }) => endOffset > log.logStart);
     const limit = Math.min(leadership.highWatermark, Math.max(held?.baseOffset ?? Infinity, current.startOffset));
-    const start = localRetentionStart(this.#retentionInput, log.logStart, limit as Offset);
+    let start = localRetentionStart(this.#retentionInput, log.logStart, limit as Offset);
     if (start <= log.logStart) return undefined;
     const oldest = current.segments[indexAfter(current, Math.max(log.logStart, current.startOffset))];
-    if (start > current.startOffset && oldest !== undefined && !this.#upkeep.isChecked(oldest)) return undefined;
+    // Until the store has shown that it has the objects, only expired records leave the disk.
+    if (start > current.startOffset && oldest !== undefined && !this.#upkeep.isChecked(oldest))
+      start = current.startOffset;
+    if (start <= log.logStart) return undefined;
     await log.raiseLogStart(start);
     leadership.logStartRaised();
     return "more";
