@@ -9,6 +9,7 @@ import { partitionsThatChanged } from "../changed-partitions.ts";
 import type { ClusterObserver } from "../cluster-observer.ts";
 import type { LossTracker } from "../loss-tracker.ts";
 import type { SupervisedServer } from "../supervised-server.ts";
+import type { BucketHolds } from "./bucket-contents.ts";
 import { CompactedHistory, readRange } from "./compaction.ts";
 import { LeadershipInvariants } from "./leadership.ts";
 import { LogMatchingInvariants } from "./log-matching.ts";
@@ -48,11 +49,16 @@ export class Invariants {
   #events = 0;
 
   /** @param isCorrupt true for deliberately corrupted partitions, whose files are not compared. */
-  constructor(observer: ClusterObserver, losses: LossTracker, isCorrupt: (id: PartitionId) => boolean) {
+  constructor(
+    observer: ClusterObserver,
+    losses: LossTracker,
+    isCorrupt: (id: PartitionId) => boolean,
+    bucketHolds: BucketHolds = () => false,
+  ) {
     this.#observer = observer;
     this.#losses = losses;
     this.#isCorrupt = isCorrupt;
-    this.#bounds = new ReplicaBoundsInvariants(losses);
+    this.#bounds = new ReplicaBoundsInvariants(losses, bucketHolds);
   }
 
   /**

@@ -3,6 +3,7 @@
 import type { TopicImage } from "@varve/metadata";
 import { type NodeId, type PartitionId, partitionKey } from "@varve/model";
 import type { LossTracker } from "../loss-tracker.ts";
+import type { BucketHolds } from "./bucket-contents.ts";
 import type { PartitionContext, ReplicaChange, ReplicaState } from "./replicas.ts";
 import { failInvariant } from "./table.ts";
 
@@ -13,9 +14,15 @@ export class ReplicaBoundsInvariants {
   /** The same, but it goes on after a partition's guarantee has ended. */
   readonly #highestEnds = new Map<string, number>();
   readonly #shortened = new Set<string>();
+  readonly #bucketHolds: BucketHolds;
+  /** The highest log end that any replica has had. */
+  readonly #writtenEnds = new Map<string, number>();
+  /** The end of the records that a restore has put into the bucket, and that no replica was ever sent. */
+  readonly #adoptedEnds = new Map<string, number>();
 
-  constructor(losses: LossTracker) {
+  constructor(losses: LossTracker, bucketHolds: BucketHolds) {
     this.#losses = losses;
+    this.#bucketHolds = bucketHolds;
   }
 
   committedEnd(id: PartitionId): number {
@@ -33,6 +40,7 @@ export class ReplicaBoundsInvariants {
     if (before?.role === "leader" && after.logStart < before.logStart) {
       failInvariant("P15", `${whereIs(id, nodeId)}: the log start falls from ${before.logStart} to ${after.logStart}`);
     }
+    this.#noteAdoption(id, before, after);
     if (topic === undefined || partition === undefined) return;
     const isGuaranteed = this.#losses.isGuaranteed(topic, partition);
     if (after.role === "leader") {
@@ -74,6 +82,23 @@ export class ReplicaBoundsInvariants {
     if (offset >= this.committedEnd(id)) this.#committedEnds.set(partitionKey(id), offset + 1);
   }
 
+  /**
+   * A restore restarts a log past everything that any replica has stored. The bucket must then hold the
+   * records between, in place of the ISR. P6 still requires every later leader to continue after them.
+   */
+  #noteAdoption(id: PartitionId, before: ReplicaState | undefined, { logStart, logEnd }: ReplicaState): void {
+    const key = partitionKey(id);
+    const writtenEnd = this.#writtenEnds.get(key) ?? 0;
+    if (logEnd <= writtenEnd) return;
+    this.#writtenEnds.set(key, logEnd);
+    if (before !== undefined && logStart === logEnd && this.#bucketHolds(id, writtenEnd, logEnd))
+      this.#adoptedEnds.set(key, logEnd);
+  }
+
+  #isAdopted(id: PartitionId, end: number): boolean {
+    return end === this.#adoptedEnds.get(partitionKey(id));
+  }
+
   #checkLeader(
     id: PartitionId,
     nodeId: NodeId,
@@ -83,7 +108,8 @@ export class ReplicaBoundsInvariants {
     const { topic, partition } = context;
     const end = this.committedEnd(id);
     if (highWatermark > end) {
-      const late = topic === undefined ? undefined : this.#laggingMember(highWatermark, topic, context);
+      const isHeldByIsr = topic !== undefined && !this.#isAdopted(id, highWatermark);
+      const late = isHeldByIsr ? this.#laggingMember(highWatermark, topic, context) : undefined;
       if (late !== undefined)
         failInvariant("P5", `${whereIs(id, nodeId)}: the high watermark rises to ${highWatermark}, ${late}`);
       this.#committedEnds.set(partitionKey(id), highWatermark);
@@ -116,7 +142,7 @@ export class ReplicaBoundsInvariants {
 
   #checkCandidate(id: PartitionId, nodeId: NodeId, logEnd: number, { partition }: PartitionContext): void {
     const end = this.committedEnd(id);
-    if (logEnd >= end) return;
+    if (logEnd >= end || this.#isAdopted(id, end)) return;
     if (partition?.inSyncReplicas.includes(nodeId) !== true && partition?.eligibleReplicas.includes(nodeId) !== true)
       return;
     failInvariant("P9", `${whereIs(id, nodeId)}: it may lead, and its log ends at ${logEnd}, and ${end} was committed`);

@@ -106,7 +106,8 @@ export const invariantTable = {
     provenBy: [],
   },
   P5: {
-    statement: "The true high watermark never decreases, and all of the ISR has what is below it.",
+    statement:
+      "The true high watermark never decreases, and all of the ISR has what is below it, or the bucket if it was restored from there.",
     checkedBy: [bounds, histories],
     provenBy: ["31-high-watermark-at-log-end", "117-follower-serves-its-log-end"],
   },

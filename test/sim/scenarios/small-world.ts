@@ -8,6 +8,7 @@ import { History } from "../../support/workload/history.ts";
 import { ClusterObserver } from "../cluster-observer.ts";
 import type { ServerPlan } from "../configuration.ts";
 import { whyUnhealthy } from "../health.ts";
+import { bucketHolds } from "../invariants/bucket-contents.ts";
 import { Invariants } from "../invariants/invariants.ts";
 import { LossTracker } from "../loss-tracker.ts";
 import { bootstrapOf, bothRoles, planServers } from "../server-plans.ts";
@@ -117,7 +118,7 @@ export async function inPlannedCluster(
   const [servers, joiners] = [all.slice(0, all.length - joinerCount), all.slice(all.length - joinerCount)];
   const observer = new ClusterObserver(servers, () => {});
   const watch = (through: ClusterObserver) => {
-    watched = { servers, invariants: new Invariants(through, losses, () => false) };
+    watched = { servers, invariants: new Invariants(through, losses, () => false, bucketHolds(world.objectStore)) };
   };
   const resetInvariants = () => watch(new ClusterObserver(servers, () => {}));
   watch(observer);

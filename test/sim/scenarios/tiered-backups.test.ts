@@ -3,6 +3,7 @@
 import { connect } from "@varve/client";
 import { expect, test } from "vitest";
 import { bootstrapOf } from "../server-plans.ts";
+import type { SupervisedServer } from "../supervised-server.ts";
 import { type ColdCopy, copyOf, restore } from "./cold-copy.ts";
 import { readAll, sendAll, start, stop } from "./steps.ts";
 import { inTieredWorld, type TieredWorld, tieredConfig } from "./tiered-world.ts";
@@ -129,10 +130,27 @@ test("a topic that waits for its restore holds up no rolling restart", () =>
     expect(await findings()).toEqual(["topic-restoring"]);
   }));
 
+test("a restored topic keeps its records if its first leader dies before the followers have reset their logs", () =>
+  inTieredWorld({}, async (tiered) => {
+    const { world, servers, written, write, awaitTiered } = tiered;
+    await write(7);
+    await awaitTiered();
+    await world.runFor(3_000);
+    const leadsCopy = ({ view }: SupervisedServer) =>
+      [...(view?.broker?.partitions() ?? [])].some(({ topicName, role }) => topicName === "copy" && role === "leader");
+    const [source] = await world.run(tiered.varve.admin.archive.list());
+    const restoring = tiered.varve.admin.archive.restore(source!, { name: "copy", replicationFactor: 3 });
+    await world.runUntil(() => servers.some(leadsCopy), 60_000);
+    servers.find(leadsCopy)!.kill("power", 20_000);
+    await world.run(restoring, 60_000);
+    await sendAll(tiered, "copy", ["later"]);
+    expect(await readAll(tiered, "copy")).toEqual([...written, "later"]);
+  }));
+
 /** Restores a topic of the bucket as a new one, and reads that. */
 async function readCopy(tiered: TieredWorld, isWanted: (topicId: string) => boolean): Promise<string[]> {
   const { world, varve } = tiered;
   const source = (await world.run(varve.admin.archive.list())).find(({ topicId }) => isWanted(topicId))!;
-  await world.run(varve.admin.archive.restore(source, { name: "copy", replicationFactor: 1 }), 60_000);
+  await world.run(varve.admin.archive.restore(source, { name: "copy", replicationFactor: 3 }), 60_000);
   return readAll(tiered, "copy");
 }
