@@ -55,6 +55,15 @@ export function drawClusterConfiguration(random: Random): Configuration {
   };
 }
 
+/** A cluster seed without a further feature. Only a replicated topic with closed segments can be corrupted everywhere. */
+export function drawPlainClusterConfiguration(random: Random): Configuration {
+  const cluster = drawClusterConfiguration(random);
+  const hasTarget = cluster.topics.some(
+    ({ replicationFactor, config }) => replicationFactor > 1 && Number(config.get("segment.bytes")) <= 65_536,
+  );
+  return { ...cluster, corruptsAllReplicas: hasTarget && random.stream("all replicas").chance(0.3) };
+}
+
 /**
  * A minority of seeds lose data. Half of those get few other faults, because a server must stay up
  * long enough to detect the loss.

@@ -79,6 +79,8 @@ export interface Configuration {
   readonly tiered?: TieredPlan;
   readonly adminPauseMs: number;
   readonly faults: FaultPlan;
+  /** Whether every replica of a partition is corrupted once the other faults have ended. */
+  readonly corruptsAllReplicas?: boolean;
   /** Whether to verify fsync before ack. It is slow, so only some seeds do. */
   readonly provesSyncs: boolean;
 }

@@ -37,6 +37,7 @@ export async function runPhases(sim: Simulation): Promise<void> {
   await sim.kafka?.converge();
   await stallOneDirectory(sim);
   await sim.awaitStable(recoveryMsMax);
+  if (configuration.corruptsAllReplicas) sim.corruptAllReplicas();
   const isEnough = () =>
     sim.operations >= (configuration.operationsMin ?? operationsMin) && sim.acknowledged >= acknowledgedMin;
   await world.runUntil(() => world.nowMs >= busyMs && isEnough(), 4 * busyMs);

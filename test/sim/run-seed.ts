@@ -4,7 +4,7 @@ import { Random, SimulationError } from "@varve/sim";
 import { check } from "../support/workload/checker/check.ts";
 import { whyInconclusive } from "../support/workload/checker/inconclusive.ts";
 import type { HistoryEvent } from "../support/workload/history.ts";
-import { drawClusterConfiguration } from "./cluster-configuration.ts";
+import { drawPlainClusterConfiguration } from "./cluster-configuration.ts";
 import { type Configuration, drawConfiguration } from "./configuration.ts";
 import { drawDeliveryConfiguration } from "./delivery/configuration.ts";
 import { drawAmqpConfiguration, drawMqttConfiguration } from "./gateways/configuration.ts";
@@ -14,13 +14,14 @@ import { drawSecureConfiguration } from "./security/configuration.ts";
 import { failedSendsAfterRecovery } from "./sends-after-recovery.ts";
 import { Simulation } from "./simulation.ts";
 import { drawTieredConfiguration } from "./tiered/configuration.ts";
+import { restoreOldBackup } from "./tiered/old-backup.ts";
 
 /** All but the first are clusters: plain, or with the feature that they name. */
 export type SeedKind = "broker" | "cluster" | "kafka" | "secure" | "delivery" | "mqtt" | "amqp" | "tiered";
 
 const drawers = {
   broker: drawConfiguration,
-  cluster: drawClusterConfiguration,
+  cluster: drawPlainClusterConfiguration,
   kafka: drawKafkaConfiguration,
   secure: drawSecureConfiguration,
   delivery: drawDeliveryConfiguration,
@@ -57,7 +58,10 @@ export async function runSeed(seed: number, kind: SeedKind): Promise<SeedRecord>
   const { world, violations } = sim;
   try {
     await (sim.delivery === undefined ? runPhases(sim) : runDeliveryPhases(sim, sim.delivery));
-    violations.push(...verdict(sim));
+    // The clients of the history have finished, so the crashes of a restore are not part of it.
+    const events = [...sim.history.events];
+    if (configuration.tiered?.restoresBackup) await restoreOldBackup(sim, configuration.tiered);
+    violations.push(...verdict(sim, events));
   } catch (error) {
     violations.push(
       error instanceof SimulationError ? describe(error) : `the simulation itself failed: ${describe(error)}`,
@@ -79,16 +83,11 @@ export async function runSeed(seed: number, kind: SeedKind): Promise<SeedRecord>
 }
 
 /** Collects the violations in the history, the fsync proof and the server logs. */
-function verdict({
-  world,
-  servers,
-  history,
-  topics,
-  proof,
-  expectedFailures,
-  delivery,
-}: Simulation): readonly string[] {
-  const anomalies = check(history.events).anomalies.map(({ type, key, what }) => `${type}: key ${key}: ${what}`);
+function verdict(
+  { world, servers, topics, proof, expectedFailures, delivery }: Simulation,
+  events: readonly HistoryEvent[],
+): readonly string[] {
+  const anomalies = check(events).anomalies.map(({ type, key, what }) => `${type}: key ${key}: ${what}`);
   const serverErrors: string[] = [];
   for (const { name, node } of servers) {
     for (const line of node.logBook.lines) {
@@ -100,12 +99,12 @@ function verdict({
   }
   // A delivery seed has checkers of its own, and only faults in its history.
   if (delivery !== undefined) return serverErrors;
-  const inconclusive = whyInconclusive(history.events).map((why) => `the history is inconclusive: ${why}`);
+  const inconclusive = whyInconclusive(events).map((why) => `the history is inconclusive: ${why}`);
   return [
     ...anomalies,
     ...(proof?.violations ?? []),
     ...serverErrors,
-    ...failedSendsAfterRecovery(history.events, topics),
+    ...failedSendsAfterRecovery(events, topics),
     ...inconclusive,
   ];
 }

@@ -23,6 +23,7 @@ import type { FaultContext } from "./faults/server-faults.ts";
 import { FleetWorkload } from "./gateways/workload.ts";
 import { GroupWorkload } from "./groups/workload.ts";
 import { whyUnhealthy } from "./health.ts";
+import { bucketHolds } from "./invariants/bucket-contents.ts";
 import { Invariants } from "./invariants/invariants.ts";
 import { KafkaWorkload } from "./kafka/workload.ts";
 import { LossTracker } from "./loss-tracker.ts";
@@ -48,7 +49,7 @@ export class Simulation implements WorkloadHost, Disposable {
   readonly history: History;
   readonly servers: readonly SupervisedServer[];
   readonly observer: ClusterObserver;
-  readonly invariants: Invariants;
+  invariants: Invariants;
   readonly topics: Topics;
   readonly proof: SyncProof | undefined;
   readonly expectedFailures: ExpectedFailures;
@@ -163,6 +164,22 @@ export class Simulation implements WorkloadHost, Disposable {
   /** Whether a replica of this partition holds injected corruption that is not yet repaired. */
   isCorrupt(id: PartitionId): boolean {
     return this.#corruption.isUnrepaired(id);
+  }
+
+  /** Corrupts every replica of some partition, as soon as one allows it. */
+  corruptAllReplicas(): void {
+    this.#corruption.spread();
+  }
+
+  /** Restarts the invariant checks, after the whole cluster has gone back in time. `observer` then stays stale. */
+  resetInvariants(): void {
+    const observer = new ClusterObserver(this.servers, () => {});
+    this.invariants = new Invariants(
+      observer,
+      this.#losses,
+      (id) => this.isCorrupt(id),
+      bucketHolds(this.world.objectStore),
+    );
   }
 
   /** Checks S5. Call it after the final read, which makes each leader find its corrupt batches. */

@@ -16,6 +16,7 @@ export interface WorkloadHost {
   readonly invariants: Invariants;
   readonly shared: SharedState;
   readonly faultContext: FaultContext;
+  resetInvariants(): void;
   report(what: string): void;
   waitFor(problem: string, condition: () => boolean): Promise<void>;
   pollUntil(what: string, missing: () => string | undefined, withinMs: number): Promise<void>;

@@ -21,8 +21,6 @@ const controlSeeds = 30;
 const controlHistories = 1_000;
 /** Far from the seeds that the other suites use. */
 const firstSeed = 500_001;
-/** Where the search starts for a bug that needs a fault which few seeds inject. */
-const firstSeedByPatch: Readonly<Record<string, number>> = { "116-corrupt-segment-deleted-before-repair.patch": 14 };
 /** Ends a run that a planted bug has sent into a loop. CPU time does not depend on what else is running. */
 const huntCpuSecondsMax = 1_800;
 
@@ -95,19 +93,18 @@ function run(
 async function huntBySeeds(
   copy: string,
   kind: string,
-  first: number,
   count: number,
   running: Set<ChildProcess>,
 ): Promise<Finding | undefined> {
   const program = "test/sim/bugs/hunt.ts";
-  const { output, code } = await run(copy, [program, String(count), String(first), kind], running);
+  const { output, code } = await run(copy, [program, String(count), String(firstSeed), kind], running);
   const line = output.trim().split("\n").at(-1) ?? "";
   // Killed: it timed out, or another search found the bug first.
   if (code === null) return undefined;
   if (!line.startsWith("{")) throw new Error(`the simulator exited without a result: ${line}`);
   const { seeds, found } = JSON.parse(line) as { readonly seeds: number; readonly found?: string };
   if (found === undefined) return undefined;
-  return { by: "seeds", count: seeds, message: found, command: [program, "1", String(first + seeds - 1), kind] };
+  return { by: "seeds", count: seeds, message: found, command: [program, "1", String(firstSeed + seeds - 1), kind] };
 }
 
 const replicationCode = /packages\/(cluster\/partition\/src|broker\/src\/replication)\//;
@@ -189,7 +186,7 @@ async function hunt(
   );
   // Seeds cover code that has no histories, and log bugs that show only inside a broker.
   if (searches.length === 0 || patched.includes("logs") || isControl(name))
-    searches.push(huntBySeeds(copy, kind, firstSeedByPatch[name] ?? firstSeed, seeds, running));
+    searches.push(huntBySeeds(copy, kind, seeds, running));
   await Promise.all(
     searches.map(async (search) => {
       const finding = await search;

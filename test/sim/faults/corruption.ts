@@ -93,6 +93,14 @@ export class CorruptionInjector {
     this.#whenQuiet(server, () => this.#corruptSegment(server));
   }
 
+  /** Flips bits on every replica of one partition, so that each batch stays intact on one of them. */
+  spread(): void {
+    const directories = this.#observer.servers.flatMap((server) => this.#closedSegments(server));
+    if (new Set(directories.map(({ directory }) => directory)).values().some((one) => this.#corruptAllReplicas(one)))
+      return;
+    if (this.#world.nowMs + quietMs / 4 < this.#untilMs) this.#world.after(quietMs / 4, () => this.spread());
+  }
+
   /** Flips a bit in an index or producer snapshot of a closed segment. */
   flipDerived(server: SupervisedServer): void {
     this.#whenQuiet(server, () => this.#corruptDerived(server));
@@ -141,14 +149,14 @@ export class CorruptionInjector {
   }
 
   /** @returns false unless the partition is intact, not compacted, and in sync on several replicas. */
-  #corruptAllReplicas(directory: string): boolean {
+  #corruptAllReplicas(directory: string, share = 1): boolean {
     const id = { topicId: directory.slice(0, 22) as TopicId, partition: Number(directory.slice(23)) };
     const topic = this.#observer.committed?.image.topics.get(id.topicId);
     const { replicas = [], inSyncReplicas = [] } = topic?.partitions.get(id.partition) ?? {};
     if (this.#victims.has(directory) || replicas.length < 2 || inSyncReplicas.length < replicas.length) return false;
     if (topic!.config["cleanup.policy"].includes("compact") || topic!.config["remote.storage.enable"]) return false;
     const servers = replicas.map((nodeId) => this.#observer.server(nodeId)!);
-    if (servers.some(({ upForMs }) => upForMs < quietMs) || !this.#random.chance(spreadShare)) return false;
+    if (servers.some(({ upForMs }) => upForMs < quietMs) || !this.#random.chance(share)) return false;
     const segmentsOf = (server: SupervisedServer) => this.#closedSegments(server).map(({ path }) => path);
     const flips = planSpread(servers, directory, segmentsOf, this.#random);
     if (flips.length === 0) return false;
@@ -179,7 +187,7 @@ export class CorruptionInjector {
     const segments = this.#eligibleSegments(server);
     if (segments.length === 0) return false;
     const directories = new Set(segments.map(({ directory }) => directory));
-    if (directories.values().some((directory) => this.#corruptAllReplicas(directory))) return true;
+    if (directories.values().some((directory) => this.#corruptAllReplicas(directory, spreadShare))) return true;
     const { directory, path } = this.#random.pick(segments);
     const { disk } = server.node;
     const bytes = disk.contents(path).length;

@@ -15,6 +15,7 @@ export function drawTieredConfiguration(seedRandom: Random): Configuration {
   const { groups: _, servers, topics, producers, consumers, faults, ...cluster } = drawClusterConfiguration(seedRandom);
   const random = seedRandom.stream("tiered");
   const kinds = random.chance(0.3) ? faults.kinds : faults.kinds.filter((kind) => !lossyFaultKinds.includes(kind));
+  const mayLoseData = kinds.some((kind) => lossyFaultKinds.includes(kind));
   return {
     ...cluster,
     timing,
@@ -55,7 +56,8 @@ export function drawTieredConfiguration(seedRandom: Random): Configuration {
     tiered: {
       storeFaults: drawObjectStoreFaults(random.stream("store")),
       outagePauseMs: random.pick([undefined, 3_000, 8_000]),
-      mayLoseData: kinds.some((kind) => lossyFaultKinds.includes(kind)),
+      mayLoseData,
+      restoresBackup: !mayLoseData && random.stream("backup").chance(0.5),
       transactionTimeoutMs: random.pick([1_500, 5_000]),
     },
   };
