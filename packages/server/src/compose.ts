@@ -255,6 +255,7 @@ async function start(
     components.add(
       new Gateways(config, ports, {
         broker,
+        logs,
         access,
         relay,
         figures,

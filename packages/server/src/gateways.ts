@@ -6,6 +6,7 @@ import type { Broker } from "@varve/broker";
 import type { Gateway, NodeLinks, ProtocolContext } from "@varve/gateway";
 import type { GrpcGateway } from "@varve/gateway-grpc";
 import type { HttpGateway, HttpGatewayOptions } from "@varve/gateway-http";
+import type { LogStore } from "@varve/log";
 import { topicByName } from "@varve/metadata";
 import { enabledProtocols, hostOf, relayAddress, type ServerConfig, superUsersOf } from "@varve/model";
 import type { MemoryPool } from "@varve/runtime";
@@ -25,6 +26,7 @@ export type ServeGateway = (options: HttpGatewayOptions) => Promise<HttpGateway>
 
 interface Served {
   readonly broker: Broker;
+  readonly logs: LogStore;
   readonly access: AccessControl;
   readonly relay: RelayEndpoint;
   readonly figures: FiguresApi;
@@ -154,7 +156,7 @@ export class Gateways {
       networkOf: (principal) => dialler.networkOf(principal),
       links,
       routes: this.#config["gateway.routes"],
-      cluster: clusterView(this.#config, broker, ports.disk),
+      cluster: clusterView(this.#config, broker, ports.disk, this.#served.logs),
       permissionsOf: (principal) => this.#served.access.permissionsOf(principal),
       catalog: () => broker.image,
       topicOf(name) {

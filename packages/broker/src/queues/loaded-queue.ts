@@ -9,6 +9,7 @@ import { takeJobChanges } from "../jobs/job-changes.ts";
 import { JobTracker } from "../jobs/job-tracker.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { ExpiryReader } from "./expiry-reader.ts";
+import { FilterReader } from "./filter-reader.ts";
 import { FilterViews } from "./filter-views.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { withInherited } from "./inherited-config.ts";
@@ -54,6 +55,7 @@ export class LoadedQueue {
   readonly #commits: GroupCommit;
   readonly #deadLetters: DeadLetters;
   readonly #expiries: ExpiryReader;
+  readonly #filterReader: FilterReader;
   /** Long polls, oldest first, with their filters. Each removes itself when called. */
   readonly waiters: Map<() => void, ReadyView | undefined> = new Map();
   /** When a job was last locked, in monotonic time. */
@@ -90,6 +92,7 @@ export class LoadedQueue {
     this.#commits = new GroupCommit(context.broker.clock, () => this.#store());
     this.#deadLetters = new DeadLetters(context, place, this.jobs, this.source, () => this.commit());
     this.#expiries = new ExpiryReader(this, context.broker.clock);
+    this.#filterReader = new FilterReader(this, context.broker.clock);
   }
 
   /** Starts timers and listeners, once the state is restored. */
@@ -222,6 +225,8 @@ export class LoadedQueue {
       await turn(this.#context.broker.clock);
     }
     const now = this.advance();
+    // The monitor asks for the status of every queue that has unread records.
+    this.#filterReader.start();
     const { place, jobs } = this;
     const { highWatermark, lastStableOffset } = place.leadership;
     const heldBack = Math.max(0, highWatermark - Math.max(lastStableOffset, jobs.head.readOffset));

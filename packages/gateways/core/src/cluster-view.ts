@@ -1,7 +1,7 @@
 // What a gateway needs to know of its cluster before it acts as the node or creates a topic.
 
 import type { OnceAppender } from "@varve/api";
-import type { TopicConfig } from "@varve/model";
+import type { Failure, TopicConfig } from "@varve/model";
 
 export interface ReplicaCounts {
   /** `default.replication.factor`, or 1 on a node that no other can join. */
@@ -19,6 +19,8 @@ export interface ClusterView {
   topicDefaults(): TopicConfig;
   /** Of this node's disk. @throws {ClusterError} BROKER_NOT_AVAILABLE */
   freeDiskBytes(): Promise<number>;
+  /** Why the topic rejects records, if this node's disk is nearly full and no leader of the topic is better off. */
+  diskRejection(topicName: string): Failure | undefined;
   /** Resolves once this node's metadata has every change that was committed before the call. */
   catchUp(signal: AbortSignal): Promise<void>;
   /** Has the cluster add the missing replicas of a topic that is about to be created, once brokers register. */

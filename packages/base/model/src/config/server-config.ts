@@ -299,7 +299,8 @@ const generalConfigTable = {
     min: 1,
     max: 86_400_000,
     restart: true,
-    about: "How often retention checks for segments to delete.",
+    about:
+      "How often retention checks for segments to delete. At 5m or less, a log that is 8 MiB over `retention.bytes` is also checked when it rolls.",
   },
   "log.cleaner.backoff.ms": {
     type: "ms",

@@ -2,7 +2,7 @@
 
 import type { Outcome, TopicSummary } from "@varve/api";
 import { ClusterError, type TopicId, type TopicSpec } from "@varve/client";
-import { featureLevels, requireFeature } from "@varve/model";
+import { type Failure, featureLevels, requireFeature } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { ClusterView } from "../cluster-view.ts";
 import type { NodeClient } from "../node-client.ts";
@@ -76,6 +76,11 @@ export class BusTopics {
   /** As `ensure`, but asks the controller first, since this node may still know a deleted topic of that name. */
   ensureCurrent(name: string, config: TopicSpec["config"], signal: AbortSignal, partitions = 1): Promise<EnsuredTopic> {
     return this.#ensure(name, config, signal, partitions);
+  }
+
+  /** See `ClusterView.diskRejection`. */
+  diskRejection(name: string): Failure | undefined {
+    return this.#options.cluster.diskRejection(name);
   }
 
   /** @param asking makes it ask the controller, until that aborts. */

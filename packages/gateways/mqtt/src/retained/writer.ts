@@ -117,7 +117,8 @@ export class RetainedWriter {
         write.stored(topic);
         continue;
       }
-      const problem = new RecordRules(topic.config, () => ports.clock.wallMs()).check(recordOf(write.message));
+      const rules = new RecordRules(topic.config, () => ports.clock.wallMs());
+      const problem = rules.check(recordOf(write.message)) ?? busTopics.diskRejection(name);
       if (problem !== undefined) {
         write.stored(new ClusterError(problem.code, `topic ${name} cannot store the message: ${problem.message}`));
         continue;

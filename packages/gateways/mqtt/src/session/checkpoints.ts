@@ -6,6 +6,7 @@ import { type Clock, forEachInSlices, type Timer } from "@varve/runtime";
 import { withDeadline } from "../deadline.ts";
 import type { OfflineQueues } from "../store/offline-queues.ts";
 import type { SessionStore } from "../store/session-store.ts";
+import { aheadOf } from "./matching.ts";
 
 export interface Checkpointed {
   /** Starts to store the session. @returns about how many bytes that takes. */
@@ -20,7 +21,12 @@ const tickMs = 1_000;
 const bytesPerTickMax = 1_048_576;
 const sessionOverheadBytes = 512;
 const ticksPerProbe = 5;
+const ticksPerAdoption = 2;
+const ticksPerLookup = 2;
+/** A pass comes earlier whenever retention has deleted records, since it may soon reach the stored cursors. */
 const ticksPerPass = 30;
+
+type Task = "probe" | "adopt" | "pass";
 
 export class Checkpoints {
   readonly #clock: Clock;
@@ -32,9 +38,10 @@ export class Checkpoints {
   /** Oldest first. */
   readonly #changed = new Set<Checkpointed>();
   /** The tasks that have not finished since an earlier tick. */
-  readonly #running = new Set<"probe" | "pass">();
+  readonly #running = new Set<Task>();
   #timer: Timer | undefined;
   #ticks = 0;
+  #lastPass = { tick: 0, logStarts: [] as BusCursor };
   #epoch: number | undefined;
 
   constructor({ ports, bus }: Gateway, store: SessionStore, offline: OfflineQueues, signal: AbortSignal) {
@@ -83,11 +90,12 @@ export class Checkpoints {
       bytes += session.checkpoint() + sessionOverheadBytes;
     }
     if (this.#ticks % ticksPerProbe === 0 && this.#sessions.size > 0) this.#run("probe", () => this.#probe());
-    if (this.#ticks % ticksPerPass === 0) this.#run("pass", () => this.#pass());
+    if (this.#ticks % ticksPerAdoption === 0) this.#run("adopt", () => this.#offline.adopt(this.#signal));
+    if (this.#ticks % ticksPerLookup === 0) this.#run("pass", () => this.#passIfDue());
     if (this.#sessions.size > 0 || !this.#offline.isIdle) this.start();
   }
 
-  #run(name: "probe" | "pass", task: () => Promise<void>): void {
+  #run(name: Task, task: () => Promise<void>): void {
     if (this.#running.has(name)) return;
     this.#running.add(name);
     void task()
@@ -99,10 +107,13 @@ export class Checkpoints {
     if (await this.#store.isIsolated(this.#signal)) for (const session of this.#sessions) session.evict("lost");
   }
 
-  async #pass(): Promise<void> {
+  async #passIfDue(): Promise<void> {
     const logStarts = await withDeadline(this.#clock, "looking up offsets", this.#signal, (signal) =>
       this.#bus.subscribedLogStarts(signal),
     ).catch((): BusCursor => []);
+    const last = this.#lastPass;
+    if (this.#ticks - last.tick < ticksPerPass && aheadOf(logStarts, last.logStarts).length === 0) return;
+    this.#lastPass = { tick: this.#ticks, logStarts };
     const nowMs = this.#clock.monotonicMs();
     await forEachInSlices(this.#clock, this.#sessions, (session) => {
       if (session.isStale(nowMs, logStarts)) this.#changed.add(session);

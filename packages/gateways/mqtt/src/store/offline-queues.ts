@@ -3,7 +3,7 @@
 
 import type { CatalogEntry } from "@varve/api";
 import type { BusCursor, BusMessage, BusReader, BusSubscriber, Gateway } from "@varve/gateway";
-import { failureOf } from "@varve/model";
+import { failureOf, type NodeId } from "@varve/model";
 import { forEachInSlices, turn } from "@varve/runtime";
 import { parseTopicFilter } from "../codec/index.ts";
 import { withDeadline } from "../deadline.ts";
@@ -109,8 +109,10 @@ class OfflineQueue implements BusSubscriber<Match> {
 export class OfflineQueues {
   readonly #gateway: Gateway;
   readonly #store: SessionStore;
-  /** Entries without an owner that are not known to need nothing, and whether the last pass saw them so. */
-  readonly #offline = new Map<string, boolean>();
+  /** Entries without an owner that are not known to need nothing. */
+  readonly #offline = new Set<string>();
+  /** Those that have just become offline, and whether the last `adopt` saw them so. Many return at once. */
+  readonly #recent = new Map<string, boolean>();
   readonly #queues = new Map<string, OfflineQueue>();
   readonly #copiesPerIdentifier: boolean;
   #levels = 0;
@@ -129,27 +131,35 @@ export class OfflineQueues {
   review(key: string): void {
     const entry = this.#store.mirror.get(key);
     if (entry !== undefined && entry.owner === undefined) {
-      this.#offline.set(key, this.#offline.get(key) ?? false);
+      if (!this.#offline.has(key)) this.#recent.set(key, false);
+      this.#offline.add(key);
     } else {
       this.#offline.delete(key);
+      this.#recent.delete(key);
       this.#stop(key);
     }
   }
 
-  /** Spreads the sessions that were already offline in the last pass over the MQTT nodes, and stores their progress. */
-  async pass(logStarts: BusCursor, signal: AbortSignal): Promise<void> {
-    const { nodeId, ports } = this.#gateway;
-    const { clock } = ports;
-    const nodes = await withDeadline(clock, "calling nodes", signal, (within) => this.#store.servingNodes(within));
-    const running: OfflineQueue[] = [];
+  /** Starts to follow this node's share of the sessions that have stayed offline since the last call. */
+  async adopt(signal: AbortSignal): Promise<void> {
+    if (this.#recent.size === 0) return;
+    const nodes = await this.#servingNodes(signal);
     const visit = ([key, wasOffline]: [string, boolean]) => {
-      if (!wasOffline) return void this.#offline.set(key, true);
-      if (nodes[hashOf(key) % nodes.length] !== nodeId) return this.#stop(key);
-      const entry = this.#store.mirror.get(key)!;
-      const queue = this.#queues.get(key);
-      if (queue !== undefined && queue.version >= entry.version) return void running.push(queue);
-      this.#stop(key);
-      if (this.#levels < followedLevelsMax) this.#start(entry);
+      if (!wasOffline) return void this.#recent.set(key, true);
+      this.#recent.delete(key);
+      this.#follow(key, nodes);
+    };
+    await forEachInSlices(this.#gateway.ports.clock, this.#recent, visit, () => signal.aborted);
+  }
+
+  /** Spreads the adopted sessions over the MQTT nodes, and stores their progress. */
+  async pass(logStarts: BusCursor, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#gateway.ports;
+    const nodes = await this.#servingNodes(signal);
+    const running: OfflineQueue[] = [];
+    const visit = (key: string) => {
+      const queue = this.#recent.has(key) ? undefined : this.#follow(key, nodes);
+      if (queue !== undefined) running.push(queue);
     };
     await forEachInSlices(clock, this.#offline, visit, () => signal.aborted);
     // All queues fall due together. In groups, they neither delay other writes nor outrun the mirror's count.
@@ -163,6 +173,22 @@ export class OfflineQueues {
 
   close(): void {
     for (const key of this.#queues.keys()) this.#stop(key);
+  }
+
+  #servingNodes(signal: AbortSignal): Promise<readonly NodeId[]> {
+    const { clock } = this.#gateway.ports;
+    return withDeadline(clock, "calling nodes", signal, (within) => this.#store.servingNodes(within));
+  }
+
+  /** Starts or stops the session's queue as needed. @returns it if it was running already. */
+  #follow(key: string, nodes: readonly NodeId[]): OfflineQueue | undefined {
+    if (nodes[hashOf(key) % nodes.length] !== this.#gateway.nodeId) return void this.#stop(key);
+    const entry = this.#store.mirror.get(key)!;
+    const queue = this.#queues.get(key);
+    if (queue !== undefined && queue.version >= entry.version) return queue;
+    this.#stop(key);
+    if (this.#levels < followedLevelsMax) this.#start(entry);
+    return undefined;
   }
 
   #start(entry: CatalogEntry): void {

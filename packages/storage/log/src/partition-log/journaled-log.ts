@@ -50,6 +50,8 @@ export class JournaledLog implements PartitionLog {
   readonly segments: SegmentedLog;
   readonly #options: JournaledLogOptions;
   #config: TopicConfig;
+  /** The segment that took the last append. */
+  #lastAppendedBase = -1;
   #highWatermark = 0 as Offset;
   #listener: (() => void) | undefined;
   readonly #changes: LogChanges;
@@ -436,6 +438,10 @@ export class JournaledLog implements PartitionLog {
     }
     this.#options.journal.append(this.partition, segmentBase, batches);
     this.#options.onAppended(batches.length, writeClass);
+    const bytesMax = this.#config["retention.bytes"];
+    if (bytesMax >= 0 && segments.activeBase !== this.#lastAppendedBase && segments.byteLength > bytesMax)
+      this.#options.onOversized(this.id, segments.byteLength - bytesMax);
+    this.#lastAppendedBase = segments.activeBase;
     if (!this.partition.isJournaled) this.#flushes.appended(segments.logEnd - logEnd, this.#config);
     return undefined;
   }

@@ -26,6 +26,8 @@ export interface JournaledLogOptions {
   /** Why the store is rejecting such appends, if it is. */
   readonly rejection: (writeClass: WriteClass) => Failure | undefined;
   readonly onAppended: (bytes: number, writeClass: WriteClass) => void;
+  /** A log has begun a new segment while it exceeds its `retention.bytes`. */
+  readonly onOversized: (id: PartitionId, excessBytes: number) => void;
   /** An append or change failed. Call `resumeWrites` when a retry may succeed. */
   readonly onTransientError: (error: DiskError) => void;
   /** The log has started something that may stall it. */

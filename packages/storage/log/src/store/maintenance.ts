@@ -26,6 +26,10 @@ export const scrubIntervalMs = 86_400_000;
 export const scrubFirstMs = 10_000;
 /** A log gives up its descriptor after one to two of these intervals without a write. */
 export const unusedFileCheckMs = 30_000;
+/** A log that exceeds its size limit by less waits for the periodic check, so small segments cost no extra work. */
+const earlyExcessBytesMin = 8_388_608;
+/** An operator who sets a longer interval than the default wants to hold retention back, as after a restore. */
+const earlyCheckIntervalMsMax = 300_000;
 
 export interface MaintenanceOptions {
   readonly clock: Clock;
@@ -74,6 +78,15 @@ export class Maintenance {
     if (this.#options.scrubBytesPerSecond > 0) this.#after(firstMs, () => this.#scrubAll());
   }
 
+  /** Applies retention to one log now, since a flood could fill the disk before the periodic check. */
+  retainEarly(log: JournaledLog | undefined, excessBytes: number): void {
+    if (log === undefined || excessBytes < earlyExcessBytesMin) return;
+    if (this.#options.retentionCheckMs > earlyCheckIntervalMsMax) return;
+    this.#after(0, async () => {
+      if (this.#mayRetain(log)) await this.#retainLog(log, this.#options.clock.wallMs());
+    });
+  }
+
   /** Resolves when all running tasks have finished. */
   async close(): Promise<void> {
     this.#isClosed = true;
@@ -99,13 +112,21 @@ export class Maintenance {
     let budgetEndsMs = clock.monotonicMs() + stepBudgetMs;
     for (const log of [...this.#options.logs()]) {
       if (this.#isClosed) return;
-      if (log.offline !== undefined || this.#retaining.has(log)) continue;
-      await this.#waitBounded(this.#retaining, log, unlessOffline(log.retain(nowMs, this.gateOf?.(log.id))));
+      if (!this.#mayRetain(log)) continue;
+      await this.#retainLog(log, nowMs);
       log.segments.expireProducers(clock.monotonicMs());
       if (clock.monotonicMs() < budgetEndsMs) continue;
       await turn(clock);
       budgetEndsMs = clock.monotonicMs() + stepBudgetMs;
     }
+  }
+
+  #mayRetain(log: JournaledLog): boolean {
+    return log.offline === undefined && !this.#retaining.has(log);
+  }
+
+  #retainLog(log: JournaledLog, nowMs: number): Promise<void> {
+    return this.#waitBounded(this.#retaining, log, unlessOffline(log.retain(nowMs, this.gateOf?.(log.id))));
   }
 
   /** Waits for `work` for at most `stepMsMax`. The log stays in `busy` until the work settles. */

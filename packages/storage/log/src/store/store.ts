@@ -88,6 +88,7 @@ export class JournaledLogStore implements LogStore {
       repairFreeBytesMin: options.diskFreeBytesMin / 2,
       rejection: (writeClass) => this.#space.rejectionOf(writeClass),
       onAppended: (bytes, writeClass) => this.#space.appended(bytes, writeClass),
+      onOversized: (id, excessBytes) => this.#maintenance.retainEarly(this.#logs.get(partitionKey(id)), excessBytes),
       onTransientError: (error) => this.#space.onTransientError(error),
       onBusy: (id) => {
         const log = this.#logs.get(partitionKey(id));
