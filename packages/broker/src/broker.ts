@@ -29,6 +29,7 @@ import { readIntactBatches } from "./handlers/read-intact-batches.ts";
 import { verifyLog } from "./handlers/verify-log.ts";
 import { corruptionFindings, corruptLogs } from "./health/corruption-findings.ts";
 import { diskFindings } from "./health/disk-findings.ts";
+import { DuplicateFindings } from "./health/duplicate-findings.ts";
 import { HealthSources } from "./health/health-sources.ts";
 import { leftoverThrottleFindings } from "./health/throttle-findings.ts";
 import { type DrainingOptions, drain, waitForRelease } from "./membership/draining.ts";
@@ -190,6 +191,8 @@ export function createBroker(
     health: new HealthSources(nodeId, clock),
     metrics: brokerMetrics(metrics, metadata),
   };
+  const duplicates = new DuplicateFindings(nodeId, clock);
+  context.health.add(() => duplicates.findings());
   context.health.add(() => diskFindings(context));
   context.health.add(() => corruptionFindings(context));
   context.health.add(() => replication.findings());
@@ -329,6 +332,7 @@ export function createBroker(
     },
     acceptReplication: (from, stream) =>
       observed(replication.accept(from, stream), () => peerMonitor.heard(from.nodeId)),
+    reportDuplicate: (report) => duplicates.add(report),
     healthFindings: (signal) => context.health.findings(signal),
     logBounds: localBounds,
     logSizes: (ids) => logSizes(context, ids),

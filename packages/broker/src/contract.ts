@@ -8,6 +8,7 @@ import type {
   Catalog,
   CatalogPeerApi,
   CoordinatorApi,
+  DuplicateReport,
   FollowerMessage,
   HealthFinding,
   IntactBatchesQuery,
@@ -83,6 +84,8 @@ export interface Broker {
   acceptReplication(from: PeerIdentity, stream: PeerStream<LeaderMessage>): PeerStreamEvents<FollowerMessage>;
   /** `NodeApi.healthFindings`. */
   healthFindings(signal: AbortSignal): Promise<readonly HealthFinding[]>;
+  /** `NodeApi.reportDuplicate`. */
+  reportDuplicate(report: DuplicateReport): void;
   /** `NodeApi.logBounds`. */
   logBounds(ids: readonly PartitionId[]): readonly LogBounds[];
   /** `NodeApi.logSizes`. */

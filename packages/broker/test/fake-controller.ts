@@ -113,6 +113,7 @@ export class FakeController {
         readIntactBatches: unplayed,
         verifyLog: unplayed,
         locateNode: unplayed,
+        reportDuplicate: unplayed,
         logSizes: unplayed,
         logPositions: unplayed,
         healthFindings: unplayed,

@@ -33,7 +33,7 @@ import { LogSurveys } from "./log-survey.ts";
 import { MetadataFollowers } from "./metadata-followers.ts";
 import type { Leadership, MetadataLog } from "./metadata-log.ts";
 import type { Quorum } from "./quorum/quorum.ts";
-import { ShrinkVerifier } from "./shrink-verifier.ts";
+import { ShrinkVerifier, type VerifyOldBroker } from "./shrink-verifier.ts";
 import { SilentLeaders } from "./silent-leaders.ts";
 import { Snapshots } from "./snapshots.ts";
 import { StateMachine } from "./state-machine.ts";
@@ -44,6 +44,7 @@ export interface ControllerOptions {
   readonly nodeId: NodeId;
   /** Undefined on a single node. */
   readonly connect: ConnectPeer | undefined;
+  readonly verifyOldBroker?: VerifyOldBroker;
   /** A broker is fenced after this long without a heartbeat. */
   readonly sessionTimeoutMs: number;
   /** See silent-leaders.ts. */
@@ -177,7 +178,14 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
     ports.metrics,
     options.balancing ?? defaults(balanceConfigTable),
   );
-  const shrinks: ShrinkVerifier = new ShrinkVerifier({ clock, logger, connect, loop, image: () => state.committed });
+  const shrinks: ShrinkVerifier = new ShrinkVerifier({
+    clock,
+    logger,
+    connect,
+    verifyOldBroker: options.verifyOldBroker,
+    loop,
+    image: () => state.committed,
+  });
   const assignClusterId = (): void => {
     const clusterId = options.clusterId ?? freshUuid(entropy);
     // If this node loses leadership first, the next leader assigns the id.

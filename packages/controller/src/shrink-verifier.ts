@@ -13,11 +13,18 @@ const retryBackoffMs = 1_000;
 /** A request waits this long for its verifications, so that a small log has moved by the response. */
 const responseDelayMsMax = 1_000;
 
+/**
+ * As `NodeApi.verifyLog`, for a broker whose release lacks that call.
+ * @throws {ClusterError} UNSUPPORTED_VERSION if this node has no other way to have it read its log.
+ */
+export type VerifyOldBroker = (brokerId: NodeId, query: VerifyLogQuery, signal: AbortSignal) => Promise<VerifiedRange>;
+
 export interface ShrinkVerifierOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Undefined on a single node, which has no replica to drop. */
   readonly connect: ConnectPeer | undefined;
+  readonly verifyOldBroker: VerifyOldBroker | undefined;
   readonly loop: DecisionLoop;
   /** The committed image. */
   readonly image: () => MetadataImage;
@@ -116,14 +123,21 @@ export class ShrinkVerifier {
       try {
         const { nextOffset, logEnd } = await this.#call(broker, { id, fromOffset: progress.nextOffset }, signal);
         progress.nextOffset = nextOffset;
+        delete progress.problem;
         progress.end = Math.min(progress.end, logEnd);
         if (nextOffset >= progress.end) await this.#finish(id, broker, signal);
       } catch (error) {
         signal.throwIfAborted();
         const { code, message: reason } = failureOf(error);
         const fields = { partition: partitionKey(id), broker: broker.id, code, reason };
-        if (code !== progress.problem) logger.warn("a move waits until a replica that stays is verified", fields);
+        if (code !== progress.problem && code !== "UNSUPPORTED_VERSION")
+          logger.warn("a move waits until a replica that stays is verified", fields);
         progress.problem = code;
+        // Those releases end such a move at once, and their programs wait for that.
+        if (targets.every((target) => progresses.get(target)?.problem === "UNSUPPORTED_VERSION")) {
+          logger.warn("dropping replicas without verification, since all that stay run an older release", fields);
+          await this.#finish(id, broker, signal).catch(failureOf);
+        }
         failures += 1;
         if (failures % targets.length === 0) await sleep(clock, retryBackoffMs, signal);
       }
@@ -131,13 +145,16 @@ export class ShrinkVerifier {
   }
 
   #call({ id, clusterAddress }: BrokerImage, query: VerifyLogQuery, signal: AbortSignal): Promise<VerifiedRange> {
-    const { clock, connect } = this.#options;
+    const { clock, connect, verifyOldBroker } = this.#options;
     const call = async (): Promise<VerifiedRange> => {
       signal.throwIfAborted();
       const connection = connect!(clusterAddress, id);
       const timer = clock.setTimer(callTimeoutMs, () => void connection.close());
       try {
         return await connection.node.verifyLog(query, signal);
+      } catch (error) {
+        if (verifyOldBroker === undefined || failureOf(error).code !== "UNSUPPORTED_VERSION") throw error;
+        return await verifyOldBroker(id, query, signal);
       } finally {
         timer.cancel();
         void connection.close();

@@ -43,6 +43,7 @@ function withPeers(
             producerState: async ({ offset }) => ({ offset }),
             verifyLog: async ({ fromOffset }) => ({ nextOffset: fromOffset, logEnd: fromOffset }),
             locateNode: async () => [],
+            reportDuplicate: async () => {},
             readIntactBatches: async ({ fromOffset }) => ({
               copies: [],
               cleanedOffset: fromOffset,

@@ -34,6 +34,7 @@ import type { ServerPorts } from "./server-ports.ts";
 import type { ServerView } from "./server-view.ts";
 import { brokerOptions, controllerOptions, logStoreOptions, quorumOptions } from "./settings.ts";
 import { createSuperUser } from "./super-user.ts";
+import { verifyOldBroker } from "./verify-old-broker.ts";
 import { viewOf } from "./view-of.ts";
 import { waitForDiskSpace } from "./wait-for-disk-space.ts";
 
@@ -168,11 +169,13 @@ async function start(
           }),
           closeComponent,
         );
+  const search = { clock, identity, voters, logCount: [...logs.logs()].length };
   const duplicates =
-    peers && components.add(new DuplicateSearch({ clock, identity, voters, connect: peers.connect }), closeComponent);
+    peers && components.add(new DuplicateSearch({ ...search, connect: peers.connect }), closeComponent);
   await duplicates?.start();
   const joining = duplicates === undefined ? signal : AbortSignal.any([signal, duplicates.found]);
   let broker: Broker | undefined;
+  let gateways: Gateways | undefined;
   const replicas = () => broker?.partitions() ?? [];
   const checkpoint =
     peers &&
@@ -189,6 +192,7 @@ async function start(
     components.add(
       startController(quorum, ports, {
         ...controllerOptions(config, peers?.connect),
+        verifyOldBroker: (...call) => verifyOldBroker({ broker, gateways }, ...call),
         clusterId,
         featureLevelMax,
         onStorageFailure,
@@ -249,7 +253,7 @@ async function start(
       await listenForClients(config, ports, { broker, access, health, relay, loadGateway, exchanges, schemas }),
       (open) => open.drain(0),
     );
-  const gateways =
+  gateways =
     broker &&
     links &&
     components.add(

@@ -31,6 +31,7 @@ export function peerApi(
       readIntactBatches: async (query) => requireRole(broker, "broker").readIntactBatches(query),
       verifyLog: async (query) => requireRole(broker, "broker").verifyLog(query),
       locateNode: async (nodeId) => addressesOf((controller ?? broker!).image, nodeId),
+      reportDuplicate: async (report) => requireRole(broker, "broker").reportDuplicate(report),
       logPositions: async (queries) => requireRole(broker, "broker").logPositions(queries),
       get catalog() {
         return requireRole(broker, "broker").catalogPeerApi;

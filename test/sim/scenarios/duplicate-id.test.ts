@@ -8,7 +8,7 @@ import { LossTracker } from "../loss-tracker.ts";
 import { bothRoles, planServers } from "../server-plans.ts";
 import { SupervisedServer } from "../supervised-server.ts";
 import { inPlannedCluster, type SmallCluster, settings } from "./small-world.ts";
-import { stop } from "./steps.ts";
+import { numbered, readAll, sendAll, start, stop } from "./steps.ts";
 
 const plans = planServers([bothRoles, bothRoles, bothRoles, ["broker"]], "dmFydmUtc21hbGwtd29ybA", () => settings);
 const inCluster = (scenario: (cluster: SmallCluster) => Promise<void>) =>
@@ -85,4 +85,29 @@ test("a node with an empty disk replaces a broker that is gone", () =>
     await cluster.world.runUntil(() => twin.isUp, 5_000);
     expect(errors).toEqual([]);
     expect(cluster.observer.committed!.image.brokers.get(4)).toMatchObject({ clusterAddress: "twin:7071" });
+  }));
+
+test("health names a broker whose id an empty node took during its restart, and it returns with its records", () =>
+  inCluster(async (cluster) => {
+    const { world, varve, servers, serverErrors } = cluster;
+    const original = servers[3]!;
+    const values = numbered("v", 10);
+    await world.run(varve.admin.createTopic({ name: "t", partitions: 1, replicationFactor: 1 }));
+    await world.run(varve.admin.reassignPartitions([{ topic: "t", partition: 0, replicas: [4] }]));
+    await cluster.awaitHealthy();
+    await sendAll(cluster, "t", values);
+    await stop(cluster, original);
+    const { twin } = startTwin(cluster, original);
+    await world.runUntil(() => twin.isUp, 5_000);
+    original.start();
+    await world.runFor(3_000);
+    expect(serverErrors.splice(0)).toEqual([expect.stringContaining("this node holds 1 partition logs")]);
+    const { findings } = await world.run(varve.admin.describeHealth());
+    expect(findings).toMatchObject([{ kind: "duplicate-node-id", what: expect.stringContaining(original.name) }]);
+
+    await stop(cluster, twin);
+    await start(cluster, original);
+    await world.run(varve.admin.electLeaders([{ topic: "t", partition: 0 }], "unclean"));
+    await cluster.awaitHealthy();
+    expect(await readAll(cluster, "t")).toEqual(values);
   }));

@@ -114,6 +114,12 @@ test("a rolling upgrade loses no record and enables compaction, groups and Kafka
   await expect.poll(async () => (await old.admin.describeHealth()).controllerId, patiently).toBeOneOf([2, 3]);
   await restart(1, release.cli);
   await expectGated(/: node 1 supports only level 1/);
+  // Broker 1 cannot verify its log, which must not stall a move that drops the other replicas.
+  await old.admin.createTopic({ name: "shrunk", partitions: 1, replicationFactor: 3 });
+  await old.admin.reassignPartitions([{ topic: "shrunk", partition: 0, replicas: [1] }]);
+  await expect
+    .poll(async () => (await old.admin.describeTopic("shrunk")).partitions[0]!.replicas, patiently)
+    .toEqual([1]);
   expect(await metrics(2)).toContain("varve_feature_level 1\n");
   await expect(kafkaBrokers(address(4, "kafka"))).rejects.toThrow(/connection/i);
   await restart(1, currentCli);

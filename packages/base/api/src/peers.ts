@@ -140,6 +140,13 @@ export interface IntactCopies {
   readonly targetOffset: Offset;
 }
 
+export interface DuplicateReport {
+  /** Of the exiting process's cluster listener. */
+  readonly address: string;
+  /** The partition logs in its data directory. */
+  readonly logCount: number;
+}
+
 export interface VerifyLogQuery {
   readonly id: PartitionId;
   readonly fromOffset: Offset;
@@ -194,6 +201,8 @@ export interface NodeApi {
   verifyLog(query: VerifyLogQuery, signal: AbortSignal): Promise<VerifiedRange>;
   /** The cluster addresses that the metadata has for a node. An older release rejects the call. */
   locateNode(nodeId: NodeId, signal: AbortSignal): Promise<readonly string[]>;
+  /** Has a broker's health name a process that exits because it has the same id. An older release rejects the call. */
+  reportDuplicate(report: DuplicateReport, signal: AbortSignal): Promise<void>;
   /** The broker's own findings. An older release rejects the call. */
   healthFindings(signal: AbortSignal): Promise<readonly HealthFinding[]>;
   /** This and `brokerSample` are served from `featureLevels.nodeFigures`. */

@@ -3334,6 +3334,40 @@ export interface ReportDamageResponse {
 }
 
 /**
+ * From a starting node that holds data, to the process that runs with its id.
+ */
+export interface ReportDuplicateRequestInput {
+  /**
+   * The caller's cluster listener.
+   */
+  address?: string | undefined;
+  /**
+   * The partition logs in the caller's data directory.
+   */
+  logCount?: number | undefined;
+}
+
+/**
+ * From a starting node that holds data, to the process that runs with its id.
+ */
+export interface ReportDuplicateRequest {
+  /**
+   * The caller's cluster listener.
+   */
+  address: string;
+  /**
+   * The partition logs in the caller's data directory.
+   */
+  logCount: number;
+}
+
+export interface ReportDuplicateResponseInput {
+}
+
+export interface ReportDuplicateResponse {
+}
+
+/**
  * From the active controller to a replica that stays when a reassignment drops others.
  */
 export interface VerifyLogRequestInput {

@@ -14265,6 +14265,119 @@ return d;
 };
 return LocateNodeResponse;
 })();
+v1.ReportDuplicateRequest = (function() {
+function ReportDuplicateRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ReportDuplicateRequest.prototype.address = "";
+ReportDuplicateRequest.prototype.logCount = 0;
+ReportDuplicateRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.address != null && Object.hasOwnProperty.call(m, "address"))
+w.uint32(10).string(m.address);
+if (m.logCount != null && Object.hasOwnProperty.call(m, "logCount"))
+w.uint32(16).int32(m.logCount);
+return w;
+};
+ReportDuplicateRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReportDuplicateRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.address = r.string();
+break;
+}
+case 2: {
+m.logCount = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ReportDuplicateRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.address = "";
+d.logCount = 0;
+}
+if (m.address != null && Object.hasOwnProperty.call(m, "address")) {
+d.address = m.address;
+}
+if (m.logCount != null && Object.hasOwnProperty.call(m, "logCount")) {
+d.logCount = m.logCount;
+}
+return d;
+};
+return ReportDuplicateRequest;
+})();
+v1.ReportDuplicateResponse = (function() {
+function ReportDuplicateResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ReportDuplicateResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+ReportDuplicateResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReportDuplicateResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ReportDuplicateResponse.toObject = function toObject() {
+return {};
+};
+return ReportDuplicateResponse;
+})();
 v1.HealthFindingsRequest = (function() {
 function HealthFindingsRequest(p) {
 if (p)

@@ -275,6 +275,7 @@ export const clusterMethods: {
   readonly ReadIntactBatches: MethodCodec<contract.ReadIntactBatchesRequestInput, contract.ReadIntactBatchesRequest, contract.ReadIntactBatchesResponseInput, contract.ReadIntactBatchesResponse>;
   readonly VerifyLog: MethodCodec<contract.VerifyLogRequestInput, contract.VerifyLogRequest, contract.VerifyLogResponseInput, contract.VerifyLogResponse>;
   readonly LocateNode: MethodCodec<contract.LocateNodeRequestInput, contract.LocateNodeRequest, contract.LocateNodeResponseInput, contract.LocateNodeResponse>;
+  readonly ReportDuplicate: MethodCodec<contract.ReportDuplicateRequestInput, contract.ReportDuplicateRequest, contract.ReportDuplicateResponseInput, contract.ReportDuplicateResponse>;
   readonly HealthFindings: MethodCodec<contract.HealthFindingsRequestInput, contract.HealthFindingsRequest, contract.HealthFindingsResponseInput, contract.HealthFindingsResponse>;
   readonly NodeDetails: MethodCodec<contract.NodeDetailsRequestInput, contract.NodeDetailsRequest, contract.NodeDetailsResponseInput, contract.NodeDetailsResponse>;
   readonly BrokerSample: MethodCodec<contract.BrokerSampleRequestInput, contract.BrokerSampleRequest, contract.BrokerSampleResponseInput, contract.BrokerSampleResponse>;
@@ -313,6 +314,7 @@ export const clusterMethods: {
   ReadIntactBatches: ["ReadIntactBatchesRequest", "ReadIntactBatchesResponse"],
   VerifyLog: ["VerifyLogRequest", "VerifyLogResponse"],
   LocateNode: ["LocateNodeRequest", "LocateNodeResponse"],
+  ReportDuplicate: ["ReportDuplicateRequest", "ReportDuplicateResponse"],
   HealthFindings: ["HealthFindingsRequest", "HealthFindingsResponse"],
   NodeDetails: ["NodeDetailsRequest", "NodeDetailsResponse"],
   BrokerSample: ["BrokerSampleRequest", "BrokerSampleResponse"],

@@ -19,6 +19,8 @@ export interface DuplicateSearchOptions {
   readonly identity: PeerIdentity;
   readonly voters: readonly Voter[];
   readonly connect: ConnectPeer;
+  /** The partition logs in this node's data directory. */
+  readonly logCount: number;
 }
 
 /** See `NodeApi.locateNode`. */
@@ -96,7 +98,14 @@ export class DuplicateSearch {
     if (other === undefined || other.incarnation === incarnation) return;
     // A successor may start while its predecessor shuts down. Its registration waits for that.
     if (other.phase === "waiting" || other.phase === "leaving") return;
-    const advice = "give this node an id of its own, or stop the other one first";
+    const { logCount } = this.#options;
+    let advice = "give this node an id of its own, or stop the other one first";
+    if (logCount > 0) {
+      // The other process may have taken the id with an empty disk while this node was restarting.
+      advice = `this node holds ${logCount} partition logs, so if it is the real one, stop the other one and start it again`;
+      const report = { address: this.#options.identity.address ?? "", logCount };
+      await this.#call({ nodeId, address }, (node, signal) => node.reportDuplicate(report, signal));
+    }
     this.#found.abort(new ConfigError(`node.id: node ${nodeId} is already running at ${address}; ${advice}`));
   }
 

@@ -128,6 +128,7 @@ export const nodeOperations: Operations<OwnNodeApi> = defineOperations<OwnNodeAp
   },
   verifyLog: { route: "any", request: ["*"], result: "*" },
   locateNode: { route: "any", request: ["nodeId"], result: "addresses", resultBounds: { addresses: entriesMax } },
+  reportDuplicate: { route: "any", request: ["*"], result: "nothing" },
   nodeDetails: { route: "any", request: [], result: "*" },
   brokerSample: {
     route: "any",

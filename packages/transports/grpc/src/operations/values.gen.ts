@@ -307,6 +307,7 @@ export interface ClusterService {
   readonly readIntactBatches: Rpc<ValueCodec<ReadIntactBatchesRequestInput, ReadIntactBatchesRequest, never>, ValueCodec<ReadIntactBatchesResponseInput, ReadIntactBatchesResponse, "copies">>;
   readonly verifyLog: Rpc<ValueCodec<VerifyLogRequestInput, VerifyLogRequest, never>, ValueCodec<VerifyLogResponseInput, VerifyLogResponse, never>>;
   readonly locateNode: Rpc<ValueCodec<LocateNodeRequestInput, LocateNodeRequest, never>, ValueCodec<LocateNodeResponseInput, LocateNodeResponse, "addresses">>;
+  readonly reportDuplicate: Rpc<ValueCodec<ReportDuplicateRequestInput, ReportDuplicateRequest, never>, ValueCodec<ReportDuplicateResponseInput, ReportDuplicateResponse, never>>;
   readonly healthFindings: Rpc<ValueCodec<HealthFindingsRequestInput, HealthFindingsRequest, never>, ValueCodec<HealthFindingsResponseInput, HealthFindingsResponse, "findings" | "topicNames" | "groupIds" | "transactionalIds">>;
   readonly nodeDetails: Rpc<ValueCodec<NodeDetailsRequestInput, NodeDetailsRequest, never>, ValueCodec<NodeDetailsResponseInput, NodeDetailsResponse, "protocolListeners">>;
   readonly brokerSample: Rpc<ValueCodec<BrokerSampleRequestInput, BrokerSampleRequest, never>, ValueCodec<BrokerSampleResponseInput, BrokerSampleResponse, "groupLags" | "queueDepths">>;
@@ -347,6 +348,7 @@ return {
   readIntactBatches: rpc(proto.clusterMethods.ReadIntactBatches, toReadIntactBatchesRequest, fromReadIntactBatchesRequest, toReadIntactBatchesResponse, fromReadIntactBatchesResponse),
   verifyLog: rpc(proto.clusterMethods.VerifyLog, toVerifyLogRequest, fromVerifyLogRequest, toVerifyLogResponse, fromVerifyLogResponse),
   locateNode: rpc(proto.clusterMethods.LocateNode, toLocateNodeRequest, fromLocateNodeRequest, toLocateNodeResponse, fromLocateNodeResponse),
+  reportDuplicate: rpc(proto.clusterMethods.ReportDuplicate, toReportDuplicateRequest, fromReportDuplicateRequest, toReportDuplicateResponse, fromReportDuplicateResponse),
   healthFindings: rpc(proto.clusterMethods.HealthFindings, toHealthFindingsRequest, fromHealthFindingsRequest, toHealthFindingsResponse, fromHealthFindingsResponse),
   nodeDetails: rpc(proto.clusterMethods.NodeDetails, toNodeDetailsRequest, fromNodeDetailsRequest, toNodeDetailsResponse, fromNodeDetailsResponse),
   brokerSample: rpc(proto.clusterMethods.BrokerSample, toBrokerSampleRequest, fromBrokerSampleRequest, toBrokerSampleResponse, fromBrokerSampleResponse),
@@ -8582,6 +8584,40 @@ return {
 export function fromLocateNodeRequest(value: LocateNodeRequestInput): contract.LocateNodeRequestInput {
 return {
   nodeId: value.nodeId,
+};
+}
+
+export type ReportDuplicateResponse = {
+};
+export type ReportDuplicateResponseInput = {
+};
+export function toReportDuplicateResponse(_message: contract.ReportDuplicateResponse, _bounds: Bounds): ReportDuplicateResponse {
+return {
+};
+}
+export function fromReportDuplicateResponse(_value: ReportDuplicateResponseInput): contract.ReportDuplicateResponseInput {
+return {
+};
+}
+
+export type ReportDuplicateRequest = {
+  readonly address: string;
+  readonly logCount: number;
+};
+export type ReportDuplicateRequestInput = {
+  readonly address?: string | undefined;
+  readonly logCount?: number | undefined;
+};
+export function toReportDuplicateRequest(message: contract.ReportDuplicateRequest, _bounds: Bounds): ReportDuplicateRequest {
+return {
+  address: message.address,
+  logCount: message.logCount,
+};
+}
+export function fromReportDuplicateRequest(value: ReportDuplicateRequestInput): contract.ReportDuplicateRequestInput {
+return {
+  address: value.address,
+  logCount: value.logCount,
 };
 }
 
