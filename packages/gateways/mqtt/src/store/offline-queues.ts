@@ -24,8 +24,9 @@ import { offlineCaller } from "./wills.ts";
 
 /** With this many stored, the cursor stays, and the log holds the rest of the queue. */
 export const queuedMax = 256;
-/** Of the filters that one node follows. Further sessions scan when they resume. */
+/** Of the filters that one node follows at a time. Beyond that, sessions take turns of `turnMs`. */
 const followedLevelsMax = 250_000;
+const turnMs = 600_000;
 const writesMax = 100;
 
 class OfflineQueue implements BusSubscriber<Match> {
@@ -33,7 +34,9 @@ class OfflineQueue implements BusSubscriber<Match> {
   readonly levels: number;
   /** Of the entry that it continues. */
   version: number;
-  readonly #key: string;
+  readonly key: string;
+  /** Monotonic. */
+  readonly startedAtMs: number;
   readonly #session: StoredSession;
   readonly #reader: BusReader<Match>;
   readonly #copiesPerIdentifier: boolean;
@@ -45,7 +48,7 @@ class OfflineQueue implements BusSubscriber<Match> {
   #isClosed = false;
 
   constructor(gateway: Gateway, { key, version }: CatalogEntry, session: StoredSession, copiesPerIdentifier: boolean) {
-    this.#key = key;
+    this.key = key;
     this.#copiesPerIdentifier = copiesPerIdentifier;
     this.version = version;
     this.#session = session;
@@ -53,7 +56,8 @@ class OfflineQueue implements BusSubscriber<Match> {
     this.#lastPacketId = session.lastPacketId;
     this.#storedCursor = session.cursor;
     this.#storedCount = session.deliveries.length;
-    this.#storedAtMs = gateway.ports.clock.monotonicMs();
+    this.startedAtMs = gateway.ports.clock.monotonicMs();
+    this.#storedAtMs = this.startedAtMs;
     const caller = offlineCaller(gateway, session.principal, clientIdOfKey(key));
     this.#reader = gateway.bus.open(caller, this, { from: session.cursor });
     let levels = 0;
@@ -69,7 +73,7 @@ class OfflineQueue implements BusSubscriber<Match> {
     const deliverable = message.encoded(deliverableOf);
     if (deliverable === null) return true;
     const { position: source } = message;
-    const clientId = clientIdOfKey(this.#key);
+    const clientId = clientIdOfKey(this.key);
     for (const options of copiesOf(deliverable.message, source, matches, clientId, this.#copiesPerIdentifier)) {
       if (options.qos === 0) continue;
       const packetId = nextPacketId(this.#lastPacketId, this.#deliveries);
@@ -84,15 +88,16 @@ class OfflineQueue implements BusSubscriber<Match> {
     this.close();
   }
 
-  /** Stores its progress if that saves enough work. One call at a time. */
-  async save(store: SessionStore, nowMs: number, logStarts: BusCursor): Promise<void> {
+  /** Stores its progress if that saves enough work, or any at all if `isLast`. One call at a time. */
+  async save(store: SessionStore, nowMs: number, logStarts: BusCursor, isLast: boolean): Promise<void> {
     // The log has the messages, so positions only save time.
     if (this.#deliveries.size > this.#storedCount && !store.mirror.isHalfEmpty) return;
     const cursor = this.#reader.cursor();
-    if (this.#isClosed || !isWorthStoring(this.#storedCursor, cursor, nowMs - this.#storedAtMs, logStarts)) return;
+    const ageMs = isLast ? Number.POSITIVE_INFINITY : nowMs - this.#storedAtMs;
+    if (this.#isClosed || !isWorthStoring(this.#storedCursor, cursor, ageMs, logStarts)) return;
     const deliveries = [...this.#deliveries.values()];
     const session = { ...this.#session, cursor, deliveries, lastPacketId: this.#lastPacketId };
-    const result = await store.write(offlineChange(this.#key, session, this.version)).catch(failureOf);
+    const result = await store.write(offlineChange(this.key, session, this.version)).catch(failureOf);
     if (!("version" in result)) return;
     this.version = result.version;
     this.#storedCursor = cursor;
@@ -116,6 +121,8 @@ export class OfflineQueues {
   readonly #queues = new Map<string, OfflineQueue>();
   readonly #copiesPerIdentifier: boolean;
   #levels = 0;
+  /** Whether a session has had to wait for its turn since the last pass began. */
+  #isCrowded = false;
 
   constructor(gateway: Gateway, store: SessionStore, copiesPerIdentifier: boolean) {
     this.#copiesPerIdentifier = copiesPerIdentifier;
@@ -157,6 +164,7 @@ export class OfflineQueues {
     const { clock } = this.#gateway.ports;
     const nodes = await this.#servingNodes(signal);
     const running: OfflineQueue[] = [];
+    this.#isCrowded = false;
     const visit = (key: string) => {
       const queue = this.#recent.has(key) ? undefined : this.#follow(key, nodes);
       if (queue !== undefined) running.push(queue);
@@ -164,15 +172,24 @@ export class OfflineQueues {
     await forEachInSlices(clock, this.#offline, visit, () => signal.aborted);
     // All queues fall due together. In groups, they neither delay other writes nor outrun the mirror's count.
     for (let at = 0; at < running.length && !signal.aborted; at += writesMax) {
-      await Promise.all(
-        running.slice(at, at + writesMax).map((queue) => queue.save(this.#store, clock.monotonicMs(), logStarts)),
-      );
+      await Promise.all(running.slice(at, at + writesMax).map((queue) => this.#save(queue, logStarts)));
       await turn(clock);
     }
   }
 
   close(): void {
     for (const key of this.#queues.keys()) this.#stop(key);
+  }
+
+  /** Ends the queue's turn if others wait, since a session that is never followed ends with the topic's retention. */
+  async #save(queue: OfflineQueue, logStarts: BusCursor): Promise<void> {
+    const nowMs = this.#gateway.ports.clock.monotonicMs();
+    const isLast = this.#isCrowded && nowMs - queue.startedAtMs >= turnMs;
+    await queue.save(this.#store, nowMs, logStarts, isLast);
+    if (!isLast || this.#queues.get(queue.key) !== queue) return;
+    this.#stop(queue.key);
+    // A pass starts the sessions in this order.
+    if (this.#offline.delete(queue.key)) this.#offline.add(queue.key);
   }
 
   #servingNodes(signal: AbortSignal): Promise<readonly NodeId[]> {
@@ -188,6 +205,7 @@ export class OfflineQueues {
     if (queue !== undefined && queue.version >= entry.version) return queue;
     this.#stop(key);
     if (this.#levels < followedLevelsMax) this.#start(entry);
+    else this.#isCrowded = true;
     return undefined;
   }
 

@@ -89,6 +89,24 @@ test("a session outlasts the deletion of records that it did not await", () =>
     expect((await connect(node, "casual", persistent)).connack.sessionPresent).toBe(true);
   }));
 
+test("absent sessions that are too many to follow at once take turns, and outlast other traffic", () =>
+  onOneNode(async (cluster, node) => {
+    const { connect, world } = cluster;
+    const names = numbers(0, 3);
+    // Two sessions reach the limit of 250,000 levels.
+    const subscriptions = numbers(0, 640).map((first) => ({ topic: first + "/".repeat(199), qos: 1 as const }));
+    for (const name of names) {
+      const client = await connect(node, name, persistent);
+      client.send({ cmd: "subscribe", messageId: 1, subscriptions });
+      expect(new Set((await client.next("suback")).granted)).toEqual(new Set([1]));
+      await client.disconnect();
+    }
+    await (await connect(node, "writer")).publish("telemetry", "unrelated");
+    await world.runFor(720_000);
+    await deleteRecords(cluster);
+    for (const name of names) expect((await connect(node, name, persistent)).connack.sessionPresent, name).toBe(true);
+  }));
+
 test("a backlog keeps its subscriptions and its place before retained messages when its node is killed", () =>
   onThreeNodes(async ({ connect }, leader, victim, survivor) => {
     const [writer, first] = [await connect(leader, "writer"), await connect(victim, "reader", narrow)];
