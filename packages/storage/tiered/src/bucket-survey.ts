@@ -30,11 +30,18 @@ export async function surveyBucket(tier: Tier, inheritedEnd: Offset, signal: Abo
   const unknown = copy?.segments.filter((segment) => !isListed(current, segment)) ?? [];
   const from = Math.max(copy?.endOffset ?? 0, current.endOffset);
   const later = await segmentsFrom(tier, inventory, from, signal);
-  // Otherwise they are a predecessor's uncommitted upload of records that this replica has too.
-  const isAhead =
-    unknown.length > 0 || (newest?.endOffset ?? 0) > current.endOffset || (later.at(-1)?.endOffset ?? 0) > inheritedEnd;
-  await manifest.confirm();
   const startOffset = newest?.startOffset ?? current.startOffset;
+  const laterEnd = later.at(-1)?.endOffset;
+  // A predecessor's uncommitted upload has records that this replica has too. A restored cluster may have
+  // written others at those offsets before this election.
+  const isUncommitted = async (end: Offset) =>
+    end <= inheritedEnd &&
+    (await holdsLocalRecords(tier, { inventory, startOffset, unknown: later }, later[0]!.baseOffset, end, signal));
+  const isAhead =
+    unknown.length > 0 ||
+    (newest?.endOffset ?? 0) > current.endOffset ||
+    (laterEnd !== undefined && !(await isUncommitted(laterEnd)));
+  await manifest.confirm();
   return { inventory, copy, startOffset, unknown: isAhead ? [...unknown, ...later] : [] };
 }
 
@@ -57,6 +64,35 @@ async function segmentsFrom(
     if (segment !== undefined && inventory.has(segment)) segments.push(segment);
   }
   return segments;
+}
+
+/**
+ * Whether the local records in [from, below) are those of the bucket's history. Leader epochs
+ * prove nothing, since a restored cluster repeats them, so this compares the last batch.
+ */
+export async function holdsLocalRecords(
+  { log, archive }: Tier,
+  { inventory, startOffset, unknown }: Omit<BucketSurvey, "copy">,
+  from: Offset,
+  below: Offset,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (from >= below) return true;
+  // Nothing is left to compare with, and the records may have been written after the restore.
+  if (below <= startOffset) return false;
+  const last = (below - 1) as Offset;
+  const read = await log.readStored(last, 1, log.logEnd);
+  const local = read.kind === "batches" ? read.chunks[0] : undefined;
+  if (local === undefined) return false;
+  let covered = Math.max(from, startOffset);
+  for (const segment of unknown.filter(({ endOffset }) => endOffset > covered)) {
+    if (segment.baseOffset > covered || !inventory.has(segment)) return false;
+    covered = segment.endOffset;
+    if (covered < below) continue;
+    const remote = (await archive.reader.read(log.id, segment, last, 1, signal).catch(unlessCorrupt))?.chunks[0];
+    return remote?.length === local.length && remote.every((byte, at) => byte === local[at]);
+  }
+  return false;
 }
 
 export function unlessCorrupt(error: unknown): undefined {

@@ -2,7 +2,7 @@
 // bucket's, or the reverse, the catalog catches up. Otherwise the bucket's segments are kept elsewhere.
 
 import { ClusterError, type Offset } from "@varve/model";
-import { type BucketSurvey, unlessCorrupt } from "./bucket-survey.ts";
+import { type BucketSurvey, holdsLocalRecords } from "./bucket-survey.ts";
 import { copyManifest, type TopicFacts } from "./cleanup.ts";
 import { compareManifests, type KeptHistory, type RemoteSegment } from "./contract.ts";
 import { adoptedEpoch, isListed, liveSegments, type Manifest, withSegments, withStart } from "./manifest.ts";
@@ -101,33 +101,4 @@ function continuesCatalog(current: Manifest, { copy, unknown }: BucketSurvey): b
   const last = current.segments.at(-1);
   if (last === undefined || copy === undefined) return last === undefined || unknown.length > 0;
   return copy.segments.some((segment) => isListed(current, segment)) || last.uploadedAtMs <= copy.writtenAtMs;
-}
-
-/**
- * Whether the local records in [from, below) are those of the bucket's history. Leader epochs
- * prove nothing, since a restored cluster repeats them, so this compares the last batch.
- */
-async function holdsLocalRecords(
-  { log, archive }: Tier,
-  { inventory, startOffset, unknown }: BucketSurvey,
-  from: Offset,
-  below: Offset,
-  signal: AbortSignal,
-): Promise<boolean> {
-  if (from >= below) return true;
-  // Nothing is left to compare with, and the records may have been written after the restore.
-  if (below <= startOffset) return false;
-  const last = (below - 1) as Offset;
-  const read = await log.readStored(last, 1, log.logEnd);
-  const local = read.kind === "batches" ? read.chunks[0] : undefined;
-  if (local === undefined) return false;
-  let covered = Math.max(from, startOffset);
-  for (const segment of unknown.filter(({ endOffset }) => endOffset > covered)) {
-    if (segment.baseOffset > covered || !inventory.has(segment)) return false;
-    covered = segment.endOffset;
-    if (covered < below) continue;
-    const remote = (await archive.reader.read(log.id, segment, last, 1, signal).catch(unlessCorrupt))?.chunks[0];
-    return remote?.length === local.length && remote.every((byte, at) => byte === local[at]);
-  }
-  return false;
 }
