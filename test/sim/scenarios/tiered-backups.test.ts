@@ -130,6 +130,23 @@ test("a topic that waits for its restore holds up no rolling restart", () =>
     expect(await findings()).toEqual(["topic-restoring"]);
   }));
 
+test("uploads that no manifest lists stay restorable if a leader is elected after their offsets were reused", () =>
+  inTieredWorld({ topic }, async (tiered) => {
+    const { world, written } = tiered;
+    const { objects } = world.objectStore;
+    const copies = await outgrowBackup(tiered);
+    for (const key of objects.keys()) if (key.endsWith(".manifest")) objects.delete(key);
+    world.objectStore.outage = "failing";
+    const restored = await restoreAll(tiered, copies);
+    for (const value of later) await sendAll(restored, "t", [value]);
+    const first = restored.leader();
+    await stop(restored, first);
+    await start(restored, first);
+    world.objectStore.outage = undefined;
+    await world.runFor(40_000);
+    expect(await readCopy(restored, (topicId) => topicId.startsWith("kept0-"))).toEqual(written.slice(6));
+  }));
+
 test("a restored topic keeps its records if its first leader dies before the followers have reset their logs", () =>
   inTieredWorld({}, async (tiered) => {
     const { world, servers, written, write, awaitTiered } = tiered;
