@@ -1,6 +1,8 @@
 // Tiered topics on a store that lies or loses objects, and on a corrupt or filling disk.
 
-import { healthyObjectStore } from "@varve/sim";
+import { nodeCompression } from "@varve/runtime/node";
+import { healthyObjectStore, type SimObject } from "@varve/sim";
+import { decodeManifest } from "@varve/tiered";
 import { expect, test } from "vitest";
 import { filesOf } from "./cold-copy.ts";
 import { readAll, start, stop } from "./steps.ts";
@@ -37,17 +39,46 @@ test("a missing object is reported before any consumer reads it, until it is bac
     expect(await findings()).toEqual([]);
   }));
 
-test("an object that vanishes before its records leave the disk is uploaded again", () =>
+const flipBit = (objects: Map<string, SimObject>, key: string) => {
+  const { bytes, modifiedMs } = objects.get(key)!;
+  objects.set(key, { bytes: bytes.with(bytes.length >> 1, bytes[bytes.length >> 1]! ^ 1), modifiedMs });
+};
+
+test.each([
+  { fault: "vanishes", act: (objects, key) => objects.delete(key) },
+  { fault: "is corrupted", act: flipBit },
+  { fault: "has its sidecar corrupted", act: (objects, key) => flipBit(objects, key.replace(/log$/, "meta")) },
+])("an object that $fault before its records leave the disk is uploaded again", ({ act }) =>
   inTieredWorld({ topic: { ...tieredConfig, "local.retention.ms": -1 } }, async (tiered) => {
-    const { world, varve, written, write, awaitTiered, segmentKeys } = tiered;
+    const { world, varve, written, write, awaitTiered, segmentKeys, findings } = tiered;
     await write(10);
     // The regular listings are now minutes apart.
     await world.runFor(240_000);
-    world.objectStore.objects.delete(segmentKeys()[1]!);
+    act(world.objectStore.objects, segmentKeys()[1]!);
     await world.run(varve.admin.alterConfigs("t", { set: { "local.retention.ms": 0 } }));
     await awaitTiered();
     expect(await readAll(tiered, "t")).toEqual(written);
-  }));
+    expect(await findings()).toEqual([]);
+  }),
+);
+
+test.each([
+  { fault: "vanishes", act: (objects, key) => objects.delete(key) },
+  { fault: "is corrupted", act: flipBit },
+])("the manifest of an idle partition is written again if it $fault", ({ act }) =>
+  inTieredWorld({}, async ({ world, write, awaitTiered }) => {
+    const { objects } = world.objectStore;
+    await write(10);
+    await awaitTiered();
+    await world.runFor(3_000);
+    const key = [...objects.keys()].find((each) => each.includes("/manifests/"))!;
+    const segmentsIn = () => decodeManifest(key, objects.get(key)!.bytes, nodeCompression).segments;
+    const segments = segmentsIn();
+    act(objects, key);
+    await world.runFor(30_000);
+    expect(segmentsIn()).toEqual(segments);
+  }),
+);
 
 test("uploaded records stay on disk while the store is down, unless they expire", () =>
   inTieredWorld({ topic: { ...tieredConfig, "local.retention.ms": -1 } }, async (tiered) => {
@@ -82,6 +113,8 @@ test.each([100, 1_500, 3_000])("the only replica uploads around a batch that is 
     await awaitTiered();
     expect(replicaOn(leader())!.log.logStart).toBe(10);
     expect(await readIntact(tiered)).toEqual(written.toSpliced(3 + Math.floor(position / 1_075), 1));
+    const { findings } = await world.run(varve.admin.describeHealth());
+    expect(findings?.map(({ next }) => next)).toContainEqual(expect.stringContaining("no object was uploaded"));
   }),
 );
 

@@ -8,6 +8,7 @@ import {
   copyManifest,
   deleteExpired,
   findMissing,
+  hasOwnManifest,
   Inventory,
   indexAfter,
   type Manifest,
@@ -20,7 +21,7 @@ import type { TieringContext } from "./context.ts";
 /** A put that was given up may land much later, so listings repeat, at doubling intervals. */
 const listingMsMin = 10_000;
 const listingMsMax = 3_600_000;
-/** While something is reported, listings repeat at least this often. A check is also good for this long. */
+/** While something is reported, listings repeat at least this often. */
 const recheckMs = 60_000;
 /** Each copy holds the whole manifest, so a long one is written less often. */
 const copyDelayMsPerSegment = 1;
@@ -35,7 +36,6 @@ export class BucketUpkeep {
   readonly #checkStore: () => Promise<void>;
   #copied: { readonly manifest: Manifest; readonly topic: TopicImage; readonly atMs: number } | undefined;
   #missing: readonly RemoteSegment[] = [];
-  #checkedMs = Number.NEGATIVE_INFINITY;
   #listingMs = listingMsMin;
   #listingDueMs: number;
 
@@ -47,7 +47,7 @@ export class BucketUpkeep {
     this.#listingDueMs = context.clock.monotonicMs() + listingMsMin;
   }
 
-  /** The live segments whose objects the last listing lacked. */
+  /** The live segments whose objects the last listing lacked, or that were found corrupt since. */
   get missing(): readonly RemoteSegment[] {
     const { startOffset } = this.#tier.manifest.current;
     return this.#missing.filter(({ endOffset }) => endOffset > startOffset);
@@ -57,13 +57,10 @@ export class BucketUpkeep {
     this.#missing = this.#missing.filter((other) => other !== segment);
   }
 
-  /** Whether the upload or a listing has recently shown that a segment exists. If not, a listing starts. */
-  isChecked({ uploadedAtMs }: RemoteSegment): boolean {
-    const { clock } = this.#context;
-    const nowMs = clock.monotonicMs();
-    if (clock.wallMs() - uploadedAtMs < recheckMs || nowMs - this.#checkedMs < recheckMs) return true;
-    this.#listingDueMs = Math.min(this.#listingDueMs, nowMs);
-    return false;
+  /** The next listing forgets it, since the object may have been put back. */
+  noteCorrupt(segment: RemoteSegment): void {
+    this.#missing = [...this.#missing, segment].sort((one, other) => one.baseOffset - other.baseOffset);
+    this.#listingDueMs = Math.min(this.#listingDueMs, this.#context.clock.monotonicMs() + recheckMs);
   }
 
   expectLeftovers(): void {
@@ -117,14 +114,14 @@ export class BucketUpkeep {
     const inventory = await Inventory.take(tier, tier.signal);
     const knownCount = this.missing.length;
     this.#missing = await findMissing(tier, before, inventory);
-    this.#checkedMs = clock.monotonicMs();
     const { missing } = this;
     if (missing.length > knownCount) {
       const fields = { partition: tier.name, segments: missing.length, firstOffset: missing[0]!.baseOffset };
       logger.error("remote segments are missing from the object store", fields);
     }
     this.keptTopics = await tier.archive.keptTopics(tier.log.id, tier.signal);
-    this.hasUnknownSegments = await collectLeftovers(tier, inventory);
+    if (await hasOwnManifest(tier)) this.hasUnknownSegments = await collectLeftovers(tier, inventory);
+    else this.#copied = undefined;
     const isReported = missing.length > 0 || this.keptTopics.length > 0;
     this.#listingDueMs = clock.monotonicMs() + Math.min(this.#listingMs, isReported ? recheckMs : listingMsMax);
     this.#listingMs = Math.min(2 * this.#listingMs, listingMsMax);

@@ -9,6 +9,7 @@ const checkStore = "check the object store, and remote.storage.url on that broke
 const awaitRestore = "wait for the restore, or run it again";
 const putBack =
   "put the object back, or read past it with --skip-damaged; DeleteRecords also deletes all older records";
+const skipGap = "no object was uploaded for them; read past them with --skip-damaged, or seek past them";
 
 /** A partition's most urgent finding, if it has any. */
 export function replicaFinding(nodeId: NodeId, replica: TieredReplica): LocalFinding | undefined {
@@ -40,13 +41,14 @@ export function replicaFinding(nodeId: NodeId, replica: TieredReplica): LocalFin
   if (leader === undefined) return undefined;
   const { readFailure } = leader;
   if (readFailure?.code === "CORRUPT_MESSAGE") {
-    return { ...failing("read a remote segment", readFailure, putBack), kind: "remote-segment-corrupt" };
+    const next = readFailure.isGap ? skipGap : putBack;
+    return { ...failing("read a remote segment", readFailure, next), kind: "remote-segment-corrupt" };
   }
   const { missingSegments, keptTopics } = leader;
   if (missingSegments[0] !== undefined) {
     const { baseOffset, endOffset, uploadId } = missingSegments[0];
     const first = `offsets ${baseOffset} to ${endOffset - 1}, upload ${uploadId}`;
-    const what = `${subject} has ${missingSegments.length} remote segments whose objects are missing or truncated; the first has ${first}`;
+    const what = `${subject} has ${missingSegments.length} remote segments whose objects are missing or corrupt; the first has ${first}`;
     return { kind: "remote-segment-corrupt", severity: "problem", what, next: putBack, resources };
   }
   if (readFailure?.code === "KAFKA_STORAGE_ERROR") return failing("read remote segments", readFailure);

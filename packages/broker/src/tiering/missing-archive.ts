@@ -11,6 +11,7 @@ export function missingArchive(nodeId: NodeId): Archive {
   return {
     reader: { read: reject, findByTime: reject, state: reject },
     upload: reject,
+    isIntact: reject,
     writeManifest: reject,
     readManifest: reject,
     list: fail,

@@ -2,21 +2,20 @@
 // Each is a task of its own, so a store that hangs does not stop retention.
 
 import type { TierSizes } from "@varve/api";
-import { ClusterError, type Failure, type Offset, type TopicId } from "@varve/model";
+import { ClusterError, type Offset, type TopicId } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import {
   bytesOf,
   indexAfter,
   LocalCorruptionError,
   liveSegments,
-  localRetentionStart,
+  type ReadFailure,
   type RemoteSegment,
   type RetentionInput,
   retentionStart,
   skipMissingRecords,
   type Tier,
   TieredHistory,
-  uploadAgain,
   uploadAround,
   uploadNext,
   withStart,
@@ -24,6 +23,7 @@ import {
 import { BucketGate } from "./bucket-gate.ts";
 import { BucketUpkeep } from "./bucket-upkeep.ts";
 import type { TieringContext } from "./context.ts";
+import { LocalRetention } from "./local-retention.ts";
 import { RetriedTask, type RetriedTaskOptions } from "./retried-task.ts";
 
 /** Health reports a backlog that has lasted this long, and either is large or does not move. */
@@ -39,13 +39,13 @@ export class TierLeader {
   readonly #partition: Partition;
   readonly #tier: Tier;
   readonly #upkeep: BucketUpkeep;
-  readonly #localDeletion: RetriedTask;
+  readonly #localRetention: LocalRetention;
   readonly #gate: BucketGate;
   #retentionDueMs = 0;
   /** When the backlog was last empty, and when it last was empty or shrank. */
   #caughtUpMs: number;
   #progressMs: number;
-  #readFailure: { readonly failure: Failure; readonly atMs: number } | undefined;
+  #readFailure: { readonly failure: ReadFailure; readonly atMs: number } | undefined;
 
   constructor(context: TieringContext, partition: Partition, tier: Tier, taskOptions: RetriedTaskOptions) {
     this.#context = context;
@@ -53,15 +53,16 @@ export class TierLeader {
     this.#tier = tier;
     this.history = new TieredHistory(tier, (failure) => this.#noteRead(failure));
     this.#gate = new BucketGate(context, tier);
-    this.#upkeep = new BucketUpkeep(context, tier, () => this.#gate.pass());
+    const checkStore = () => this.#gate.pass();
+    this.#upkeep = new BucketUpkeep(context, tier, checkStore);
     this.#caughtUpMs = context.clock.monotonicMs();
     this.#progressMs = this.#caughtUpMs;
-    this.#localDeletion = new RetriedTask("delete local segments", taskOptions, () => this.#deleteLocal());
+    const source = { leadership: () => this.#leadership, retentionInput: () => this.#retentionInput, checkStore };
+    this.#localRetention = new LocalRetention(context, tier, this.#upkeep, source, taskOptions);
     this.tasks = [
       new RetriedTask("upload segments", taskOptions, () => this.#upload()),
-      new RetriedTask("upload missing segments again", taskOptions, () => this.#uploadMissing()),
       new RetriedTask("apply retention", taskOptions, () => this.#retain()),
-      this.#localDeletion,
+      ...this.#localRetention.tasks,
       new RetriedTask("update the bucket", taskOptions, () => this.#upkeep.step()),
     ];
   }
@@ -101,7 +102,7 @@ export class TierLeader {
     return this.#upkeep.missing;
   }
 
-  get readFailure(): Failure | undefined {
+  get readFailure(): ReadFailure | undefined {
     const last = this.#readFailure;
     return last && this.#context.clock.monotonicMs() - last.atMs < readFailureMs ? last.failure : undefined;
   }
@@ -130,7 +131,7 @@ export class TierLeader {
   }
 
   /** Only time clears the report of a corrupt object. */
-  #noteRead(failure: Failure | undefined): void {
+  #noteRead(failure: ReadFailure | undefined): void {
     if (failure !== undefined) this.#readFailure = { failure, atMs: this.#context.clock.monotonicMs() };
     else if (this.#readFailure?.failure.code !== "CORRUPT_MESSAGE") this.#readFailure = undefined;
   }
@@ -152,7 +153,7 @@ export class TierLeader {
       });
     if (!hasUploaded) return undefined;
     this.#progressMs = clock.monotonicMs();
-    this.#localDeletion.request();
+    this.#localRetention.request();
     return "more";
   }
 
@@ -169,36 +170,6 @@ export class TierLeader {
       logger.error("no replica has a corrupt range intact; the remote segments have a gap there", fields);
       return true;
     }
-  }
-
-  async #uploadMissing(): Promise<void> {
-    const { uploads, logger } = this.#context;
-    const { name, log, signal } = this.#tier;
-    for (const segment of this.missingSegments.filter(({ baseOffset }) => baseOffset >= log.logStart)) {
-      if (!(await uploads.run(() => uploadAgain(this.#tier, segment), signal))) continue;
-      this.#upkeep.noteUploaded(segment);
-      logger.warn("uploaded a missing remote segment again", { partition: name, baseOffset: segment.baseOffset });
-    }
-  }
-
-  /** Followers delete what their leader has deleted. */
-  async #deleteLocal(): Promise<"more" | undefined> {
-    const { log, manifest } = this.#tier;
-    const { current } = manifest;
-    const leadership = this.#leadership;
-    // The disks have the last copy of a missing segment.
-    const held = this.missingSegments.find(({ endOffset }) => endOffset > log.logStart);
-    const limit = Math.min(leadership.highWatermark, Math.max(held?.baseOffset ?? Infinity, current.startOffset));
-    let start = localRetentionStart(this.#retentionInput, log.logStart, limit as Offset);
-    if (start <= log.logStart) return undefined;
-    const oldest = current.segments[indexAfter(current, Math.max(log.logStart, current.startOffset))];
-    // Until the store has shown that it has the objects, only expired records leave the disk.
-    if (start > current.startOffset && oldest !== undefined && !this.#upkeep.isChecked(oldest))
-      start = current.startOffset;
-    if (start <= log.logStart) return undefined;
-    await log.raiseLogStart(start);
-    leadership.logStartRaised();
-    return "more";
   }
 
   async #retain(): Promise<void> {

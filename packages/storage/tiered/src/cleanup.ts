@@ -2,6 +2,7 @@
 // and the leftovers of failed uploads.
 
 import { ClusterError } from "@varve/model";
+import { unlessCorrupt } from "./bucket-survey.ts";
 import type { BucketManifest } from "./contract.ts";
 import type { Inventory } from "./inventory.ts";
 import { indexAfter, isLeftover, isListed, liveSegments, type Manifest, withFirstIndex } from "./manifest.ts";
@@ -22,6 +23,12 @@ export async function copyManifest(tier: Tier, topic: TopicFacts): Promise<Manif
   const copy = { ...topic, leaderEpoch, writtenAtMs: Math.floor(clock.wallMs()), startOffset, endOffset, segments };
   await archive.writeManifest(log.id, copy, signal);
   return manifest;
+}
+
+/** Whether the bucket's newest manifest is intact, and no earlier leader's. */
+export async function hasOwnManifest({ log, manifest, archive, signal }: Tier): Promise<boolean> {
+  const copy = await archive.readManifest(log.id, signal).catch(unlessCorrupt);
+  return copy !== undefined && copy.leaderEpoch >= manifest.current.leaderEpoch;
 }
 
 /**

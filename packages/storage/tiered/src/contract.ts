@@ -146,6 +146,8 @@ export interface Archive {
   readonly reader: RemoteReader;
   /** Writes the data object and its sidecar in bounded memory. Both are durable and verified when it resolves. */
   upload(id: PartitionId, upload: SegmentUpload, signal: AbortSignal): Promise<Pick<RemoteSegment, "maxTimestampMs">>;
+  /** Reads both objects in full, past the cache. @returns false if one is missing or corrupt. */
+  isIntact(id: PartitionId, segment: RemoteSegment, signal: AbortSignal): Promise<boolean>;
   /** Also deletes the earlier manifests of its epoch. */
   writeManifest(id: PartitionId, manifest: BucketManifest, signal: AbortSignal): Promise<void>;
   /** The manifest of the highest leader epoch, if there is one. */

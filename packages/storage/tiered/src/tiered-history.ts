@@ -20,13 +20,18 @@ export class RemoteRangeError extends ClusterError {
   }
 }
 
+export interface ReadFailure extends Failure {
+  /** The manifest lists no object for the offsets. */
+  readonly isGap: boolean;
+}
+
 /** As the same calls of `PartitionLog`. Remote reads throw `RemoteRangeError`, or as `RemoteReader`. */
 export class TieredHistory {
   readonly #tier: Tier;
-  readonly #onRead: (failure: Failure | undefined) => void;
+  readonly #onRead: (failure: ReadFailure | undefined) => void;
 
   /** @param onRead called with the outcome of each read from the archive. */
-  constructor(tier: Tier, onRead: (failure: Failure | undefined) => void) {
+  constructor(tier: Tier, onRead: (failure: ReadFailure | undefined) => void) {
     this.#onRead = onRead;
     this.#tier = tier;
   }
@@ -61,7 +66,7 @@ export class TieredHistory {
       await manifest.confirm();
       const resumeAt = segment?.baseOffset ?? log.logStart;
       const problem = `offsets ${from} to ${resumeAt - 1} are neither on disk nor in the manifest of remote segments`;
-      throw this.#reported(new RemoteRangeError(`${name}: ${problem}`, resumeAt));
+      throw this.#reported(new RemoteRangeError(`${name}: ${problem}`, resumeAt), true);
     }
     const read = await this.#unlessDeleted(segment, async () => {
       const batches = this.#served(
@@ -133,8 +138,8 @@ export class TieredHistory {
     }
   }
 
-  #reported(error: unknown): unknown {
-    this.#onRead(failureOf(error));
+  #reported(error: unknown, isGap = false): unknown {
+    this.#onRead({ ...failureOf(error), isGap });
     return error;
   }
 

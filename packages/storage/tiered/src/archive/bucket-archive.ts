@@ -17,6 +17,7 @@ import { ClusterView } from "./cluster-view.ts";
 import { keepHistory, keptTopics } from "./kept-history.ts";
 import { clusterDirectory, Layout, parseSegmentName } from "./layout.ts";
 import { encodeManifest } from "./manifest-codec.ts";
+import { isSegmentIntact } from "./segment-copy.ts";
 import { type Block, decodeSidecar, encodeSidecar } from "./sidecar.ts";
 import { type ArchivePorts, StoreClient } from "./store-client.ts";
 
@@ -73,6 +74,10 @@ export class BucketArchive implements Archive {
     const sidecar = encodeSidecar(upload, { blocks, epochs, aborted, producerSnapshot }, client.compression);
     await client.put(layout.sidecar(id, upload), sidecar, signal);
     return { maxTimestampMs: maxTimestampOf(blocks) };
+  }
+
+  isIntact(id: PartitionId, segment: RemoteSegment, signal: AbortSignal): Promise<boolean> {
+    return isSegmentIntact({ client: this.client, signal }, { layout: this.layout, id }, segment);
   }
 
   async writeManifest(id: PartitionId, manifest: BucketManifest, signal: AbortSignal): Promise<void> {

@@ -1,4 +1,4 @@
-// Copies one segment to another topic's prefix, verifying each block. Its sidecar is written last.
+// Reads a whole segment and verifies each block: to check it, or to copy it to another topic's prefix.
 
 import type { PartitionId } from "@varve/model";
 import { RemoteObjectError, type RemoteSegment } from "../contract.ts";
@@ -11,19 +11,22 @@ export interface PartitionPrefix {
   readonly id: PartitionId;
 }
 
-export interface SegmentCopyOptions {
+interface SegmentReadOptions {
   readonly client: StoreClient;
-  readonly source: PartitionPrefix;
-  readonly target: PartitionPrefix;
-  /** The keys that the target has from an earlier attempt. */
-  readonly existing: ReadonlySet<string>;
   readonly onBytes?: (bytes: number) => void;
   readonly signal: AbortSignal;
 }
 
+export interface SegmentCopyOptions extends SegmentReadOptions {
+  readonly source: PartitionPrefix;
+  readonly target: PartitionPrefix;
+  /** The keys that the target has from an earlier attempt. */
+  readonly existing: ReadonlySet<string>;
+}
+
 const readAheadBlocks = 4;
 
-/** @throws {RemoteObjectError} if the source is missing or corrupt, or as `StoreClient`. */
+/** The sidecar is written last. @throws {RemoteObjectError} if the source is missing or corrupt, or as `StoreClient`. */
 export async function copySegment(options: SegmentCopyOptions, segment: RemoteSegment): Promise<void> {
   const { client, source, target, onBytes, signal } = options;
   if (await isCopied(options, segment)) return onBytes?.(segment.bytes);
@@ -33,20 +36,36 @@ export async function copySegment(options: SegmentCopyOptions, segment: RemoteSe
   await client.put(target.layout.sidecar(target.id, segment), bytes, signal);
 }
 
-async function isCopied(options: SegmentCopyOptions, segment: RemoteSegment): Promise<boolean> {
-  const { target, existing } = options;
-  if (!existing.has(target.layout.sidecar(target.id, segment))) return false;
+/** @throws as `StoreClient`, unless an object is missing or corrupt. */
+export async function isSegmentIntact(
+  options: SegmentReadOptions,
+  prefix: PartitionPrefix,
+  segment: RemoteSegment,
+): Promise<boolean> {
   try {
-    await readSidecar(options, target, segment);
-    return existing.has(target.layout.data(target.id, segment));
+    const { blocks } = await readSidecar(options, prefix, segment);
+    let bytes = 0;
+    for await (const block of readBlocks(options, prefix.layout.data(prefix.id, segment), blocks))
+      bytes += block.length;
+    return bytes === segment.bytes;
   } catch (error) {
     if (error instanceof RemoteObjectError) return false;
     throw error;
   }
 }
 
+/** The caller may delete the source next, so an earlier attempt's copy is read in full. */
+async function isCopied(
+  { client, target, existing, signal }: SegmentCopyOptions,
+  segment: RemoteSegment,
+): Promise<boolean> {
+  return (
+    existing.has(target.layout.sidecar(target.id, segment)) && isSegmentIntact({ client, signal }, target, segment)
+  );
+}
+
 function readSidecar(
-  { client, signal }: SegmentCopyOptions,
+  { client, signal }: SegmentReadOptions,
   { layout, id }: PartitionPrefix,
   segment: RemoteSegment,
 ): Promise<Sidecar & { readonly bytes: Uint8Array }> {
@@ -59,7 +78,7 @@ function readSidecar(
 }
 
 async function* readBlocks(
-  { client, onBytes, signal }: SegmentCopyOptions,
+  { client, onBytes, signal }: SegmentReadOptions,
   key: string,
   blocks: readonly Block[],
 ): AsyncGenerator<Uint8Array> {

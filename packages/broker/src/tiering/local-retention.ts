@@ -1,0 +1,124 @@
+// Deletes a tiered leader's local segments under `local.retention.*`, each only once its objects are known to be
+// intact, and uploads those again that are not. Followers delete what their leader has deleted.
+
+import type { Offset } from "@varve/model";
+import type { Leadership } from "@varve/partition";
+import {
+  indexAfter,
+  localRetentionStart,
+  type RemoteSegment,
+  type RetentionInput,
+  type Tier,
+  uploadAgain,
+} from "@varve/tiered";
+import type { BucketUpkeep } from "./bucket-upkeep.ts";
+import type { TieringContext } from "./context.ts";
+import { RetriedTask, type RetriedTaskOptions } from "./retried-task.ts";
+
+/** An upload or a verification vouches for a segment's objects for this long. */
+const trustMs = 60_000;
+
+export interface LocalRetentionSource {
+  /** @throws {ClusterError} unless this broker leads. */
+  leadership(): Leadership;
+  retentionInput(): RetentionInput;
+  /** See `BucketGate.pass`. */
+  checkStore(): Promise<void>;
+}
+
+export class LocalRetention {
+  readonly tasks: readonly RetriedTask[];
+  readonly #context: TieringContext;
+  readonly #tier: Tier;
+  readonly #upkeep: BucketUpkeep;
+  readonly #source: LocalRetentionSource;
+  readonly #deletion: RetriedTask;
+  readonly #verification: RetriedTask;
+  #verified: { readonly baseOffset: Offset; readonly atMs: number } | undefined;
+
+  constructor(
+    context: TieringContext,
+    tier: Tier,
+    upkeep: BucketUpkeep,
+    source: LocalRetentionSource,
+    taskOptions: RetriedTaskOptions,
+  ) {
+    this.#context = context;
+    this.#tier = tier;
+    this.#upkeep = upkeep;
+    this.#source = source;
+    // Separate tasks, so that expired records leave the disk while the store hangs.
+    this.#deletion = new RetriedTask("delete local segments", taskOptions, () => this.#delete());
+    this.#verification = new RetriedTask("verify remote segments", taskOptions, () => this.#verify());
+    const upload = new RetriedTask("upload missing segments again", taskOptions, () => this.#uploadMissing());
+    this.tasks = [upload, this.#verification, this.#deletion];
+  }
+
+  /** Call after an upload. */
+  request(): void {
+    this.#deletion.request();
+  }
+
+  /** @returns the offset below which records may leave the disk now, and the segment that may follow once it is verified. */
+  #plan(): { readonly start: Offset; readonly unverified?: RemoteSegment } {
+    const { log, manifest } = this.#tier;
+    const { current } = manifest;
+    // The disks have the last copy of a missing segment.
+    const held = this.#upkeep.missing.find(({ endOffset }) => endOffset > log.logStart);
+    const { highWatermark } = this.#source.leadership();
+    const limit = Math.min(highWatermark, Math.max(held?.baseOffset ?? Infinity, current.startOffset));
+    const start = localRetentionStart(this.#source.retentionInput(), log.logStart, limit as Offset);
+    const from = Math.max(log.logStart, current.startOffset) as Offset;
+    const leaving = current.segments.slice(indexAfter(current, from), indexAfter(current, start));
+    const unverified = leaving.find((segment) => !this.#isTrusted(segment));
+    if (unverified === undefined) return { start };
+    return { start: leaving[leaving.indexOf(unverified) - 1]?.endOffset ?? from, unverified };
+  }
+
+  #isTrusted({ baseOffset, uploadedAtMs }: RemoteSegment): boolean {
+    const { clock } = this.#context;
+    if (Math.abs(clock.wallMs() - uploadedAtMs) < trustMs) return true;
+    return this.#verified?.baseOffset === baseOffset && clock.monotonicMs() - this.#verified.atMs < trustMs;
+  }
+
+  async #delete(): Promise<"more" | undefined> {
+    const { log } = this.#tier;
+    const { start, unverified } = this.#plan();
+    if (start <= log.logStart) {
+      if (unverified !== undefined) this.#verification.request();
+      return undefined;
+    }
+    const leadership = this.#source.leadership();
+    await log.raiseLogStart(start);
+    leadership.logStartRaised();
+    return "more";
+  }
+
+  async #verify(): Promise<void> {
+    const { clock, uploads, logger } = this.#context;
+    const { name, log, manifest, archive, signal } = this.#tier;
+    const { start, unverified: segment } = this.#plan();
+    if (segment === undefined || start > log.logStart) return;
+    const { baseOffset } = segment;
+    await this.#source.checkStore();
+    if (await uploads.run(() => archive.isIntact(log.id, segment, signal), signal)) {
+      this.#verified = { baseOffset, atMs: clock.monotonicMs() };
+      return this.#deletion.request();
+    }
+    // Retention, also that of a later leader, may have deleted the objects.
+    await manifest.confirm();
+    if (segment.endOffset <= manifest.current.startOffset) return;
+    logger.error("a remote segment is missing or corrupt; its records stay on disk", { partition: name, baseOffset });
+    this.#upkeep.noteCorrupt(segment);
+  }
+
+  async #uploadMissing(): Promise<void> {
+    const { uploads, logger } = this.#context;
+    const { name, log, signal } = this.#tier;
+    for (const segment of this.#upkeep.missing.filter(({ baseOffset }) => baseOffset >= log.logStart)) {
+      if (!(await uploads.run(() => uploadAgain(this.#tier, segment), signal))) continue;
+      this.#upkeep.noteUploaded(segment);
+      logger.warn("uploaded a missing remote segment again", { partition: name, baseOffset: segment.baseOffset });
+    }
+  }
+}
