@@ -53,6 +53,8 @@ export class ExpectedFailures {
     if (message.startsWith("failed to update a topic's logs"))
       return counts.has("fault.disk-full") || counts.has("disk.fault.too-many-files");
     if (message.startsWith("the local metadata log is corrupt")) return counts.has("store.fault.spoilt");
+    if (/^(a remote segment is|remote segments are) missing/.test(message) && counts.has("objects.fault.at-rest"))
+      return true;
     return this.#corruption.any;
   }
 }

@@ -14,6 +14,7 @@ import { drawSecureConfiguration } from "./security/configuration.ts";
 import { failedSendsAfterRecovery } from "./sends-after-recovery.ts";
 import { Simulation } from "./simulation.ts";
 import { drawTieredConfiguration } from "./tiered/configuration.ts";
+import { corruptBucket } from "./tiered/corrupt-bucket.ts";
 import { restoreOldBackup } from "./tiered/old-backup.ts";
 
 /** All but the first are clusters: plain, or with the feature that they name. */
@@ -60,7 +61,9 @@ export async function runSeed(seed: number, kind: SeedKind): Promise<SeedRecord>
     await (sim.delivery === undefined ? runPhases(sim) : runDeliveryPhases(sim, sim.delivery));
     // The clients of the history have finished, so the crashes of a restore are not part of it.
     const events = [...sim.history.events];
-    if (configuration.tiered?.restoresBackup) await restoreOldBackup(sim, configuration.tiered);
+    const { tiered } = configuration;
+    if (tiered?.lastPhase === "old-backup") await restoreOldBackup(sim, tiered);
+    if (tiered?.lastPhase === "corrupt-bucket") await corruptBucket(sim, tiered);
     violations.push(...verdict(sim, events));
   } catch (error) {
     violations.push(

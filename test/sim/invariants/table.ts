@@ -389,8 +389,12 @@ export const invariantTable = {
   S5: {
     statement:
       "An acked record that was intact anywhere is still readable, unless a rule that its owner set removed it.",
-    checkedBy: ["test/sim/faults/spread-corruption.ts", "test/sim/tiered/old-backup.ts"],
-    provenBy: ["116-corrupt-segment-deleted-before-repair", "224-newer-bucket-trimmed"],
+    checkedBy: [
+      "test/sim/faults/spread-corruption.ts",
+      "test/sim/tiered/old-backup.ts",
+      "test/sim/tiered/corrupt-bucket.ts",
+    ],
+    provenBy: ["116-corrupt-segment-deleted-before-repair", "224-newer-bucket-trimmed", "225-old-upload-trusted"],
   },
   L1: { statement: "Every partition has a leader soon after the faults.", checkedBy: [health], provenBy: [] },
   L2: {

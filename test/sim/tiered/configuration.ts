@@ -57,7 +57,7 @@ export function drawTieredConfiguration(seedRandom: Random): Configuration {
       storeFaults: drawObjectStoreFaults(random.stream("store")),
       outagePauseMs: random.pick([undefined, 3_000, 8_000]),
       mayLoseData,
-      restoresBackup: !mayLoseData && random.stream("backup").chance(0.5),
+      lastPhase: mayLoseData ? undefined : random.stream("backup").chance(0.5) ? "old-backup" : "corrupt-bucket",
       transactionTimeoutMs: random.pick([1_500, 5_000]),
     },
   };

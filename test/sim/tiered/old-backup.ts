@@ -5,12 +5,11 @@ import type { Varve } from "@varve/client";
 import type { TopicId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { healthyObjectStore } from "@varve/sim";
-import { type ClientContext, SimClient } from "../clients/client.ts";
-import { connectWithRetry } from "../clients/producer.ts";
-import { ledgerTopic, partitionCount } from "../delivery/topics.ts";
+import { ledgerTopic } from "../delivery/topics.ts";
 import { describeViolation } from "../invariants/table.ts";
 import { type ColdCopy, copyOf, restore } from "../scenarios/cold-copy.ts";
 import type { WorkloadHost } from "../workload-host.ts";
+import { awaitLocalDeletion, cutPowerSoon, readValues, sendRecords, withClient } from "./last-phase.ts";
 import type { TieredPlan } from "./plan.ts";
 
 const storeFaultsMsMax = 15_000;
@@ -28,7 +27,7 @@ export async function restoreOldBackup(sim: WorkloadHost, { storeFaults }: Tiere
   for (const server of servers) server.start();
   const acked = await withClient(sim, "outgrower", async (context, varve) => {
     await sendRecords(context, varve, "lost");
-    while (!(await isUploaded(varve))) await sleep(context.ports.clock, 1_000);
+    await awaitLocalDeletion(context, varve);
     return readValues(varve, ledgerTopic);
   });
 
@@ -43,6 +42,7 @@ export async function restoreOldBackup(sim: WorkloadHost, { storeFaults }: Tiere
     store.outage = undefined;
   });
   for (const server of servers) server.start();
+  cutPowerSoon(sim, random);
   await withClient(sim, "backup-auditor", async (context, varve) => {
     let missing = [...acked, ...(await sendRecords(context, varve, "restored"))];
     for (let audits = 0; audits < auditsMax && missing.length > 0; audits++) {
@@ -53,37 +53,6 @@ export async function restoreOldBackup(sim: WorkloadHost, { storeFaults }: Tiere
     if (missing.length > 0)
       sim.report(describeViolation("S5", `a restore lost ${missing.length} records, such as ${missing[0]}`));
   });
-}
-
-/** Runs `act` on a new client. */
-async function withClient<Result>(
-  sim: WorkloadHost,
-  name: string,
-  act: (context: ClientContext, varve: Varve) => Promise<Result>,
-): Promise<Result> {
-  let result: Result | undefined;
-  const client = new SimClient(name, sim.world, sim.shared, async (context) => {
-    await using varve = await connectWithRetry(context);
-    result = await act(context, varve);
-  });
-  client.start();
-  await sim.waitFor(describeViolation("S5", `the ${name} did not finish`), () => client.isDone);
-  return result as Result;
-}
-
-/** @returns the values that were acked. */
-async function sendRecords({ random, ports }: ClientContext, varve: Varve, prefix: string): Promise<string[]> {
-  const values = Array.from({ length: random.integer(2, 8) }, (_, at) => `${prefix}-${at}`);
-  for (const value of values) {
-    await varve.send(ledgerTopic, { value, partition: random.below(partitionCount) });
-    await sleep(ports.clock, random.below(1_500));
-  }
-  return values;
-}
-
-async function isUploaded({ admin }: Varve): Promise<boolean> {
-  const [ledger] = await admin.describeSizes([ledgerTopic]);
-  return ledger!.partitions.every(({ bytes }) => bytes === 0);
 }
 
 /** Reads the ledger, and the records that its leaders have kept in the bucket because they could not adopt them. */
@@ -99,8 +68,4 @@ async function readAllHistories({ world, servers }: WorkloadHost, varve: Varve, 
     values.push(...(await readValues(varve, `${copyPrefix}-${at}`)));
   }
   return values;
-}
-
-function readValues(varve: Varve, topic: string): Promise<string[]> {
-  return Array.fromAsync(varve.consume(topic, { from: "earliest", until: "end" }), (record) => record.text());
 }

@@ -8,7 +8,7 @@ export interface TieredPlan {
   readonly outagePauseMs: number | undefined;
   /** Whether faults may destroy replicated data, including the catalog's. That excuses O2 and the ledger. */
   readonly mayLoseData: boolean;
-  /** Whether the seed ends with the restore of a backup that is older than the bucket. */
-  readonly restoresBackup: boolean;
+  /** The restore of a backup that is older than the bucket, or corruption of the bucket's objects. */
+  readonly lastPhase: "old-backup" | "corrupt-bucket" | undefined;
   readonly transactionTimeoutMs: number;
 }
