@@ -187,6 +187,7 @@ export function createBroker(
     get tiering() {
       return tiering;
     },
+    backlogRejection: (partition) => queues.backlogs.rejectionOf(partition),
     restores: restoreApi({ nodeId, metadata, archive, clock, logger, closed: lifetime.signal }),
     health: new HealthSources(nodeId, clock),
     metrics: brokerMetrics(metrics, metadata),
@@ -280,6 +281,7 @@ export function createBroker(
     },
     partitions: () => partitions.all(),
     partition: (id) => partitions.get(id),
+    backlogRejection: context.backlogRejection,
     get image() {
       return metadata.image;
     },

@@ -2,7 +2,8 @@
 
 import type { RestoreApi } from "@varve/api";
 import type { LogStore } from "@varve/log";
-import type { Compression, NodeId, ServerConfig } from "@varve/model";
+import type { Compression, Failure, NodeId, ServerConfig } from "@varve/model";
+import type { Partition } from "@varve/partition";
 import type { Clock, Counter, Disk, Metrics } from "@varve/runtime";
 import type { ControllerLink } from "./controller-link/controller-link.ts";
 import type { PeerLinks } from "./coordinators/peer-links.ts";
@@ -64,6 +65,8 @@ export interface BrokerContext {
   /** Undefined on a single node. */
   readonly repairs: Pick<Repairs, "failureOf" | "isExpected" | "isLost"> | undefined;
   readonly tiering: Tiering;
+  /** Why the partition rejects writes for the sake of a queue's backlog, if it does. */
+  backlogRejection(partition: Partition): Failure | undefined;
   readonly restores: RestoreApi;
   readonly health: HealthSources;
   readonly metrics: BrokerMetrics;

@@ -113,6 +113,8 @@ export interface Broker {
   /** All local partitions, for inspection. */
   partitions(): Iterable<Partition>;
   partition(id: PartitionId): Partition | undefined;
+  /** See `BrokerContext.backlogRejection`. */
+  backlogRejection(partition: Partition): Failure | undefined;
   /** The applied metadata, and the index of its last entry. */
   readonly image: MetadataImage;
   readonly imageIndex: number;

@@ -50,6 +50,8 @@ export interface QueueReader {
   readonly groupId: string;
   /** Every record below it is finished. */
   readonly startOffset: Offset;
+  /** Only a gateway's default size limit waits for it. */
+  readonly isTemporary?: boolean | undefined;
 }
 
 /** Deliveries that the group's rate limit allows now. */

@@ -62,6 +62,8 @@ export const featureLevels = {
   pulsarSettings: 6,
   /** The schema registry's settings `compatibilityPolicy` and `protobufMapEntries`. */
   registrySettings: 6,
+  /** The size limit that a gateway gives its topic, which waits for queues. */
+  defaultSizeLimits: 6,
 } as const;
 
 /** Both bounds are inclusive. */
@@ -118,6 +120,7 @@ const configGates: readonly ConfigGate[] = [
     { level: featureLevels.moveThrottles, key, longerThan: configValueLengthMax },
     { level: featureLevels.kafkaAdmin, key },
   ]),
+  { level: featureLevels.defaultSizeLimits, key: "retention.bytes.default" },
   ...Object.keys(pulsarTopicConfigTable).map((key) => ({ level: featureLevels.pulsarSettings, key })),
   ...Object.keys(inertTopicConfigTable).map((key) => ({ level: featureLevels.kafkaAdmin, key })),
 ];

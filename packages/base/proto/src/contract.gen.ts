@@ -3791,6 +3791,11 @@ export interface QueueReaderInput {
    * Every record of the partition below it is finished.
    */
   startOffset?: number | undefined;
+  /**
+   * Only a gateway's default size limit waits for it.
+   */
+  isTemporary?: boolean | undefined;
+  _isTemporary?: "isTemporary" | undefined;
 }
 
 export interface QueueReader {
@@ -3799,6 +3804,11 @@ export interface QueueReader {
    * Every record of the partition below it is finished.
    */
   startOffset: number;
+  /**
+   * Only a gateway's default size limit waits for it.
+   */
+  isTemporary?: boolean | undefined;
+  _isTemporary?: "isTemporary" | undefined;
 }
 
 export interface QueueReadersRequestInput {

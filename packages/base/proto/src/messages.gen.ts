@@ -26368,6 +26368,13 @@ this[ks[i]] = p[ks[i]];
 }
 QueueReader.prototype.groupId = "";
 QueueReader.prototype.startOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueueReader.prototype.isTemporary = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(QueueReader.prototype, "_isTemporary", {
+get: $util.oneOfGetter($oneOfFields = ["isTemporary"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 QueueReader.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -26379,6 +26386,8 @@ if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
 w.uint32(10).string(m.groupId);
 if (m.startOffset != null && Object.hasOwnProperty.call(m, "startOffset"))
 w.uint32(16).int64(m.startOffset);
+if (m.isTemporary != null && Object.hasOwnProperty.call(m, "isTemporary"))
+w.uint32(24).bool(m.isTemporary);
 return w;
 };
 QueueReader.decode = function decode(r, l, e, n) {
@@ -26400,6 +26409,10 @@ break;
 }
 case 2: {
 m.startOffset = r.int64();
+break;
+}
+case 3: {
+m.isTemporary = r.bool();
 break;
 }
 default:
@@ -26435,6 +26448,11 @@ else if (typeof m.startOffset === "number")
 d.startOffset = o.longs === String ? String(m.startOffset) : m.startOffset;
 else
 d.startOffset = o.longs === String ? $util.Long.prototype.toString.call(m.startOffset) : o.longs === Number ? new $util.LongBits(m.startOffset.low >>> 0, m.startOffset.high >>> 0).toNumber() : m.startOffset;
+}
+if (m.isTemporary != null && Object.hasOwnProperty.call(m, "isTemporary")) {
+d.isTemporary = m.isTemporary;
+if (o.oneofs)
+d._isTemporary = "isTemporary";
 }
 return d;
 };

@@ -268,7 +268,8 @@ function validate(context: BrokerContext, acks: Acks, entry: ProduceEntry): Fail
   );
   if (failure === undefined) {
     const rejection = context.logs.rejectionOf(writeClassOf(context, entry));
-    return rejection === undefined ? target : { ...rejection, details: { reason: "disk-full" } };
+    if (rejection !== undefined) return { ...rejection, details: { reason: "disk-full" } };
+    return context.backlogRejection(target.partition) ?? target;
   }
   if (
     failure.details?.reason !== "max.message.bytes" ||

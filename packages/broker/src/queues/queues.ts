@@ -12,6 +12,7 @@ import type { BoundsCache } from "../group-lag/bounds-cache.ts";
 import { boundsAtLeaders } from "../jobs/ask-leaders.ts";
 import { monitorLedgers } from "../jobs/job-api.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
+import type { BacklogGuard } from "./backlog-guard.ts";
 import { queueApi } from "./queue-api.ts";
 import type { QueueContext } from "./queue-context.ts";
 import { queueMetrics } from "./queue-metrics.ts";
@@ -25,6 +26,7 @@ import { StateWrites } from "./state-writes.ts";
 
 export interface Queues {
   readonly api: BrokerQueueApi;
+  readonly backlogs: BacklogGuard;
   readonly peerApi: QueuePeerApi;
   /** See `LogStore.gateExpiry`. */
   readonly expiryGateOf: (id: PartitionId) => ExpiryGate | undefined;
@@ -80,7 +82,9 @@ export function createQueues(
   broker.logs.gateCompaction((id, wanted) => context.retention.compactionLimit(id, wanted));
   broker.health.add(() => monitor.findings());
   broker.health.add(() => context.retention.delays.findings());
+  broker.health.add(() => context.retention.backlogs.findings());
   return {
+    backlogs: context.retention.backlogs,
     api: queueApi(context, host, registry),
     peerApi,
     expiryGateOf,

@@ -1,4 +1,4 @@
-// Keeps retention by age, and a size limit or compaction that a topic only inherits, from removing
+// Keeps retention by age, and a size limit or compaction that a topic has only by default, from removing
 // unfinished jobs. Before a leader removes records, it asks every queue coordinator how far its
 // groups have come. Followers remove only what their leader has removed.
 
@@ -6,8 +6,10 @@ import type { CatalogApi, QueueReader } from "@varve/api";
 import type { ExpiryGate } from "@varve/log";
 import { type Failure, failureOf, featureLevels, type Offset, offsetZero, type PartitionId } from "@varve/model";
 import type { Partition } from "@varve/partition";
+import { baseOffsetOf } from "@varve/record";
 import type { BrokerContext } from "../context.ts";
 import { isInternal } from "../coordinators/internal-topic.ts";
+import { BacklogGuard, hasDefaultLimit } from "./backlog-guard.ts";
 import { DelayHolds } from "./delay-holds.ts";
 import type { QueueRouter } from "./queue-router.ts";
 
@@ -34,6 +36,7 @@ const retryAfterMs = 10_000;
 
 export class RetentionGates {
   readonly delays: DelayHolds;
+  readonly backlogs: BacklogGuard;
   readonly #broker: BrokerContext;
   readonly #router: QueueRouter;
   readonly #signal: AbortSignal;
@@ -44,6 +47,7 @@ export class RetentionGates {
 
   constructor(broker: BrokerContext, router: QueueRouter, catalog: CatalogApi, signal: AbortSignal) {
     this.delays = new DelayHolds(broker, catalog);
+    this.backlogs = new BacklogGuard(broker, (partition) => this.#holdersOf(partition), signal);
     this.#broker = broker;
     this.#router = router;
     this.#signal = signal;
@@ -63,8 +67,9 @@ export class RetentionGates {
     return !config["retention.strict"] && this.#broker.metadata.image.featureLevel >= featureLevels.queueRetention;
   }
 
-  /** Whether retention by size waits too. It does unless the topic sets the limit itself. */
+  /** Whether retention by size waits too. It does unless the topic's owner has set the limit. */
   protectsFromSize(partition: Partition): boolean {
+    if (hasDefaultLimit(partition)) return true;
     const topic = this.#broker.metadata.image.topics.get(partition.id.topicId);
     return this.protects(partition) && topic?.configTexts.has("retention.bytes") === false;
   }
@@ -76,9 +81,10 @@ export class RetentionGates {
     if (partition === undefined || !metadata.image.topics.has(id.topicId)) return async () => offsetZero;
     if (
       (this.#mayHaveQueues(partition) || this.delays.mayExist) &&
-      this.protects(partition) &&
+      (this.protects(partition) || hasDefaultLimit(partition)) &&
       !isInternal(metadata.image, partition.topicName)
     ) {
+      this.backlogs.watch(partition);
       const limitsSize = this.protectsFromSize(partition);
       return Object.assign((wanted: Offset) => this.#limit(this.#expiries, partition, wanted), { limitsSize });
     }
@@ -134,7 +140,7 @@ export class RetentionGates {
 
   async #limit(checks: Map<Partition, Check>, partition: Partition, wanted: Offset): Promise<Offset> {
     const isDue = partition.role === "leader" && wanted > partition.history.logStart;
-    const readers = isDue ? await this.#readersOf(partition, checks === this.#expiries) : undefined;
+    const readers = isDue ? await this.#readersOf(partition, wanted, checks === this.#expiries) : undefined;
     const behind = readers?.filter(({ startOffset }) => startOffset < wanted) ?? [];
     // Compaction is due as soon as a segment closes, when even a busy group is still behind.
     const before = new Map(checks.get(partition)?.behind.map(({ groupId, startOffset }) => [groupId, startOffset]));
@@ -147,21 +153,52 @@ export class RetentionGates {
       : (behind.reduce((least: number, { startOffset }) => Math.min(least, startOffset), wanted) as Offset);
   }
 
-  /** Undefined unless every coordinator responds, and while delayed jobs wait for their first queue. */
-  async #readersOf(partition: Partition, isExpiry: boolean): Promise<readonly QueueReader[] | undefined> {
+  async #holdersOf(partition: Partition): Promise<readonly QueueReader[] | undefined> {
+    const { end } = partition.log.oldestSegment;
+    const readers = await this.#readersOf(partition, end, true);
+    return readers?.filter(({ startOffset }) => startOffset < end);
+  }
+
+  /**
+   * The queues that a removal below `wanted` waits for, each with the first offset that it keeps.
+   * Undefined unless every coordinator responds, and while delayed jobs wait for their first queue.
+   */
+  async #readersOf(partition: Partition, wanted: Offset, isExpiry: boolean): Promise<QueueReader[] | undefined> {
     const { clock } = this.#broker;
     if (this.#outage !== undefined && clock.monotonicMs() < this.#outage.atMs + retryAfterMs) return undefined;
+    const readers: QueueReader[] = [];
+    const sizeOnly: QueueReader[] = [];
+    const isStrict = isExpiry && !this.protects(partition);
     try {
       const shards = [...(this.#router.topic?.partitions.keys() ?? [])];
-      const readers = await Promise.all(shards.map((shard) => this.#router.readers(shard, partition.id, this.#signal)));
-      const all = readers.flat();
-      const isHeld = isExpiry && all.length === 0 && (await this.delays.holds(partition, this.#signal));
+      const all = await Promise.all(shards.map((shard) => this.#router.readers(shard, partition.id, this.#signal)));
+      for (const reader of all.flat()) (reader.isTemporary || isStrict ? sizeOnly : readers).push(reader);
+      const mayBeHeld = isExpiry && !isStrict && readers.length === 0;
+      const isHeld = mayBeHeld && (await this.delays.holds(partition, this.#signal));
       if (isExpiry && !isHeld) this.delays.forget(partition);
       this.#outage = undefined;
-      return isHeld ? undefined : all;
+      if (isHeld) return undefined;
     } catch (error) {
       this.#outage = { failure: failureOf(error), atMs: clock.monotonicMs() };
       return undefined;
+    }
+    if (!isExpiry || !hasDefaultLimit(partition) || sizeOnly.length === 0) return readers;
+    const expiredEnd = await this.#expiredEnd(partition, wanted);
+    for (const { groupId, startOffset } of sizeOnly)
+      readers.push({ groupId, startOffset: Math.max(startOffset, expiredEnd) as Offset });
+    return readers;
+  }
+
+  /** Where the records that are past `retention.ms` end, up to `end`. An unreadable log keeps its records. */
+  async #expiredEnd({ config, history }: Partition, end: Offset): Promise<number> {
+    if (config["retention.ms"] < 0) return 0;
+    try {
+      const kept = await history.findByTime(this.#broker.clock.wallMs() - config["retention.ms"], end);
+      if (kept === undefined) return end;
+      return kept.kind === "batches" ? baseOffsetOf(kept.chunks[0]!, 0) : history.logStart;
+    } catch (error) {
+      failureOf(error);
+      return 0;
     }
   }
 }

@@ -19,8 +19,11 @@ export interface ClusterView {
   topicDefaults(): TopicConfig;
   /** Of this node's disk. @throws {ClusterError} BROKER_NOT_AVAILABLE */
   freeDiskBytes(): Promise<number>;
-  /** Why the topic rejects records, if this node's disk is nearly full and no leader of the topic is better off. */
-  diskRejection(topicName: string): Failure | undefined;
+  /**
+   * Why every partition of the topic rejects records, as far as this node can tell: its disk is nearly full and no
+   * other replica can take over, or a queue's backlog has filled its replica.
+   */
+  writeRejection(topicName: string): Failure | undefined;
   /** Resolves once this node's metadata has every change that was committed before the call. */
   catchUp(signal: AbortSignal): Promise<void>;
   /** Has the cluster add the missing replicas of a topic that is about to be created, once brokers register. */

@@ -4,13 +4,13 @@ import type { Broker } from "@varve/broker";
 import type { ClusterView } from "@varve/gateway";
 import type { LogStore } from "@varve/log";
 import { effectiveSetting, topicByName } from "@varve/metadata";
-import { ClusterError, type NodeId, type ServerConfig } from "@varve/model";
+import { ClusterError, type Failure, type NodeId, type ServerConfig } from "@varve/model";
 import type { Disk } from "@varve/runtime";
 import { growingTopicsTable } from "../topic-growth.ts";
 
 export function clusterView(
   config: ServerConfig,
-  broker: Pick<Broker, "image" | "catalog" | "appender" | "security">,
+  broker: Pick<Broker, "image" | "catalog" | "appender" | "security" | "partition" | "backlogRejection">,
   disk: Pick<Disk, "space">,
   logs: Pick<LogStore, "identity" | "writeRejection">,
 ): ClusterView {
@@ -31,14 +31,20 @@ export function clusterView(
         (cause) =>
           Promise.reject(new ClusterError("BROKER_NOT_AVAILABLE", "cannot read the free disk space", { cause })),
       ),
-    diskRejection(topicName) {
-      if (logs.writeRejection === undefined) return undefined;
+    writeRejection(topicName) {
       const { image } = broker;
+      const topic = topicByName(image, topicName);
+      if (topic === undefined) return logs.writeRejection;
       // A broker with a full disk drains, and then leads only if no other replica can.
-      const mayAccept = (leader: NodeId | undefined) =>
-        leader !== undefined && leader !== logs.identity.nodeId && !image.brokers.get(leader)?.isDraining;
-      const partitions = [...(topicByName(image, topicName)?.partitions.values() ?? [])];
-      return partitions.some(({ leader }) => mayAccept(leader)) ? undefined : logs.writeRejection;
+      const mayTakeOver = (id: NodeId) => id !== logs.identity.nodeId && !image.brokers.get(id)?.isDraining;
+      let rejection: Failure | undefined;
+      for (const [partition, { inSyncReplicas }] of topic.partitions) {
+        const local = broker.partition({ topicId: topic.topicId, partition });
+        const isStuck = logs.writeRejection !== undefined && !inSyncReplicas.some(mayTakeOver);
+        rejection = isStuck ? logs.writeRejection : local && broker.backlogRejection(local);
+        if (rejection === undefined) break;
+      }
+      return rejection;
     },
     catchUp: (signal) => broker.security.syncAccess(signal),
     async growLater(name, signal) {

@@ -146,6 +146,9 @@ export const queueConfigTable = {
 } as const;
 queueConfigTable satisfies Table;
 
+/** The `share.owner` of a gateway's temporary queue. The gateway, and not its user, has made it strict. */
+export const temporaryQueueOwner = "temporary";
+
 const ownerLengthMax = 255;
 
 export type QueueConfigKey = keyof typeof queueConfigTable;

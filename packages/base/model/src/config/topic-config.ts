@@ -82,6 +82,15 @@ const coreTable = {
     restart: false,
     about: "The oldest segments are deleted while the partition is larger than this. -1 is unlimited.",
   },
+  "retention.bytes.default": {
+    type: "bytes",
+    default: -1,
+    min: -1,
+    max: 9_007_199_254_740_991,
+    restart: false,
+    about:
+      "The retention.bytes that a gateway chose for its topic. While the two are equal, that limit waits for unfinished jobs, and writes are rejected at twice its size.",
+  },
   "retention.ms": {
     type: "ms",
     default: 604_800_000,

@@ -78,9 +78,9 @@ export class BusTopics {
     return this.#ensure(name, config, signal, partitions);
   }
 
-  /** See `ClusterView.diskRejection`. */
-  diskRejection(name: string): Failure | undefined {
-    return this.#options.cluster.diskRejection(name);
+  /** See `ClusterView.writeRejection`. */
+  writeRejection(name: string): Failure | undefined {
+    return this.#options.cluster.writeRejection(name);
   }
 
   /** @param asking makes it ask the controller, until that aborts. */
@@ -164,11 +164,14 @@ export class BusTopics {
     const defaults = { ...cluster.topicDefaults(), ...config };
     const isChosen = Number(defaults["retention.bytes"]) >= 0 || defaults["retention.ms"] === -1;
     if (isChosen || !(isTransientTopic || name === "mqtt" || name === "zeromq")) return config;
+    // An older broker would let the limit remove unfinished jobs.
+    if (cluster.featureLevel() < featureLevels.defaultSizeLimits) return config;
     const freeBytes = Math.min(await cluster.freeDiskBytes(), Number.MAX_SAFE_INTEGER);
     const bytes = Math.max(1, Math.floor((freeBytes * busDiskShare) / busRetentionBytesMin)) * busRetentionBytesMin;
     // Retention deletes whole segments.
     const isCoarse = Number(defaults["segment.bytes"]) > bytes / 8;
-    return { ...config, "retention.bytes": bytes, ...(isCoarse && { "segment.bytes": bytes / 8 }) };
+    const limit = { "retention.bytes": bytes, "retention.bytes.default": bytes };
+    return { ...config, ...limit, ...(isCoarse && { "segment.bytes": bytes / 8 }) };
   }
 
   async #createAll(): Promise<void> {

@@ -1,7 +1,7 @@
 // Consumes share groups for the connections of all protocols. Design: docs/decisions/0025-gateway.md.
 
 import type { Catalog, CatalogService, HostedTable } from "@varve/api";
-import { ClusterError, invariant, parseQueueConfig } from "@varve/model";
+import { ClusterError, invariant, parseQueueConfig, temporaryQueueOwner } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
 import type { BusCaller } from "../bus/contract.ts";
 import { type NodeClient, shuttingDown } from "../node-client.ts";
@@ -153,7 +153,7 @@ function settingsOf(queue: QueueSpec): ReadonlyMap<string, string> {
   const settings = new Map(Object.entries({ ...defaultSettings, ...queue.settings }));
   if (queue.filter !== undefined) settings.set("share.filter", groupFilterOf(queue));
   // Any subscriber can create one and leave, so it must not keep a shared topic from expiring.
-  if (queue.isTemporary) settings.set("share.retention.strict", "true");
+  if (queue.isTemporary) settings.set("share.retention.strict", "true").set("share.owner", temporaryQueueOwner);
   parseQueueConfig(settings);
   return settings;
 }

@@ -118,7 +118,7 @@ export class RetainedWriter {
         continue;
       }
       const rules = new RecordRules(topic.config, () => ports.clock.wallMs());
-      const problem = rules.check(recordOf(write.message)) ?? busTopics.diskRejection(name);
+      const problem = rules.check(recordOf(write.message)) ?? busTopics.writeRejection(name);
       if (problem !== undefined) {
         write.stored(new ClusterError(problem.code, `topic ${name} cannot store the message: ${problem.message}`));
         continue;

@@ -9331,21 +9331,25 @@ return {
 export type QueueReader = {
   readonly groupId: string;
   readonly startOffset: Offset;
+  readonly isTemporary: boolean | undefined;
 };
 export type QueueReaderInput = {
   readonly groupId?: string | undefined;
   readonly startOffset?: number | undefined;
+  readonly isTemporary?: boolean | undefined;
 };
 export function toQueueReader(message: contract.QueueReader, _bounds: Bounds): QueueReader {
 return {
   groupId: message.groupId,
   startOffset: toOffset(message.startOffset, "start_offset"),
+  isTemporary: message.isTemporary != null ? message.isTemporary : undefined,
 };
 }
 export function fromQueueReader(value: QueueReaderInput): contract.QueueReaderInput {
 return {
   groupId: value.groupId,
   startOffset: value.startOffset,
+  isTemporary: value.isTemporary,
 };
 }
 

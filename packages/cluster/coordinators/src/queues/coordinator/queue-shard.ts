@@ -15,7 +15,15 @@ import type {
   UnusedPermits,
 } from "@varve/api";
 import { type MetadataImage, topicByName } from "@varve/metadata";
-import { ClusterError, failureOf, type Offset, type PartitionId, parseQueueConfig, type TopicId } from "@varve/model";
+import {
+  ClusterError,
+  failureOf,
+  type Offset,
+  type PartitionId,
+  parseQueueConfig,
+  type TopicId,
+  temporaryQueueOwner,
+} from "@varve/model";
 import type { Timer } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../../shard/index.ts";
 import { JobLedger } from "../ledger/job-ledger.ts";
@@ -109,8 +117,11 @@ export class QueueShard {
     return this.#replicated.read((state) => {
       const readers: QueueReader[] = [];
       for (const [groupId, { topics }] of state.groups) {
-        if (topics.has(id.topicId) && !isStrict(configOf(state, groupId)))
-          readers.push({ groupId, startOffset: this.startOf(groupId, id) as Offset });
+        if (!topics.has(id.topicId)) continue;
+        const config = configOf(state, groupId);
+        const reader = { groupId, startOffset: this.startOf(groupId, id) as Offset };
+        if (!isStrict(config)) readers.push(reader);
+        else if (config.get("share.owner") === temporaryQueueOwner) readers.push({ ...reader, isTemporary: true });
       }
       return readers;
     });
