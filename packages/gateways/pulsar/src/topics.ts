@@ -6,6 +6,7 @@ import { sleep, untilAborted } from "@varve/runtime";
 import { gatewayNodePrincipal } from "@varve/security";
 import { notAllowed, PulsarError } from "./errors.ts";
 import { pulsarBatchBytesMax } from "./limits.ts";
+import { SharedTopics } from "./shared-topics.ts";
 import {
   isShareable,
   listedName,
@@ -29,9 +30,11 @@ export function requireAccess({ session }: BusCaller, operation: AclOperation, t
 export class Topics {
   readonly #gateway: Gateway;
   readonly #catalog: TopicCatalog;
+  readonly #shared: SharedTopics;
 
   constructor(gateway: Gateway, broker: LocalBroker) {
     this.#gateway = gateway;
+    this.#shared = new SharedTopics(gateway.ports.logger);
     this.#catalog = { topicOf: gateway.topicOf, topicNames: () => broker.topicNames() };
   }
 
@@ -56,6 +59,7 @@ export class Topics {
     const place = await this.#find(caller, name);
     if (place === undefined)
       throw new PulsarError("TopicNotFound", `topic ${name.isRenamed ? name.fullName : name.topic} does not exist`);
+    this.#shared.noteUse(place);
     return place;
   }
 
@@ -79,7 +83,9 @@ export class Topics {
       permissions.allows("create", { type: "topic", name: topic }) || permissions.isGranted("create", clusterResource);
     if (partition !== undefined || !creates || !mayCreate) return this.get(caller, name);
     requireAccess(caller, "describe", topic);
-    return placeIn(await untilAborted(this.#create(name), signal), name);
+    const place = placeIn(await untilAborted(this.#create(name), signal), name);
+    this.#shared.noteUse(place);
+    return place;
   }
 
   /** Below the feature level of its settings, names share their plain topic, as they do on the older nodes. */

@@ -80,6 +80,17 @@ describe("names", () => {
     expect(await listed("public/default")).not.toContain("persistent://public/default/acme.prod.orders");
   });
 
+  test("a second name that reaches a topic without a Pulsar name is logged once", async () => {
+    await stage.run(admin.createTopic({ name: "old.eu.b.c", partitions: 1 }));
+    const warnings = () => stage.logs().filter(({ level, topic }) => level === "warn" && topic === "old.eu.b.c");
+    const names = ["persistent://old/eu/b.c", "persistent://old/eu.b/c"];
+    await send(names[0]!, [[0, "x"]]);
+    await received(names[0]!);
+    expect(warnings()).toEqual([]);
+    for (const _ of [1, 2]) expect(await received(names[1]!)).toEqual(["x"]);
+    expect(warnings()).toMatchObject([{ name: names[1], otherNamespace: "old/eu" }]);
+  });
+
   test("an operator gives any topic a Pulsar name", async () => {
     await stage.run(admin.createTopic({ name: "letters", partitions: 2, config: { "pulsar.topic.name": "t/n/a:b" } }));
     await send("persistent://t/n/a:b-partition-1", [[0, "x"]]);
