@@ -118,7 +118,13 @@ export class CallerApi implements SchemaApi {
     this.#check("describe", subject);
     return this.#readToParse(signal, async (index, limited) => {
       index.existingVersionsOf(subject, includeDeleted);
-      const entry = findVersion(index, subject, await this.#candidateOf(index, schema, limited), includeDeleted);
+      const candidate = await this.#candidateOf(index, schema, limited);
+      let entry = findVersion(index, subject, candidate, includeDeleted);
+      // A descriptor spells out the entries of maps, which the .proto file that it was compiled from does not.
+      if (entry === undefined && schema.format === "PROTOBUF" && candidate.text !== schema.text) {
+        const folded = await this.#candidateOf(index, { ...schema, text: candidate.text, normalize: true }, limited);
+        entry = findVersion(index, subject, folded, includeDeleted);
+      }
       if (entry === undefined) throw new SchemaError("schemaNotFound", `Schema not found in subject '${subject}'.`);
       return this.#load(index, entry, limited);
     });

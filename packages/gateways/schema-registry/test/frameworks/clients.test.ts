@@ -27,7 +27,7 @@ test("confluent-kafka's serializers for Python write and read all three formats"
   const python = join(environment, "bin/python");
   if (!existsSync(python)) await run("python3", ["-m", "venv", environment]);
   await run(python, ["-m", "pip", "install", "--quiet", "-r", join(sources, "requirements.txt")]);
-  const topics = ["avro", "avro", "json", ...Array(3).fill("status"), ...Array(3).fill("service")];
+  const topics = ["avro", "avro", "json", ...Array(3).fill("status"), ...Array(3).fill("service"), "sale"];
   expect(await run(python, [join(sources, "serializers.py"), url])).toEqual([...topics, "409"]);
 });
 

@@ -80,3 +80,15 @@ test("below feature level 6 neither setting is stored", async () => {
     code: "UNSUPPORTED_VERSION",
   });
 });
+
+test("a descriptor finds the .proto file in which a nested message follows a map", async () => {
+  const schema = 'syntax = "proto3"; message Sale { map<string, string> tags = 1; message Paid { int32 sum = 1; } }';
+  const { id } = (await call("POST /subjects/sale/versions", { schemaType: "PROTOBUF", schema })).json;
+  const descriptor = {
+    schemaType: "PROTOBUF",
+    schema: (await call(`GET /schemas/ids/${id}?format=serialized`)).json.schema,
+  };
+  expect((await call("POST /subjects/sale", descriptor)).json).toMatchObject({ id, version: 1 });
+  const own = (await call("POST /subjects/sale/versions", descriptor)).json;
+  expect((await call("POST /subjects/sale", descriptor)).json).toMatchObject({ id: own.id, version: 2 });
+});
