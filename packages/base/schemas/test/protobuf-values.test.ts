@@ -85,18 +85,36 @@ test("indexes that name two messages after a spelled-out map entry are neither r
   expect(undecided.encode({ amount: 5 }, "Shop.Refund")).toEqual(framed(4, 0, 4, 8, 5));
 });
 
-test.each([spelledOut, spelledOut.replace(/repeated.*\n.*/, "map<string, string> tags = 1;")])(
-  "the chosen counting of map entries decides reads and writes: %#",
-  (source) => {
-    const counted = new TestSchema("PROTOBUF", source, "COUNTED");
-    expect(counted.json(framed(4, 0, 2, 8, 5))).toBe('{"total":5}');
-    expect(counted.encode({ amount: 5 }, "Shop.Refund")).toEqual(framed(4, 0, 4, 8, 5));
-    const skipped = new TestSchema("PROTOBUF", source, "SKIPPED");
-    expect(skipped.json(framed(4, 0, 2, 8, 5))).toBe('{"amount":5}');
-    expect(skipped.encode({ total: 5 }, "Shop.Order")).toEqual(framed(4, 0, 0, 8, 5));
-    expect(skipped.errorOf(framed(4, 0, 4, 8, 5))).toBe("the schema has no message at [0, 2]");
+const withMap = spelledOut.replace(/repeated.*\n.*/, "map<string, string> tags = 1;");
+
+test("a writer that counts the entry of a map<K, V> is not read as another message", () => {
+  const undecided = new TestSchema("PROTOBUF", withMap);
+  expect(undecided.errorOf(framed(4, 0, 2, 8, 5))).toMatch(/ambiguous: they name Shop.Order if .* Shop.Refund if/);
+  expect(undecided.json(framed(4, 0, 4, 8, 5))).toBe('{"amount":5}');
+  expect(undecided.json(framed(4, 0, 0, 8, 5))).toBe('{"total":5}');
+  expect(undecided.encode({ amount: 5 }, "Shop.Refund")).toEqual(framed(4, 0, 2, 8, 5));
+});
+
+test.each(["optional string reason = 1;", "optional int32 amount = 2;"])(
+  "a record that fits only the message that the text counts needs no choice: %s",
+  (field) => {
+    const undecided = new TestSchema("PROTOBUF", withMap.replace("optional int32 amount = 1;", field));
+    const refund = field.includes("reason") ? { reason: "late" } : { amount: 5 };
+    expect(undecided.decode(undecided.encode(refund, "Shop.Refund"))).toEqual(refund);
+    // An `Order`, from a writer that counts the entry.
+    expect(undecided.errorOf(framed(4, 0, 2, 8, 5))).toContain("ambiguous");
   },
 );
+
+test.each([spelledOut, withMap])("the chosen counting of map entries decides reads and writes: %#", (source) => {
+  const counted = new TestSchema("PROTOBUF", source, "COUNTED");
+  expect(counted.json(framed(4, 0, 2, 8, 5))).toBe('{"total":5}');
+  expect(counted.encode({ amount: 5 }, "Shop.Refund")).toEqual(framed(4, 0, 4, 8, 5));
+  const skipped = new TestSchema("PROTOBUF", source, "SKIPPED");
+  expect(skipped.json(framed(4, 0, 2, 8, 5))).toBe('{"amount":5}');
+  expect(skipped.encode({ total: 5 }, "Shop.Order")).toEqual(framed(4, 0, 0, 8, 5));
+  expect(skipped.errorOf(framed(4, 0, 4, 8, 5))).toBe("the schema has no message at [0, 2]");
+});
 
 test("merges occurrences, lets the last of a oneof win, and skips unknown fields", () => {
   const payloads = [

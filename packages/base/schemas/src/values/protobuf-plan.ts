@@ -61,13 +61,6 @@ function messageAt(file: ProtoScope, indexes: readonly number[], counting: Count
   return message;
 }
 
-export function ambiguity(indexes: readonly number[], messages: readonly ProtoMessage[]): ValueError {
-  const [counted, skipped] = messages.map(({ fullName }) => fullName);
-  return new ValueError(
-    `the message indexes [${indexes.join(", ")}] are ambiguous: they name ${counted} if map entries are counted, and ${skipped} if they are skipped, as by Confluent's JavaScript client; choose with \`varve schema indexes SUBJECT --set COUNTED\` or SKIPPED`,
-  );
-}
-
 const wrapperName = /^google\.protobuf\.(?:Double|Float|U?Int(?:32|64)|Bool|String|Bytes)Value$/;
 
 export class ProtobufPlan {
@@ -78,15 +71,14 @@ export class ProtobufPlan {
 
   /** The ways in which a record's indexes may have been counted. Writes use the first. */
   readonly #countings: readonly [Counting, ...Counting[]];
-  readonly #fallbacks: readonly Counting[];
 
   /**
-   * Without a choice, `map<K, V>` counts as its text says. But an entry that the text spells out may come from
-   * Confluent's JavaScript serializer, which skips it, or from any other, which counts it.
+   * Without a choice, any serializer may have written a record. Java's counts the messages of the text, that for
+   * JavaScript skips every map entry, and those for Python and Go count them all.
    */
   constructor(schema: ProtoSchema, mapEntries: MapEntryCounting | undefined) {
-    this.#countings = mapEntries === undefined ? [indexedMessages, countings.SKIPPED] : [countings[mapEntries]];
-    this.#fallbacks = mapEntries === undefined ? [countings.COUNTED] : [];
+    this.#countings =
+      mapEntries === undefined ? [indexedMessages, countings.SKIPPED, countings.COUNTED] : [countings[mapEntries]];
     this.#schema = schema;
   }
 
@@ -106,18 +98,33 @@ export class ProtobufPlan {
     return plan;
   }
 
-  /** @returns each message that the indexes can name; at least one. @throws {ValueError} */
+  /** @returns each message that the indexes can name; at least one, and first that of a write. @throws {ValueError} */
   messagesAt(indexes: readonly number[]): readonly ProtoMessage[] {
     const known = this.#messagesAt.get(indexes.join());
     if (known !== undefined) return known;
-    const find = (ways: readonly Counting[]): ProtoMessage[] => [
-      ...new Set(ways.flatMap((counting) => messageAt(this.#schema.file, indexes, counting) ?? [])),
-    ];
-    const likely = find(this.#countings);
-    const messages = likely.length > 0 ? likely : find(this.#fallbacks);
+    const { file } = this.#schema;
+    const messages = [...new Set(this.#countings.flatMap((counting) => messageAt(file, indexes, counting) ?? []))];
     if (messages.length === 0) throw new ValueError(`the schema has no message at [${indexes.join(", ")}]`);
     this.#messagesAt.set(indexes.join(), messages);
     return messages;
+  }
+
+  /**
+   * The message to write under the result of `indexesOf`.
+   * @throws {ValueError} if an entry that the text spells out leaves open how the schema's readers count.
+   */
+  messageToWrite(indexes: readonly number[]): ProtoMessage {
+    const [message] = this.messagesAt(indexes);
+    const skipped = this.#countings.length > 1 ? messageAt(this.#schema.file, indexes, countings.SKIPPED) : undefined;
+    if ((skipped ?? message) !== message) throw this.ambiguity(indexes);
+    return message!;
+  }
+
+  ambiguity(indexes: readonly number[]): ValueError {
+    const nameBy = (counting: Counting) => messageAt(this.#schema.file, indexes, counting)?.fullName ?? "no message";
+    return new ValueError(
+      `the message indexes [${indexes.join(", ")}] are ambiguous: they name ${nameBy(countings.COUNTED)} if map entries are counted, as by Confluent's Python and Go clients, and ${nameBy(countings.SKIPPED)} if they are skipped, as by its JavaScript client; choose with \`varve schema indexes SUBJECT --set COUNTED\` or SKIPPED`,
+    );
   }
 
   /** @param name with or without the package. Undefined selects the first message. @throws {ValueError} */

@@ -4,7 +4,7 @@ import { ValueReader } from "./bytes.ts";
 import { type FieldPlan, type MessagePlan, type ProtobufPlan, wireTypes } from "./protobuf-plan.ts";
 import { fromUtf8, narrowed, shortFloat } from "./scalars.ts";
 import { instantText } from "./times.ts";
-import { type Budget, setField, type Value, ValueError, valueLength } from "./value.ts";
+import { Budget, setField, type Value, ValueError, valueLength } from "./value.ts";
 
 /** Any scalar reads as its zero from these. */
 const zeros = new Uint8Array(8);
@@ -14,7 +14,20 @@ export function readProtobuf(bytes: Uint8Array, plan: ProtobufPlan, fullName: st
   return new ProtobufReader(plan, budget).message(plan.message(fullName), [bytes], 0);
 }
 
+/** Whether the bytes are a valid message of this type, without unknown fields. */
+export function fitsProtobuf(bytes: Uint8Array, plan: ProtobufPlan, fullName: string): boolean {
+  const reader = new ProtobufReader(plan, Budget.forDecoding(bytes.length));
+  try {
+    reader.message(plan.message(fullName), [bytes], 0);
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
+    return false;
+  }
+  return !reader.hasUnknownFields;
+}
+
 class ProtobufReader {
+  hasUnknownFields = false;
   readonly #plan: ProtobufPlan;
   readonly #budget: Budget;
 
@@ -51,6 +64,7 @@ class ProtobufReader {
         const [number, wireType] = readTag(input);
         const field = plan.byNumber.get(number);
         if (field === undefined) {
+          this.hasUnknownFields = true;
           this.#skip(input, number, wireType, depth);
           continue;
         }

@@ -3,6 +3,7 @@
 
 import type { ResolvedSchema } from "@varve/api";
 import { compact, schemaIdBytes } from "@varve/record";
+import type { ProtoMessage } from "../protobuf/proto-file.ts";
 import { type ParsedSchema, parseSchema, type SchemaSource } from "../schema.ts";
 import { type AvroPlan, planAvro } from "./avro-plan.ts";
 import { readAvro } from "./avro-read.ts";
@@ -10,8 +11,8 @@ import { writeAvro } from "./avro-write.ts";
 import { ByteWriter, ValueReader } from "./bytes.ts";
 import { valueFromJson, valueToJson } from "./json.ts";
 import { type PatternTest, validateJson } from "./json-validate.ts";
-import { ambiguity, ProtobufPlan } from "./protobuf-plan.ts";
-import { readProtobuf } from "./protobuf-read.ts";
+import { ProtobufPlan } from "./protobuf-plan.ts";
+import { fitsProtobuf, readProtobuf } from "./protobuf-read.ts";
 import { writeProtobuf } from "./protobuf-write.ts";
 import { fromUtf8, toBytes, toUtf8 } from "./scalars.ts";
 import { Budget, type Value, ValueError, valueDepthMax } from "./value.ts";
@@ -103,11 +104,14 @@ export class Serde {
     const count = Number(input.zigzag());
     if (count < 0 || count > valueDepthMax) throw new ValueError("the message indexes are invalid");
     const indexes = count === 0 ? [0] : Array.from({ length: count }, () => Number(input.zigzag()));
-    const messages = this.#protobuf!.messagesAt(indexes);
-    if (messages.length > 1) throw ambiguity(indexes, messages);
+    const writer = this.#protobuf!;
+    const bytes = input.take(input.remaining);
+    const messages = writer.messagesAt(indexes);
+    // A record that fits only another message than the likeliest may as well be one with unknown fields.
+    const isClear = ({ fullName }: ProtoMessage, at: number) => fitsProtobuf(bytes, writer, fullName) === (at === 0);
+    if (messages.length > 1 && !messages.every(isClear)) throw writer.ambiguity(indexes);
     const { fullName } = messages[0]!;
-    const plan = reader.#protobuf?.hasMessage(fullName) ? reader.#protobuf : this.#protobuf!;
-    return readProtobuf(input.take(input.remaining), plan, fullName, budget);
+    return readProtobuf(bytes, reader.#protobuf?.hasMessage(fullName) ? reader.#protobuf : writer, fullName, budget);
   }
 }
 
@@ -143,9 +147,7 @@ function avroWriter(plan: AvroPlan): WritePayload {
 
 function protobufWriter(plan: ProtobufPlan, message: string | undefined): WritePayload {
   const indexes = plan.indexesOf(message);
-  const messages = plan.messagesAt(indexes);
-  if (messages.length > 1) throw ambiguity(indexes, messages);
-  const { fullName } = messages[0]!;
+  const { fullName } = plan.messageToWrite(indexes);
   // The first message, which is the common case, takes one byte.
   const prefix = indexes.length === 1 && indexes[0] === 0 ? [0] : [indexes.length, ...indexes];
   return (output, value) => {
