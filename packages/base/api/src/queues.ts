@@ -255,6 +255,8 @@ export interface QueuePartitionStatus {
   readonly dropped: number;
   /** Unfinished jobs whose records were deleted, compacted or lost. */
   readonly removed: number;
+  /** When a job was last removed, other than by compaction; 0 if never. It rises with each removal. */
+  readonly removedAtMs: number;
   /** This and the next six count from the group's start, or from `featureLevels.jobs`. See `JobEnding`. */
   readonly accepted: number;
   readonly cancelled: number;

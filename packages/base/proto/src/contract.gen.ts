@@ -7869,6 +7869,10 @@ export interface QueuePartitionStatusInput {
    * Deliveries that were released or rejected, or whose lock expired.
    */
   failedDeliveries?: number | undefined;
+  /**
+   * Unix time at which a job was last removed, other than by compaction; 0 if never. It rises with each removal.
+   */
+  removedAtMs?: number | undefined;
 }
 
 export interface QueuePartitionStatus {
@@ -7937,6 +7941,10 @@ export interface QueuePartitionStatus {
    * Deliveries that were released or rejected, or whose lock expired.
    */
   failedDeliveries: number;
+  /**
+   * Unix time at which a job was last removed, other than by compaction; 0 if never. It rises with each removal.
+   */
+  removedAtMs: number;
 }
 
 /**

@@ -30874,6 +30874,7 @@ QueuePartitionStatus.prototype.expired = $util.Long ? $util.Long.fromBits(0,0,fa
 QueuePartitionStatus.prototype.deduplicated = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 QueuePartitionStatus.prototype.filtered = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 QueuePartitionStatus.prototype.failedDeliveries = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueuePartitionStatus.prototype.removedAtMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 QueuePartitionStatus.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -30923,6 +30924,8 @@ if (m.filtered != null && Object.hasOwnProperty.call(m, "filtered"))
 w.uint32(152).int64(m.filtered);
 if (m.failedDeliveries != null && Object.hasOwnProperty.call(m, "failedDeliveries"))
 w.uint32(160).int64(m.failedDeliveries);
+if (m.removedAtMs != null && Object.hasOwnProperty.call(m, "removedAtMs"))
+w.uint32(168).int64(m.removedAtMs);
 return w;
 };
 QueuePartitionStatus.decode = function decode(r, l, e, n) {
@@ -31018,6 +31021,10 @@ break;
 }
 case 20: {
 m.failedDeliveries = r.int64();
+break;
+}
+case 21: {
+m.removedAtMs = r.int64();
 break;
 }
 default:
@@ -31126,6 +31133,11 @@ var n = new $util.Long(0, 0, false);
 d.failedDeliveries = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
 } else
 d.failedDeliveries = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.removedAtMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.removedAtMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
 }
 if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
 d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
@@ -31274,6 +31286,14 @@ else if (typeof m.failedDeliveries === "number")
 d.failedDeliveries = o.longs === String ? String(m.failedDeliveries) : m.failedDeliveries;
 else
 d.failedDeliveries = o.longs === String ? $util.Long.prototype.toString.call(m.failedDeliveries) : o.longs === Number ? new $util.LongBits(m.failedDeliveries.low >>> 0, m.failedDeliveries.high >>> 0).toNumber() : m.failedDeliveries;
+}
+if (m.removedAtMs != null && Object.hasOwnProperty.call(m, "removedAtMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.removedAtMs = typeof m.removedAtMs === "number" ? BigInt(m.removedAtMs) : $util.Long.fromBits(m.removedAtMs.low >>> 0, m.removedAtMs.high >>> 0, false).toBigInt();
+else if (typeof m.removedAtMs === "number")
+d.removedAtMs = o.longs === String ? String(m.removedAtMs) : m.removedAtMs;
+else
+d.removedAtMs = o.longs === String ? $util.Long.prototype.toString.call(m.removedAtMs) : o.longs === Number ? new $util.LongBits(m.removedAtMs.low >>> 0, m.removedAtMs.high >>> 0).toNumber() : m.removedAtMs;
 }
 return d;
 };

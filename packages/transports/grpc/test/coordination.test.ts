@@ -29,6 +29,7 @@ const status = {
   ...counts,
   ...endings,
   oldestAgeMs: 900,
+  removedAtMs: 70,
   idleMs: 80,
   problems,
   lastError: "boom",

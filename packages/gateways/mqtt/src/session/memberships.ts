@@ -32,26 +32,26 @@ export class Memberships {
   readonly #members = new Set<SharedMember>();
   /** Restored subscriptions that wait for their permission to return. MQTT cannot report that. */
   readonly #denied = new Set<Subscription>();
-  readonly #removedJobs: Map<Subject, number>;
+  readonly #lossMarks: Map<Subject, number>;
   #timer: Timer | undefined;
   #isRejoining = false;
   #isStopped = false;
   /** Set once a queue is found to have lost messages since the session joined it. */
   loss: string | undefined;
 
-  constructor(host: SessionHost, outbound: Outbound, owner: MembershipOwner, removedJobs: SessionState["removedJobs"]) {
+  constructor(host: SessionHost, outbound: Outbound, owner: MembershipOwner, lossMarks: SessionState["lossMarks"]) {
     this.#host = host;
     this.#outbound = outbound;
     this.#owner = owner;
-    this.#removedJobs = new Map(removedJobs);
+    this.#lossMarks = new Map(lossMarks);
   }
 
   has(subscription: Subscription): boolean {
     return this.#current.has(subscription) || this.#denied.has(subscription);
   }
 
-  state(): SessionState["removedJobs"] {
-    return this.#removedJobs.size === 0 ? undefined : [...this.#removedJobs];
+  state(): SessionState["lossMarks"] {
+    return this.#lossMarks.size === 0 ? undefined : [...this.#lossMarks];
   }
 
   /** @throws {ClusterError} if the cluster cannot serve one of them now. */
@@ -72,10 +72,10 @@ export class Memberships {
       this.#current.set(subscription, member);
       this.#members.add(member);
       if (expiryMs === 0) return undefined;
-      const removed = await node.shared.removedJobs(member, signal);
-      if (removed > (this.#removedJobs.get(text) ?? removed))
+      const mark = await node.shared.lossMark(member, signal);
+      if (mark > (this.#lossMarks.get(text) ?? mark))
         this.loss = `records were deleted before ${textOfSubject(text)} had finished them; see the topic's retention`;
-      else this.#removedJobs.set(text, removed);
+      else this.#lossMarks.set(text, mark);
       return undefined;
     } catch (error) {
       return clusterErrorOf(error);
@@ -85,7 +85,7 @@ export class Memberships {
   leave(subscription: Subscription): void {
     const member = this.#current.get(subscription);
     this.#current.delete(subscription);
-    this.#removedJobs.delete(subscription.text);
+    this.#lossMarks.delete(subscription.text);
     if (this.#denied.delete(subscription)) void this.#host.node.shared.forget(this.#host.caller, subscription);
     if (member === undefined) return;
     member.leave();

@@ -71,7 +71,7 @@ export class Subscriptions implements OrderOwner {
     if (stored.some(({ owesRetained }) => owesRetained) || deliveries.some(({ retain }) => retain))
       this.#order.resumedVersion = await node.retained.prepare(caller, [], signal);
     const shared = all.filter((subscription) => !isDirect(subscription));
-    if (shared.length > 0) await this.#shared(state.removedJobs).restore(shared, signal);
+    if (shared.length > 0) await this.#shared(state.lossMarks).restore(shared, signal);
     if (this.#memberships?.loss !== undefined) return this.#memberships.loss;
     // This comes last, since the reader may find a gap, and only a session that has begun can end itself.
     for (const subscription of direct) this.#follow(subscription, subscription.qos === 0 ? resumedAt : undefined);
@@ -196,7 +196,7 @@ export class Subscriptions implements OrderOwner {
     return this.followed().some(({ qos }) => qos > 0) ? this.#order.reader.cursor() : undefined;
   }
 
-  state(): Pick<SessionState, "subscriptions" | "formers" | "removedJobs" | "cursor"> {
+  state(): Pick<SessionState, "subscriptions" | "formers" | "lossMarks" | "cursor"> {
     this.#dropFinished();
     const cursor = this.#order.reader.cursor();
     const starts = new Map<BusCursor, BusCursor>();
@@ -212,7 +212,7 @@ export class Subscriptions implements OrderOwner {
       return { ...storedOf(subscription), ...owed };
     });
     const formers = this.#formers.map((former) => ({ ...storedOf(former), end: former.end! }));
-    return { subscriptions, formers, removedJobs: this.#memberships?.state(), cursor };
+    return { subscriptions, formers, lossMarks: this.#memberships?.state(), cursor };
   }
 
   /** Ends deliveries. `state` stays as it is. */
@@ -228,9 +228,9 @@ export class Subscriptions implements OrderOwner {
     this.#account.close();
   }
 
-  #shared(removedJobs?: SessionState["removedJobs"]): Memberships {
+  #shared(lossMarks?: SessionState["lossMarks"]): Memberships {
     const owner = { isLive: () => this.#order.isLive, sent: () => this.#order.sent() };
-    this.#memberships ??= new Memberships(this.#host, this.#outbound, owner, removedJobs);
+    this.#memberships ??= new Memberships(this.#host, this.#outbound, owner, lossMarks);
     return this.#memberships;
   }
 

@@ -54,8 +54,11 @@ export interface SharedSubscriptions {
   ): Promise<SharedMember>;
   /** Whether the caller has the permission that `join` needs. A denial is not audited. */
   mayJoin(caller: BusCaller, filter: TopicFilter): boolean;
-  /** How many unfinished messages its queues have lost so far, as to retention. @throws {ClusterError}; the signal's reason. */
-  removedJobs(member: SharedMember, signal: AbortSignal): Promise<number>;
+  /**
+   * A number that rises whenever one of its queues loses an unfinished message, other than to compaction.
+   * @throws {ClusterError}; the signal's reason.
+   */
+  lossMark(member: SharedMember, signal: AbortSignal): Promise<number>;
   /** Ends a stored session's membership, as after Clean Start or a failed SUBSCRIBE. A failure is logged. */
   forget(caller: BusCaller, filter: TopicFilter): Promise<void>;
   /** Call it once all members have detached. */

@@ -60,16 +60,16 @@ export class SharedGroups implements SharedSubscriptions {
     return this.#queuesOf(filter).every((queue) => mayConsume(caller, queue));
   }
 
-  async removedJobs({ groupIds }: SharedMember, signal: AbortSignal): Promise<number> {
+  async lossMark({ groupIds }: SharedMember, signal: AbortSignal): Promise<number> {
     const { admin } = await this.#gateway.node.client();
-    let count = 0;
+    let sum = 0;
     for (const groupId of groupIds) {
       for (const { status } of (await admin.queues.describe(groupId, { signal })).partitions) {
         if (status === undefined) throw new ClusterError("LEADER_NOT_AVAILABLE", `queue ${groupId} is unavailable`);
-        count += status.removed;
+        sum += status.removedAtMs;
       }
     }
-    return count;
+    return sum;
   }
 
   forget(caller: BusCaller, filter: TopicFilter): Promise<void> {

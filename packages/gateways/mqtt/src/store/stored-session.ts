@@ -73,8 +73,8 @@ export interface SessionState {
   readonly subscriptions: readonly StoredSubscription[];
   /** Oldest first. */
   readonly formers?: readonly FormerSubscription[] | undefined;
-  /** For each shared subscription, how many jobs its queues had lost when the session joined them. */
-  readonly removedJobs?: readonly (readonly [text: Subject, count: number])[] | undefined;
+  /** For each shared subscription, its `SharedSubscriptions.lossMark` when the session joined. */
+  readonly lossMarks?: readonly (readonly [text: Subject, mark: number])[] | undefined;
   readonly cursor: BusCursor;
   /** Oldest first. */
   readonly deliveries: readonly StoredDelivery[];

@@ -177,3 +177,38 @@ test("settings choose the window, the copies and the limit of retained messages"
     expect(reader.packets).toMatchObject([0, 1].map(() => ({ properties: { subscriptionIdentifier: { length: 2 } } })));
   });
 });
+
+test("compaction of a shared subscription's message ends no session, but a deletion does", () => {
+  const config = { "gateway.routes": ["state/#=state"], "log.cleaner.backoff.ms": 500 };
+  return inMqttCluster({ nodes: 1, config }, async ({ connect, world, servers, varve }) => {
+    const { admin } = varve;
+    const compacted = { "cleanup.policy": "compact,delete", "segment.ms": 500, "min.cleanable.dirty.ratio": 0 };
+    await world.run(admin.createTopic({ name: "state", partitions: 1, config: compacted }));
+    const rejoin = () => connect(servers[0]!, "worker", persistent);
+    const writer = await connect(servers[0]!, "writer");
+    let worker = await rejoin();
+    await worker.subscribe("$share/g/state/#", 1);
+    await writer.publish("state/a", "superseded");
+    await worker.next("publish");
+    await worker.disconnect();
+    for (const name of ["a", "b", "c"]) {
+      await writer.publish(`state/${name}`, name);
+      await world.runFor(10_000);
+    }
+    // The queue's cache still has the record.
+    servers[0]!.kill("process", 100);
+    await world.runFor(15_000);
+    worker = await rejoin();
+    expect(await worker.receiveAll(2_000)).toEqual(["a", "b", "c"]);
+    await worker.disconnect();
+    const [queue] = await world.run(admin.queues.list());
+    expect((await world.run(admin.queues.describe(queue!.groupId))).partitions[0]!.status!.removed).toBe(1);
+    worker = await rejoin();
+    expect(worker.connack.sessionPresent).toBe(true);
+
+    await worker.disconnect();
+    await (await connect(servers[0]!, "writer")).publish("state/d", "deleted");
+    await world.run(admin.deleteRecords("state", [{ partition: 0 }]));
+    expect((await rejoin()).connack.sessionPresent).toBe(false);
+  });
+});

@@ -4493,6 +4493,7 @@ export type QueuePartitionStatus = api.Outcome<{
   readonly deduplicated: number;
   readonly filtered: number;
   readonly failedDeliveries: number;
+  readonly removedAtMs: number;
 }>;
 export type QueuePartitionStatusInput = api.Outcome<{
   readonly startOffset?: number | undefined;
@@ -4514,6 +4515,7 @@ export type QueuePartitionStatusInput = api.Outcome<{
   readonly deduplicated?: number | undefined;
   readonly filtered?: number | undefined;
   readonly failedDeliveries?: number | undefined;
+  readonly removedAtMs?: number | undefined;
 }>;
 export function toQueuePartitionStatus(message: contract.QueuePartitionStatus, bounds: Bounds): QueuePartitionStatus {
 return toOutcome(message, () => ({
@@ -4536,6 +4538,7 @@ return toOutcome(message, () => ({
   deduplicated: toSafeInteger(message.deduplicated, "deduplicated"),
   filtered: toSafeInteger(message.filtered, "filtered"),
   failedDeliveries: toSafeInteger(message.failedDeliveries, "failed_deliveries"),
+  removedAtMs: toSafeInteger(message.removedAtMs, "removed_at_ms"),
 }));
 }
 export function fromQueuePartitionStatus(value: QueuePartitionStatusInput): contract.QueuePartitionStatusInput {
@@ -4559,6 +4562,7 @@ return fromOutcome(value, (value) => ({
   deduplicated: value.deduplicated,
   filtered: value.filtered,
   failedDeliveries: value.failedDeliveries,
+  removedAtMs: value.removedAtMs,
 }));
 }
 

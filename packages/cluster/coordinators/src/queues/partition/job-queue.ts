@@ -241,8 +241,11 @@ export class JobQueue {
   }
 
   /** @param atMs undefined if the removal needs no warning. */
-  noteRemoved(jobs: number, atMs: number = this.history.removedAtMs): void {
-    this.#store.record({ removed: this.history.removed + jobs, removedAtMs: atMs });
+  noteRemoved(jobs: number, atMs?: number): void {
+    const { removed, removedAtMs } = this.history;
+    // An earlier leader's clock may have been ahead.
+    const latestMs = atMs === undefined ? removedAtMs : Math.max(Math.floor(atMs), Math.floor(removedAtMs) + 1);
+    this.#store.record({ removed: removed + jobs, removedAtMs: latestMs });
   }
 
   has(offset: number): boolean {
@@ -304,7 +307,7 @@ export class JobQueue {
 
   /** @param end the offset after the last acknowledged record. */
   status(end: number, now: Instant): Omit<QueuePartitionStatus, "heldBack" | "problems" | "lastError"> {
-    const { removedAtMs, idleSinceMs, backoffAtMs, lapsed, ...counters } = this.history;
+    const { idleSinceMs, backoffAtMs, lapsed, ...counters } = this.history;
     const { table, locks, delayedCount } = this.#index;
     const [first] = table.from(0);
     return {
@@ -314,6 +317,7 @@ export class JobQueue {
       delayed: delayedCount,
       oldestAgeMs: table.size === delayedCount ? 0 : Math.max(0, now.wallMs - table.oldestDueMs()),
       ...counters,
+      removedAtMs: Math.floor(counters.removedAtMs),
       idleMs: this.times.idleMs(now),
     };
   }
