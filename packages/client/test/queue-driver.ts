@@ -77,6 +77,7 @@ export class QueueDriver {
     const queueOptions = {
       now: () => this.nowMs,
       generation: () => 0,
+      fullDiskTimeoutMs: Number.POSITIVE_INFINITY,
       progressMs: () => Number.NEGATIVE_INFINITY,
       stopOnError: options.stopOnError ?? false,
       acks,

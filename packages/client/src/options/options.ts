@@ -88,6 +88,12 @@ export const producerBounds = {
     max: 86_400_000,
     about: "Time limit for delivering a record, including buffering and retries.",
   },
+  fullDiskTimeoutMs: {
+    default: 86_400_000,
+    min: 0,
+    max: 86_400_000,
+    about: "A batch of this age fails when a leader rejects it for a full disk, without waiting for deliveryTimeoutMs.",
+  },
   requestTimeoutMs: {
     default: 30_000,
     min: 1,

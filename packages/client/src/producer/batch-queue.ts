@@ -354,9 +354,12 @@ export class BatchQueue {
 
   #onError(nowMs: number, batch: PendingBatch, failure: Failure): void {
     const { code } = failure;
-    if (!isNotAppended(code) && failure.details?.reason !== "disk-full") batch.isInDoubt = true;
+    const isDiskFull = failure.details?.reason === "disk-full";
+    if (!isNotAppended(code) && !isDiskFull) batch.isInDoubt = true;
     if (isSequenceGap(code)) this.#onSequenceGap(nowMs, batch, failure);
     else if (code === "INVALID_PRODUCER_EPOCH") this.#owner.failed(failure);
+    else if (isDiskFull && nowMs - batch.createdMs >= this.#options.fullDiskTimeoutMs)
+      this.#batches.fail(batch, failure);
     else if (errorTable[code].retriable) {
       this.#batches.retry.backOff(nowMs);
       if (isStaleMetadataError(code)) this.#suspectLeader(nowMs);

@@ -51,6 +51,11 @@ export interface ProducerOptions {
   readonly waitingSendsMax?: number | undefined;
   /** Time limit for delivering a record, including buffering and retries. Default 120,000. */
   readonly deliveryTimeoutMs?: number | undefined;
+  /**
+   * A batch of this age fails when a leader rejects it for a full disk, without waiting for
+   * deliveryTimeoutMs. Default 86,400,000.
+   */
+  readonly fullDiskTimeoutMs?: number | undefined;
   /** How long to wait for a produce response before resending the batch. Default 30,000. */
   readonly requestTimeoutMs?: number | undefined;
   /**

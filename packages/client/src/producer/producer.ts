@@ -95,6 +95,7 @@ export class Producer implements AsyncDisposable {
       codec,
       lingerMs,
       deliveryTimeoutMs,
+      fullDiskTimeoutMs: settings.fullDiskTimeoutMs,
       inFlightMax,
       compression,
       backoff,

@@ -18,6 +18,7 @@ export interface QueueOptions {
   readonly codec: Codec;
   readonly lingerMs: number;
   readonly deliveryTimeoutMs: number;
+  readonly fullDiskTimeoutMs: number;
   /** When the producer last got an ack, if acks restart the delivery timeout; else -Infinity. */
   readonly progressMs: () => number;
   readonly stopOnError: boolean;

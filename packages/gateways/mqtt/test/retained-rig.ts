@@ -71,7 +71,7 @@ class Rig {
       links: { serve() {}, liveNodes: () => [] },
       topicOf: (name) => this.topicIds[name] && { topicId: this.topicIds[name] },
       publisher: { open },
-      busTopics: { ensure: async (name) => ({ config, topicId: this.topicIds[name] }), writeRejection() {} },
+      busTopics: { ensureForWrite: async (name) => ({ config, topicId: this.topicIds[name] }), writeRejection() {} },
     };
     this.restart = () => {
       this.store = new RetainedStore({ gateway, catalog: this.catalog }, limits);

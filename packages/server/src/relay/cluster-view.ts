@@ -34,9 +34,9 @@ export function clusterView(
     writeRejection(topicName) {
       const { image } = broker;
       const topic = topicByName(image, topicName);
-      if (topic === undefined) return logs.writeRejection;
       // A broker with a full disk drains, and then leads only if no other replica can.
       const mayTakeOver = (id: NodeId) => id !== logs.identity.nodeId && !image.brokers.get(id)?.isDraining;
+      if (topic === undefined) return [...image.brokers.keys()].some(mayTakeOver) ? undefined : logs.writeRejection;
       let rejection: Failure | undefined;
       for (const [partition, { inSyncReplicas }] of topic.partitions) {
         const local = broker.partition({ topicId: topic.topicId, partition });

@@ -78,6 +78,13 @@ export class BusTopics {
     return this.#ensure(name, config, signal, partitions);
   }
 
+  /** As `ensure`, but does not wait for the disk space that a new topic needs. */
+  ensureForWrite(name: string): Promise<EnsuredTopic> {
+    const rejection = this.#options.topicOf(name) === undefined ? this.writeRejection(name) : undefined;
+    if (rejection === undefined) return this.ensure(name);
+    return Promise.reject(new ClusterError(rejection.code, `cannot create topic ${name}: ${rejection.message}`));
+  }
+
   /** See `ClusterView.writeRejection`. */
   writeRejection(name: string): Failure | undefined {
     return this.#options.cluster.writeRejection(name);

@@ -8,6 +8,8 @@ export const transientRetentionMs = 3_600_000;
 /** The `retention.bytes` of `mqtt`, `nats`, `redis` and `zeromq`, as a share of the free disk space at their creation. */
 export const busDiskShare = 0.125;
 export const busRetentionBytesMin = 67_108_864;
+/** A message waits this long for a leader with a full disk to hand over to another replica. */
+export const fullDiskTimeoutMs = 5_000;
 
 /** A connection is paused while its unacknowledged messages take more than this. */
 export const publishWindowBytes = 2_097_152;

@@ -39,7 +39,7 @@ export interface OnceOptions {
 export interface OnceWriterOptions {
   readonly ports: GatewayPorts;
   readonly routes: Routes;
-  readonly cluster: Pick<ClusterView, "appender">;
+  readonly cluster: Pick<ClusterView, "appender" | "writeRejection">;
   readonly ensure: (name: string) => Promise<KnownTopic>;
 }
 
@@ -83,7 +83,7 @@ export class OnceWriter {
    * @throws {ClusterError} if the outcome is unknown: that of `store`, or the signal's reason.
    */
   async write(caller: BusCaller, message: OutgoingMessage, options: OnceOptions): Promise<Failure | undefined> {
-    const { ports, routes, ensure } = this.#options;
+    const { ports, routes, cluster, ensure } = this.#options;
     const { clock } = ports;
     const { protocol, session, clientId } = caller;
     const { signal } = options;
@@ -108,10 +108,11 @@ export class OnceWriter {
       if (failure === undefined) return undefined;
     }
     for (;;) {
+      const rejection = cluster.writeRejection(name);
+      if (rejection !== undefined) return cannotStore(name, rejection);
       const { topicId, partitionCount, config } = await ensure(name);
       const problem = new RecordRules(config, () => clock.wallMs()).check(draft);
-      if (problem !== undefined)
-        return { code: problem.code, message: `topic ${name} cannot store the message: ${problem.message}` };
+      if (problem !== undefined) return cannotStore(name, problem);
       const failure = await this.#writeNew(topicId, partitionForKey(draft.key, partitionCount), draft, options);
       if (failure === undefined || !staleCodes.includes(failure.code)) return failure;
       await sleep(clock, firstBackoffMs, signal);
@@ -160,6 +161,10 @@ export class OnceWriter {
     });
     return outcome.kind === "ok" ? undefined : outcome.failure;
   }
+}
+
+function cannotStore(topic: string, { code, message }: Failure): Failure {
+  return { code, message: `topic ${topic} cannot store the message: ${message}` };
 }
 
 async function enter(lanes: Lanes, signal: AbortSignal): Promise<void> {

@@ -9,7 +9,7 @@ import type { GatewayOptions, KnownTopic } from "../options.ts";
 import type { BusTopics } from "./bus-topics.ts";
 import { Channel, type ChannelHost } from "./channel.ts";
 import type { ChannelOptions, Destination, PublishChannel } from "./contract.ts";
-import { publishBytesMax } from "./limits.ts";
+import { fullDiskTimeoutMs, publishBytesMax } from "./limits.ts";
 import type { PendingMessage } from "./pending-message.ts";
 import { ProducerSlot } from "./producer-slot.ts";
 import { TopicWriter, type WriterHost } from "./topic-writer.ts";
@@ -27,6 +27,7 @@ const producerOptions = {
   // A partition takes five batches per fsync, and one partition usually carries all of a protocol.
   batchBytes: 524_288,
 };
+const busProducerOptions = { ...producerOptions, fullDiskTimeoutMs };
 const directProducerOptions = { ...producerOptions, deliveryTimeoutMs: producerBounds.deliveryTimeoutMs.max };
 const affinities = 2 ** 30;
 
@@ -67,8 +68,9 @@ export class Publisher {
       metadata: catalog,
       topicOf,
       route: (protocol, subject) => routes.route(protocol, subject),
-      ensure: (name) => busTopics.ensure(name),
-      slot: () => (this.#slot ??= this.#newSlot(producerOptions)),
+      ensure: (name) => busTopics.ensureForWrite(name),
+      writeRejection: (name) => busTopics.writeRejection(name),
+      slot: () => (this.#slot ??= this.#newSlot(busProducerOptions)),
       writerOf: (topic) => this.#writers.get(topic) ?? this.#addWriter(topic),
       schedule: (channel) => this.#schedule(channel),
       notify: (protocol, message) => this.#notify(protocol, message),

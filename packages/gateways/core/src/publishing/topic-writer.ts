@@ -2,7 +2,7 @@
 // chooses the partition.
 
 import { partitionOfKey, type TopicId } from "@varve/client";
-import { toFailure } from "@varve/model";
+import { type Failure, toFailure } from "@varve/model";
 import { RecordRules } from "@varve/record";
 import type { Clock } from "@varve/runtime";
 import type { KnownTopic } from "../options.ts";
@@ -18,6 +18,8 @@ export interface WriterHost {
   metadata(): object;
   topicOf(name: string): KnownTopic | undefined;
   ensure(name: string): Promise<KnownTopic>;
+  /** See `ClusterView.writeRejection`. Without it, records wait. */
+  writeRejection?(name: string): Failure | undefined;
   /** Call it only after `ensure`. */
   slot(): ProducerSlot;
 }
@@ -36,6 +38,7 @@ export class TopicWriter implements LaneHost {
   #metadata: object | undefined;
   #known: { readonly topic: KnownTopic; readonly rules: RecordRules } | undefined;
   #exists = false;
+  #checked: { readonly atMs: number | undefined; readonly rejection: Failure | undefined } | undefined;
 
   constructor(host: WriterHost, name: string, pinnedId?: TopicId) {
     this.#host = host;
@@ -94,14 +97,22 @@ export class TopicWriter implements LaneHost {
     for (const message of waiting) this.#place(message);
   }
 
+  /** The messages of one millisecond share a check. */
+  #rejectionAt(atMs: number | undefined): Failure | undefined {
+    if (this.#checked === undefined || this.#checked.atMs !== atMs)
+      this.#checked = { atMs, rejection: this.#host.writeRejection?.(this.name) };
+    return this.#checked.rejection;
+  }
+
   #place(message: PendingMessage): void {
     const { topic, rules } = this.#known!;
     const { record, owner } = message;
     // The timestamp is this node's own, and needs no check.
-    const failure = rules.check({ key: record.key, value: record.value, headers: record.headers });
+    const fault = rules.check({ key: record.key, value: record.value, headers: record.headers });
+    const failure = fault ?? this.#rejectionAt(record.timestamp);
     if (failure !== undefined) {
       const text = `topic ${this.name} cannot store the message: ${failure.message}`;
-      return owner.failed(message, publishFailure({ code: failure.code, message: text }), true);
+      return owner.failed(message, publishFailure({ code: failure.code, message: text }), fault !== undefined);
     }
     const { partitionCount } = topic;
     const affinity = this.isDirect && record.key !== null ? undefined : owner.affinity;

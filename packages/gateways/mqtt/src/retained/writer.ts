@@ -111,7 +111,7 @@ export class RetainedWriter {
     const passed: PreparedWrite[] = [];
     for (const write of writes) {
       const name = routes.route("mqtt", write.message.topic).topic;
-      const topic = topics.get(name) ?? (await busTopics.ensure(name).catch(clusterErrorOf));
+      const topic = topics.get(name) ?? (await busTopics.ensureForWrite(name).catch(clusterErrorOf));
       topics.set(name, topic);
       if (topic instanceof ClusterError) {
         write.stored(topic);

@@ -1,7 +1,7 @@
 // Sessions, queues and retained messages while a size limit or a full disk applies.
 
 import { expect, test } from "vitest";
-import { inMqttCluster, type MqttCluster, onOneNode, persistent } from "./world.ts";
+import { inMqttCluster, type MqttCluster, onOneNode, persistent, publishOf } from "./world.ts";
 
 const megabyte = 1_048_576;
 const value = new Uint8Array(megabyte / 4);
@@ -142,6 +142,36 @@ test.each([1, 3])("a retained value that %i full disks reject leaves the earlier
     await writer.closed();
     const reader = await connect(node, "reader");
     await reader.subscribe("t", 1);
+    expect(await reader.receiveAll()).toEqual(["stored"]);
+  });
+});
+
+test.each([true, false])("a full disk rejects every QoS at once and retains nothing; topic exists: %s", (exists) => {
+  const config = { "disk.free.bytes": 8_000_000, "log.retention.check.interval.ms": 1_000 };
+  return inMqttCluster({ nodes: 1, config }, async (cluster) => {
+    const { connect, world, servers } = cluster;
+    const { disk } = servers[0]!.node;
+    const device = await connect(servers[0]!, "device", persistent);
+    if (exists) await device.publish("other", "stored");
+    disk.capacityBytes = disk.usedBytes + 7_000_000;
+    await world.runFor(3_000);
+    const startMs = world.nowMs;
+    for (const qos of [1, 2] as const) expect(await device.publish("t", "rejected", qos)).toBe(0x80);
+    expect(await device.publish("t", "rejected", 1, { retain: true })).toBe(0x80);
+    const other = await connect(servers[0]!, "other", persistent);
+    other.send(publishOf("t", "rejected", 2, 1, { retain: true }));
+    expect(await other.closed()).toBe(0x80);
+    await device.publish("t", "rejected", 0);
+    await device.closed();
+    expect(world.nowMs - startMs).toBeLessThan(1_000);
+    expect(device.packets).toMatchObject([{ properties: { reasonString: expect.stringContaining("bytes free") } }]);
+    expect(await findingKinds(cluster)).toContain("disk-full");
+
+    disk.capacityBytes += 500 * megabyte;
+    await world.runFor(3_000);
+    const reader = await connect(servers[0]!, "reader");
+    await reader.subscribe("t", 1);
+    await reader.publish("t", "stored", 0);
     expect(await reader.receiveAll()).toEqual(["stored"]);
   });
 });
