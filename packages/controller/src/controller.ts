@@ -112,7 +112,7 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
   const { clock, entropy } = ports;
   const logger = ports.logger.with({ component: "controller" });
   const state = new StateMachine();
-  const snapshots = new Snapshots(log, state, clock, options.snapshotRecordsMin);
+  const snapshots = new Snapshots(log, state, clock, logger, options.snapshotRecordsMin);
   const followers = new MetadataFollowers(state, clock);
   const listeners = new Set<(image: MetadataImage, index: number) => void>();
   const identified = Promise.withResolvers<void>();

@@ -60,7 +60,8 @@ export interface MetadataLog {
 
   /**
    * Durably saves a snapshot, so that the log can be compacted. Its index must be delivered and
-   * above the last snapshot's. One call at a time; may overlap with `propose`.
+   * above the last snapshot's. One call at a time; may overlap with `propose`. A snapshot that does
+   * not read back is reported and discarded.
    * @throws {Error} as `propose`.
    */
   saveSnapshot(snapshot: LogSnapshot): Promise<void>;

@@ -1,11 +1,12 @@
 // Takes a snapshot once the log has grown by as many records as the snapshot would hold. That
 // bounds both store size and write amplification to about 2x.
 
-import { type MetadataImage, type MetadataRecord, snapshotLength, snapshotRecords } from "@varve/metadata";
-import { InvariantError } from "@varve/model";
-import type { Clock } from "@varve/runtime";
+import { decodeRecords, emptyImage, type MetadataRecord, snapshotLength, snapshotRecords } from "@varve/metadata";
+import { ClusterError, InvariantError } from "@varve/model";
+import type { Clock, Logger } from "@varve/runtime";
 import { encodeInSteps } from "./encode-in-steps.ts";
 import type { MetadataLog } from "./metadata-log.ts";
+import { replayInSteps } from "./replay-in-steps.ts";
 import type { StateMachine } from "./state-machine.ts";
 
 /** A value of this size is read, checked and decoded in a few milliseconds. */
@@ -15,15 +16,17 @@ export class Snapshots {
   private readonly log: MetadataLog;
   private readonly state: StateMachine;
   private readonly clock: Clock;
+  private readonly logger: Logger;
   private readonly recordsMin: number;
   private running: Promise<void> | undefined;
   private isClosed = false;
 
   /** @param recordsMin minimum number of records between snapshots. */
-  constructor(log: MetadataLog, state: StateMachine, clock: Clock, recordsMin: number) {
+  constructor(log: MetadataLog, state: StateMachine, clock: Clock, logger: Logger, recordsMin: number) {
     this.log = log;
     this.state = state;
     this.clock = clock;
+    this.logger = logger;
     this.recordsMin = recordsMin;
   }
 
@@ -44,8 +47,8 @@ export class Snapshots {
   private async take(): Promise<void> {
     const { committed, committedIndex, committedTerm } = this.state;
     this.state.noteSnapshot();
-    const parts = await encodeInSteps(this.recordsOf(committed), partBytesMin, this.clock);
-    if (this.isClosed) return;
+    const parts = await encodeInSteps(this.untilClosed(snapshotRecords(committed)), partBytesMin, this.clock);
+    if (!(await this.isLoadable(parts)) || this.isClosed) return;
     try {
       await this.log.saveSnapshot({ index: committedIndex, term: committedTerm, parts });
     } catch (error) {
@@ -54,9 +57,20 @@ export class Snapshots {
     }
   }
 
-  /** Stops early on close. */
-  private *recordsOf(image: MetadataImage): Generator<MetadataRecord> {
-    for (const record of snapshotRecords(image)) {
+  /** A snapshot that a restart could not load must not replace the log. */
+  private async isLoadable(parts: readonly Uint8Array[]): Promise<boolean> {
+    try {
+      await replayInSteps(emptyImage, this.untilClosed(parts.values().flatMap(decodeRecords)), this.clock);
+      return true;
+    } catch (error) {
+      if (!(error instanceof ClusterError || error instanceof InvariantError)) throw error;
+      this.logger.error("a new metadata snapshot cannot be loaded; keeping the log", { error });
+      return false;
+    }
+  }
+
+  private *untilClosed(records: Iterable<MetadataRecord>): Generator<MetadataRecord> {
+    for (const record of records) {
       if (this.isClosed) return;
       yield record;
     }

@@ -208,7 +208,8 @@ test("a lost snapshot is detected, even after the entries before it are deleted"
       if (isFollowed) await commit(log, heard, ["c"]);
     });
     machine.machine.kill("process");
-    machine.machine.stores.loseBatch("controller/store", isFollowed ? 1 : 0);
+    // The parts precede the batch that switches to them.
+    machine.machine.stores.loseBatch("controller/store", isFollowed ? 2 : 0);
     await openingFails(
       machine,
       isFollowed ? "the snapshot at 3 has 0 parts and should have 1" : "the store ends at batch 2",

@@ -140,7 +140,7 @@ export class QuorumMember implements Quorum {
     if (this.lifecycle !== "open") return;
     const snapshot = this.raft.snapshotAt(index, parts);
     if (snapshot === undefined) return;
-    await this.stopOnFailure(() => this.ports.store.saveSnapshot(snapshot));
+    if (!(await this.stopOnFailure(() => this.ports.store.saveSnapshot(snapshot)))) return;
     // A single node never sends its snapshot, so it need not stay in memory.
     this.raft.compact(this.membership.isAlone ? { ...snapshot, parts: [] } : snapshot);
   }
@@ -353,9 +353,9 @@ export class QuorumMember implements Quorum {
   }
 
   /** A failed write leaves the disk state unknown, so the member stops sending and writing. */
-  private async stopOnFailure(write: () => Promise<void>): Promise<void> {
+  private async stopOnFailure<Value>(write: () => Promise<Value>): Promise<Value> {
     try {
-      await write();
+      return await write();
     } catch (error) {
       if (!(error instanceof InvariantError))
         this.end({ failure: error instanceof Error ? error : new Error(String(error)) });

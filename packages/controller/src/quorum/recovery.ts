@@ -15,13 +15,14 @@ import {
   parseKey,
   type StoredState,
   type StoredValue,
+  snapshotPrefix,
   stateKey,
 } from "./stored-values.ts";
 
 export interface Recovered extends Persisted {
   /** Number of the store's last batch; 0 if it was never written. */
   readonly batch: number;
-  /** Keys superseded by the snapshot and not yet deleted. */
+  /** Keys yet to be deleted: those that the snapshot supersedes, and the parts of an unfinished one. */
   readonly stale: readonly string[];
   /** The raw values written by the last batch. */
   readonly lastValues: readonly (readonly [key: string, value: Uint8Array])[];
@@ -62,20 +63,27 @@ export async function recover(
     throw new CorruptionError(`${directory}/store`, 0, `${what}. ${advice}`);
   };
   const values = new Map<string, FoundValue>();
+  // A crash can leave the parts of a snapshot that was never verified, so only those in use must be valid.
+  const corruptParts: string[] = [];
+  const failChecksum: Fail = (key) => fail(`the value of ${key} fails its checksum`);
   for await (const [key, value] of store.entries(...everyKey)) {
-    const decoded = decodeValue(key, value, compression) ?? fail(`the value of ${key} fails its checksum`);
-    values.set(key, { ...decoded, value });
+    const decoded = decodeValue(key, value, compression);
+    if (decoded !== undefined) values.set(key, { ...decoded, value });
+    else if (parseKey(key)?.kind === "snapshot") corruptParts.push(key);
+    else failChecksum(key);
   }
   const stateValue = values.get(stateKey);
-  if (stateValue === undefined) return recoverEmpty(values.size, newestSlot, bootstrap, fail);
+  if (stateValue === undefined) return recoverEmpty([...values.keys(), ...corruptParts], newestSlot, bootstrap, fail);
 
   const state = decoded(stateKey, () => decodeState(stateValue.payload), fail);
   if ("unknownVersion" in state) {
     const what = `${directory}/store has format ${state.unknownVersion}, which this version does not know: start the version that wrote it`;
     throw new ClusterError("UNSUPPORTED_VERSION", what);
   }
+  for (const key of corruptParts) if (key.startsWith(snapshotPrefix(state.snapshot.index))) failChecksum(key);
   compareWithSlot(stateValue.batch, state.hardState, newestSlot, directory, fail);
-  return readLog(values, stateValue.batch, state, fail);
+  const recovered = readLog(values, stateValue.batch, state, fail);
+  return { ...recovered, stale: [...corruptParts, ...recovered.stale] };
 }
 
 /** Reads the snapshot and later entries, checking for gaps, extra entries and a broken term chain. */
@@ -123,15 +131,16 @@ function readLog(values: ReadonlyMap<string, FoundValue>, batch: number, state: 
 }
 
 function recoverEmpty(
-  valueCount: number,
+  keys: readonly string[],
   newestSlot: Slot | undefined,
   bootstrap: Configuration,
   fail: Fail,
 ): Recovered {
-  if (valueCount > 0) fail(`it holds ${valueCount} values and no state: the batch that wrote the state is lost`);
+  if (keys.some((key) => parseKey(key)?.kind !== "snapshot"))
+    fail(`it holds ${keys.length} values and no state: the batch that wrote the state is lost`);
   if (newestSlot !== undefined && newestSlot.batch > 0)
     fail(`batch ${newestSlot.batch} was synced, and the store is empty`);
-  return recoveredBlank(bootstrap);
+  return { ...recoveredBlank(bootstrap), stale: keys };
 }
 
 /** The state of a store that was never written. */

@@ -1,5 +1,6 @@
 // Persists the Raft log, hard state and snapshot. Each write is one synced LevelDB batch, followed
-// by a synced slot. Formats: stored-values.ts, slots.ts. Startup: recovery.ts, lost-log.ts.
+// by a synced slot. A snapshot's parts are written and read back before the batch that switches to
+// it. Formats: stored-values.ts, slots.ts. Startup: recovery.ts, lost-log.ts.
 
 import { CorruptionError, invariant } from "@varve/model";
 import type { Entry, HardState, LogEnd, Persisted, Ready, Snapshot } from "@varve/raft";
@@ -10,12 +11,14 @@ import { moveStore, quarantinedStores, removeQuarantined } from "./quarantine.ts
 import { type QuorumStoreOptions, type Recovered, recover, type StorePorts } from "./recovery.ts";
 import { type Slot, SlotPair } from "./slots.ts";
 import {
+  decodeValue,
   encodeEntry,
   encodeState,
   encodeValue,
   entryKey,
   type StoredSnapshot,
   snapshotKey,
+  snapshotPrefix,
   stateKey,
 } from "./stored-values.ts";
 
@@ -113,14 +116,19 @@ export class QuorumStore {
   /**
    * Durable when it resolves.
    * @param termBefore term of the entry preceding `entries`; ignored if there are none.
-   * @throws {DiskError} after which the member must stop.
+   * @throws {DiskError} after which the member must stop; also if `snapshot` does not read back.
    */
   write(
     { hardState, snapshot, entries }: Pick<Ready, "entries" | "hardState" | "snapshot">,
     termBefore: number,
   ): Promise<void> {
     return this.exclusively(async () => {
-      const puts: Put[] = snapshot === undefined ? [] : partsOf(snapshot);
+      // Raft has already replaced its log, so it cannot go on without this snapshot.
+      if (snapshot !== undefined && !(await this.stage(snapshot)) && !(await this.stage(snapshot))) {
+        const what = `the leader's snapshot at ${snapshot.index} was corrupted twice while it was written; check the disk`;
+        throw new DiskError("io", `${this.directory}/store`, what);
+      }
+      const puts: Put[] = [];
       let before = termBefore;
       for (const entry of entries) {
         puts.push([entryKey(entry.index), encodeEntry(entry, before)]);
@@ -142,15 +150,19 @@ export class QuorumStore {
 
   /**
    * Durable when it resolves. Skips a superseded snapshot.
+   * @returns false if it does not read back. The log and the previous snapshot then remain.
    * @throws {DiskError} as `write`.
    */
-  saveSnapshot(snapshot: Snapshot): Promise<void> {
-    return this.exclusively(async () => {
+  async saveSnapshot(snapshot: Snapshot): Promise<boolean> {
+    let isIntact = true;
+    await this.exclusively(async () => {
       if (snapshot.index <= this.snapshot.index) return;
       invariant(snapshot.index <= this.end.index, `a snapshot at ${snapshot.index}, the log ends at ${this.end.index}`);
+      isIntact = await this.stage(snapshot);
+      if (!isIntact) return;
       const replaced = this.keysUpTo(snapshot.index);
       const commitIndex = Math.max(this.hardState.commitIndex, snapshot.index);
-      await this.commit(partsOf(snapshot), [], {
+      await this.commit([], [], {
         hardState: { ...this.hardState, commitIndex },
         snapshot: stored(snapshot),
         end: this.end,
@@ -158,6 +170,7 @@ export class QuorumStore {
       // Later batches delete these, after the snapshot is durable and without an extra sync.
       for (const key of replaced) this.stale.push(key);
     });
+    return isIntact;
   }
 
   /** Waits for pending writes. */
@@ -165,6 +178,38 @@ export class QuorumStore {
     await this.writing.catch(() => {});
     await this.slots.close();
     await this.store.close();
+  }
+
+  /**
+   * Writes a snapshot's parts and reads them back. Recovery ignores them until the state names them.
+   * @returns whether they are intact. If not, they are deleted again.
+   */
+  private async stage({ index, parts }: Snapshot): Promise<boolean> {
+    const { compression, logger } = this.ports;
+    const keys = parts.map((_, at) => snapshotKey(index, at));
+    // A crash may have left parts under the same index, which must neither remain nor be deleted later.
+    const isLeftover = (key: string) => key.startsWith(snapshotPrefix(index));
+    const operations = deletionsOf(this.stale.filter(isLeftover));
+    this.stale = this.stale.filter((key) => !isLeftover(key));
+    for (const [at, key] of keys.entries())
+      operations.push({ type: "put", key, value: encodeValue(key, this.batch, parts[at]!, compression) });
+    await this.store.write(operations);
+    for (const [at, key] of keys.entries()) {
+      if (await this.holds(key, parts[at]!)) continue;
+      logger.error("a new metadata snapshot does not read back as it was written; keeping the log", { key });
+      await this.store.write(deletionsOf(keys));
+      return false;
+    }
+    return true;
+  }
+
+  private async holds(key: string, payload: Uint8Array): Promise<boolean> {
+    const { compression } = this.ports;
+    const value = await this.store.get(key).catch((error: unknown) => {
+      if (!(error instanceof CorruptionError)) throw error;
+    });
+    const found = value === undefined ? undefined : decodeValue(key, value, compression)?.payload;
+    return found?.length === payload.length && compression.crc32c(found) === compression.crc32c(payload);
   }
 
   /** Writes one batch, then its slot. */
@@ -177,7 +222,7 @@ export class QuorumStore {
     const { hardState, snapshot, end } = next;
     const batch = this.batch + 1;
     const deleted = [...this.stale.splice(0, staleKeysPerBatchMax), ...truncated];
-    const operations: StoreOperation[] = deleted.map((key) => ({ type: "delete", key }));
+    const operations = deletionsOf(deleted);
     for (const [key, payload] of [
       ...puts,
       [stateKey, encodeState({ hardState, lastIndex: end.index, snapshot })] as const,
@@ -220,8 +265,8 @@ export class QuorumStore {
   }
 }
 
-function partsOf({ index, parts }: Snapshot): Put[] {
-  return parts.map((part, at) => [snapshotKey(index, at), part]);
+function deletionsOf(keys: readonly string[]): StoreOperation[] {
+  return keys.map((key) => ({ type: "delete", key }));
 }
 
 function stored(snapshot: Snapshot): StoredSnapshot;

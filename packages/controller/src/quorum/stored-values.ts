@@ -46,8 +46,12 @@ export function entryKey(index: number): string {
   return `entry/${String(index).padStart(16, "0")}`;
 }
 
+export function snapshotPrefix(index: number): string {
+  return `snapshot/${String(index).padStart(16, "0")}/`;
+}
+
 export function snapshotKey(index: number, part: number): string {
-  return `snapshot/${String(index).padStart(16, "0")}/${String(part).padStart(6, "0")}`;
+  return `${snapshotPrefix(index)}${String(part).padStart(6, "0")}`;
 }
 
 /** @returns undefined unless it is an entry or snapshot key. */
