@@ -88,6 +88,21 @@ test.for([
   await expectAfterPowerLoss(under, 4, last);
 });
 
+test("if the copy is corrupted as it is written, the segment is truncated in place", async () => {
+  const under = mappingMachine();
+  let last: Uint8Array = batch();
+  await under.run(async (ports) => {
+    const log = await mappedLog(ports);
+    under.disk.onEffect = (_, kind, path) => {
+      if (kind === "disk.sync" && path === copy) under.disk.flipBit(copy, 500);
+    };
+    await log.truncateTo(at(3), 0);
+    last = await appendDurably(ports, log);
+  });
+  expect(hasCopy(under)).toBe(false);
+  await expectAfterPowerLoss(under, 4, last);
+});
+
 test("a stale copy that cannot be emptied is closed", async () => {
   const under = mappingMachine();
   await under.run(async (ports) => {

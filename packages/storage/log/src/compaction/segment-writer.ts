@@ -1,9 +1,10 @@
 // Writes the compacted or repaired copy of segments and builds its indexes in memory. Runs of removed
 // batches become gap batches, so batch offsets stay contiguous.
 
-import type { Offset } from "@varve/model";
+import { CorruptionError, type Offset } from "@varve/model";
 import { baseOffsetOf, buildGapBatch, type Gap, lastOffsetOf, leaderEpochOf, maxTimestampOf } from "@varve/record";
 import { DiskError, type DiskFile } from "@varve/runtime";
+import { type ScanPosition, scanBatches } from "../segments/scan.ts";
 import { ActiveSegment, bytesSinceIndexEntryMax } from "../segments/segment.ts";
 import { relativeOffsetMax } from "../segments/sparse-index.ts";
 import type { LogState } from "../segments/state.ts";
@@ -17,6 +18,8 @@ export class SegmentWriter {
   readonly #file: DiskFile;
   readonly #freeBytesMin: number;
   readonly #segment: ActiveSegment;
+  /** Stretches of consecutive valid batches. Corrupt bytes that were carried over lie between them. */
+  readonly #runs: { readonly from: ScanPosition; endBytes: number }[] = [];
   #buffer = new Uint8Array(0);
   #bufferedBytes = 0;
   #syncedBytes = 0;
@@ -28,11 +31,6 @@ export class SegmentWriter {
     this.#file = file;
     this.#freeBytesMin = freeBytesMin;
     this.#segment = new ActiveSegment(state.directory, base, 0);
-  }
-
-  /** The length of the copy so far. */
-  get bytes(): number {
-    return this.#segment.bytes;
   }
 
   /** Copies `batch`. @returns a promise to await before the next call, if it writes to disk. */
@@ -60,13 +58,31 @@ export class SegmentWriter {
     this.#gap = { baseOffset: this.#gap?.baseOffset ?? baseOffsetOf(batch, 0), lastOffset, leaderEpoch, maxTimestamp };
   }
 
-  /** Resolves when the content is durable. */
+  /**
+   * Resolves when the content is durable, and has been read back.
+   * @throws {CorruptionError} if a batch does not read back; {DiskError}.
+   */
   async finish(): Promise<ActiveSegment> {
     this.#endGap();
     await this.#flush();
     await this.#sync();
+    await this.#verify();
     this.#segment.indexMaxTimestamp();
     return this.#segment;
+  }
+
+  async #verify(): Promise<void> {
+    const { context } = this.#state;
+    const { path } = this.#file;
+    try {
+      for (const { from, endBytes } of this.#runs) {
+        const done = await scanBatches(context, path, from, endBytes, () => "continue");
+        if (done.kind !== "end") throw done.readError ?? new CorruptionError(path, done.bytes, done.problem);
+      }
+    } finally {
+      // The next copy has the same path.
+      await context.files.forget(path);
+    }
   }
 
   #endGap(): void {
@@ -75,6 +91,10 @@ export class SegmentWriter {
   }
 
   #add(batch: Uint8Array): void {
+    const { bytes } = this.#segment;
+    const run = this.#runs.at(-1);
+    if (run?.endBytes === bytes) run.endBytes += batch.length;
+    else this.#runs.push({ from: { bytes, offset: baseOffsetOf(batch, 0) }, endBytes: bytes + batch.length });
     this.#append(batch);
     this.#segment.note(batch, 0, batch.length, this.#state.config["index.interval.bytes"]);
   }

@@ -160,8 +160,7 @@ class SegmentRepair {
   }
 
   async #write(segment: SegmentView, path: string): Promise<{ copy: SegmentCopy; written: ActiveSegment }> {
-    const { files, ports } = this.#state.context;
-    const file = await createOrEmpty(ports.disk, path);
+    const file = await createOrEmpty(this.#state.context.ports.disk, path);
     try {
       const copy = new SegmentCopy(this.#state, segment, file, {
         fetch: (range) => this.#fetch(range),
@@ -171,7 +170,6 @@ class SegmentRepair {
       return { copy, written: await copy.write() };
     } finally {
       await file.close();
-      await files.forget(path);
     }
   }
 

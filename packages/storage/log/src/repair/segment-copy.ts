@@ -1,7 +1,7 @@
 // Writes the repaired copy of one segment to a temporary file: its intact batches, and those of other
 // replicas in place of the corrupt ones. Bytes that no replica can replace are carried over.
 
-import { CorruptionError, type Offset } from "@varve/model";
+import type { Offset } from "@varve/model";
 import { baseOffsetOf, batchSize, lastOffsetOf, leaderEpochOf } from "@varve/record";
 import { DiskError, type DiskFile } from "@varve/runtime";
 import { SegmentWriter } from "../compaction/segment-writer.ts";
@@ -24,12 +24,6 @@ export interface CopyOptions {
   readonly freeBytesMin: number;
 }
 
-/** Consecutive valid batches in the copy. */
-interface Run {
-  readonly from: { readonly bytes: number; readonly offset: number };
-  endBytes: number;
-}
-
 export class SegmentCopy {
   /** Where each range starts that is still corrupt in the copy. */
   readonly holes: Offset[] = [];
@@ -38,10 +32,8 @@ export class SegmentCopy {
   fetchedBytes = 0;
   readonly #state: LogState;
   readonly #segment: SegmentView;
-  readonly #file: DiskFile;
   readonly #options: CopyOptions;
   readonly #writer: SegmentWriter;
-  readonly #runs: Run[] = [];
   /** The next offset to write, and its position in the original. */
   #next: Offset;
   #position = 0;
@@ -50,7 +42,6 @@ export class SegmentCopy {
   constructor(state: LogState, segment: SegmentView, file: DiskFile, options: CopyOptions) {
     this.#state = state;
     this.#segment = segment;
-    this.#file = file;
     this.#options = options;
     this.#writer = new SegmentWriter(state, segment.base, file, options.freeBytesMin);
     this.#next = segment.base;
@@ -63,9 +54,7 @@ export class SegmentCopy {
   async write(): Promise<ActiveSegment> {
     await this.#copyIntact();
     while (this.#next < this.#segment.end && (await this.#replaceCorrupt())) await this.#copyIntact();
-    const written = await this.#writer.finish();
-    await this.#verify();
-    return written;
+    return this.#writer.finish();
   }
 
   async #copyIntact(): Promise<void> {
@@ -156,20 +145,8 @@ export class SegmentCopy {
   }
 
   #keep(batch: Uint8Array): Promise<void> | undefined {
-    const { bytes } = this.#writer;
-    const run = this.#runs.at(-1);
-    if (run?.endBytes === bytes) run.endBytes += batch.length;
-    else this.#runs.push({ from: { bytes, offset: this.#next }, endBytes: bytes + batch.length });
     this.#next = (lastOffsetOf(batch, 0) + 1) as Offset;
     this.#position += batch.length;
     return this.#writer.keep(batch);
-  }
-
-  async #verify(): Promise<void> {
-    const { path } = this.#file;
-    for (const { from, endBytes } of this.#runs) {
-      const done = await scanBatches(this.#state.context, path, from, endBytes, () => "continue");
-      if (done.kind !== "end") throw done.readError ?? new CorruptionError(path, done.bytes, done.problem);
-    }
   }
 }

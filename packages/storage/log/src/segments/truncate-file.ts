@@ -54,16 +54,25 @@ async function replaceWithCopy(state: LogState): Promise<boolean> {
   }
 }
 
-/** Writes the active segment's surviving bytes to a synced file. */
+/** Writes the active segment's surviving bytes to a synced file, and reads them back. */
 async function copyActive({ active, context }: LogState, target: string): Promise<void> {
-  const copy = await createOrEmpty(context.ports.disk, target);
+  const { disk, compression } = context.ports;
+  const copy = await createOrEmpty(disk, target);
   try {
     const buffer = new Uint8Array(Math.min(copyStepBytes, active.bytes));
+    const steps: { readonly position: number; readonly length: number; readonly crc: number }[] = [];
     for (let position = 0; position < active.bytes; position += buffer.length) {
       const part = buffer.subarray(0, active.bytes - position);
-      await copy.write(part.subarray(0, await context.files.read(active.path, part, position)), position);
+      const read = part.subarray(0, await context.files.read(active.path, part, position));
+      steps.push({ position, length: read.length, crc: compression.crc32c(read) });
+      await copy.write(read, position);
     }
     await copy.sync();
+    for (const { position, length, crc } of steps) {
+      const read = buffer.subarray(0, await copy.read(buffer.subarray(0, length), position));
+      if (compression.crc32c(read) !== crc)
+        throw new DiskError("io", target, `the copy differs from the segment after byte ${position}`);
+    }
   } finally {
     await copy.close();
   }

@@ -4,6 +4,7 @@ import { ClusterError, CorruptionError, partitionKey } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
+import { temporarySuffix } from "../../src/io/files.ts";
 import { segmentPath } from "../../src/segments/names.ts";
 import { at, durable, machine, partition } from "../harness.ts";
 import { compact, compacted, fill, offsetsOf, openLog } from "./rig.ts";
@@ -87,6 +88,23 @@ test("a corrupt batch fails the pass and is reported, not compacted away", async
     await expect(compact(log)).rejects.toThrow(CorruptionError);
     expect(log.isCorrupt).toBe(true);
     await log.raiseLogStart(at(16));
+    await compact(log);
+    expect(await offsetsOf(log)).toEqual([21, 22, 23]);
+  });
+});
+
+test("a copy that is corrupted as it is written replaces nothing, and the next pass succeeds", async () => {
+  const world = machine();
+  await world.run(async (ports) => {
+    const { log } = await filled(ports);
+    const copy = segmentPath(directory, 0, "log") + temporarySuffix;
+    world.disk.onEffect = (_, kind, path) => {
+      if (kind === "disk.sync" && path === copy) world.disk.flipBit(copy, 30);
+    };
+    await expect(compact(log)).rejects.toThrow(CorruptionError);
+    expect(log.isCorrupt).toBe(false);
+    expect(await offsetsOf(log)).toHaveLength(24);
+    world.disk.onEffect = undefined;
     await compact(log);
     expect(await offsetsOf(log)).toEqual([21, 22, 23]);
   });
