@@ -1,5 +1,6 @@
 // Scheduling of repairs, and what a leader does while its sources cannot help.
 
+import type { IntactBatchesQuery } from "@varve/api";
 import type { RepairSource } from "@varve/log";
 import type { PartitionImage } from "@varve/metadata";
 import { ClusterError, type Offset, type PartitionId, toTopicId } from "@varve/model";
@@ -21,7 +22,7 @@ const state: PartitionImage = {
 };
 
 /** Broker 1, whose logs stay corrupt. @param readPeer broker 2's response. */
-function leader(readPeer: () => ReturnType<RepairsOptions["readFrom"]>) {
+function leader(readPeer: (query: IntactBatchesQuery) => ReturnType<RepairsOptions["readFrom"]>) {
   const turn = () => new Promise<void>((done) => setImmediate(done));
   const world = createWorld({ seed: 1, turn, compression: {} as never });
   const attempts: { readonly partition: number; readonly atMs: number }[] = [];
@@ -44,7 +45,7 @@ function leader(readPeer: () => ReturnType<RepairsOptions["readFrom"]>) {
         report = listener;
       },
     },
-    readFrom: async (nodeId) => (nodeId === 1 ? nothing : readPeer()),
+    readFrom: async (nodeId, query) => (nodeId === 1 ? nothing : readPeer(query)),
     resign: async (replica) => resigned.push(replica),
     stateOf: () => state,
     highWatermarkOf: () => 10,
@@ -80,4 +81,17 @@ test("a leader whose in-sync peer runs an older release hands over, at most once
   await world.runFor(repairBackoffMsMax - 1_000);
   expect(resigned).toEqual([{ id: idOf(0), leaderEpoch: 3 }]);
   expect(repairs.failureOf(idOf(0))?.problems).toEqual([expect.stringContaining("broker 2 runs an older release")]);
+});
+
+test("a range is not lost while a quarantined copy offers batches that were not installed", async () => {
+  let isOffered = true;
+  const { world, repairs, find } = leader(async ({ isQuarantined }) =>
+    isOffered && isQuarantined ? { ...nothing, copies: [new Uint8Array(61)] } : nothing,
+  );
+  find(0);
+  await world.runFor(100);
+  expect(repairs.isLost(idOf(0), range.from)).toBe(false);
+  isOffered = false;
+  await world.runFor(2_000);
+  expect(repairs.isLost(idOf(0), range.from)).toBe(true);
 });

@@ -40,6 +40,8 @@ export interface FailedRepair {
   readonly problems: readonly string[];
   /** Whether an in-sync replica may have them. */
   readonly mayBeInSyncElsewhere: boolean;
+  /** Whether any source may have them, including an out-of-sync replica or a quarantined copy. */
+  readonly mayBeElsewhere: boolean;
 }
 
 interface Repair {
@@ -117,7 +119,7 @@ export class Repairs {
   /** Whether every replica has responded, and none has the record at `offset` intact. */
   isLost(id: PartitionId, offset: Offset): boolean {
     const failure = this.failureOf(id);
-    if (failure === undefined || failure.problems.length > 0 || failure.mayBeInSyncElsewhere) return false;
+    if (failure === undefined || failure.problems.length > 0 || failure.mayBeElsewhere) return false;
     return failure.ranges.some((range) => holds(range, offset));
   }
 
@@ -173,15 +175,19 @@ export class Repairs {
     const inSync = sources.filter((source) => this.#isInSyncPeer(source, state));
     const isBlockedHere = error !== undefined && inSync.some(({ hasBatches }) => hasBatches);
     // Without an error, batches that were accepted but not installed met a concurrent change.
-    const mayBeInSyncElsewhere = inSync.some(
-      ({ mayHaveMore, hasBatches, problem }) => mayHaveMore || (hasBatches && problem === undefined),
-    );
+    const mayHelp = ({ mayHaveMore, hasBatches, problem }: ReplicaSource) =>
+      mayHaveMore || (hasBatches && problem === undefined);
     if (problems.join() !== repair.failure?.problems.join())
       logger.warn("could not repair a corrupt log; retrying", {
         partition: partitionKey(id),
         reason: problems.join("; ") || "no replica has the range intact",
       });
-    repair.failure = { ranges, problems, mayBeInSyncElsewhere };
+    repair.failure = {
+      ranges,
+      problems,
+      mayBeInSyncElsewhere: inSync.some(mayHelp),
+      mayBeElsewhere: sources.some(mayHelp),
+    };
     if (isBlockedHere || inSync.some(({ isOlderRelease }) => isOlderRelease)) await this.#resign(repair);
   }
 
