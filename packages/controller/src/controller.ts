@@ -174,7 +174,15 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
     image: () => state.committed,
   });
   const balancer: Balancer = new Balancer(
-    { clock, logger, connect, loop, image: () => state.committed, preferredLeaders: () => tasks.preferredLeaders },
+    {
+      clock,
+      logger,
+      connect,
+      loop,
+      image: () => state.committed,
+      preferredLeaders: () => tasks.preferredLeaders,
+      lastVerifiedMs: () => shrinks.lastProgressMs,
+    },
     ports.metrics,
     options.balancing ?? defaults(balanceConfigTable),
   );

@@ -1,9 +1,17 @@
-// Ends reassignments that only drop replicas, once a replica that stays has verified its whole log.
+// Ends reassignments that drop replicas, once an in-sync target has verified its whole log.
 // Until then the leaving replicas remain sources for its repair. A new controller starts over.
 
 import type { ConnectPeer, ControllerApi, Reassignment, VerifiedRange, VerifyLogQuery } from "@varve/api";
-import { awaitsVerification, type BrokerImage, type MetadataImage, type PartitionState } from "@varve/metadata";
-import { failureOf, type NodeId, type Offset, offsetZero, type PartitionId, partitionKey } from "@varve/model";
+import { awaitsVerification, type BrokerImage, type MetadataImage, type TopicImage } from "@varve/metadata";
+import {
+  ClusterError,
+  failureOf,
+  type NodeId,
+  type Offset,
+  offsetZero,
+  type PartitionId,
+  partitionKey,
+} from "@varve/model";
 import { type Clock, type Logger, sleep } from "@varve/runtime";
 import { decideEach } from "./decide/each-partition.ts";
 import type { DecisionLoop } from "./decision-loop.ts";
@@ -40,6 +48,8 @@ interface Progress {
 }
 
 export class ShrinkVerifier {
+  /** The monotonic time at which a verification last advanced. */
+  lastProgressMs = Number.NEGATIVE_INFINITY;
   readonly #options: ShrinkVerifierOptions;
   /** By partition key. */
   readonly #running = new Map<string, Promise<void>>();
@@ -61,8 +71,7 @@ export class ShrinkVerifier {
     this.#topics = undefined;
     if (this.#leadership === undefined) return;
     this.#topics = this.#options.image().topics;
-    for (const { topicId, partitions } of this.#topics.values())
-      for (const [partition, state] of partitions) this.#consider({ topicId, partition }, state);
+    for (const topic of this.#topics.values()) this.#consider(topic, topic.partitions.keys());
   }
 
   /** Call after each commit. */
@@ -71,9 +80,13 @@ export class ShrinkVerifier {
     const { topics } = this.#options.image();
     for (const topic of topics.changesSince(this.#topics)) {
       if (topic.kind !== "changed") continue;
-      const { topicId, partitions } = topic.after;
-      for (const change of partitions.changesSince(topic.before.partitions))
-        if (change.kind !== "removed") this.#consider({ topicId, partition: change.key }, change.after);
+      const { before, after } = topic;
+      // A lower min ISR can end a move's wait without changing its partition.
+      const affected =
+        before.config["min.insync.replicas"] === after.config["min.insync.replicas"]
+          ? [...after.partitions.changesSince(before.partitions)].map(({ key }) => key)
+          : after.partitions.keys();
+      this.#consider(after, affected);
     }
     this.#topics = topics;
   }
@@ -95,8 +108,13 @@ export class ShrinkVerifier {
     };
   }
 
-  #consider(id: PartitionId, state: PartitionState): void {
-    if (!awaitsVerification(state) || this.#running.has(partitionKey(id))) return;
+  #consider(topic: TopicImage, partitions: Iterable<number>): void {
+    for (const partition of partitions)
+      if (awaitedTargets(topic, partition).length > 0) this.#start({ topicId: topic.topicId, partition });
+  }
+
+  #start(id: PartitionId): void {
+    if (this.#running.has(partitionKey(id))) return;
     // A derived signal keeps one listener per partition off the leadership's own.
     const signal = AbortSignal.any([this.#leadership!.signal]);
     const running = this.#run(id, signal).catch((error: unknown) => {
@@ -110,7 +128,7 @@ export class ShrinkVerifier {
     const progresses = new Map<NodeId, Progress>();
     for (let failures = 0; ; ) {
       signal.throwIfAborted();
-      const targets = awaitedTargets(image(), id);
+      const targets = awaitedTargets(image().topics.get(id.topicId), id.partition);
       if (targets.length === 0) return void this.#running.delete(partitionKey(id));
       // Another replica may succeed where one fails, for example because it runs an older release.
       const broker = image().brokers.get(targets[failures % targets.length]!)!;
@@ -122,6 +140,7 @@ export class ShrinkVerifier {
       progresses.set(broker.id, progress);
       try {
         const { nextOffset, logEnd } = await this.#call(broker, { id, fromOffset: progress.nextOffset }, signal);
+        if (nextOffset > progress.nextOffset) this.lastProgressMs = clock.monotonicMs();
         progress.nextOffset = nextOffset;
         delete progress.problem;
         progress.end = Math.min(progress.end, logEnd);
@@ -145,9 +164,12 @@ export class ShrinkVerifier {
   }
 
   #call({ id, clusterAddress }: BrokerImage, query: VerifyLogQuery, signal: AbortSignal): Promise<VerifiedRange> {
-    const { clock, connect, verifyOldBroker } = this.#options;
+    const { clock, connect, verifyOldBroker, image } = this.#options;
     const call = async (): Promise<VerifiedRange> => {
       signal.throwIfAborted();
+      // Otherwise each call that is queued for a hung broker would wait out its own timeout.
+      if (!awaitedTargets(image().topics.get(query.id.topicId), query.id.partition).includes(id))
+        throw new ClusterError("BROKER_NOT_AVAILABLE", `broker ${id} is no longer an in-sync target of the move`);
       const connection = connect!(clusterAddress, id);
       const timer = clock.setTimer(callTimeoutMs, () => void connection.close());
       try {
@@ -168,8 +190,8 @@ export class ShrinkVerifier {
   async #finish(id: PartitionId, verified: BrokerImage, signal: AbortSignal): Promise<void> {
     await this.#options.loop.submit((image) => {
       // The move may have been replaced, or the broker restarted, while this was queued.
-      const isCurrent =
-        awaitedTargets(image, id).includes(verified.id) && image.brokers.get(verified.id)?.epoch === verified.epoch;
+      const targets = awaitedTargets(image.topics.get(id.topicId), id.partition);
+      const isCurrent = targets.includes(verified.id) && image.brokers.get(verified.id)?.epoch === verified.epoch;
       return decideEach(
         image,
         isCurrent ? [{ id }] : [],
@@ -180,8 +202,15 @@ export class ShrinkVerifier {
   }
 }
 
-/** The replicas whose verification would end the partition's move; empty if there is no such move. */
-function awaitedTargets({ topics }: MetadataImage, { topicId, partition }: PartitionId): readonly NodeId[] {
-  const state = topics.get(topicId)?.partitions.get(partition);
-  return state !== undefined && awaitsVerification(state) ? state.targetReplicas : [];
+/**
+ * The replicas whose verification would end the partition's move; empty if there is no such move.
+ * New replicas come first, since they have just written their logs and serve no clients yet.
+ */
+function awaitedTargets(topic: TopicImage | undefined, partition: number): readonly NodeId[] {
+  const state = topic?.partitions.get(partition);
+  if (state === undefined || !awaitsVerification(topic!.config["min.insync.replicas"], state)) return [];
+  const { targetReplicas, addingReplicas = [], inSyncReplicas } = state;
+  return [...new Set([...addingReplicas, ...targetReplicas])].filter(
+    (node) => targetReplicas.includes(node) && inSyncReplicas.includes(node),
+  );
 }

@@ -132,7 +132,7 @@ test("a request about too many partitions fails as a whole", () => {
   ]);
 });
 
-test("the last target replica to join completes a reassignment and replaces a departing leader", () => {
+test("the last target replica to join leaves a reassignment waiting for its verification", () => {
   const moving = withPartition(cluster, 0, {
     replicas: [1, 2, 3],
     targetReplicas: [2, 3],
@@ -142,6 +142,6 @@ test("the last target replica to join completes a reassignment and replaces a de
   const { records, response } = alterInSync(moving, 1, 1, [change({ leaderEpoch: 2, partitionEpoch: 2 })]);
   expect([values(response), partitionStates(replayAll(moving, records))[0]]).toEqual([
     [{ partitionEpoch: 3 }],
-    { replicas: [2, 3], leader: 2, leaderEpoch: 3, isr: [2, 3] },
+    { replicas: [1, 2, 3], leader: 1, leaderEpoch: 2, isr: [1, 2, 3], target: [2, 3] },
   ]);
 });

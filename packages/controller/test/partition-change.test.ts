@@ -197,21 +197,26 @@ const moving = (replicas: readonly number[], targetReplicas: readonly number[], 
   change: { assignment: { replicas, targetReplicas, addingReplicas } },
 });
 
-test("a reassignment adds the new replicas, and drops the old ones once all new ones are in the ISR", () => {
+test("a reassignment adds the new replicas, and drops the old ones once all new ones are in the ISR, and verified", () => {
   const begun = after(parsed("1* 2+ 3+ @7"), moving([1, 2, 3, 4, 5], [4, 5], [4, 5]))!;
   expect(line(begun)).toBe("1* 2+ 3+ 4 5 @7 > 4 5");
   const half = after(begun, { change: { inSyncReplicas: [1, 2, 3, 4] } })!;
   expect(line(half)).toBe("1* 2+ 3+ 4+ 5 @7 > 4 5");
-  const done = after(half, { change: { inSyncReplicas: [1, 3, 4, 5] } })!;
+  expect(after(half, { change: { isVerified: true } })).toBeUndefined();
+  const copied = after(half, { change: { inSyncReplicas: [1, 3, 4, 5] } })!;
+  expect(line(copied)).toBe("1* 2 3+ 4+ 5+ @7 > 4 5");
+  const done = after(copied, { change: { isVerified: true } })!;
   expect(line(done)).toBe("4* 5+ @8");
   expect(done).not.toHaveProperty("addingReplicas");
 });
 
 test("a move ends while a replica that stays is down, unless min ISR needs the one that leaves", () => {
-  const copied = { change: { inSyncReplicas: [1, 2, 4] }, down: [3] };
+  const copied = { change: { inSyncReplicas: [1, 2, 4], isVerified: true as const }, down: [3] };
   expect(line(after(after(parsed("1* 2+ 3 @7"), moving([1, 2, 3, 4], [4, 2, 3], [4]))!, copied)!)).toBe("4* 2+ 3 @8");
   const alone = after(parsed("1* 2 3 @7"), moving([1, 2, 3, 4], [4, 2, 3], [4]))!;
-  expect(line(after(alone, { change: { inSyncReplicas: [1, 4] }, down: [2, 3] })!)).toBe("1* 2 3 4+ @7 > 4 2 3");
+  expect(line(after(alone, { change: { inSyncReplicas: [1, 4], isVerified: true }, down: [2, 3] })!)).toBe(
+    "1* 2 3 4+ @7 > 4 2 3",
+  );
 });
 
 test("a move that only drops replicas ends once it is verified, and all that stay are in sync", () => {

@@ -11,6 +11,7 @@ const {
   DescribeQuorum,
   ElectLeaders,
   ListPartitionReassignments,
+  Metadata,
 } = schemas;
 const patience = { timeout: 60_000 };
 
@@ -80,6 +81,20 @@ test("a reassignment to a fenced broker is listed until it is cancelled", async 
   expect(
     (await call(ListPartitionReassignments, 0, { topics: [{ name: "t", partitionIndexes: [0] }] })).topics,
   ).toEqual([]);
+});
+
+test("a cancelled reassignment drops its complete copy, and is then no longer listed", async () => {
+  await using admin = await startAdminCluster();
+  const { call, brokerId, otherId, controllerId } = admin;
+  const listed = async () => (await call(ListPartitionReassignments, 0, {})).topics[0]?.partitions[0];
+  await admin.create(topic("t", [[brokerId]]));
+  admin.cluster.kill(otherId);
+  expect(await reassign(admin, [controllerId, otherId])).toBe("NONE");
+  const inSync = async () => (await call(Metadata, 12, { topics: [{ name: "t" }] })).topics[0]!.partitions[0]!.isrNodes;
+  await expect.poll(inSync, patience).toContain(controllerId);
+  expect(await reassign(admin, null)).toBe("NONE");
+  await expect.poll(listed, patience).toBeUndefined();
+  await expect.poll(inSync, patience).toEqual([brokerId]);
 });
 
 test("without a quorum, requests end with their timeout", async () => {

@@ -1,4 +1,4 @@
-// A move lowers the replication factor while a replica that stays is corrupt without knowing it.
+// A move, or its cancellation, drops a replica while a replica that stays is corrupt without knowing it.
 
 import { noFaults } from "@varve/sim";
 import { expect, test } from "vitest";
@@ -11,6 +11,8 @@ const values = numbered("x".repeat(1_000), 20);
 interface Stage extends SmallCluster {
   /** Corrupts the same batch on each of the brokers, and empties their caches. */
   corrupt(...ids: readonly number[]): Promise<void>;
+  /** Corrupts that batch on a stopped broker. */
+  flipBit(id: number): void;
   moveTo(...replicas: readonly number[]): Promise<unknown>;
   replicas(): readonly number[];
 }
@@ -29,17 +31,21 @@ function withTwoReplicas(scenario: (stage: Stage) => Promise<void>): Promise<voi
     await moveTo(1, 2);
     await cluster.awaitHealthy();
     for (const value of values) await world.run(varve.send("t", { value }), 60_000);
+    const flipBit = (id: number) => {
+      const { disk } = servers[id - 1]!.node;
+      const names = disk.directory(`${topicId}-0`).names();
+      disk.flipBit(`${topicId}-0/${names.find((name) => name.endsWith(".log"))}`, 3 * 1_075 + 500);
+    };
     const corrupt = async (...ids: readonly number[]) => {
       for (const id of ids) {
         const server = servers[id - 1]!;
         await stop(cluster, server);
-        const names = server.node.disk.directory(`${topicId}-0`).names();
-        server.node.disk.flipBit(`${topicId}-0/${names.find((name) => name.endsWith(".log"))}`, 3 * 1_075 + 500);
+        flipBit(id);
         await start(cluster, server);
         await cluster.awaitHealthy();
       }
     };
-    await scenario({ ...cluster, corrupt, moveTo, replicas });
+    await scenario({ ...cluster, corrupt, flipBit, moveTo, replicas });
     expect(cluster.serverErrors).toEqual([]);
   });
 }
@@ -86,4 +92,67 @@ test("a batch that is corrupt on every replica does not hold the move up", () =>
     await stage.moveTo(1);
     await stage.world.runFor(3_000);
     expect(stage.replicas()).toEqual([1]);
+  }));
+
+/** Leaves "t" on broker 1, with a complete copy on broker 2 from a move that waits for broker 3. */
+async function stallMove(stage: Stage, original: "intact" | "corrupt"): Promise<void> {
+  const { world, servers, observer } = stage;
+  await stage.moveTo(1);
+  await world.runUntil(() => stage.replicas().length === 1, 10_000);
+  const move = { topic: "t", partition: 0, replicas: [1, 2, 3] };
+  await stop(stage, servers[2]!);
+  await world.run(stage.varve.admin.reassignPartitions([move]), 60_000);
+  const isInSync = (id: number) => observer.topic("t")!.partitions.get(0)!.inSyncReplicas.includes(id);
+  await world.runUntil(() => isInSync(2), 20_000);
+  if (original === "intact") return;
+  await stop(stage, servers[0]!);
+  stage.flipBit(1);
+  await start(stage, servers[0]!);
+  await world.runFor(10_000);
+  await world.runUntil(() => isInSync(1) && isInSync(2), 20_000);
+}
+
+test.each([
+  ["cancelled", []],
+  ["replaced by the original replicas", [1]],
+])("a move that is %s keeps its copy until the original is repaired", (_, target) =>
+  withTwoReplicas(async (stage) => {
+    await stallMove(stage, "corrupt");
+    await stage.moveTo(...target);
+    await stage.world.runUntil(() => stage.replicas().length === 1, 10_000);
+    await stage.world.runFor(2_000);
+    expect(stage.replicas()).toEqual([1]);
+    expect(await readAll(stage, "t")).toEqual(values);
+  }),
+);
+
+test("a move that is replaced keeps its copy until the new replica has its own", () =>
+  withTwoReplicas(async (stage) => {
+    await stallMove(stage, "corrupt");
+    await stage.moveTo(3);
+    await stage.world.runFor(2_000);
+    await start(stage, stage.servers[2]!);
+    await stage.world.runUntil(() => stage.replicas().length === 1, 70_000);
+    expect(stage.replicas()).toEqual([3]);
+    expect(await readAll(stage, "t")).toEqual(values);
+  }));
+
+test("a cancellation ends by its response if the original is intact", () =>
+  withTwoReplicas(async (stage) => {
+    await stallMove(stage, "intact");
+    await stage.moveTo();
+    expect(stage.replicas()).toEqual([1]);
+  }));
+
+test("a broker that returns with its former log does not replace an intact replica unverified", () =>
+  withTwoReplicas(async (stage) => {
+    await stop(stage, stage.servers[1]!);
+    await stage.moveTo(1);
+    stage.flipBit(2);
+    await stage.moveTo(2);
+    await start(stage, stage.servers[1]!);
+    await stage.world.runUntil(() => stage.replicas().length === 1, 70_000);
+    await stage.world.runFor(2_000);
+    expect(stage.replicas()).toEqual([2]);
+    expect(await readAll(stage, "t")).toEqual(values);
   }));

@@ -195,8 +195,9 @@ export interface NodeApi {
   /** Served by a replica in any role, committed or not. An older release rejects the call. */
   readIntactBatches(query: IntactBatchesQuery, signal: AbortSignal): Promise<IntactCopies>;
   /**
-   * Checks the next few MiB of a replica on its disk. Rejects with KAFKA_STORAGE_ERROR at a corrupt
-   * range that another replica may have, and starts its repair. An older release rejects the call.
+   * Checks the next few MiB of a replica on its disk, and makes them durable. Rejects with
+   * KAFKA_STORAGE_ERROR at a corrupt range that another replica may have, and starts its repair. An
+   * older release rejects the call.
    */
   verifyLog(query: VerifyLogQuery, signal: AbortSignal): Promise<VerifiedRange>;
   /** The cluster addresses that the metadata has for a node. An older release rejects the call. */

@@ -64,6 +64,8 @@ export const featureLevels = {
   registrySettings: 6,
   /** The size limit that a gateway gives its topic, which waits for queues. */
   defaultSizeLimits: 6,
+  /** A cancelled or replaced move keeps its complete copies, as added replicas that are no targets. */
+  abandonedReplicas: 6,
 } as const;
 
 /** Both bounds are inclusive. */

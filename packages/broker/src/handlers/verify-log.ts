@@ -30,5 +30,7 @@ export async function verifyLog(
     if (repairs?.isLost(id, read.from) !== true) throw new ClusterError("KAFKA_STORAGE_ERROR", read.error.message);
     nextOffset = read.resumeAt;
   }
+  // With durability=replicated, a new replica may be only in the page cache while the old ones are on disk.
+  if (log.durableEnd < nextOffset) await log.sync();
   return { nextOffset, logEnd: log.logEnd };
 }

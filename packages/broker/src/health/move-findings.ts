@@ -23,12 +23,12 @@ export async function moveFindings(context: BrokerContext, signal: AbortSignal):
   const slicer = new TimeSlicer(clock);
   const copies: Copy[] = [];
   const unverified = new PartitionList();
-  for (const { topicId, name: topicName, partitions } of topics.values()) {
+  for (const { topicId, name: topicName, config, partitions } of topics.values()) {
     for (const [partition, state] of partitions) {
-      const { leader: from, addingReplicas = [], inSyncReplicas } = state;
-      if (awaitsVerification(state)) unverified.add(topicName, partition);
+      const { leader: from, addingReplicas = [], targetReplicas, inSyncReplicas } = state;
+      if (awaitsVerification(config["min.insync.replicas"], state)) unverified.add(topicName, partition);
       for (const to of addingReplicas)
-        if (from !== undefined && !inSyncReplicas.includes(to))
+        if (from !== undefined && targetReplicas.includes(to) && !inSyncReplicas.includes(to))
           copies.push({ id: { topicId, partition }, topicName, from, to });
     }
     if (slicer.shouldYield) await slicer.yieldNow();

@@ -64,6 +64,11 @@ async function moveOne(invocation: Invocation<Flags>, topic: string, partition: 
     output.print(
       `${topic}-${partition} is on ${replicas.join(", ")}, in sync on ${inSyncReplicas.join(", ") || "none"}, led by ${leader ?? "none"}`,
     );
+  const { targetReplicas } = found.described;
+  if (flags.cancel && targetReplicas.length > 0) {
+    const leaving = replicas.filter((id) => !targetReplicas.includes(id)).join(", ");
+    say(`varve: the move is cancelled; its copies on ${leaving} stay until an original replica has verified its log`);
+  }
   if (found.isDone(found.described)) return exitCodes.ok.code;
   say(`varve: the reassignment is still running; \`varve partition ls ${topic}\` shows its progress`);
   return exitCodes.conditionNotMet.code;

@@ -177,11 +177,28 @@ export function effectiveMinInSync(
   return Math.min(minInSyncReplicas, state.replicas.length - (state.addingReplicas?.length ?? 0));
 }
 
-/** Whether a reassignment only drops replicas, and waits for nothing but the verification of one that stays. */
-export function awaitsVerification(state: PartitionState): boolean {
+type MoveState = Pick<PartitionState, "replicas" | "targetReplicas" | "addingReplicas" | "inSyncReplicas">;
+
+/** Whether a reassignment has enough of its targets in the ISR to end. */
+export function isMoveInSync(minInSyncReplicas: number, state: MoveState): boolean {
   const { replicas, targetReplicas, addingReplicas = [], inSyncReplicas } = state;
-  if (targetReplicas.length === 0 || targetReplicas.length === replicas.length) return false;
-  return addingReplicas.length === 0 && targetReplicas.every((node) => inSyncReplicas.includes(node));
+  if (targetReplicas.length === 0) return false;
+  const added = addingReplicas.filter((node) => targetReplicas.includes(node));
+  if (!added.every((node) => inSyncReplicas.includes(node))) return false;
+  const remaining = targetReplicas.filter((node) => inSyncReplicas.includes(node)).length;
+  if (targetReplicas.length < replicas.length - addingReplicas.length) return remaining === targetReplicas.length;
+  // A cancellation returns to the original replicas, whatever their health, but one must be readable.
+  if (added.length === 0 && addingReplicas.length > 0) return remaining > 0;
+  // A replica that stays may be down, unless writes then depend on one that leaves.
+  return remaining >= Math.min(minInSyncReplicas, targetReplicas.length, inSyncReplicas.length);
+}
+
+/**
+ * Whether a reassignment drops replicas, and waits for nothing but the verification of a target. An
+ * ISR seat is no proof of an intact log: even a new replica may have kept an old one.
+ */
+export function awaitsVerification(minInSyncReplicas: number, state: MoveState): boolean {
+  return state.targetReplicas.length < state.replicas.length && isMoveInSync(minInSyncReplicas, state);
 }
 
 /**

@@ -13,6 +13,7 @@ export {
   defaultTopicConfig,
   effectiveMinInSync,
   emptyImage,
+  isMoveInSync,
   topicByName,
   topicConfigOf,
   unifiedName,

@@ -114,9 +114,11 @@ export function replicaSetsProblem(state: PartitionState): string | undefined {
     subsetProblem("in_sync_replicas", inSyncReplicas, "replicas", replicas) ??
     subsetProblem("eligible_replicas", eligibleReplicas, "replicas", replicas) ??
     subsetProblem("target_replicas", targetReplicas, "replicas", replicas) ??
-    subsetProblem("adding_replicas", addingReplicas, "target_replicas", targetReplicas) ??
+    subsetProblem("adding_replicas", addingReplicas, "replicas", replicas) ??
     subsetProblem("lost_replicas", lostReplicas, "replicas", replicas);
   if (problem !== undefined) return problem;
+  if (addingReplicas.length > 0 && targetReplicas.length === 0)
+    return `adding_replicas ${addingReplicas[0]} is not among target_replicas, which are empty`;
   for (const node of eligibleReplicas) if (inSyncReplicas.includes(node)) return `eligible_replicas ${node} is in sync`;
   for (const node of lostReplicas) if (inSyncReplicas.includes(node)) return `lost_replicas ${node} is in sync`;
   return leader === undefined ? undefined : subsetProblem("leader_id", [leader], "in_sync_replicas", inSyncReplicas);

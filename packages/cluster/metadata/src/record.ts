@@ -105,11 +105,14 @@ export interface PartitionState {
    */
   readonly eligibleReplicas: readonly NodeId[];
   /**
-   * Replaces `replicas` once all of these are in the ISR. Empty unless a reassignment is in
+   * Replaces `replicas` once these are in sync and verified. Empty unless a reassignment is in
    * progress.
    */
   readonly targetReplicas: readonly NodeId[];
-  /** Replicas added by the current reassignment; cancelling it removes them. Omitted when empty. */
+  /**
+   * Replicas added by the current reassignment; cancelling it removes them. Omitted when empty. From
+   * feature level 6, those that are no targets are complete copies of a cancelled or replaced move.
+   */
   readonly addingReplicas?: readonly NodeId[];
   /** Limits the copying to `addingReplicas`. Omitted without a limit, or without such replicas. */
   readonly throttleBytesPerSecond?: number;

@@ -3,6 +3,7 @@
 
 import type { BalanceChange } from "@varve/api";
 import {
+  awaitsVerification,
   type BalancePlan,
   type MetadataImage,
   type MetadataRecord,
@@ -109,8 +110,10 @@ export function advancePlan(image: MetadataImage, stored: BalancePlan, candidate
   };
   for (const move of plan.running) {
     if (move.added.length > 0) occupy(move);
-    // A move that has been copied runs on only while min ISR needs a replica that is to leave.
-    const isCopied = move.added.every((id) => stateOf(image, move)!.inSyncReplicas.includes(id));
+    const state = stateOf(image, move)!;
+    if (awaitsVerification(image.topics.get(move.id.topicId)!.config["min.insync.replicas"], state)) continue;
+    // Otherwise a move that has been copied runs on only while min ISR needs a replica that is to leave.
+    const isCopied = move.added.every((id) => state.inSyncReplicas.includes(id));
     const obstacle =
       obstacleOf(image, move, isCopied ? move.replicas : move.added) ?? diskObstacle(move, 1, spareBytes);
     if (obstacle !== undefined) obstacles.add(obstacle);

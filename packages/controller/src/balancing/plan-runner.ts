@@ -33,6 +33,8 @@ export interface RunnerContext extends SurveyPorts {
   readonly image: () => MetadataImage;
   /** Undefined unless this controller is active. */
   readonly preferredLeaders: () => Pick<PreferredLeaders, "electForPlan"> | undefined;
+  /** See `ShrinkVerifier.lastProgressMs`. A move copies nothing while a large log is verified. */
+  readonly lastVerifiedMs: () => number;
 }
 
 export class PlanRunner {
@@ -71,7 +73,8 @@ export class PlanRunner {
   }
 
   get stalledMs(): number {
-    return Math.round(this.#context.clock.monotonicMs() - this.#lastProgressMs);
+    const { clock, lastVerifiedMs } = this.#context;
+    return Math.round(clock.monotonicMs() - Math.max(this.#lastProgressMs, lastVerifiedMs()));
   }
 
   /** As of the last survey, and at most the move's planned size. */

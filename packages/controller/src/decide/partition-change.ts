@@ -2,7 +2,13 @@
 // change goes through here. Source: KIP-966; Kafka's PartitionChangeBuilder.
 
 import type { ElectionKind } from "@varve/api";
-import { effectiveMinInSync, type MetadataImage, type PartitionState, type TopicImage } from "@varve/metadata";
+import {
+  effectiveMinInSync,
+  isMoveInSync,
+  type MetadataImage,
+  type PartitionState,
+  type TopicImage,
+} from "@varve/metadata";
 import type { NodeId } from "@varve/model";
 
 /** A draining broker follows, but leads only as a last resort. "down" is fenced or unregistered. */
@@ -47,7 +53,7 @@ export interface PartitionChange {
    * reported.
    */
   readonly isNewEpoch?: true;
-  /** A target replica has verified its log, so a reassignment that only drops replicas may end. */
+  /** A target replica has verified its log, so a reassignment that drops replicas may end. */
   readonly isVerified?: true;
 }
 
@@ -73,7 +79,8 @@ export function rulesFor(image: MetadataImage, { config }: Pick<TopicImage, "con
  * - Fenced brokers leave the ISR. If that empties it, the first live ELR member joins.
  * - The leader stays unless it is draining or out of the ISR; then the first live member leads.
  * - Nothing commits below min ISR, so former ISR and ELR members stay eligible meanwhile.
- * - A reassignment completes as `isMoveComplete` says.
+ * - A reassignment completes once its targets are in sync. If it drops a replica, which may hold the
+ *   only intact copy of a batch, it also needs `isVerified`.
  * - The leader epoch is bumped when the leader changes, restarts or is lost.
  */
 export function changedPartition(
@@ -85,7 +92,9 @@ export function changedPartition(
   const { lossy, isLogLost = false } = change;
   const lost = [...(before.lostReplicas ?? []), ...(lossy !== undefined && isLogLost ? [lossy] : [])];
   let inSync = inSyncAfter(before, change, replicas, lost, rules);
-  if (isMoveComplete({ replicas, targetReplicas, addingReplicas, inSyncReplicas: inSync }, change, rules)) {
+  const move = { replicas, targetReplicas, addingReplicas, inSyncReplicas: inSync };
+  const isDropping = targetReplicas.length < replicas.length;
+  if (isMoveInSync(rules.minInSyncReplicas, move) && (!isDropping || change.isVerified)) {
     const remaining = targetReplicas.filter((node) => inSync.includes(node));
     [replicas, targetReplicas, addingReplicas, inSync] = [targetReplicas, [], [], remaining];
   }
@@ -121,24 +130,6 @@ export function changedPartition(
     leaderEpoch: before.leaderEpoch + (isNewLeadership ? 1 : 0),
     partitionEpoch: before.partitionEpoch + 1,
   };
-}
-
-/**
- * New replicas verify each batch as they copy it. A move without any needs `isVerified` instead,
- * since a replica that it drops may hold the only intact copy of a batch.
- */
-function isMoveComplete(
-  state: Required<Pick<PartitionState, "replicas" | "targetReplicas" | "addingReplicas" | "inSyncReplicas">>,
-  { isVerified }: PartitionChange,
-  { minInSyncReplicas }: PartitionRules,
-): boolean {
-  const { replicas, targetReplicas, addingReplicas, inSyncReplicas } = state;
-  if (targetReplicas.length === 0 || !addingReplicas.every((node) => inSyncReplicas.includes(node))) return false;
-  const remaining = targetReplicas.filter((node) => inSyncReplicas.includes(node)).length;
-  if (targetReplicas.length < replicas.length - addingReplicas.length)
-    return remaining === targetReplicas.length && (addingReplicas.length > 0 || isVerified === true);
-  // A replica that stays may be down, unless writes then depend on one that leaves.
-  return remaining >= Math.min(minInSyncReplicas, targetReplicas.length, inSyncReplicas.length);
 }
 
 /**

@@ -10,9 +10,10 @@ import { decideEach, type FoundPartition } from "./each-partition.ts";
 import type { PartitionChange } from "./partition-change.ts";
 
 /**
- * Replaces any reassignment in progress. Per-partition errors: INVALID_REPLICA_ASSIGNMENT, also if
- * every complete replica would be dropped; NO_REASSIGNMENT_IN_PROGRESS; POLICY_VIOLATION if the
- * move would exceed the replica limit; INVALID_REQUEST or UNSUPPORTED_VERSION for its throttle.
+ * Replaces any reassignment in progress, but keeps its complete copies until the new one ends.
+ * Per-partition errors: INVALID_REPLICA_ASSIGNMENT, also if every complete replica would be dropped;
+ * NO_REASSIGNMENT_IN_PROGRESS; POLICY_VIOLATION if the move would exceed the replica limit;
+ * INVALID_REQUEST or UNSUPPORTED_VERSION for its throttle.
  * @throws {ClusterError} INVALID_REQUEST for too many partitions.
  */
 export function reassignPartitions(
@@ -69,15 +70,21 @@ function assignmentFor(
   const adding = target.filter((node) => !original.includes(node));
   const isCancelled =
     target.length === 0 || (target.length === original.length && target.every((node, at) => node === original[at]));
-  const next = {
-    replicas: [...original, ...adding],
-    targetReplicas: isCancelled ? [] : target,
-    addingReplicas: adding,
-  };
   const complete = [...inSyncReplicas, ...eligibleReplicas];
-  if (complete.length > 0 && !complete.some((node) => next.replicas.includes(node))) {
+  if (complete.length > 0 && !complete.some((node) => original.includes(node) || adding.includes(node))) {
     const what = `${name}: only ${complete.join(", ")} hold all committed records and would be removed; wait for other replicas to join the ISR`;
     throw new ClusterError("INVALID_REPLICA_ASSIGNMENT", what);
   }
-  return next;
+  // A complete copy may be the last intact one. It still counts as added, so that it raises neither
+  // min ISR nor the replicas to which a later cancellation returns.
+  const isKept = (node: NodeId) => complete.includes(node) || !targetReplicas.includes(node);
+  const abandoned =
+    image.featureLevel < featureLevels.abandonedReplicas
+      ? []
+      : addingReplicas.filter((node) => !target.includes(node) && isKept(node));
+  return {
+    replicas: [...original, ...adding, ...abandoned],
+    targetReplicas: !isCancelled ? target : abandoned.length > 0 ? original : [],
+    addingReplicas: [...adding, ...abandoned],
+  };
 }

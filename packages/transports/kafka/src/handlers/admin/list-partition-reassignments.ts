@@ -35,7 +35,9 @@ export const listPartitionReassignments: Handler<typeof ListPartitionReassignmen
         partitions: partitions.flatMap(({ partitionIndex }) => {
           const state = topic?.partitions.get(partitionIndex);
           if (state === undefined || !isReassigning(state)) return [];
-          const { replicas, targetReplicas, addingReplicas } = state;
+          const { replicas, targetReplicas } = state;
+          // The copies of a cancelled move are listed only as being removed.
+          const addingReplicas = state.addingReplicas?.filter((id) => targetReplicas.includes(id));
           const removingReplicas = replicas.filter((id) => !targetReplicas.includes(id));
           // Kafka lists the target first, and tools read its order from here.
           return [
