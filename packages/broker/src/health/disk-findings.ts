@@ -18,7 +18,7 @@ export function* diskFindings(context: Pick<BrokerContext, "logs" | "nodeId" | "
     kind: "disk-full",
     severity: "problem",
     what: `the disk of broker ${nodeId} is below disk.free.bytes: producers are rejected there; ${stateEffect}`,
-    next: [logs.writeRejection.message, ...segmentAdvice(context)].join("; "),
+    next: [logs.writeRejection.message, ...segmentAdvice(context), ...tieredAdvice(context)].join("; "),
     resources: [],
   };
 }
@@ -29,7 +29,7 @@ function segmentAdvice({ partitions }: Pick<BrokerContext, "partitions">): reado
     .filter(
       ({ topicName, config }) => !internalTopicNames.includes(topicName) && config["cleanup.policy"].includes("delete"),
     )
-    .filter(({ log }) => log.oldestSegment.bytes > 0)
+    .filter(({ config, log }) => !config["remote.storage.enable"] && log.oldestSegment.bytes > 0)
     .sort((one, other) => other.log.byteLength - one.log.byteLength)
     .slice(0, namedLogsMax);
   if (largest.length === 0) return [];
@@ -37,4 +37,12 @@ function segmentAdvice({ partitions }: Pick<BrokerContext, "partitions">): reado
     return `below offset ${oldestSegment.end} of ${topicName}-${id.partition} frees ${oldestSegment.bytes} bytes`;
   });
   return [`only whole segments are freed: deleting the records ${offsets.join(", ")}`];
+}
+
+/** DeleteRecords and retention also delete a tiered partition's remote history, which uses no disk. */
+function tieredAdvice({ partitions }: Pick<BrokerContext, "partitions">): readonly string[] {
+  if (![...partitions.all()].some(({ config }) => config["remote.storage.enable"])) return [];
+  return [
+    "on a tiered topic, do not delete records or shorten retention.*, which also deletes its remote history: make sure that the object store accepts uploads, and lower local.retention.* and segment.ms",
+  ];
 }
