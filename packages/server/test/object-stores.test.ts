@@ -133,6 +133,14 @@ describe("settings", () => {
     expect(objectStoreProblems(configOf(settings))).toEqual([expect.not.stringContaining("hunter2")]);
   });
 
+  test.each([
+    { url: "s3://b/v", fault: "a bucket of 2 to 254" },
+    { url: "s3://Bucket/v", fault: "a bucket of 2 to 254 lowercase" },
+    { url: "s3://bucket/a b", fault: "a prefix of letters" },
+  ])("the error for $url names its fault", ({ url, fault }) => {
+    expect(objectStoreProblems(configOf({ "remote.storage.url": url }))).toEqual([expect.stringContaining(fault)]);
+  });
+
   test("the bucket is in the host name at Amazon, and in the path elsewhere", () => {
     const urlOf = (settings: Partial<ServerConfig>, bucket = "b") => bucketUrlOf(configOf(settings), bucket, "r").href;
     expect(urlOf({})).toBe("https://b.s3.r.amazonaws.com/");

@@ -9,7 +9,8 @@ export type StoreLocation =
   /** `prefix` is empty or ends with a slash. */
   | { readonly kind: "s3"; readonly bucket: string; readonly prefix: string };
 
-const s3Url = /^s3:\/\/([a-z0-9][a-z0-9._-]{1,253})(?:\/(.*?)\/?)?$/;
+const s3Url = /^s3:\/\/([^/]*)(?:\/(.*?)\/?)?$/;
+const bucketName = /^[a-z0-9][a-z0-9._-]{1,253}$/;
 const s3OnlyKeys = [
   "remote.storage.encryption",
   "remote.storage.class",
@@ -23,18 +24,15 @@ export function parseStoreUrl(text: string): StoreLocation | undefined {
     const url = plainUrl(text);
     return url && { kind: "directory", url };
   }
-  const [, bucket, prefix = ""] = s3Url.exec(text) ?? [];
-  if (bucket === undefined || (prefix !== "" && !isObjectKey(prefix))) return undefined;
+  const [, bucket = "", prefix = ""] = s3Url.exec(text) ?? [];
+  if (!bucketName.test(bucket) || (prefix !== "" && !isObjectKey(prefix))) return undefined;
   return { kind: "s3", bucket, prefix: prefix && `${prefix}/` };
 }
 
 export function objectStoreProblems(config: ServerConfig): string[] {
   const problems: string[] = [];
-  if (config["remote.storage.url"] !== "" && parseStoreUrl(config["remote.storage.url"]) === undefined) {
-    problems.push(
-      "remote.storage.url must be file:///directory, or s3://bucket/prefix with a prefix of letters, digits, _, -, . and /",
-    );
-  }
+  if (config["remote.storage.url"] !== "" && parseStoreUrl(config["remote.storage.url"]) === undefined)
+    problems.push(invalidUrlProblem(config["remote.storage.url"]));
   for (const key of [
     "remote.storage.endpoint",
     "remote.storage.instance.metadata.url",
@@ -48,6 +46,13 @@ export function objectStoreProblems(config: ServerConfig): string[] {
   if (config["remote.storage.credentials.file"] !== "" && config["remote.storage.instance.metadata.url"] !== "")
     problems.push("set only one of remote.storage.credentials.file and remote.storage.instance.metadata.url");
   return [...problems, ...uploadProblems(config)];
+}
+
+function invalidUrlProblem(text: string): string {
+  const [, bucket] = s3Url.exec(text) ?? [];
+  if (bucket !== undefined && !bucketName.test(bucket))
+    return "remote.storage.url must name a bucket of 2 to 254 lowercase letters, digits, _, - and ., starting with a letter or digit";
+  return "remote.storage.url must be file:///directory, or s3://bucket/prefix with a prefix of letters, digits, _, -, . and /";
 }
 
 function uploadProblems(config: ServerConfig): string[] {
