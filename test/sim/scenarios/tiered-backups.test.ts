@@ -80,6 +80,9 @@ test("a partition keeps its records if the bucket has expired past them, and the
     await world.run(varve.admin.deleteRecords("t", [{ partition: 0, before: 14 }]));
     await world.runFor(3_000);
     const restored = await restoreAll(tiered, copies);
+    await world.runUntil(() => [...world.objectStore.objects.keys()].some((key) => key.includes("/kept0-")), 60_000);
+    await world.runFor(3_000);
+    expect(await restored.findings()).toEqual(["remote-segments-unknown"]);
     for (const value of later) await sendAll(restored, "t", [value]);
     await world.runFor(40_000);
     expect(await readAll(restored, "t")).toEqual([written[6], ...later]);

@@ -103,8 +103,12 @@ export class BucketUpkeep {
   }
 
   async #copy(topic: TopicImage): Promise<void> {
-    const manifest = await copyManifest(this.#tier, topicFactsOf(topic));
+    const tier = this.#tier;
+    const isFirst = this.#copied === undefined;
+    const manifest = await copyManifest(tier, topicFactsOf(topic));
     this.#copied = { manifest, topic, atMs: this.#context.clock.monotonicMs() };
+    // The gate may just have kept a history, and the first listing is seconds away.
+    if (isFirst) this.keptTopics = await tier.archive.keptTopics(tier.log.id, tier.signal);
   }
 
   async #collect(): Promise<void> {

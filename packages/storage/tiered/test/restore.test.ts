@@ -99,6 +99,19 @@ test("a partition that has lost its manifest is not restored as empty", async ()
   await expect(restore(world, { id: { ...copyId, partition: 1 } })).rejects.toThrow("has no manifest, although");
 });
 
+test("a kept topic holds one partition, so it gains nothing after its restore", async () => {
+  using world = bucketWorld();
+  const old = archiveOf(world, "old");
+  const first = await world.run(old.keep(id, manifestOf(await world.run(fill(old, 1))), signal));
+  const keys = keysOf(world, `old/${first.topicId}/`);
+  const other = { ...id, partition: 1 };
+  const second = await world.run(old.keep(other, manifestOf([await world.run(uploadSegment(old, 0, other))]), signal));
+  expect(keysOf(world, `old/${first.topicId}/`)).toEqual(keys);
+  expect(await world.run(old.keptTopics(other, signal))).toEqual([second.topicId]);
+  const changes = { source: { ...source, topicId: second.topicId }, id: { ...copyId, partition: 1 } };
+  expect(await restore(world, changes)).toMatchObject({ endOffset: 100, gaps: [] });
+});
+
 test("a second source, a path as a source and a live topic are rejected", async () => {
   using world = bucketWorld();
   for (const cluster of ["old", "other"]) await world.run(fill(archiveOf(world, cluster), 1));

@@ -10,9 +10,12 @@ import type { StoreClient } from "./store-client.ts";
 
 const historiesMax = 100;
 
-/** The ids derive from the topic's, so that a successor continues an interrupted copy. */
+/**
+ * The ids derive from the topic's, so that a successor continues an interrupted copy. Each holds one
+ * history of one partition, so its directory gains nothing between an operator's restore and deletion.
+ */
 function keptId({ topicId, partition }: PartitionId, index: number): PartitionId {
-  const prefix = `kept${index}-`;
+  const prefix = `kept${index}-${partition}-`;
   return { topicId: (prefix + topicId.slice(prefix.length)) as TopicId, partition };
 }
 
@@ -52,7 +55,10 @@ export async function keepHistory(
     }
     return { topicId: target.topicId, copied };
   }
-  throw new ClusterError("KAFKA_STORAGE_ERROR", `${client.url} already keeps ${historiesMax} histories of the topic`);
+  throw new ClusterError(
+    "KAFKA_STORAGE_ERROR",
+    `${client.url} already keeps ${historiesMax} histories of the partition`,
+  );
 }
 
 async function copySegments(
