@@ -87,9 +87,9 @@ test("indexes that name two messages after a spelled-out map entry are neither r
 
 const withMap = spelledOut.replace(/repeated.*\n.*/, "map<string, string> tags = 1;");
 
-test("a writer that counts the entry of a map<K, V> is not read as another message", () => {
+test("a record that fits both messages after a map<K, V> is read as the text counts", () => {
   const undecided = new TestSchema("PROTOBUF", withMap);
-  expect(undecided.errorOf(framed(4, 0, 2, 8, 5))).toMatch(/ambiguous: they name Shop.Order if .* Shop.Refund if/);
+  expect(undecided.json(framed(4, 0, 2, 8, 5))).toBe('{"amount":5}');
   expect(undecided.json(framed(4, 0, 4, 8, 5))).toBe('{"amount":5}');
   expect(undecided.json(framed(4, 0, 0, 8, 5))).toBe('{"total":5}');
   expect(undecided.encode({ amount: 5 }, "Shop.Refund")).toEqual(framed(4, 0, 2, 8, 5));
@@ -102,7 +102,7 @@ test.each(["optional string reason = 1;", "optional int32 amount = 2;"])(
     const refund = field.includes("reason") ? { reason: "late" } : { amount: 5 };
     expect(undecided.decode(undecided.encode(refund, "Shop.Refund"))).toEqual(refund);
     // An `Order`, from a writer that counts the entry.
-    expect(undecided.errorOf(framed(4, 0, 2, 8, 5))).toContain("ambiguous");
+    expect(undecided.errorOf(framed(4, 0, 2, 8, 5))).toMatch(/ambiguous: they name Shop.Order if .* Shop.Refund if/);
   },
 );
 

@@ -109,15 +109,10 @@ export class ProtobufPlan {
     return messages;
   }
 
-  /**
-   * The message to write under the result of `indexesOf`.
-   * @throws {ValueError} if an entry that the text spells out leaves open how the schema's readers count.
-   */
-  messageToWrite(indexes: readonly number[]): ProtoMessage {
-    const [message] = this.messagesAt(indexes);
+  /** Whether an entry that the text spells out leaves open how the schema's serializers count. */
+  needsChoice(indexes: readonly number[]): boolean {
     const skipped = this.#countings.length > 1 ? messageAt(this.#schema.file, indexes, countings.SKIPPED) : undefined;
-    if ((skipped ?? message) !== message) throw this.ambiguity(indexes);
-    return message!;
+    return skipped !== undefined && skipped !== this.messagesAt(indexes)[0];
   }
 
   ambiguity(indexes: readonly number[]): ValueError {

@@ -3,7 +3,6 @@
 
 import type { ResolvedSchema } from "@varve/api";
 import { compact, schemaIdBytes } from "@varve/record";
-import type { ProtoMessage } from "../protobuf/proto-file.ts";
 import { type ParsedSchema, parseSchema, type SchemaSource } from "../schema.ts";
 import { type AvroPlan, planAvro } from "./avro-plan.ts";
 import { readAvro } from "./avro-read.ts";
@@ -107,9 +106,13 @@ export class Serde {
     const writer = this.#protobuf!;
     const bytes = input.take(input.remaining);
     const messages = writer.messagesAt(indexes);
-    // A record that fits only another message than the likeliest may as well be one with unknown fields.
-    const isClear = ({ fullName }: ProtoMessage, at: number) => fitsProtobuf(bytes, writer, fullName) === (at === 0);
-    if (messages.length > 1 && !messages.every(isClear)) throw writer.ambiguity(indexes);
+    if (messages.length > 1) {
+      const [fitsFirst, ...fitsOthers] = messages.map(({ fullName }) => fitsProtobuf(bytes, writer, fullName));
+      const fitsOther = fitsOthers.includes(true);
+      // What Varve writes without a choice, it also reads without one.
+      const isAmbiguous = writer.needsChoice(indexes) ? fitsOther || !fitsFirst : fitsOther && !fitsFirst;
+      if (isAmbiguous) throw writer.ambiguity(indexes);
+    }
     const { fullName } = messages[0]!;
     return readProtobuf(bytes, reader.#protobuf?.hasMessage(fullName) ? reader.#protobuf : writer, fullName, budget);
   }
@@ -147,7 +150,8 @@ function avroWriter(plan: AvroPlan): WritePayload {
 
 function protobufWriter(plan: ProtobufPlan, message: string | undefined): WritePayload {
   const indexes = plan.indexesOf(message);
-  const { fullName } = plan.messageToWrite(indexes);
+  if (plan.needsChoice(indexes)) throw plan.ambiguity(indexes);
+  const { fullName } = plan.messagesAt(indexes)[0]!;
   // The first message, which is the common case, takes one byte.
   const prefix = indexes.length === 1 && indexes[0] === 0 ? [0] : [indexes.length, ...indexes];
   return (output, value) => {
