@@ -1,7 +1,7 @@
 // Prepares an elected leader of a tiered partition, before it accepts any write: fences its predecessors,
 // and makes its log continue the remote segments.
 
-import { ClusterError } from "@varve/model";
+import { ClusterError, catalogTopicName } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import { sleep } from "@varve/runtime";
 import {
@@ -9,6 +9,8 @@ import {
   ClaimedManifest,
   continueFromBucket,
   continuesRemote,
+  emptyManifest,
+  rebuildManifest,
   restoreProducers,
   surveyBucket,
   type Tier,
@@ -31,15 +33,19 @@ export async function takeOver(
   mayBeRestored: boolean,
   signal: AbortSignal,
 ): Promise<Tier> {
-  const { catalog, archive, clock, entropy, logger } = context;
+  const { broker, catalog, archive, clock, entropy, logger } = context;
   const { id, log } = partition;
   const name = `${partition.topicName}-${id.partition}`;
   while (partition.pendingTruncation !== undefined) await partition.pendingTruncation;
-  const manifest = await ClaimedManifest.claim({ catalog, id, leaderEpoch, signal }, log.logStart);
+  // If tiering was enabled during this leadership, nothing is remote yet.
+  const isNew = () => partition.role === "leader";
+  const catalogId = () => broker.metadata.image.topicIds.get(catalogTopicName);
+  const manifest = await ClaimedManifest.claim({ catalog, catalogId, id, leaderEpoch, signal }, () =>
+    isNew() ? emptyManifest(leaderEpoch, log.logStart) : rebuildManifest({ log, archive }, leaderEpoch, signal),
+  );
   const tier: Tier = { name, log, manifest, archive, clock, entropy, signal };
   signal.throwIfAborted();
-  // Tiering was enabled during this leadership, so nothing is remote yet.
-  if (partition.role === "leader") return tier;
+  if (isNew()) return tier;
   if (partition.config["remote.storage.restore"] && log.logEnd === 0 && !(await adoptCopied(tier))) {
     const problem = "it waits for `varve topic restore` to copy its segments; to give up, delete the topic";
     throw new ClusterError("LEADER_NOT_AVAILABLE", problem);

@@ -46,8 +46,8 @@ export async function surveyBucket(tier: Tier, inheritedEnd: Offset, signal: Abo
 }
 
 /** The complete uploads from an offset on. The manifest in the bucket lags behind them, or may be corrupt. */
-async function segmentsFrom(
-  { log, archive }: Tier,
+export async function segmentsFrom(
+  { log, archive }: Pick<Tier, "log" | "archive">,
   inventory: Inventory,
   from: number,
   signal: AbortSignal,

@@ -2,12 +2,22 @@
 // compare-and-set on it, so no earlier leader can commit afterwards.
 
 import type { CatalogApi, CatalogChange } from "@varve/api";
-import { ClusterError, invariant, type Offset, type PartitionId, partitionKey } from "@varve/model";
-import { emptyManifest, type Manifest } from "./manifest.ts";
-import { decodeHead, headChange, headKey, manifestTable, pageChanges, readSegments } from "./manifest-records.ts";
+import { ClusterError, invariant, type PartitionId, partitionKey, type TopicId } from "@varve/model";
+import type { Manifest } from "./manifest.ts";
+import {
+  creationWrites,
+  decodeHead,
+  headChange,
+  headKey,
+  manifestTable,
+  pageChanges,
+  readSegments,
+} from "./manifest-records.ts";
 
 export interface ClaimOptions {
   readonly catalog: CatalogApi;
+  /** Changes when an operator deletes the catalog's topic. */
+  readonly catalogId: () => TopicId | undefined;
   readonly id: PartitionId;
   readonly leaderEpoch: number;
   /** Aborts when the leadership ends. */
@@ -18,7 +28,11 @@ interface Stored {
   readonly manifest: Manifest;
   /** Of the head. */
   readonly version: number;
+  readonly catalogId: TopicId | undefined;
 }
+
+/** Supplies the manifest if the catalog has none. */
+type Origin = () => Manifest | Promise<Manifest>;
 
 /** Calls throw as the catalog does, and NOT_LEADER_OR_FOLLOWER once a later leader has claimed the manifest. */
 export class ClaimedManifest {
@@ -33,8 +47,7 @@ export class ClaimedManifest {
     this.#stored = stored;
   }
 
-  /** @param origin where a partition that has no manifest yet starts. */
-  static async claim(options: ClaimOptions, origin: Offset): Promise<ClaimedManifest> {
+  static async claim(options: ClaimOptions, origin: Origin): Promise<ClaimedManifest> {
     return new ClaimedManifest(options, await claim(options, origin));
   }
 
@@ -58,7 +71,9 @@ export class ClaimedManifest {
   }
 
   async #change(next: (manifest: Manifest) => Manifest): Promise<void> {
-    if (this.#isInDoubt) this.#stored = await claim(this.#options, undefined);
+    // Only the loss of the whole catalog lets a leader store its manifest again. A deleted topic's stays deleted.
+    const isLost = this.#options.catalogId() !== this.#stored.catalogId;
+    if (this.#isInDoubt || isLost) this.#stored = await claim(this.#options, isLost ? () => this.current : undefined);
     this.#isInDoubt = false;
     const { id, leaderEpoch } = this.#options;
     const { manifest: before, version } = this.#stored;
@@ -68,24 +83,30 @@ export class ClaimedManifest {
     invariant(manifest.leaderEpoch === leaderEpoch, () => `${partitionKey(id)}: the manifest changed without a claim`);
     this.#isInDoubt = true;
     const changes = [headChange(id, manifest, version), ...pageChanges(id, before, manifest)];
-    this.#stored = { manifest, version: await write(this.#options, changes) };
+    this.#stored = { ...this.#stored, manifest, version: await write(this.#options, changes) };
     this.#isInDoubt = false;
   }
 }
 
 /** @param origin undefined if the manifest must exist. */
-async function claim(options: ClaimOptions, origin: Offset | undefined): Promise<Stored> {
-  const { catalog, id, leaderEpoch, signal } = options;
+async function claim(options: ClaimOptions, origin: Origin | undefined): Promise<Stored> {
+  const { catalog, catalogId, id, leaderEpoch, signal } = options;
   const entry = await catalog.get(manifestTable, headKey(id), signal);
-  const found = entry ? decodeHead(entry) : origin === undefined ? undefined : emptyManifest(leaderEpoch, origin);
-  if (found === undefined || found.leaderEpoch > leaderEpoch) throw fencedError(options);
+  if (entry === undefined) {
+    if (origin === undefined) throw fencedError(options);
+    const manifest = await origin();
+    let version = 0;
+    for (const changes of await creationWrites(catalog, id, manifest, signal)) version = await write(options, changes);
+    return { manifest, version, catalogId: catalogId() };
+  }
+  const found = decodeHead(entry);
+  if (found.leaderEpoch > leaderEpoch) throw fencedError(options);
   const head = { ...found, leaderEpoch };
-  const version = await write(options, [headChange(id, head, entry?.version ?? 0)]);
-  if (entry === undefined) return { manifest: { ...head, segments: [] }, version };
+  const version = await write(options, [headChange(id, head, entry.version)]);
   const segments = await readSegments(catalog, id, signal);
   // A later leader may have changed the pages while they were read.
   if ((await catalog.get(manifestTable, headKey(id), signal))?.version !== version) throw fencedError(options);
-  return { manifest: { ...head, segments }, version };
+  return { manifest: { ...head, segments }, version, catalogId: catalogId() };
 }
 
 /** @returns the head's new version. */

@@ -15,7 +15,7 @@ export class Inventory {
   readonly #segments = new Map<string, ListedSegment>();
 
   /** @throws {ClusterError} */
-  static async take({ log, archive }: Tier, signal: AbortSignal): Promise<Inventory> {
+  static async take({ log, archive }: Pick<Tier, "log" | "archive">, signal: AbortSignal): Promise<Inventory> {
     const inventory = new Inventory();
     for await (const object of archive.list(log.id, signal)) {
       if (object.kind === "manifest") {

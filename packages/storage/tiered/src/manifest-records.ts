@@ -23,6 +23,7 @@ const formatVersion = 1;
 const pageSegments = 64;
 /** The most segments that one write may add or forget. */
 export const changedSegmentsMax = 4_096;
+const changedPagesMax = changedSegmentsMax / pageSegments;
 
 export type ManifestHead = Omit<Manifest, "segments">;
 type SegmentRow = [base: Offset, end: Offset, uploadId: string, bytes: number, maxTimeMs: number, uploadedMs: number];
@@ -58,6 +59,23 @@ export function pageChanges(id: PartitionId, before: Manifest, after: Manifest):
   });
 }
 
+/** The writes that store a whole manifest where there is none. The head comes last, so no reader sees a part. */
+export async function creationWrites(
+  catalog: CatalogApi,
+  id: PartitionId,
+  manifest: Manifest,
+  signal: AbortSignal,
+): Promise<CatalogChange[][]> {
+  const pages = pageChanges(id, { ...manifest, segments: [] }, manifest);
+  const keys = new Set(pages.map(({ key }) => key));
+  // An interrupted call may have left pages.
+  for await (const { key } of storedPages(catalog, id, signal)) if (!keys.has(key)) pages.push({ kind: "delete", key });
+  const writes: CatalogChange[][] = [];
+  while (pages.length > changedPagesMax)
+    writes.push([{ kind: "check", key: headKey(id), ifVersion: 0 }, ...pages.splice(0, changedPagesMax)]);
+  return [...writes, [headChange(id, manifest, 0), ...pages]];
+}
+
 /** Only the leader, having claimed the head, is sure to get one version of the list. */
 export async function readSegments(
   catalog: CatalogApi,
@@ -65,10 +83,16 @@ export async function readSegments(
   signal: AbortSignal,
 ): Promise<RemoteSegment[]> {
   const segments: RemoteSegment[] = [];
+  for await (const page of storedPages(catalog, id, signal))
+    segments.push(...(decode(page) as SegmentRow[]).map(segmentOf));
+  return segments;
+}
+
+async function* storedPages(catalog: CatalogApi, id: PartitionId, signal: AbortSignal): AsyncGenerator<CatalogEntry> {
   for (let after: string | undefined; ; ) {
     const { entries, more } = await catalog.list(manifestTable, { prefix: pagePrefix(id), after, limit: 64 }, signal);
-    for (const entry of entries) segments.push(...(decode(entry) as SegmentRow[]).map(segmentOf));
-    if (!more) return segments;
+    yield* entries;
+    if (!more) return;
     after = entries.at(-1)!.key;
   }
 }

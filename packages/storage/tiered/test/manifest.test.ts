@@ -34,6 +34,7 @@ function segments(from: number, count: number): RemoteSegment[] {
 
 class CatalogInMemory implements Pick<CatalogApi, "get" | "list" | "write"> {
   readonly entries = new Map<string, CatalogEntry>();
+  topicId = "first";
   /** The next write takes effect, and then times out. */
   losesResponse = false;
   #version = 0;
@@ -61,7 +62,8 @@ class CatalogInMemory implements Pick<CatalogApi, "get" | "list" | "write"> {
   };
 
   claim(leaderEpoch: number): Promise<ClaimedManifest> {
-    return ClaimedManifest.claim({ catalog: this as unknown as CatalogApi, id, leaderEpoch, signal }, toOffset(0));
+    const options = { catalog: this as unknown as CatalogApi, catalogId: () => this.topicId, id, leaderEpoch, signal };
+    return ClaimedManifest.claim(options, () => emptyManifest(leaderEpoch, toOffset(0)));
   }
 }
 
@@ -90,6 +92,36 @@ test("a write with an unknown outcome is resolved before the next change", async
   expect(claimed.current.endOffset).toBe(0);
   await claimed.change((manifest) => manifest);
   expect(claimed.current.endOffset).toBe(10);
+});
+
+test("a leader stores its manifest again in a new catalog, but not after its deletion from the old one", async () => {
+  const catalog = new CatalogInMemory();
+  const claimed = await catalog.claim(1);
+  for (let from = 0; from < 9_000; from += 3_000)
+    await claimed.change((manifest) => withSegments(manifest, segments(from, 3_000), []));
+  await claimed.change((manifest) => withFirstIndex(withStart(manifest, toOffset(705), []), 70));
+  catalog.entries.clear();
+  for (let tries = 0; tries < 2; tries++) {
+    const late = claimed.change((manifest) => withStart(manifest, toOffset(800), []));
+    await expect(late).rejects.toMatchObject({ code: "NOT_LEADER_OR_FOLLOWER" });
+  }
+  catalog.topicId = "second";
+  catalog.losesResponse = true;
+  await expect(claimed.change((manifest) => manifest)).rejects.toThrow("no response");
+  await claimed.change((manifest) => manifest);
+  expect((await catalog.claim(2)).current).toEqual({ ...claimed.current, leaderEpoch: 2 });
+});
+
+test("an interrupted creation leaves nothing in the next manifest", async () => {
+  const catalog = new CatalogInMemory();
+  const claimed = await catalog.claim(1);
+  await claimed.change((manifest) => withSegments(manifest, segments(0, 5_000), []));
+  catalog.entries.clear();
+  catalog.topicId = "second";
+  catalog.losesResponse = true;
+  await expect(claimed.change((manifest) => manifest)).rejects.toThrow("no response");
+  await catalog.claim(2);
+  expect((await catalog.claim(3)).current.segments).toEqual([]);
 });
 
 test("100,000 segments take under 10 MB in the catalog", async () => {
