@@ -1,8 +1,9 @@
 // Following the advice of health findings on a tiered topic loses no record.
 
 import { healthProblems } from "@varve/client";
+import { catalogTopicName } from "@varve/model";
 import { expect, test } from "vitest";
-import { sendAll } from "./steps.ts";
+import { readAll, sendAll, start, stop } from "./steps.ts";
 import { inTieredWorld } from "./tiered-world.ts";
 
 test("a full disk's advice names no offset of a tiered partition to delete below", () =>
@@ -23,3 +24,28 @@ test("a full disk's advice names no offset of a tiered partition to delete below
     expect(next).not.toContain("of t-0");
     expect(next).toContain("lower local.retention.*");
   }));
+
+test.each(["missing", "corrupt"])("a restore finds the segments of a lost catalog if the manifest is %s", (fault) =>
+  inTieredWorld({ replicationFactor: 1 }, async (tiered) => {
+    const { world, varve, written, write, awaitTiered, findings } = tiered;
+    const { objects } = world.objectStore;
+    await write(9);
+    await awaitTiered();
+    await world.runFor(3_000);
+    const server = tiered.leader();
+    await world.run(varve.admin.deleteTopic(catalogTopicName));
+    await stop(tiered, server);
+    for (const [key, { bytes }] of [...objects].filter(([key]) => key.endsWith(".manifest"))) {
+      if (fault === "missing") objects.delete(key);
+      else bytes[40] = bytes[40]! ^ 1;
+    }
+    await start(tiered, server);
+    await write(3);
+    await awaitTiered();
+    await world.runFor(30_000);
+    expect(await findings()).toEqual(["remote-segments-unknown"]);
+    const [source] = await world.run(varve.admin.archive.list());
+    await world.run(varve.admin.archive.restore(source!, { name: "copy" }), 60_000);
+    expect(await readAll(tiered, "copy")).toEqual(written);
+  }),
+);

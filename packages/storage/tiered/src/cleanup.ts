@@ -17,11 +17,11 @@ export type TopicFacts = Pick<BucketManifest, "topicName" | "partitionCount" | "
 export async function copyManifest(tier: Tier, topic: TopicFacts): Promise<Manifest> {
   const { log, archive, clock, signal } = tier;
   const manifest = tier.manifest.current;
-  const { leaderEpoch, startOffset } = manifest;
+  const { leaderEpoch, originOffset, startOffset } = manifest;
   const segments = liveSegments(manifest);
   const endOffset = segments.at(-1)?.endOffset ?? startOffset;
   const copy = { ...topic, leaderEpoch, writtenAtMs: Math.floor(clock.wallMs()), startOffset, endOffset, segments };
-  await archive.writeManifest(log.id, copy, signal);
+  await archive.writeManifest(log.id, { ...copy, originOffset }, signal);
   return manifest;
 }
 

@@ -58,6 +58,8 @@ export interface BucketManifest {
   readonly endOffset: Offset;
   /** Ascending and without overlap. A gap means that records were lost. */
   readonly segments: readonly RemoteSegment[];
+  /** Where the catalog's manifest began, unless at 0. Unlisted segments below it were lost by the catalog, not expired. */
+  readonly originOffset?: Offset;
 }
 
 /** An object that the manifest lists is missing or fails its checksum. The message holds its key. */

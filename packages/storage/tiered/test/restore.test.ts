@@ -99,6 +99,23 @@ test("a partition that has lost its manifest is not restored as empty", async ()
   await expect(restore(world, { id: { ...copyId, partition: 1 } })).rejects.toThrow("has no manifest, although");
 });
 
+test("unlisted segments count below the manifest's origin, and have expired above it", async () => {
+  using world = bucketWorld();
+  const old = archiveOf(world, "old");
+  const segments = await world.run(fill(old, 5));
+  const manifest = { ...manifestOf(segments.slice(4), 2), startOffset: segments[4]!.baseOffset };
+  await world.run(old.writeManifest(id, manifest, signal));
+  const { partitions } = await world.run(restorerOf(world).describeArchivedTopic(source, 0, signal));
+  expect(partitions[0]).toMatchObject({ startOffset: 400, gaps: [] });
+  await world.run(old.writeManifest(id, { ...manifest, originOffset: segments[3]!.baseOffset }, signal));
+  flipBit(world, old.layout.sidecar(id, segments[0]!), 10);
+  await expect(restore(world)).rejects.toThrow("holds offsets 0 to 99");
+  expect((await restore(world, { allowGaps: true })).gaps).toEqual([
+    { startOffset: 0, endOffset: 100 },
+    { startOffset: 300, endOffset: 400 },
+  ]);
+});
+
 test("a kept topic holds one partition, so it gains nothing after its restore", async () => {
   using world = bucketWorld();
   const old = archiveOf(world, "old");

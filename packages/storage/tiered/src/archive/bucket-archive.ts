@@ -15,10 +15,10 @@ import { BlockIndexer } from "./block-indexer.ts";
 import { BlockReader } from "./block-reader.ts";
 import { ClusterView } from "./cluster-view.ts";
 import { keepHistory, keptTopics } from "./kept-history.ts";
-import { clusterDirectory, Layout, parseSegmentName } from "./layout.ts";
+import { clusterDirectory, Layout } from "./layout.ts";
 import { encodeManifest } from "./manifest-codec.ts";
 import { isSegmentIntact } from "./segment-copy.ts";
-import { type Block, decodeSidecar, encodeSidecar } from "./sidecar.ts";
+import { encodeSidecar, maxTimestampOf } from "./sidecar.ts";
 import { type ArchivePorts, StoreClient } from "./store-client.ts";
 
 export interface ArchiveOptions {
@@ -94,24 +94,11 @@ export class BucketArchive implements Archive {
 
   async *list(id: PartitionId, signal: AbortSignal): AsyncGenerator<ListedArchivedObject> {
     for (const name of await this.#view.manifests(id, signal)) yield { kind: "manifest", ...name };
-    const prefix = this.layout.segments(id);
-    for await (const { key, size: bytes, modifiedMs } of this.client.list(prefix, signal)) {
-      const name = parseSegmentName(key.slice(prefix.length));
-      if (name !== undefined) yield { kind: "segment", ...name, isSidecar: key.endsWith(".meta"), bytes, modifiedMs };
-    }
+    yield* this.#view.segmentObjects(id, signal);
   }
 
-  async describe(
-    id: PartitionId,
-    { baseOffset, uploadId }: SegmentName,
-    signal: AbortSignal,
-  ): Promise<Omit<RemoteSegment, "uploadedAtMs">> {
-    const name = { baseOffset, uploadId };
-    const key = this.layout.sidecar(id, name);
-    const decode = (bytes: Uint8Array) => decodeSidecar(key, bytes, name, this.client.compression);
-    const { blocks } = await this.client.getWhole(key, decode, signal);
-    const { position, bytes, endOffset } = blocks.at(-1)!;
-    return { ...name, endOffset, bytes: position + bytes, maxTimestampMs: maxTimestampOf(blocks) };
+  describe(id: PartitionId, name: SegmentName, signal: AbortSignal): Promise<Omit<RemoteSegment, "uploadedAtMs">> {
+    return this.#view.describe(id, name, signal);
   }
 
   keep(id: PartitionId, history: BucketManifest, signal: AbortSignal): Promise<KeptHistory> {
@@ -142,8 +129,4 @@ export class BucketArchive implements Archive {
       await Promise.all(Array.from({ length: concurrentDeletes }, deleteEach));
     }
   }
-}
-
-function maxTimestampOf(blocks: readonly Block[]): number {
-  return blocks.reduce((max, block) => Math.max(max, block.maxTimestampMs), -1);
 }

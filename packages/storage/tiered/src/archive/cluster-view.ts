@@ -1,10 +1,18 @@
-// Finds the topics and manifests below one cluster's prefix. It only reads, so a restore can point it
-// at another cluster's.
+// Finds the topics, manifests and segments below one cluster's prefix. It only reads, so a restore can
+// point it at another cluster's.
 
 import type { PartitionId, TopicId } from "@varve/model";
-import { type BucketManifest, type ManifestName, RemoteObjectError } from "../contract.ts";
-import { isTopicDirectory, type Layout, parseManifestName } from "./layout.ts";
+import {
+  type BucketManifest,
+  type ListedArchivedObject,
+  type ManifestName,
+  RemoteObjectError,
+  type RemoteSegment,
+  type SegmentName,
+} from "../contract.ts";
+import { isTopicDirectory, type Layout, parseManifestName, parseSegmentName } from "./layout.ts";
 import { decodeManifest } from "./manifest-codec.ts";
+import { decodeSidecar, maxTimestampOf } from "./sidecar.ts";
 import type { StoreClient } from "./store-client.ts";
 
 export interface ListedManifest extends ManifestName {
@@ -42,6 +50,32 @@ export class ClusterView {
       if (name !== undefined) manifests.push({ key, ...name });
     }
     return manifests.sort((one, other) => (one.key < other.key ? -1 : 1));
+  }
+
+  /** Data objects and sidecars. Skips keys that it does not recognize. */
+  async *segmentObjects(
+    id: PartitionId,
+    signal: AbortSignal,
+  ): AsyncGenerator<Extract<ListedArchivedObject, { kind: "segment" }>> {
+    const prefix = this.layout.segments(id);
+    for await (const { key, size: bytes, modifiedMs } of this.#client.list(prefix, signal)) {
+      const name = parseSegmentName(key.slice(prefix.length));
+      if (name !== undefined) yield { kind: "segment", ...name, isSidecar: key.endsWith(".meta"), bytes, modifiedMs };
+    }
+  }
+
+  /** See `Archive.describe`. */
+  async describe(
+    id: PartitionId,
+    { baseOffset, uploadId }: SegmentName,
+    signal: AbortSignal,
+  ): Promise<Omit<RemoteSegment, "uploadedAtMs">> {
+    const name = { baseOffset, uploadId };
+    const key = this.layout.sidecar(id, name);
+    const decode = (bytes: Uint8Array) => decodeSidecar(key, bytes, name, this.#client.compression);
+    const { blocks } = await this.#client.getWhole(key, decode, signal);
+    const { position, bytes, endOffset } = blocks.at(-1)!;
+    return { ...name, endOffset, bytes: position + bytes, maxTimestampMs: maxTimestampOf(blocks) };
   }
 
   /** The newest manifest. If that is corrupt, an older one is no substitute: it would hide records. */

@@ -27,6 +27,7 @@ export function encodeManifest(manifest: BucketManifest, compression: Compressio
     writer.signed(segment.uploadedAtMs);
     writer.text(segment.uploadId);
   });
+  if (manifest.originOffset) writer.uint64(manifest.originOffset);
   return writer.finish(compression);
 }
 
@@ -58,5 +59,6 @@ export function decodeManifest(key: string, bytes: Uint8Array, compression: Comp
     startOffset: reader.natural<Offset>(),
     endOffset: reader.natural<Offset>(),
     segments: reader.array(readSegment),
+    ...(reader.remaining > 0 && { originOffset: reader.natural<Offset>() }),
   };
 }

@@ -83,3 +83,7 @@ export function decodeSidecar(
   }));
   return { blocks, epochs, aborted, producerSnapshot: reader.bytes() };
 }
+
+export function maxTimestampOf(blocks: readonly Block[]): number {
+  return blocks.reduce((max, block) => Math.max(max, block.maxTimestampMs), -1);
+}

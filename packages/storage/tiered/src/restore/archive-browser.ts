@@ -14,6 +14,7 @@ import { ClusterView } from "../archive/cluster-view.ts";
 import { isTopicDirectory, Layout } from "../archive/layout.ts";
 import type { StoreClient } from "../archive/store-client.ts";
 import { type BucketManifest, RemoteObjectError } from "../contract.ts";
+import { withOlderSegments } from "./older-segments.ts";
 
 type Contents = Pick<BucketManifest, "startOffset" | "endOffset" | "segments">;
 
@@ -86,7 +87,7 @@ export class ArchiveBrowser {
    */
   async manifestOf(view: ClusterView, id: PartitionId, signal: AbortSignal): Promise<BucketManifest | undefined> {
     const manifest = await view.readManifest(id, signal);
-    if (manifest !== undefined) return manifest;
+    if (manifest !== undefined) return withOlderSegments(view, id, manifest, signal);
     for await (const { key } of this.#client.list(view.layout.segments(id), signal))
       throw new RemoteObjectError(`${view.layout.manifests(id)} has no manifest, although ${key} exists`);
     return undefined;
