@@ -43,7 +43,7 @@ test.each(["missing", "corrupt"])("a restore finds the segments of a lost catalo
     await write(3);
     await awaitTiered();
     await world.runFor(30_000);
-    expect(await findings()).toEqual(["remote-segments-unknown"]);
+    expect(await findings()).toEqual([]);
     const [source] = await world.run(varve.admin.archive.list());
     await world.run(varve.admin.archive.restore(source!, { name: "copy" }), 60_000);
     expect(await readAll(tiered, "copy")).toEqual(written);
