@@ -1,14 +1,16 @@
 // The catalog on a cluster: first use, paging, deposed leaders, lost responses and fenced owners.
 
 import type { Catalog, CatalogChange, CatalogTable, CatalogWatchEvent } from "@varve/api";
-import { catalogTopicName, type ServerConfig } from "@varve/model";
+import { catalogTopicName, partitionKey, type ServerConfig } from "@varve/model";
 import { noFaults } from "@varve/sim";
 import { expect, test } from "vitest";
 import { CatalogWorkload } from "../catalog/workload.ts";
 import { superUser } from "../security/plan.ts";
 import { bothRoles, planServers } from "../server-plans.ts";
 import type { SupervisedServer } from "../supervised-server.ts";
+import { findings } from "./growing-cluster.ts";
 import { inPlannedCluster, type SmallCluster, settings } from "./small-world.ts";
+import { stop } from "./steps.ts";
 
 const { signal } = new AbortController();
 const table: CatalogTable = { name: "things", shardBy: "key", entriesMax: 1_000, bytesMax: 100_000_000 };
@@ -212,4 +214,26 @@ test("calls match the model through a failover, a network partition and a power 
     workload.finish();
     expect(violations).toEqual([]);
     expect(workload.writtenCount).toBeGreaterThan(100);
+  }));
+
+test("health names a partition that cannot be loaded, until its advice is followed", () =>
+  inCluster({}, async (cluster) => {
+    const { world, servers, observer, varve, on } = cluster;
+    const write = (key: string) => on(servers[0]!, (catalog) => catalog.write(table, [put(key)], signal));
+    for (const key of ["a", "b", "c"]) await write(key);
+    const { topicId } = observer.topic(catalogTopicName)!;
+    cluster.corrupted.add(partitionKey({ topicId, partition: 0 }));
+    for (const server of servers) await stop(cluster, server);
+    for (const { node } of servers) node.disk.flipBit(`${topicId}-0/${"0".repeat(20)}.log`, 70);
+    for (const server of servers) server.start();
+    await world.runFor(10_000);
+    const found = await findings(cluster);
+    expect(found.filter(({ kind }) => kind === "state-unloadable")).toMatchObject([
+      { severity: "problem", what: expect.stringMatching(/^__varve_catalog-0 cannot be loaded.*tiered topics/) },
+    ]);
+    for (const { next } of found) expect(next).toContain("`varve topic rm __varve_catalog --yes`");
+
+    await world.run(varve.admin.deleteTopics([catalogTopicName]), 60_000);
+    await write("d");
+    expect(await findings(cluster)).toEqual([]);
   }));

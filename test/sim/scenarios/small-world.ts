@@ -1,7 +1,7 @@
 // Fixtures for scripted scenarios: supervised servers and one client, with invariant checks on.
 
 import { type ClientPorts, connect, type Varve } from "@varve/client";
-import { defaults, type ServerConfig, serverConfigTable } from "@varve/model";
+import { defaults, type PartitionId, partitionKey, type ServerConfig, serverConfigTable } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
 import { createWorld, noFaults, type SimNode, type World, type WorldFaults } from "@varve/sim";
 import { History } from "../../support/workload/history.ts";
@@ -41,6 +41,8 @@ export interface SmallCluster {
   awaitHealthy(): Promise<void>;
   /** Restarts the invariant checks, after the whole cluster has gone back in time. */
   resetInvariants(): void;
+  /** Keys of the partitions that the scenario has corrupted on purpose, as `Invariants` needs them. */
+  readonly corrupted: Set<string>;
 }
 
 export interface SmallWorld extends Omit<SmallCluster, "servers"> {
@@ -117,8 +119,10 @@ export async function inPlannedCluster(
   );
   const [servers, joiners] = [all.slice(0, all.length - joinerCount), all.slice(all.length - joinerCount)];
   const observer = new ClusterObserver(servers, () => {});
+  const corrupted = new Set<string>();
+  const isCorrupt = (id: PartitionId) => corrupted.has(partitionKey(id));
   const watch = (through: ClusterObserver) => {
-    watched = { servers, invariants: new Invariants(through, losses, () => false, bucketHolds(world.objectStore)) };
+    watched = { servers, invariants: new Invariants(through, losses, isCorrupt, bucketHolds(world.objectStore)) };
   };
   const resetInvariants = () => watch(new ClusterObserver(servers, () => {}));
   watch(observer);
@@ -127,5 +131,16 @@ export async function inPlannedCluster(
   await awaitHealthy();
   const { ports } = world.node("client");
   const varve = await world.run(connect(bootstrapOf(plans), { ports, onWarning: () => {} }));
-  await scenario({ world, servers, joiners, observer, varve, ports, serverErrors, awaitHealthy, resetInvariants });
+  await scenario({
+    world,
+    servers,
+    joiners,
+    observer,
+    varve,
+    ports,
+    serverErrors,
+    awaitHealthy,
+    resetInvariants,
+    corrupted,
+  });
 }

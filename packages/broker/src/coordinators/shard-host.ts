@@ -4,10 +4,12 @@
 import type { CoordinatorAddress } from "@varve/api";
 import { type CoordinatorLog, partitionForId } from "@varve/coordinators";
 import { brokerAddress, stateTopicOf, type TopicImage } from "@varve/metadata";
-import { ClusterError, failureOf, type ListenerId } from "@varve/model";
+import { ClusterError, type Failure, failureOf, type ListenerId } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import { type Logger, sleep, type Timer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
+import type { LocalFinding } from "../health/health-sources.ts";
+import { unloadableFinding } from "../health/state-findings.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import { belowMinInSync, coordinatorLog } from "./coordinator-log.ts";
 import { createStateTopic, missingReplicas, type StateTopic } from "./state-topic.ts";
@@ -44,6 +46,8 @@ export class ShardHost<Shard extends HostedShard> {
   readonly #source: ShardSource<Shard>;
   readonly #lifetime = new AbortController();
   readonly #slots = new Map<Partition, Slot<Shard>>();
+  /** The latest failed load of each leadership. Unlike a slot, it outlasts the start of a retry. */
+  readonly #failures = new WeakMap<Leadership, Failure>();
   #creation: Promise<TopicImage> | undefined;
   #isReassigning = false;
   #retry: Timer | undefined;
@@ -61,6 +65,7 @@ export class ShardHost<Shard extends HostedShard> {
 
   /** Follows the metadata until `close`. */
   start(metadata: AppliedMetadata): void {
+    this.#context.health.add(() => this.#findings());
     this.#follow(metadata).catch(failureOf);
   }
 
@@ -121,6 +126,16 @@ export class ShardHost<Shard extends HostedShard> {
   /** The loaded shards, each with its partition. */
   loaded(): [number, Shard][] {
     return [...this.#slots].flatMap(([{ id }, slot]) => (slot.kind === "loaded" ? [[id.partition, slot.shard]] : []));
+  }
+
+  *#findings(): Iterable<LocalFinding> {
+    const { topic } = this;
+    if (topic === undefined) return;
+    for (const partition of topic.partitions.keys()) {
+      const led = this.#context.partitions.led({ topicId: topic.topicId, partition }, undefined);
+      const failure = led.kind === "failed" ? undefined : this.#failures.get(led.leadership);
+      if (failure !== undefined) yield unloadableFinding(topic.name, this.#source.topic.feature, partition, failure);
+    }
   }
 
   async #follow(metadata: AppliedMetadata): Promise<void> {
@@ -195,6 +210,7 @@ export class ShardHost<Shard extends HostedShard> {
       signal.throwIfAborted();
       const closed = shard.signal;
       closed.throwIfAborted();
+      this.#failures.delete(leadership);
       this.#slots.set(partition, { kind: "loaded", shard, log });
       shard.topicsChanged?.();
       shard.brokersChanged?.();
@@ -210,6 +226,7 @@ export class ShardHost<Shard extends HostedShard> {
         ...fields,
         reason,
       });
+      this.#failures.set(leadership, { code, message: reason });
       this.#slots.set(partition, { kind: "failed", reason });
       await sleep(this.#context.clock, retryBackoffMs, signal).catch(failureOf);
     } finally {
