@@ -130,3 +130,25 @@ test("a worker gets the local jobs of one partition while those of another wait 
     await world.runUntil(() => ran.length === 5, 20_000);
     expect(ran).toEqual(["local", ...written]);
   }));
+
+test("a queue's description names a missing object that holds up its jobs, until it is back", () =>
+  inTieredWorld({}, async ({ world, varve, written, write, awaitTiered, segmentKeys }) => {
+    await write(10);
+    await awaitTiered();
+    const key = segmentKeys()[1]!;
+    const object = world.objectStore.objects.get(key)!;
+    world.objectStore.objects.delete(key);
+    let ran = 0;
+    const worker = varve.work("t", { group: "g", from: "earliest", onError() {} }, () => void ran++);
+    const problems = async () => {
+      const { partitions } = await world.run(varve.admin.queues.describe("g"), 60_000);
+      return partitions.flatMap(({ status }) => status!.problems);
+    };
+    await world.runFor(10_000);
+    expect(await problems()).toMatchObject([{ kind: "unreadable", what: expect.stringContaining(key) }]);
+    world.objectStore.objects.set(key, object);
+    await world.runUntil(() => ran === written.length, 60_000);
+    expect(await problems()).toEqual([]);
+    worker.close();
+    await world.run(worker);
+  }));

@@ -232,6 +232,7 @@ export interface QueueProblem {
     | "lock-limit"
     | "rate-limit"
     | "job-ids"
+    | "unreadable"
     | "paused";
   readonly what: string;
   readonly next: string;

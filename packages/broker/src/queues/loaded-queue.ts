@@ -241,6 +241,7 @@ export class LoadedQueue {
       jobs,
       status,
       deadLetterFailure: this.#deadLetters.failure,
+      readFailure: this.source.readFailure,
       heldBackMs,
       throttledMs: this.throttle.waitMs(now),
       sinceSuspectMs: now.monotonicMs - this.suspectMs,

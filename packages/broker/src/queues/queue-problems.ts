@@ -17,6 +17,8 @@ export interface QueueCondition {
   >;
   /** Why the last dead letter could not be stored. */
   readonly deadLetterFailure: string | undefined;
+  /** Why the records of jobs could not be read. */
+  readonly readFailure: string | undefined;
   /** How long the same open transaction has been seen to hold back records. */
   readonly heldBackMs: number;
   /** Until the rate limit allows the next delivery. */
@@ -41,6 +43,12 @@ export function* queueProblems(context: QueueContext, condition: QueueCondition)
   const { groupId, partition } = place;
   const where = `${partition.topicName}-${partition.id.partition}`;
   yield* deadLetterProblem(context, condition);
+  if (condition.readFailure !== undefined)
+    yield {
+      kind: "unreadable",
+      what: `queue ${groupId} could not read its jobs in ${where}: ${condition.readFailure}`,
+      next: "it retries while a worker runs; `varve cluster health` says what to do",
+    };
   yield* retentionRisk(context, condition);
   const hold = context.retention.holdOf(partition, groupId, status.startOffset);
   if (hold !== undefined) yield overdueProblem(hold);

@@ -3,7 +3,7 @@
 
 import type { JobSummary } from "@varve/api";
 import { type JobQueue, type NewJob, summaryOf, toJob } from "@varve/coordinators";
-import { compileJobFilter, featureLevels, type JobPredicate } from "@varve/model";
+import { compileJobFilter, failureOf, featureLevels, type JobPredicate } from "@varve/model";
 import type { JobTracker } from "../jobs/job-tracker.ts";
 import { type CommittedRecords, readCommittedRecords } from "./committed-records.ts";
 import { withoutForeignCopies } from "./foreign-copies.ts";
@@ -23,6 +23,7 @@ export class QueueSource {
   readonly #cache: RecordCache;
   readonly #tracker: JobTracker;
   #reading: Promise<void> | undefined;
+  #failedRead: { readonly from: number; readonly message: string } | undefined;
   #filter: { readonly text: string; readonly matches: JobPredicate | undefined } = { text: "", matches: undefined };
 
   constructor(context: QueueContext, place: QueuePlace, jobs: JobQueue, cache: RecordCache, tracker: JobTracker) {
@@ -36,6 +37,13 @@ export class QueueSource {
 
   get hasUnread(): boolean {
     return this.#jobs.head.readOffset < this.#place.leadership.lastStableOffset;
+  }
+
+  /** Why a read failed, until that offset has been read, finished or deleted. */
+  get readFailure(): string | undefined {
+    const { from = -1, message } = this.#failedRead ?? {};
+    const isNeeded = from === this.#jobs.head.readOffset || this.#jobs.has(from);
+    return isNeeded && from >= this.#place.partition.history.logStart ? message : undefined;
   }
 
   /** The longest delay for which the topic keeps a job's record. Infinity if it does not delete by age. */
@@ -146,11 +154,18 @@ export class QueueSource {
   #read(from: number, use: (read: CommittedRecords) => void | Promise<void>): Promise<void> {
     const { signal } = this.#place;
     this.#reading ??= this.#readJobRecords(from)
-      .then((read) => {
-        signal.throwIfAborted();
-        this.followLogStart();
-        return use(read);
-      })
+      .then(
+        (read) => {
+          signal.throwIfAborted();
+          if (this.#failedRead?.from === from) this.#failedRead = undefined;
+          this.followLogStart();
+          return use(read);
+        },
+        (error: unknown) => {
+          this.#failedRead = { from, message: failureOf(error).message };
+          throw error;
+        },
+      )
       .finally(() => {
         this.#reading = undefined;
       });
