@@ -93,3 +93,24 @@ test("health names partitions whose writes depend on one rack, until a balance s
     await untilDone(cluster);
     expect(await findings(cluster)).toEqual([]);
   }));
+
+test("health's advice gives a leader to a partition whose only replica is on a dead broker", () =>
+  inRacks(["", "", ""], async (cluster) => {
+    const { world, varve, servers } = cluster;
+    const elect = () => world.run(varve.admin.electLeaders([{ topic: "t", partition: 0 }], "unclean"), 60_000);
+    // The topic stays empty, since the invariants allow no loss of committed records.
+    await world.run(varve.admin.createTopic({ name: "t", partitions: 1, replicationFactor: 1 }));
+    await move(cluster, [2]);
+    await world.runFor(2_000);
+    await stop(cluster, servers[1]!);
+    await world.runFor(2_000);
+    const problems = healthProblems(await world.run(varve.admin.describeHealth(), 60_000));
+    expect(problems.find(({ what }) => what.includes("no leader"))!.next).toContain("first `varve partition move`");
+    expect(await elect()).toMatchObject([{ failure: { message: expect.stringContaining("`varve partition move`") } }]);
+
+    await move(cluster, [1]);
+    expect(await elect()).toMatchObject([{ value: { leader: 1 } }]);
+    await world.runUntil(() => stateOf(cluster).replicas.length === 1, 10_000);
+    await sendAll(cluster, "t", ["later"]);
+    expect(await readAll(cluster, "t")).toEqual(["later"]);
+  }));

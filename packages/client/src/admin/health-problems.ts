@@ -35,7 +35,7 @@ export function healthProblems(health: ClusterHealth): readonly HealthProblem[] 
   if (leaderless.count > 0)
     add(
       `${partitions(leaderless)} no leader: reads and writes fail`,
-      "start the brokers that hold them, or accept data loss with `varve partition elect --unclean`",
+      "start the brokers that hold them, or accept data loss with `varve partition elect --unclean`; if none of a partition's brokers is up, first `varve partition move` it to a live one",
     );
   if (belowMinInSync.count > 0)
     add(

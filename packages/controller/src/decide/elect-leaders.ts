@@ -50,7 +50,7 @@ function checkElection({ name, state, rules }: FoundPartition, kind: ElectionKin
   if (kind === "unclean" && replicas.every((node) => rules.brokerState(node) === "down")) {
     throw new ClusterError(
       "ELIGIBLE_LEADERS_NOT_AVAILABLE",
-      `${name}: none of its brokers ${replicas.join(", ")} is up`,
+      `${name}: none of its brokers ${replicas.join(", ")} is up; start one, or give up all its records: \`varve partition move\` it to a live broker, and repeat the election`,
     );
   }
 }

@@ -193,7 +193,7 @@ export const clusterErrors = {
     code: 83,
     retriable: true,
     about:
-      "Every replica known to have all acknowledged records is down. Start one, or accept data loss with `varve partition elect --unclean`.",
+      "Every replica known to have all acknowledged records is down. Start one, or accept data loss with `varve partition elect --unclean`. If no replica is up, first `varve partition move` the partition to a live broker.",
   },
   ELECTION_NOT_NEEDED: { code: 84, retriable: true, about: "The partition already has the requested leader." },
   NO_REASSIGNMENT_IN_PROGRESS: { code: 85, retriable: false, about: "The partition is not being reassigned." },
