@@ -1,8 +1,10 @@
 // A move, or its cancellation, drops a replica while a replica that stays is corrupt without knowing it.
 
+import type { Offset } from "@varve/model";
 import { noFaults } from "@varve/sim";
 import { expect, test } from "vitest";
 import { bothRoles, planServers } from "../server-plans.ts";
+import { findings, untilDone } from "./growing-cluster.ts";
 import { inPlannedCluster, type SmallCluster, settings } from "./small-world.ts";
 import { numbered, readAll, start, stop } from "./steps.ts";
 
@@ -69,13 +71,16 @@ test("the move ends by its response if the replica that stays is intact, even wh
 
 test("a stopped broker keeps the only intact copy, also across a change of controller", () =>
   withTwoReplicas(async (stage) => {
-    const { world, varve, servers, observer } = stage;
+    const { world, servers, observer } = stage;
     await stage.corrupt(1);
     await stop(stage, servers[1]!);
     await stage.moveTo(1);
     await world.runFor(5_000);
-    const { findings = [] } = await world.run(varve.admin.describeHealth(), 60_000);
-    expect(findings.map(({ kind }) => kind)).toEqual(["corrupt-log", "replicas-below-min-isr", "move-verifying"]);
+    expect((await findings(stage)).map(({ kind }) => kind)).toEqual([
+      "corrupt-log",
+      "replicas-below-min-isr",
+      "move-verifying",
+    ]);
     const controller = observer.activeController!;
     await stop(stage, controller);
     await start(stage, controller);
@@ -156,3 +161,36 @@ test("a broker that returns with its former log does not replace an intact repli
     expect(stage.replicas()).toEqual([2]);
     expect(await readAll(stage, "t")).toEqual(values);
   }));
+
+test.each([
+  ["decommission", [1, 3]],
+  ["shrink", [1]],
+])("health's advice ends a %s that waits for a dead broker's copy of a corrupt range", (kind, replicas) =>
+  withTwoReplicas(async (stage) => {
+    const { world, varve, servers } = stage;
+    const setMinInSync = (count: number) =>
+      world.run(varve.admin.alterConfigs("t", { set: { "min.insync.replicas": count } }), 60_000);
+    await stage.corrupt(1);
+    await stop(stage, servers[1]!);
+    await world.runFor(1_000);
+    if (kind === "shrink") await stage.moveTo(1);
+    else await world.run(varve.admin.balancing.decommission([2]), 60_000);
+    await world.runFor(20_000);
+    expect(stage.replicas()).toContain(2);
+    const { next } = (await findings(stage)).find(({ kind }) => kind === "corrupt-log")!;
+    expect(next).toContain("Broker 2 may have the only intact copy, so the partition's move waits");
+    expect(next).toContain("`varve topic alter t --set min.insync.replicas=1`");
+    expect(next).toContain('`POST /v1/topics/t/delete-records {"before":{"offsets":[{"partition":0,"offset":4}]}}`');
+    expect(next).toContain("back to 2");
+
+    await setMinInSync(1);
+    await world.run(varve.admin.deleteRecords("t", [{ partition: 0, before: 4 as Offset }]), 60_000);
+    await setMinInSync(2);
+    await world.runUntil(() => !stage.replicas().includes(2), 70_000);
+    if (kind === "decommission") await untilDone(stage);
+    expect(stage.replicas().toSorted()).toEqual(replicas);
+    expect(await readAll(stage, "t")).toEqual(values.slice(4));
+    await world.run(varve.send("t", { value: "later" }), 60_000);
+    expect((await findings(stage)).map(({ kind }) => kind)).not.toContain("corrupt-log");
+  }),
+);

@@ -42,7 +42,7 @@ export async function moveFindings(context: BrokerContext, signal: AbortSignal):
     kind: "move-verifying",
     severity: "warning",
     what: `the old replicas of ${unverified.text} are kept until one that stays has verified its log`,
-    next: "the move ends by itself, unless a corrupt range awaits repair",
+    next: "the move ends by itself, unless a corrupt range awaits repair; health then lists that log, and what to do",
     brokerId: nodeId,
     resources: unverified.resources,
   };
