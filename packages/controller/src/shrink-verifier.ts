@@ -49,7 +49,7 @@ interface Progress {
 
 export class ShrinkVerifier {
   /** The monotonic time at which a verification last advanced. */
-  lastProgressMs = Number.NEGATIVE_INFINITY;
+  lastProgressMs: number = Number.NEGATIVE_INFINITY;
   readonly #options: ShrinkVerifierOptions;
   /** By partition key. */
   readonly #running = new Map<string, Promise<void>>();

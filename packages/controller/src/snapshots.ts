@@ -60,7 +60,7 @@ export class Snapshots {
   /** A snapshot that a restart could not load must not replace the log. */
   private async isLoadable(parts: readonly Uint8Array[]): Promise<boolean> {
     try {
-      await replayInSteps(emptyImage, this.untilClosed(parts.values().flatMap(decodeRecords)), this.clock);
+      await replayInSteps(emptyImage, this.untilClosed(decodeParts(parts)), this.clock);
       return true;
     } catch (error) {
       if (!(error instanceof ClusterError || error instanceof InvariantError)) throw error;
@@ -75,4 +75,8 @@ export class Snapshots {
       yield record;
     }
   }
+}
+
+function* decodeParts(parts: readonly Uint8Array[]): Generator<MetadataRecord> {
+  for (const part of parts) yield* decodeRecords(part);
 }
