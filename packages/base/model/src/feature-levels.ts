@@ -66,6 +66,8 @@ export const featureLevels = {
   defaultSizeLimits: 6,
   /** A cancelled or replaced move keeps its complete copies, as added replicas that are no targets. */
   abandonedReplicas: 6,
+  /** A bucket's manifest says where the catalog's began. */
+  manifestOrigins: 6,
 } as const;
 
 /** Both bounds are inclusive. */

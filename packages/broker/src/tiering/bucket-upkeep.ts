@@ -2,7 +2,7 @@
 // bucket to find leftovers and missing objects.
 
 import type { TopicImage } from "@varve/metadata";
-import type { TopicId } from "@varve/model";
+import { featureLevels, type TopicId } from "@varve/model";
 import {
   collectLeftovers,
   copyManifest,
@@ -105,7 +105,9 @@ export class BucketUpkeep {
   async #copy(topic: TopicImage): Promise<void> {
     const tier = this.#tier;
     const isFirst = this.#copied === undefined;
-    const manifest = await copyManifest(tier, topicFactsOf(topic));
+    const { originOffset } = tier.manifest.current;
+    const hasOrigin = this.#context.broker.metadata.image.featureLevel >= featureLevels.manifestOrigins;
+    const manifest = await copyManifest(tier, { ...topicFactsOf(topic), ...(hasOrigin && { originOffset }) });
     this.#copied = { manifest, topic, atMs: this.#context.clock.monotonicMs() };
     // The gate may just have kept a history, and the first listing is seconds away.
     if (isFirst) this.keptTopics = await tier.archive.keptTopics(tier.log.id, tier.signal);

@@ -11,17 +11,17 @@ import type { Tier } from "./tier.ts";
 /** Expired segments are forgotten in groups of this many. */
 const deletedSegmentsMax = 64;
 
-export type TopicFacts = Pick<BucketManifest, "topicName" | "partitionCount" | "config">;
+export type TopicFacts = Pick<BucketManifest, "topicName" | "partitionCount" | "config" | "originOffset">;
 
 /** @returns the manifest that the bucket now holds. */
 export async function copyManifest(tier: Tier, topic: TopicFacts): Promise<Manifest> {
   const { log, archive, clock, signal } = tier;
   const manifest = tier.manifest.current;
-  const { leaderEpoch, originOffset, startOffset } = manifest;
+  const { leaderEpoch, startOffset } = manifest;
   const segments = liveSegments(manifest);
   const endOffset = segments.at(-1)?.endOffset ?? startOffset;
   const copy = { ...topic, leaderEpoch, writtenAtMs: Math.floor(clock.wallMs()), startOffset, endOffset, segments };
-  await archive.writeManifest(log.id, { ...copy, originOffset }, signal);
+  await archive.writeManifest(log.id, copy, signal);
   return manifest;
 }
 
