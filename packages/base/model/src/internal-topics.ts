@@ -18,7 +18,7 @@ export const internalTopicContents: ReadonlyMap<string, string> = new Map([
   [offsetsTopicName, "every consumer group and its offsets"],
   [transactionTopicName, "every open transaction"],
   [queueTopicName, "every queue's settings and progress"],
-  [catalogTopicName, "all schedules, schemas, gateway state and lists of tiered segments"],
+  [catalogTopicName, "all schedules, schemas and gateway state"],
 ]);
 
 /** False for a user's topic of such a name from an older release, which is never compacted. */
