@@ -99,6 +99,18 @@ export class SecureCluster {
       throw new Error(`node ${nodeId} did not start:\n${node.log}`);
   }
 
+  /** The address of the first node's listener with this title. Its log line can arrive after the node's readiness. */
+  async listenerAddress(title: string): Promise<string> {
+    const node = this.nodes[0]!;
+    for (let waitedMs = 0; waitedMs < startMsMax; waitedMs += 10) {
+      const lines = node.log.split("\n").slice(0, -1);
+      const started = lines.find((line) => line.includes(`${title} listener started`));
+      if (started !== undefined) return (JSON.parse(started) as { address: string }).address;
+      await sleep(10);
+    }
+    throw new Error(`no ${title} listener started:\n${node.log}`);
+  }
+
   async stopNode(nodeId: number, signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
     const { child } = this.nodes[nodeId - 1]!;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;

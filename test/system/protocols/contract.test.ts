@@ -65,16 +65,14 @@ const realTime: Time = {
 
 /** @param tls undefined stays in plaintext, whatever the node asks for. */
 async function dial(driver: Driver, tls: ConnectionOptions | undefined): Promise<RawClient> {
-  const started = node.log
-    .split("\n")
-    .find((line) => line.includes(`${protocols[driver.protocol].title} listener started`))!;
+  const address = await cluster.listenerAddress(protocols[driver.protocol].title);
   const client = driver.create(realTime);
   const attach = (to: Socket) =>
     to
       .on("data", (chunk: Buffer) => client.data(chunk.toString("latin1")))
       .on("error", () => {})
       .on("close", () => client.closed());
-  let socket = attach(connectTcp(Number(JSON.parse(started).address.split(":")[1]), "127.0.0.1"));
+  let socket = attach(connectTcp(Number(address.split(":")[1]), "127.0.0.1"));
   await once(socket, "connect");
   const startTls = () => {
     if (tls !== undefined) socket = attach(connectTls({ socket, ca, servername: "localhost", ...tls }));
@@ -156,10 +154,10 @@ test.each(drivers.filter(({ features }) => !features.includes("tls")))(
 );
 
 test("Pub/Sub takes a JWT or a client certificate over TLS, and none of Varve's own calls", async () => {
-  const started = node.log.split("\n").find((line) => line.includes("Google Pub/Sub listener started"))!;
+  const address = await cluster.listenerAddress("Google Pub/Sub");
   const publish = async (pem: TlsMaterial | undefined, token?: string, path = methodOf("Publish").path) => {
     const tls = pem && { material: () => pem };
-    const connection = network.connect(JSON.parse(started).address, { messageBytesMax: 1_000, isData: true, tls });
+    const connection = network.connect(address, { messageBytesMax: 1_000, isData: true, tls });
     onTestFinished(() => connection.close());
     const { promise, resolve } = Promise.withResolvers<StreamStatus>();
     const events = { message() {}, room() {}, ended() {}, closed: resolve };
@@ -179,12 +177,12 @@ test("Pub/Sub takes a JWT or a client certificate over TLS, and none of Varve's 
 
 test("Google's Pub/Sub client publishes and subscribes over TLS with a JWT", async () => {
   process.env.METADATA_SERVER_DETECTION = "none";
-  const started = node.log.split("\n").find((line) => line.includes("Google Pub/Sub listener started"))!;
+  const address = await cluster.listenerAddress("Google Pub/Sub");
   const headers = Metadata.fromHttp2Headers({ authorization: `Bearer ${await pki.token(admin.username)}` });
   const login = credentials.createFromMetadataGenerator((_, done) => done(null, headers));
   const client = new PubSub({
     projectId: "shop",
-    apiEndpoint: `localhost:${JSON.parse(started).address.split(":")[1]}`,
+    apiEndpoint: `localhost:${address.split(":")[1]}`,
     sslCreds: credentials.createSsl(Buffer.from(ca)).compose(login),
   });
   onTestFinished(() => client.close());

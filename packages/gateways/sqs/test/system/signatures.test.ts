@@ -21,8 +21,7 @@ afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
 });
 
-const started = node.log.split("\n").find((line) => line.includes("Amazon SQS listener started"))!;
-const host: string = JSON.parse(started).address;
+const host = await cluster.listenerAddress("Amazon SQS");
 const { security } = root.admin;
 const newKey = async () => {
   const { id, secret } = await security.createAccessKey(admin.username);
