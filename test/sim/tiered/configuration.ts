@@ -47,7 +47,7 @@ export function drawTieredConfiguration(seedRandom: Random): Configuration {
         "transaction.state.log.num.partitions": 1,
       },
     })),
-    topics: topics.slice(0, 2).map((topic) => withTiering(topic, random)),
+    topics: withLastingTopic(topics.slice(0, 2)).map((topic) => withTiering(topic, random)),
     faults: {
       ...faults,
       pauseMs: Math.min(faults.pauseMs, 3_000),
@@ -76,4 +76,11 @@ function withTiering(topic: TopicPlan, random: Random): TopicPlan {
   if (random.chance(0.7)) config.set("local.retention.bytes", String(random.pick([0, 0, 8_192])));
   else config.set("local.retention.ms", String(random.pick([3_000, 6_000])));
   return { ...topic, partitionCount: Math.min(topic.partitionCount, 2), config };
+}
+
+/** The final read proves nothing if every record has expired by then, so one topic has a size limit at most. */
+function withLastingTopic(topics: readonly TopicPlan[]): readonly TopicPlan[] {
+  if (topics.some(({ config, isRecreated }) => config.get("retention.ms") === "-1" && !isRecreated)) return topics;
+  const config = new Map(topics[0]!.config).set("retention.ms", "-1").set("retention.bytes", "100000");
+  return topics.with(0, { ...topics[0]!, config });
 }
