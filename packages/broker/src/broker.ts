@@ -299,8 +299,9 @@ export function createBroker(
         latestIndex = Math.max(latestIndex, index);
         controllers.follow(image, index);
         membership.setFeatureLevel(image.featureLevel);
-        // Skip images from before this incarnation registered.
+        // Skip images from before this incarnation registered. The first one after that may have retired it already.
         isKnown ||= image.brokers.get(nodeId)?.incarnation === incarnation;
+        isKnown ||= image.retiredBrokers.get(nodeId) === incarnation;
         if (isKnown) metadata.commit(image, index);
         publisher.follow(image);
       });

@@ -7,6 +7,7 @@ import { connectWire } from "../../support/clients/wire-client.ts";
 import { bothRoles, planServers, type Roles } from "../server-plans.ts";
 import { untilDone } from "./growing-cluster.ts";
 import { inPlannedCluster, settings } from "./small-world.ts";
+import { stop } from "./steps.ts";
 
 const shape: readonly Roles[] = [bothRoles, bothRoles, bothRoles, ["broker"]];
 const plans = planServers(shape, "dmFydmUtc21hbGwtd29ybA", (name) => ({
@@ -39,3 +40,22 @@ test.each([
     expect(cluster.serverErrors).toEqual([]);
   }),
 );
+
+test("a broker that is decommissioned before it has seen its own registration still starts", () =>
+  inPlannedCluster(1, plans, noFaults, async (cluster) => {
+    const { world, varve, servers } = cluster;
+    const server = servers[3]!;
+    const registrations = () => server.node.logBook.text().match(/this broker is registered/g)!.length;
+    await stop(cluster, server);
+    server.start();
+    await world.runUntil(() => registrations() === 2, 60_000);
+    world.network.partition(["n4"], ["n1", "n2", "n3"]);
+    await world.runFor(20_000);
+    await world.run(varve.admin.balancing.decommission([4]));
+    await untilDone(cluster);
+    await world.runFor(30_000);
+    expect(server.isUp).toBe(false);
+    for (const other of ["n1", "n2", "n3"]) world.network.heal("n4", other);
+    await world.runUntil(() => server.isUp, 60_000);
+    expect(cluster.serverErrors).toEqual([]);
+  }));
