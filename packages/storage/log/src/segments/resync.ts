@@ -6,6 +6,9 @@ import { indexedAfter } from "./index-lookup.ts";
 import { nextByLength, type ValidBatch, validBatchAt } from "./skip-corrupt.ts";
 import type { LogState, SegmentView } from "./state.ts";
 
+/** The last batches of a segment have no index entry after them, so only their lengths lead to an intact one. */
+const skipsMax = 64;
+
 /**
  * @param position of the corrupt batch, which should have started at `offset`.
  * @returns undefined if no valid batch was found in the rest of the segment.
@@ -16,7 +19,7 @@ export async function findNextValid(
   position: number,
   offset: number,
 ): Promise<ValidBatch | undefined> {
-  const next = orNone(await unlessUnreadable(nextByLength(state, segment, position, offset)));
+  const next = orNone(await unlessUnreadable(nextByLength(state, segment, position, offset, skipsMax)));
   const { clock } = state.context.ports;
   let yieldedMs = clock.monotonicMs();
   for (

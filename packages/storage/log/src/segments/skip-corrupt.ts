@@ -37,18 +37,25 @@ export async function readBatchAt(
   return (await files.read(segment.path, batch, position)) < sizeBytes ? undefined : batch;
 }
 
-/** @returns the batch after the corrupt one at `position`, if it is valid and starts above `offset`. */
+/**
+ * @param skipsMax how many corrupt batches in a row may be skipped.
+ * @returns the batch after the corrupt ones at `position`, if it is valid and starts above `offset`.
+ */
 export async function nextByLength(
   state: LogState,
   segment: SegmentView,
   position: number,
   offset: number,
+  skipsMax = 1,
 ): Promise<ValidBatch | undefined> {
   const header = new Uint8Array(batchHeaderBytes);
   const read = await state.context.files.read(segment.path, header, position);
   const sizeBytes = read < batchHeaderBytes ? 0 : batchSize(header, 0);
   if (sizeBytes < batchHeaderBytes || sizeBytes > batchBytesMax) return undefined;
-  return validBatchAt(state, segment, position + sizeBytes, offset, undefined);
+  const next = position + sizeBytes;
+  const valid = await validBatchAt(state, segment, next, offset, undefined);
+  if (valid !== undefined || skipsMax === 1 || next >= segment.bytes) return valid;
+  return nextByLength(state, segment, next, offset, skipsMax - 1);
 }
 
 /**

@@ -147,3 +147,24 @@ async function restore(ports: MachinePorts, name: string, bytes: Uint8Array): Pr
   await file.write(bytes, 0);
   await file.close();
 }
+
+test("an intact batch is found behind several corrupt ones, without an index entry", async () => {
+  const { run, disk } = machine();
+  await run(async (ports) => {
+    const sparse = topicConfig({ "segment.bytes": 4096, "index.interval.bytes": 4096 });
+    await ports.disk.makeDirectory(logDirectory);
+    const created = await createSegmentedLog(contextOf(ports, context), logDirectory, sparse, toOffset(0));
+    const ends: number[] = [];
+    for (let count = 0; count < 5; count++) {
+      const batch = batchAt(created.logEnd, { epoch: 0, valueBytes: 3, timestampMs: startMs });
+      created.appendStamped(batch);
+      ends.push((ends.at(-1) ?? 0) + batch.length);
+    }
+    await created.roll();
+    await created.close();
+    for (const end of ends.slice(1, 4)) disk.flipBit(`${logDirectory}/00000000000000000000.log`, end - 1, 0);
+    const log = await openSegmentedLog(contextOf(ports, context), logDirectory, sparse, { kind: "all" }, toOffset(0));
+    expect(await readOver(log)).toMatchObject({ bases: [0, 4], corruption: [{ from: 1, resumeAt: 4 }] });
+    await log.close();
+  });
+});
