@@ -11,6 +11,8 @@ export type ErrorReason =
   | "message.timestamp.after.max.ms"
   /** The leader rejected the batch before appending it. Other storage errors can follow an append. */
   | "disk-full"
+  /** The holder of an instance id has sent no heartbeat to this coordinator, so its session may yet time out. */
+  | "holder-unconfirmed"
   | "connection-quota"
   | "client-certificate"
   | "unknown-access-key"

@@ -5446,6 +5446,11 @@ export interface MemberHeartbeatResultInput {
    * All partitions that the member may own. Absent if the request had the current version.
    */
   assignment?: MemberAssignmentInput | null | undefined;
+  /**
+   * Narrows down `error`, as "holder-unconfirmed" does UNRELEASED_INSTANCE_ID.
+   */
+  errorReason?: string | undefined;
+  _errorReason?: "errorReason" | undefined;
 }
 
 export interface MemberHeartbeatResult {
@@ -5460,6 +5465,11 @@ export interface MemberHeartbeatResult {
    * All partitions that the member may own. Absent if the request had the current version.
    */
   assignment: MemberAssignment | null;
+  /**
+   * Narrows down `error`, as "holder-unconfirmed" does UNRELEASED_INSTANCE_ID.
+   */
+  errorReason?: string | undefined;
+  _errorReason?: "errorReason" | undefined;
 }
 
 export interface MemberSettingsInput {

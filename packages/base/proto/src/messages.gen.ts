@@ -32564,6 +32564,13 @@ MemberHeartbeatResult.prototype.error = null;
 MemberHeartbeatResult.prototype.memberEpoch = 0;
 MemberHeartbeatResult.prototype.assignmentVersion = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 MemberHeartbeatResult.prototype.assignment = null;
+MemberHeartbeatResult.prototype.errorReason = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(MemberHeartbeatResult.prototype, "_errorReason", {
+get: $util.oneOfGetter($oneOfFields = ["errorReason"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 MemberHeartbeatResult.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -32581,6 +32588,8 @@ if (m.assignmentVersion != null && Object.hasOwnProperty.call(m, "assignmentVers
 w.uint32(32).int64(m.assignmentVersion);
 if (m.assignment != null && Object.hasOwnProperty.call(m, "assignment"))
 $root.varve.v1.MemberAssignment.encode(m.assignment, w.uint32(42).fork(), q + 1).ldelim();
+if (m.errorReason != null && Object.hasOwnProperty.call(m, "errorReason"))
+w.uint32(50).string(m.errorReason);
 return w;
 };
 MemberHeartbeatResult.decode = function decode(r, l, e, n) {
@@ -32614,6 +32623,10 @@ break;
 }
 case 5: {
 m.assignment = $root.varve.v1.MemberAssignment.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 6: {
+m.errorReason = r.string();
 break;
 }
 default:
@@ -32661,6 +32674,11 @@ d.assignmentVersion = o.longs === String ? $util.Long.prototype.toString.call(m.
 }
 if (m.assignment != null && Object.hasOwnProperty.call(m, "assignment")) {
 d.assignment = $root.varve.v1.MemberAssignment.toObject(m.assignment, o, q + 1);
+}
+if (m.errorReason != null && Object.hasOwnProperty.call(m, "errorReason")) {
+d.errorReason = m.errorReason;
+if (o.oneofs)
+d._errorReason = "errorReason";
 }
 return d;
 };

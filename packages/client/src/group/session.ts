@@ -230,13 +230,14 @@ export class Session {
 
   /**
    * A static member whose machine failed holds its instance id until its session times out. Any
-   * other failure restarts the wait, because a new coordinator restarts that session.
+   * other failure restarts the wait, as does an unconfirmed holder, because a coordinator that loads restarts that session.
    */
   #awaitsPredecessor(error: unknown): error is ClusterError {
     if (!(error instanceof ClusterError) || error.code !== "UNRELEASED_INSTANCE_ID") {
       this.#unreleasedSinceMs = undefined;
       return false;
     }
+    if (error.details?.reason === "holder-unconfirmed") this.#unreleasedSinceMs = undefined;
     this.#unreleasedSinceMs ??= this.#context.ports.clock.monotonicMs();
     // The response may be old, if this process was paused. It only proves a holder when the request left.
     return this.#lastSentMs - this.#unreleasedSinceMs < 1.5 * this.#settings.sessionTimeoutMs;

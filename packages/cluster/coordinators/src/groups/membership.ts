@@ -206,8 +206,8 @@ export class Membership {
       const stored = store.state.get(groupId);
       if (stored !== undefined && hasClassicMembers(stored)) upgrade(stored, request);
     }
-    const isPresumedDead = (id: string) => this.#sessions.get(groupId)!.get(id)!.isPresumedDead;
-    this.accept(groupId, admit(store.state, request, isPresumedDead, context()));
+    const livenessOf = (id: string) => this.#sessions.get(groupId)!.get(id)!;
+    this.accept(groupId, admit(store.state, request, livenessOf, context()));
 
     const group = store.state.get(groupId)!;
     const { disconnectTimeoutMs, instanceId } = group.members.get(memberId)!;

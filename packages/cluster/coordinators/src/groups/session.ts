@@ -29,6 +29,11 @@ export class Session {
     return this.#hasExpired || this.#connection?.aborted === true;
   }
 
+  /** The member has sent no heartbeat since the coordinator loaded it, which restarted its session. */
+  get isUnconfirmed(): boolean {
+    return this.#connection === undefined;
+  }
+
   get heldRequest(): GroupHeartbeatRequest | undefined {
     return this.#held?.request;
   }

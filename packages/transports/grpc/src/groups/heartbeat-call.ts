@@ -59,7 +59,7 @@ export class HeartbeatCall implements StreamEvents {
       for (const { correlation, outcome } of decodeResults(bytes)) {
         const response = this.#pending.get(correlation);
         if (outcome.kind === "ok") response?.resolve(outcome.value);
-        else response?.reject(new ClusterError(outcome.failure.code, outcome.failure.message));
+        else response?.reject(new ClusterError(outcome.failure.code, outcome.failure.message, outcome.failure));
       }
     } catch (error) {
       this.#fail(

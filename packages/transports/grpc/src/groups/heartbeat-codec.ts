@@ -2,6 +2,7 @@
 // concatenated messages, so a batch is just their bytes back to back.
 
 import { type GroupHeartbeatRequest, type GroupHeartbeatResponse, type Outcome, staticLeaveEpoch } from "@varve/api";
+import type { ErrorReason } from "@varve/model";
 import { type contract, groupMethods } from "@varve/proto";
 import { atLeast, fromOutcome, invalidRequest, toOutcome } from "../admin/values.ts";
 import { adminRequestBytesMax, entriesMax } from "../limits.ts";
@@ -55,18 +56,22 @@ export function encodeResult({ correlation, outcome }: HeartbeatResult): Uint8Ar
     ...value,
     assignment: value.assignment && { topics: fromTopics(value.assignment) },
   }));
-  return codec.response.encode({ results: [{ ...result, correlation }] });
+  const errorReason = outcome.kind === "failed" ? outcome.failure.details?.reason : undefined;
+  return codec.response.encode({ results: [{ ...result, correlation, errorReason }] });
 }
 
 export function decodeResults(bytes: Uint8Array): readonly HeartbeatResult[] {
-  return codec.response.decode(bytes).results.map((result) => ({
-    correlation: result.correlation,
-    outcome: toOutcome(result, ({ memberEpoch, assignmentVersion, assignment }) => ({
+  return codec.response.decode(bytes).results.map((result) => {
+    const { correlation, errorReason } = result;
+    const outcome = toOutcome(result, ({ memberEpoch, assignmentVersion, assignment }) => ({
       memberEpoch,
       assignmentVersion: atLeast(0, assignmentVersion, "assignment_version"),
       assignment: assignment === null ? undefined : toAssignedTopics(assignment.topics),
-    })),
-  }));
+    }));
+    if (outcome.kind !== "failed" || !errorReason) return { correlation, outcome };
+    const failure = { ...outcome.failure, details: { reason: errorReason as ErrorReason } };
+    return { correlation, outcome: { kind: "failed", failure } };
+  });
 }
 
 /** Removes as many items from the front of `queue` as fit into one message, and returns its parts. */

@@ -126,8 +126,8 @@ export class HeartbeatStream implements ServedStream {
         value: await this.#groups.heartbeat(toHeartbeatRequest(heartbeat, this.#clientHost), signal),
       };
     } catch (error) {
-      const { code, message } = toClusterError(error);
-      outcome = { kind: "failed", failure: { code, message } };
+      const { code, message, details } = toClusterError(error);
+      outcome = { kind: "failed", failure: { code, message, ...(details && { details }) } };
     }
     this.#pending -= 1;
     this.#pendingBytes -= byteLength;

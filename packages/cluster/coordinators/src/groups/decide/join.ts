@@ -12,14 +12,20 @@ import { holderOf, memberLabel, memberTombstones } from "./leave.ts";
 import { epochOf, rebalance } from "./rebalance.ts";
 import { topicIdsOf } from "./subscribed-topics.ts";
 
+/** See `Session`. A member is alive unless a field says otherwise. */
+interface Liveness {
+  readonly isPresumedDead?: boolean;
+  readonly isUnconfirmed?: boolean;
+}
+
 /**
  * @param groups in which the sender's group does not run the classic protocol, or is empty.
- * @param isPresumedDead whether another member has disconnected or timed out.
+ * @param livenessOf another member.
  */
 export function admit(
   groups: Groups,
   request: GroupHeartbeatRequest,
-  isPresumedDead: (memberId: string) => boolean,
+  livenessOf: (memberId: string) => Liveness,
   context: DecisionContext,
 ): GroupRecord[] {
   const { groupId, memberId, memberEpoch, settings } = request;
@@ -35,10 +41,11 @@ export function admit(
   if (holder === undefined) return addMember(group, memberId, settings, context);
   // A static member of the classic protocol stops without notice, and there the newest instance wins.
   const isTakeover = isClassic(settings) || isClassic(group.members.get(holder));
-  if (!isTakeover && group.current.get(holder)!.epoch !== staticLeaveEpoch && !isPresumedDead(holder)) {
+  if (!isTakeover && group.current.get(holder)!.epoch !== staticLeaveEpoch && !livenessOf(holder).isPresumedDead) {
     throw new ClusterError(
       "UNRELEASED_INSTANCE_ID",
       `instance id ${JSON.stringify(instanceId)} is in use by member ${holder}`,
+      livenessOf(holder).isUnconfirmed ? { details: { reason: "holder-unconfirmed" } } : undefined,
     );
   }
   return replaceStaticMember(group, holder, memberId, settings, context);

@@ -65,7 +65,7 @@ export class MixedGroups implements ClassicAdapter {
     replay(trial, { kind: "group", groupId, value: metadata });
     replay(trial, { kind: "topics", groupId, value: [...topics.values()] });
     for (const record of records) replay(trial, record);
-    admit(trial, request, () => false, context());
+    admit(trial, request, () => ({}), context());
     membership.accept(groupId, records);
     classic.release(groupId);
   }
@@ -83,7 +83,7 @@ export class MixedGroups implements ClassicAdapter {
       groupId,
       newId === undefined
         ? updateSettings(group, memberId, settings, context())
-        : admit(groups, { ...joining, owned: undefined, waitMs: 0, reason: undefined }, () => false, context()),
+        : admit(groups, { ...joining, owned: undefined, waitMs: 0, reason: undefined }, () => ({}), context()),
     );
     const current = group.current.get(memberId)!;
     const generation = epochOf(group);
