@@ -30,7 +30,7 @@ const foreignKeys: Readonly<Record<PolicyTarget, readonly string[]>> = {
   quorum: [...streamKeys, "max-priority", "queue-mode", ...mirroringKeys],
 };
 const limitKeys = ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit"];
-const queueKeys = [...limitKeys, "overflow", "dead-letter-exchange", "dead-letter-routing-key"];
+const queueKeys = [...limitKeys, "overflow", "dead-letter-exchange", "dead-letter-routing-key", "dead-letter-strategy"];
 const exchangeKey = "alternate-exchange";
 
 /** @param body the policy itself, or the value of an operator policy's parameter. */

@@ -11,9 +11,12 @@ export const rejectedJobCause = "rejected by a gateway's client";
 
 export type Stored = (failure: ClusterError | undefined) => void;
 
+/** A number releases the job for that many milliseconds. */
+type Ending = Verdict | number;
+
 interface Settlement {
   readonly location: JobLocation;
-  readonly verdict: Verdict;
+  readonly verdict: Ending;
   readonly stored: Stored | undefined;
 }
 
@@ -23,6 +26,11 @@ const actions: Readonly<Record<Verdict, JobAction>> = {
   return: { kind: "return" },
   reject: { kind: "reject", cause: rejectedJobCause },
 };
+
+function actionOf(verdict: Ending): JobAction {
+  if (typeof verdict !== "number") return actions[verdict];
+  return { kind: "release", delayMs: verdict, cause: "the job's target cannot store it yet; see the node's log" };
+}
 
 /** Whether a retry may succeed once the cluster has recovered. */
 export function isOutage(error: ClusterError): boolean {
@@ -84,11 +92,11 @@ export class HeldJobs {
     this.#scheduleRenewal();
   }
 
-  settle(location: JobLocation, verdict: Verdict, stored?: Stored): void {
+  settle(location: JobLocation, verdict: Ending, stored?: Stored): void {
     this.#held.delete(location);
     if (this.#held.size === 0) this.#stopRenewing();
     if (verdict === "accept") this.accepted += 1;
-    else if (verdict !== "reject") {
+    else if (verdict === "release" || verdict === "return") {
       this.requeues += 1;
       this.#requeueing += 1;
     }
@@ -104,9 +112,11 @@ export class HeldJobs {
     await Promise.all([...byVerdict].map(([verdict, settlements]) => this.#store(verdict, settlements)));
   }
 
-  async #store(verdict: Verdict, settlements: readonly Settlement[]): Promise<void> {
+  async #store(verdict: Ending, settlements: readonly Settlement[]): Promise<void> {
     const locations = settlements.map(({ location }) => location);
-    const failures = await this.#jobs.acknowledge(this.#groupId, locations, actions[verdict], { signal: this.#signal });
+    const failures = await this.#jobs.acknowledge(this.#groupId, locations, actionOf(verdict), {
+      signal: this.#signal,
+    });
     const requeues = verdict === "release" || verdict === "return";
     if (requeues) this.#requeueing -= settlements.length;
     for (const [at, settlement] of settlements.entries()) {

@@ -3,13 +3,16 @@
 //
 // Of the nodes with the gateway, only the one with the lowest id takes letters, which keeps their order.
 // Two that disagree for a moment share the letters.
+//
+// An at-least-once letter that a target does not store waits in the topic as a delayed job. So it takes no
+// memory here, holds up no other letter, and survives this node.
 
 import type { ConsumerRecord, TakenJob } from "@varve/client";
 import { type Gateway, type LoopConsumer, QueueLoop, rejectedJobCause } from "@varve/gateway";
 import { ClusterError, deadLetterHeaderPrefix, expiredJobCause, failureOf, type NodeId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { ExchangeError } from "../errors.ts";
-import type { Death } from "../message/message.ts";
+import type { Death, Message } from "../message/message.ts";
 import type { DeadLetter } from "../stores/contract.ts";
 import { overflowCause } from "../stores/group/drop-head.ts";
 import { baseSettings, placeOf, sharedQueueHeader, stagingTopic, stagingTopicConfig } from "../stores/group/layout.ts";
@@ -21,21 +24,42 @@ const noBytes = new Uint8Array(0);
 const reviewMs = 1_000;
 const probeMsMax = 2_000;
 const retryMs = 1_000;
+/** The ids of the queues that have stored a waiting letter, separated by commas. */
+const storedInHeader = `${deadLetterHeaderPrefix}stored-in`;
+const waitMsMin = 500;
+const waitMsMax = 60_000;
+/** Letters that failed together return at this many different times, so that a short target can take more of them. */
+const waitSteps = 16;
+/** A letter then moves to the end of the topic, or it would keep all later records on disk. */
+const attemptsPerRecordMax = 50;
+
+/**
+ * As `DeadLetter`, but never rejects, and drops nothing.
+ * @param storedIn the ids of the queues that have the letter from earlier attempts. They get no second copy.
+ */
+export type OfferLetter = (
+  queue: Queue,
+  message: Message,
+  reason: Death["reason"],
+  storedIn: readonly string[],
+) => Promise<{ readonly isDone: boolean; readonly storedIn: readonly string[] }>;
 
 export class Relay implements LoopConsumer {
   readonly #gateway: Gateway;
   readonly #topology: Topology;
   readonly #deadLetter: DeadLetter;
+  readonly #offerLetter: OfferLetter;
   readonly #inFlight: LettersInFlight;
   /** Set while this node takes letters. */
   #loop: QueueLoop | undefined;
   #reviewing = new AbortController();
   #hasTopic = false;
 
-  constructor(gateway: Gateway, topology: Topology, deadLetter: DeadLetter) {
+  constructor(gateway: Gateway, topology: Topology, deadLetter: DeadLetter, offerLetter: OfferLetter) {
     this.#gateway = gateway;
     this.#topology = topology;
     this.#deadLetter = deadLetter;
+    this.#offerLetter = offerLetter;
     this.#inFlight = new LettersInFlight(gateway.ports.clock, () => {
       this.#loop?.setScope(this.#inFlight.filter);
       this.#loop?.wake(this);
@@ -133,12 +157,9 @@ export class Relay implements LoopConsumer {
     try {
       await this.#topology.whenCurrent();
       const queue = this.#topology.queueOfGroup(groupId);
-      if (queue !== undefined && isFrom(queue, record)) {
-        const headers = record.headers.filter(({ key }) => !key.startsWith(deadLetterHeaderPrefix));
-        const message = this.#topology.messageOf({ value: record.value, headers }, queue.name);
-        await this.#deadLetter(queue, message, reasonOf(record, queue));
-      }
-      loop.held.settle(location, "accept");
+      const isDone =
+        queue === undefined || !isFrom(queue, record) || (await this.#route(queue, record, location.deliveryCount));
+      loop.held.settle(location, isDone ? "accept" : this.#waitMsAfter(location.deliveryCount));
     } catch (error) {
       if (!(error instanceof ExchangeError)) failureOf(error);
       await sleep(ports.clock, retryMs, node.signal).catch(() => {});
@@ -146,6 +167,37 @@ export class Relay implements LoopConsumer {
     }
     ended();
     this.#loop?.wake(this);
+  }
+
+  /** @returns false if the record must wait for another attempt. */
+  async #route(queue: Queue, record: ConsumerRecord, attempt: number): Promise<boolean> {
+    const { key, value } = record;
+    const own = record.headers.filter((header) => !header.key.startsWith(deadLetterHeaderPrefix));
+    const message = this.#topology.messageOf({ value, headers: own }, queue.name);
+    const reason = reasonOf(record, queue);
+    if (!queue.rules.keepsDeadLetters) return this.#deadLetter(queue, message, reason).then(() => true);
+    const earlier = record.header(storedInHeader)?.split(",").filter(Boolean) ?? [];
+    const { isDone, storedIn } = await this.#offerLetter(queue, message, reason, earlier);
+    // Waiting letters end with their queue, as its other messages do.
+    if (isDone || this.#topology.queueById(queue.id) === undefined) return true;
+    if (storedIn.length === earlier.length && attempt < attemptsPerRecordMax) return false;
+    const headers = [
+      ...record.headers.filter(({ key }) => key !== storedInHeader).map(({ key, value }) => [key, value] as const),
+      [storedInHeader, storedIn.join()] as const,
+    ];
+    const varve = await this.#gateway.node.client();
+    return varve.send(stagingTopic, [{ key, value, headers }]).then(
+      () => true,
+      (error) => {
+        failureOf(error);
+        return false;
+      },
+    );
+  }
+
+  #waitMsAfter(attempt: number): number {
+    const share = 0.5 + (this.#gateway.ports.entropy.u32() % waitSteps) / (2 * waitSteps);
+    return Math.ceil(Math.min(waitMsMin * 1.5 ** attempt, waitMsMax) * share);
   }
 }
 

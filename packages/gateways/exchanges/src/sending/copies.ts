@@ -26,6 +26,8 @@ export interface Target {
 export interface Copy {
   readonly target: Target;
   readonly record: DirectRecord;
+  /** The exclusive queues that it serves. */
+  readonly exclusiveIds?: readonly string[] | undefined;
 }
 
 export interface Routed {
@@ -62,8 +64,16 @@ export class Copier implements LengthLimitHost {
     this.#queues = new PerQueue(options.topology, (queue) => this.#newTarget(queue));
   }
 
-  /** The topology must be current. A dead letter is not recorded, and skips the queues in which it would loop. */
-  route(virtualHost: string, message: Message, isDeadLetter: boolean): Routed | ExchangeError {
+  /**
+   * The topology must be current. A dead letter is not recorded, and skips the queues in which it would loop.
+   * @param skipped the ids of queues that get no copy.
+   */
+  route(
+    virtualHost: string,
+    message: Message,
+    isDeadLetter: boolean,
+    skipped?: ReadonlySet<string>,
+  ): Routed | ExchangeError {
     const route = this.#options.topology.route(virtualHost, message);
     if (route === undefined)
       return new ExchangeError("not-found", `no exchange '${message.exchange}' in vhost '${virtualHost}'`);
@@ -77,7 +87,7 @@ export class Copier implements LengthLimitHost {
     const copies: Copy[] = [];
     let exclusiveIds: string[] | undefined;
     for (const queue of route.queues) {
-      if (isDeadLetter && closesLoop(message, queue)) continue;
+      if (isDeadLetter && (closesLoop(message, queue) || skipped?.has(queue.id))) continue;
       if (queue.storage.kind === "exclusive") {
         exclusiveIds ??= [];
         exclusiveIds.push(queue.id);
@@ -96,6 +106,7 @@ export class Copier implements LengthLimitHost {
       copies.push({
         target: this.#commonTarget(exclusiveTopic, commonTopicConfig),
         record: { ...record, partition: 0 },
+        exclusiveIds,
       });
     }
     if (message.exchange === "amq.topic" && virtualHost === "/" && !isDeadLetter) {

@@ -39,9 +39,12 @@ class Entry {
   /** Set until the topology has allowed its confirm. */
   queues: readonly Queue[] | undefined;
   next: Entry | undefined;
+  /** See `publish`. */
+  readonly storedIn: Set<string> | undefined;
 
-  constructor(published: (result: PublishResult) => void) {
+  constructor(published: (result: PublishResult) => void, storedIn?: Set<string>) {
     this.published = published;
+    this.storedIn = storedIn;
   }
 }
 
@@ -78,8 +81,9 @@ export class OrderedSender implements Sender {
     return this.#host.topology.checkPublish(this.#caller, this.#virtualHost, exchange, routingKey);
   }
 
-  publish(message: Message, published: (result: PublishResult) => void): void {
-    const entry = this.#add(published);
+  /** @param storedIn for a dead letter that is retried: the ids of the queues that have it. The call adds to them. */
+  publish(message: Message, published: (result: PublishResult) => void, storedIn?: Set<string>): void {
+    const entry = this.#add(published, storedIn);
     const sequence = ++this.#host.copier.sequence;
     this.#inTurn(() => this.#submit(entry, message, sequence));
   }
@@ -95,8 +99,8 @@ export class OrderedSender implements Sender {
     });
   }
 
-  #add(published: (result: PublishResult) => void): Entry {
-    const entry = new Entry(published);
+  #add(published: (result: PublishResult) => void, storedIn?: Set<string>): Entry {
+    const entry = new Entry(published, storedIn);
     if (this.#last === undefined) this.#first = entry;
     else this.#last.next = entry;
     this.#last = entry;
@@ -144,7 +148,7 @@ export class OrderedSender implements Sender {
 
   /** @returns a promise if it must be repeated after that. */
   #write(entry: Entry, message: Message, sequence: number): Promise<void> | undefined {
-    const routed = this.#route(message);
+    const routed = this.#route(message, entry.storedIn);
     if (routed instanceof ExchangeError) entry.result = routed;
     else {
       let full: Queue[] | undefined;
@@ -164,9 +168,9 @@ export class OrderedSender implements Sender {
     return undefined;
   }
 
-  #route(message: Message): Routed | ExchangeError {
+  #route(message: Message, skipped?: ReadonlySet<string>): Routed | ExchangeError {
     const denial = this.#isInternal ? undefined : checkMessage(this.#host, this.#caller, this.#virtualHost, message);
-    return denial ?? this.#host.copier.route(this.#virtualHost, message, this.#isInternal);
+    return denial ?? this.#host.copier.route(this.#virtualHost, message, this.#isInternal, skipped);
   }
 
   #writeCopy(entry: Entry, copy: Copy): void {
@@ -175,6 +179,8 @@ export class OrderedSender implements Sender {
     limit?.enter(copy.record.value.length);
     this.#openChannel().write(destination, copy.record, (failure) => {
       if (failure !== undefined && this.#matters(copy)) entry.result = errorOfFailure(failure);
+      if (failure === undefined && entry.storedIn !== undefined)
+        for (const id of copy.exclusiveIds ?? [copy.target.queue!.id]) entry.storedIn.add(id);
       const trimmed = limit?.leave();
       if (trimmed === undefined) this.#done(entry, true);
       else void trimmed.then(() => this.#done(entry, true));
@@ -187,7 +193,7 @@ export class OrderedSender implements Sender {
   }
 
   #overflow(entry: Entry, queue: Queue, message: Message): void {
-    if (queue.rules.overflow !== "reject-publish-dlx") return;
+    if (queue.rules.overflow !== "reject-publish-dlx" || entry.storedIn !== undefined) return;
     // The publisher is told of the rejection in any case.
     const routed = this.#host.deadLetter(queue, message, "maxlen").catch(exchangeErrorOf);
     // This sender may carry that dead letter too, behind this message.

@@ -3,9 +3,9 @@
 import type { BusCaller, ProtocolContext } from "@varve/gateway";
 import { ThrottledLogger } from "@varve/runtime";
 import { allPermissions, gatewayNodePrincipal, type RateQuota } from "@varve/security";
-import type { Sender } from "../contract.ts";
+import type { PublishResult, Sender } from "../contract.ts";
 import { deadMessage } from "../dead-letters/deaths.ts";
-import { Relay } from "../dead-letters/relay.ts";
+import { type OfferLetter, Relay } from "../dead-letters/relay.ts";
 import { ExchangeError } from "../errors.ts";
 import type { DeadLetter } from "../stores/contract.ts";
 import { PerQueue } from "../stores/group/per-queue.ts";
@@ -36,16 +36,16 @@ const warningIntervalMs = 60_000;
 export class Senders {
   readonly #host: SenderHost;
   /** For each queue's dead letters, which keep their order. */
-  readonly #letters: PerQueue<{ readonly sender: Sender; readonly warnings: ThrottledLogger }>;
+  readonly #letters: PerQueue<{ readonly sender: OrderedSender; readonly warnings: ThrottledLogger }>;
 
   constructor({ context: { gateway, config }, topology, stores }: SendersOptions) {
     const { deadLetter } = this;
-    const relay = new Relay(gateway, topology, deadLetter);
+    const relay = new Relay(gateway, topology, deadLetter, this.#offerLetter);
     const copier = new Copier({ gateway, topology, store: stores.group, expectLetters: () => relay.expectLetters() });
     this.#host = { gateway, topology, copier, deadLetter, checksUserIds: config["access.control"] !== "off" };
     this.#letters = new PerQueue(topology, ({ virtualHost }) => ({
       // Those who dead-letter bound what they have in flight.
-      sender: this.open(nodeCaller, virtualHost, { hold: () => () => {} }),
+      sender: new OrderedSender(this.#host, nodeCaller, virtualHost, { hold: () => () => {} }),
       warnings: new ThrottledLogger(gateway.ports, { intervalMs: warningIntervalMs }),
     }));
   }
@@ -73,7 +73,23 @@ export class Senders {
       });
     });
 
-  #warn(queue: Queue, text: string, { message: cause }: ExchangeError): void {
+  readonly #offerLetter: OfferLetter = (queue, message, reason, earlier) =>
+    new Promise((resolve) => {
+      const dead = deadMessage(queue, message, reason, this.#host.gateway.ports.clock.wallMs());
+      const all = new Set(earlier);
+      const published = (result: PublishResult) => {
+        // A queue that was deleted as empty does not count, although the write has succeeded.
+        const storedIn = result === "unroutable" ? earlier : [...all];
+        const failure = result instanceof ExchangeError ? result : undefined;
+        const isDone = storedIn.length > 0 && (failure === undefined || failure.kind === "not-found");
+        const cause = failure ?? { message: "they match no queue, or only queues in which they would loop" };
+        if (!isDone) this.#warn(queue, "a queue's dead letters are waiting for their target", cause);
+        resolve({ isDone, storedIn });
+      };
+      this.#letters.of(queue).sender.publish(dead, published, all);
+    });
+
+  #warn(queue: Queue, text: string, { message: cause }: { readonly message: string }): void {
     this.#letters.of(queue).warnings.warn(text, { virtualHost: queue.virtualHost, queue: queue.name, cause });
   }
 }

@@ -17,9 +17,9 @@ import { describe, hashedTopicNameOf, serverNamePrefix, sharedGroupIdOf, topicNa
 
 const stablePollMs = 50;
 
-/** Only a share group's length is known to the publishers that it must reject. */
+/** Only a share group's length is known to the publishers that it must reject, and only its dead letters can wait. */
 export function isInMemory({ isExclusive, rules }: QueueSpec & { readonly rules: QueueRules }): boolean {
-  return isExclusive && rules.overflow === "drop-head";
+  return isExclusive && rules.overflow === "drop-head" && !rules.keepsDeadLetters;
 }
 
 /** @returns undefined while the topic that it would get is being removed. */

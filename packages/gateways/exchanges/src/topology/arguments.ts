@@ -21,6 +21,7 @@ const effectiveQueueArguments = [
   "x-overflow",
   "x-dead-letter-exchange",
   "x-dead-letter-routing-key",
+  "x-dead-letter-strategy",
   "x-delivery-limit",
   "x-max-priority",
   "x-single-active-consumer",
@@ -28,7 +29,6 @@ const effectiveQueueArguments = [
 /** RabbitMQ ignores a difference in any other but `x-queue-type`, whose choices are the same here. */
 const comparedQueueArguments = [
   ...effectiveQueueArguments,
-  "x-dead-letter-strategy",
   "x-max-in-memory-length",
   "x-max-in-memory-bytes",
   "x-queue-mode",
@@ -48,6 +48,11 @@ class ArgumentReader {
   constructor(table: HeaderTable, subject: string, policy: Policy = {}) {
     this.#table = [...Object.entries(policy), ...table];
     this.#subject = subject;
+  }
+
+  /** Never throws, for an argument that stored declarations may have with any value. */
+  unchecked(name: string): HeaderValue | undefined {
+    return argumentOf(this.#table, name);
   }
 
   integer(name: string, min: number, max: number = Number.MAX_SAFE_INTEGER): number | undefined {
@@ -91,6 +96,7 @@ export function queueRulesOf(virtualHost: string, queue: Pick<QueueSpec, "name" 
     overflow: read.choice("x-overflow", ["drop-head", "reject-publish", "reject-publish-dlx"] as const) ?? "drop-head",
     deadLetterExchange: read.text("x-dead-letter-exchange"),
     deadLetterRoutingKey: read.text("x-dead-letter-routing-key"),
+    keepsDeadLetters: read.unchecked("x-dead-letter-strategy") === "at-least-once",
     deliveryLimit: deliveryLimit === -1 ? undefined : deliveryLimit,
     maxPriority: read.integer("x-max-priority", 0, 255) ?? 0,
     isSingleActiveConsumer: read.choice("x-single-active-consumer", [true, false]) ?? false,

@@ -22,6 +22,8 @@ export interface QueueRules {
   readonly overflow: "drop-head" | "reject-publish" | "reject-publish-dlx";
   readonly deadLetterExchange?: string | undefined;
   readonly deadLetterRoutingKey?: string | undefined;
+  /** A dead letter that no target stores waits, and is not dropped. */
+  readonly keepsDeadLetters?: boolean | undefined;
   readonly deliveryLimit?: number | undefined;
   /** 0 ignores priorities. */
   readonly maxPriority: number;

@@ -111,3 +111,68 @@ test("only a queue's own messages pass its dead-letter exchange", () =>
     expect(await run(getAll(client, "dead"))).toEqual(["q", "brief"]);
     expect((await run(varve.admin.queues.describe("amqp.dead-letters"))).counts).toMatchObject({ accepted: 4 });
   }));
+
+const atLeastOnce = { "x-dead-letter-strategy": "at-least-once", "x-overflow": "reject-publish" };
+const short = { "x-max-length": 2n, "x-overflow": "reject-publish" };
+
+test("an at-least-once letter waits for a full target, and reaches each of its targets once", () =>
+  inExchangesWorld(single, async ({ open, run, pass, varve }) => {
+    const client = await open(1);
+    await run(client.exchange("dlx", "fanout"));
+    await run(client.queue("q", {}, { ...atLeastOnce, "x-message-ttl": 1n, "x-dead-letter-exchange": "dlx" }));
+    await run(Promise.all([client.queue("short", {}, short), client.queue("long")]));
+    await run(client.queue("own", { isExclusive: true }));
+    for (const queue of ["short", "long", "own"]) await run(client.bind("dlx", queue));
+    const others = [await run(client.consume("long")), await run(client.consume("own"))];
+    const all = numbered("m", 10);
+    await run(sendAll(client, "q", all));
+    await pass(5_000);
+    for (const { texts } of others) expect(texts).toEqual(all);
+
+    const late = await run(client.consume("short"));
+    await pass(30_000);
+    expect(late.texts.toSorted()).toEqual(all.toSorted());
+    expect(late.received.at(-1)!.message.deaths).toMatchObject([{ queue: "q", reason: "expired", count: 1 }]);
+    for (const { texts } of others) expect(texts).toEqual(all);
+    expect((await run(varve.admin.queues.describe("amqp.dead-letters"))).counts).toMatchObject({ depth: 0 });
+  }));
+
+test("at-least-once letters without a target hold up no others, survive a restart, and end with their queue", () =>
+  inExchangesWorld(single, async ({ open, run, pass, kill, start, varve }) => {
+    let client = await open(1);
+    const expiring = { ...atLeastOnce, "x-message-ttl": 1n };
+    const sources = numbered("q", 10);
+    for (const queue of sources) await run(client.queue(queue, {}, { ...expiring, ...toDead }));
+    await run(client.queue("orphan", {}, { ...expiring, "x-dead-letter-exchange": "missing" }));
+    await run(client.queue("served", {}, { ...expiring, ...toDead, "x-dead-letter-routing-key": "there" }));
+    await run(client.queue("there"));
+    for (const queue of [...sources, "orphan"]) await run(sendAll(client, queue, numbered(`${queue}-`, 220)));
+    await pass(2_000);
+    await run(sendAll(client, "served", ["passes"]));
+    await pass(1_000);
+    expect(await run(getAll(client, "there"))).toEqual(["passes"]);
+
+    kill(1);
+    await start(1);
+    client = await open(1);
+    await run(Promise.all([client.queue("dead"), client.deleteQueue("orphan")]));
+    const letters = await run(client.consume("dead"));
+    await pass(30_000);
+    expect(new Set(letters.texts).size).toBe(2_200);
+    expect((await run(varve.admin.queues.describe("amqp.dead-letters"))).counts).toMatchObject({ depth: 0 });
+  }));
+
+test("an exclusive queue's at-least-once letter waits too, and moves along the staging topic", () =>
+  inExchangesWorld(single, async ({ open, run, pass, varve }) => {
+    const client = await open(1);
+    await run(client.queue("q", { isExclusive: true }, { "x-dead-letter-strategy": "at-least-once", ...toDead }));
+    await run(client.publish("", "q", "m"));
+    (await run(client.session.get("q")))!.delivery.settle("reject");
+    for (let minute = 0; minute < 35; minute += 1) await pass(60_000);
+    expect((await run(varve.admin.queues.describe("amqp.dead-letters"))).partitions).toMatchObject([
+      { status: { startOffset: 1, depth: 1 } },
+    ]);
+    await run(client.queue("dead"));
+    await pass(60_000);
+    expect(await run(getAll(client, "dead"))).toEqual(["m"]);
+  }));
