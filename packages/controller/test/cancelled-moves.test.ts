@@ -82,6 +82,14 @@ test("a cancellation needs only one original replica in sync, and waits while th
   expect(stateOf(changed(bothDown, verified))).toMatchObject({ replicas: [1, 2, 4], leader: 4 });
 });
 
-test("below feature level 6 a cancellation writes only what older nodes accept", () => {
-  expect(stateOf(reassign(halfMoved(2, 5)))).toMatchObject({ replicas: [1, 2], targetReplicas: [] });
+test("below feature level 6 the copy is kept in a form that older nodes accept", () => {
+  const cancelled = reassign(halfMoved(2, 5));
+  expect(stateOf(cancelled)).toMatchObject({ replicas: [1, 2, 4], targetReplicas: [1, 2] });
+  expect(stateOf(cancelled)).not.toHaveProperty("addingReplicas");
+  expect(stateOf(changed(cancelled, verified))).toMatchObject({ replicas: [1, 2], targetReplicas: [] });
+
+  const replaced = reassign(halfMoved(2, 5), 1, 3);
+  expect(stateOf(replaced)).toMatchObject({ replicas: [1, 2, 3, 4], targetReplicas: [1, 3], addingReplicas: [3] });
+  const copied = changed(replaced, { inSyncReplicas: [1, 2, 3, 4] });
+  expect(stateOf(changed(copied, verified)).replicas).toEqual([1, 3]);
 });

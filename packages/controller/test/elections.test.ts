@@ -2,6 +2,7 @@
 
 import { type MetadataImage, replayAll } from "@varve/metadata";
 import { expect, test } from "vitest";
+import { decideEach } from "../src/decide/each-partition.ts";
 import { electLeaders } from "../src/decide/elect-leaders.ts";
 import { reassignPartitions } from "../src/decide/reassign-partitions.ts";
 import { replicasMax } from "../src/limits.ts";
@@ -78,13 +79,23 @@ function reassign(image: MetadataImage, ...replicas: readonly number[]): Metadat
   return replayAll(image, records);
 }
 
+function verified(image: MetadataImage): MetadataImage {
+  const { records } = decideEach(
+    image,
+    [{ id: id(0) }],
+    () => ({ isVerified: true }),
+    () => undefined,
+  );
+  return replayAll(image, records);
+}
+
 test("a reassignment adds the target replicas, and cancelling removes them", () => {
   const moving = reassign(wide, 4, 3, 5);
   expect(partitionStates(moving)).toEqual([
     { replicas: [1, 2, 3, 4, 5], leader: 1, leaderEpoch: 1, isr: [1, 2, 3], target: [4, 3, 5] },
   ]);
   const joined = withPartition(moving, 0, { inSyncReplicas: [1, 2, 3, 4], leader: 4 });
-  expect(partitionStates(reassign(joined))).toEqual([
+  expect(partitionStates(verified(reassign(joined)))).toEqual([
     { replicas: [1, 2, 3], leader: 1, leaderEpoch: 3, isr: [1, 2, 3] },
   ]);
 });
@@ -149,5 +160,7 @@ test("a cancellation may not drop the only complete replicas", () => {
     },
   ]);
   const eligible = withPartition(copied, 0, { inSyncReplicas: [4], leader: 4, eligibleReplicas: [2] });
-  expect(partitionStates(reassign(eligible))).toEqual([{ replicas: [1, 2, 3], leader: 2, leaderEpoch: 4, isr: [2] }]);
+  expect(partitionStates(verified(reassign(eligible)))).toMatchObject([
+    { replicas: [1, 2, 3, 4], target: [1, 2, 3], isr: [4], elr: [2] },
+  ]);
 });

@@ -64,7 +64,7 @@ export const featureLevels = {
   registrySettings: 6,
   /** The size limit that a gateway gives its topic, which waits for queues. */
   defaultSizeLimits: 6,
-  /** A cancelled or replaced move keeps its complete copies, as added replicas that are no targets. */
+  /** The complete copies of a cancelled or replaced move count as added replicas that are no targets. */
   abandonedReplicas: 6,
   /** A bucket's manifest says where the catalog's began. */
   manifestOrigins: 6,

@@ -78,13 +78,12 @@ function assignmentFor(
   // A complete copy may be the last intact one. It still counts as added, so that it raises neither
   // min ISR nor the replicas to which a later cancellation returns.
   const isKept = (node: NodeId) => complete.includes(node) || !targetReplicas.includes(node);
-  const abandoned =
-    image.featureLevel < featureLevels.abandonedReplicas
-      ? []
-      : addingReplicas.filter((node) => !target.includes(node) && isKept(node));
+  const abandoned = addingReplicas.filter((node) => !target.includes(node) && isKept(node));
+  // Older nodes reject an added replica that is no target, so for them it is an original one that leaves.
+  const countsAsAdded = image.featureLevel >= featureLevels.abandonedReplicas;
   return {
     replicas: [...original, ...adding, ...abandoned],
     targetReplicas: !isCancelled ? target : abandoned.length > 0 ? original : [],
-    addingReplicas: [...adding, ...abandoned],
+    addingReplicas: countsAsAdded ? [...adding, ...abandoned] : adding,
   };
 }
