@@ -2,10 +2,11 @@
 // older backup. A leader writes and deletes nothing in the bucket before it has looked.
 
 import type { Offset } from "@varve/model";
-import { type BucketManifest, RemoteObjectError, type RemoteSegment } from "./contract.ts";
+import type { BucketManifest, RemoteSegment } from "./contract.ts";
 import { Inventory } from "./inventory.ts";
 import { isListed } from "./manifest.ts";
 import type { Tier } from "./tier.ts";
+import { unlessCorrupt, uploadChain } from "./upload-chain.ts";
 
 export interface BucketSurvey {
   readonly inventory: Inventory;
@@ -46,24 +47,13 @@ export async function surveyBucket(tier: Tier, inheritedEnd: Offset, signal: Abo
 }
 
 /** The complete uploads from an offset on. The manifest in the bucket lags behind them, or may be corrupt. */
-export async function segmentsFrom(
+export function segmentsFrom(
   { log, archive }: Pick<Tier, "log" | "archive">,
   inventory: Inventory,
   from: number,
   signal: AbortSignal,
 ): Promise<RemoteSegment[]> {
-  // Of several uploads of one offset, only the last can have been committed.
-  const candidates = inventory.segments
-    .filter(({ baseOffset, sidecarWrittenMs }) => baseOffset >= from && sidecarWrittenMs !== undefined)
-    .sort((one, other) => one.baseOffset - other.baseOffset || other.sidecarWrittenMs! - one.sidecarWrittenMs!);
-  const segments: RemoteSegment[] = [];
-  for (const listed of candidates) {
-    if (listed.baseOffset < (segments.at(-1)?.endOffset ?? from)) continue;
-    const found = await archive.describe(log.id, listed, signal).catch(unlessCorrupt);
-    const segment = found && { ...found, uploadedAtMs: Math.floor(listed.sidecarWrittenMs!) };
-    if (segment !== undefined && inventory.has(segment)) segments.push(segment);
-  }
-  return segments;
+  return uploadChain(inventory, (name) => archive.describe(log.id, name, signal), from);
 }
 
 /**
@@ -93,9 +83,4 @@ export async function holdsLocalRecords(
     return remote?.length === local.length && remote.every((byte, at) => byte === local[at]);
   }
   return false;
-}
-
-export function unlessCorrupt(error: unknown): undefined {
-  if (error instanceof RemoteObjectError) return undefined;
-  throw error;
 }

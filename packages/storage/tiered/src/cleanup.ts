@@ -2,11 +2,11 @@
 // and the leftovers of failed uploads.
 
 import { ClusterError } from "@varve/model";
-import { unlessCorrupt } from "./bucket-survey.ts";
 import type { BucketManifest } from "./contract.ts";
 import type { Inventory } from "./inventory.ts";
 import { indexAfter, isLeftover, isListed, liveSegments, type Manifest, withFirstIndex } from "./manifest.ts";
 import type { Tier } from "./tier.ts";
+import { unlessCorrupt } from "./upload-chain.ts";
 
 /** Expired segments are forgotten in groups of this many. */
 const deletedSegmentsMax = 64;

@@ -1,6 +1,6 @@
 // What a listing of the bucket shows of one partition.
 
-import type { ManifestName, RemoteSegment, SegmentName } from "./contract.ts";
+import type { ListedArchivedObject, ManifestName, RemoteSegment, SegmentName } from "./contract.ts";
 import type { Tier } from "./tier.ts";
 
 /** A field is absent if its object is. */
@@ -15,9 +15,13 @@ export class Inventory {
   readonly #segments = new Map<string, ListedSegment>();
 
   /** @throws {ClusterError} */
-  static async take({ log, archive }: Pick<Tier, "log" | "archive">, signal: AbortSignal): Promise<Inventory> {
+  static take({ log, archive }: Pick<Tier, "log" | "archive">, signal: AbortSignal): Promise<Inventory> {
+    return Inventory.of(archive.list(log.id, signal));
+  }
+
+  static async of(objects: AsyncIterable<ListedArchivedObject>): Promise<Inventory> {
     const inventory = new Inventory();
-    for await (const object of archive.list(log.id, signal)) {
+    for await (const object of objects) {
       if (object.kind === "manifest") {
         inventory.manifests.push(object);
         continue;

@@ -1,10 +1,11 @@
 // Rebuilds a partition's manifest from the bucket, after the catalog has lost it.
 
 import type { Offset } from "@varve/model";
-import { segmentsFrom, unlessCorrupt } from "./bucket-survey.ts";
+import { segmentsFrom } from "./bucket-survey.ts";
 import { Inventory } from "./inventory.ts";
 import { adoptedEpoch, emptyManifest, type Manifest, withSegments } from "./manifest.ts";
 import type { Tier } from "./tier.ts";
+import { unlessCorrupt } from "./upload-chain.ts";
 
 /**
  * Lists the segments that lead up to the local log. Later ones are left to the bucket's survey, which compares

@@ -36,15 +36,20 @@ export function batchAt(offset: number): Uint8Array {
   return batch;
 }
 
-export async function uploadSegment(archive: BucketArchive, index: number, to = id): Promise<RemoteSegment> {
+export async function uploadSegment(
+  archive: BucketArchive,
+  index: number,
+  to = id,
+  { uploadId = "0-a", records = recordsPerSegment } = {},
+): Promise<RemoteSegment> {
   const baseOffset = (index * recordsPerSegment) as Offset;
-  const batches = Array.from({ length: recordsPerSegment }, (_, at) => batchAt(baseOffset + at));
+  const batches = Array.from({ length: records }, (_, at) => batchAt(baseOffset + at));
   const bytes = Buffer.concat(batches);
   async function* chunks(): AsyncGenerator<Uint8Array> {
     yield Buffer.concat(batches.slice(0, 7));
     yield Buffer.concat(batches.slice(7));
   }
-  const name = { baseOffset, uploadId: "0-a", endOffset: (baseOffset + recordsPerSegment) as Offset };
+  const name = { baseOffset, uploadId, endOffset: (baseOffset + records) as Offset };
   const state = { epochs: [{ epoch: 0, startOffset: baseOffset }], aborted, producerSnapshot: Uint8Array.of(1, 2) };
   const times = await archive.upload(to, { ...name, ...state, bytes: bytes.length, chunks: chunks() }, signal);
   return { ...name, ...times, bytes: bytes.length, uploadedAtMs: 5 };

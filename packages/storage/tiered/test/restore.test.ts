@@ -116,6 +116,19 @@ test("unlisted segments count below the manifest's origin, and have expired abov
   ]);
 });
 
+test("uncommitted uploads that landed late hide no unlisted segment", async () => {
+  using world = bucketWorld();
+  const old = archiveOf(world, "old");
+  const segments = await world.run(fill(old, 4));
+  for (const [index, records] of [40, 150, 40].entries())
+    await world.run(uploadSegment(old, index, id, { uploadId: "0-late", records }));
+  const originOffset = segments[3]!.baseOffset;
+  const manifest = { ...manifestOf(segments.slice(3), 2), startOffset: originOffset, originOffset };
+  await world.run(old.writeManifest(id, manifest, signal));
+  const { partitions } = await world.run(restorerOf(world).describeArchivedTopic(source, 0, signal));
+  expect(partitions[0]).toMatchObject({ startOffset: 0, gaps: [] });
+});
+
 test("a kept topic holds one partition, so it gains nothing after its restore", async () => {
   using world = bucketWorld();
   const old = archiveOf(world, "old");
