@@ -1,5 +1,5 @@
-// Skips a corrupt batch using its length field; resync.ts falls back to the index. Neither searches
-// for batch headers, because record values could imitate one.
+// Skips a corrupt batch using its length field; resync.ts falls back to its checksum and the index.
+// A batch header alone proves nothing, because record values could imitate one.
 
 import { baseOffsetOf, batchHeaderBytes, batchSize, lastOffsetOf } from "@varve/record";
 import { DiskError } from "@varve/runtime";

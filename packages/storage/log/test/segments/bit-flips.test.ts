@@ -168,3 +168,30 @@ test("an intact batch is found behind several corrupt ones, without an index ent
     await log.close();
   });
 });
+
+test("a corrupt length withholds only its batch, without an index entry", async () => {
+  const { run, disk } = machine();
+  await run(async (ports) => {
+    const sparse = topicConfig({ "segment.bytes": 4096, "index.interval.bytes": 4096 });
+    await ports.disk.makeDirectory(logDirectory);
+    const created = await createSegmentedLog(contextOf(ports, context), logDirectory, sparse, toOffset(0));
+    // With batches of 128 bytes, some flips lead to a later batch, or to the end of the segment.
+    const sizeOf = (valueBytes: number) => batchAt(toOffset(0), { epoch: 0, valueBytes, timestampMs: startMs }).length;
+    const valueBytes = Array.from({ length: 70 }, (_, bytes) => bytes).find((bytes) => sizeOf(bytes) === 128)!;
+    for (let count = 0; count < 6; count++)
+      created.appendStamped(batchAt(created.logEnd, { epoch: 0, valueBytes, timestampMs: startMs }));
+    await created.roll();
+    await created.close();
+    for (let bit = 0; bit < 32; bit++) {
+      const flip = () => disk.flipBit(`${logDirectory}/00000000000000000000.log`, 128 + 8 + (bit >> 3), bit % 8);
+      flip();
+      const log = await openSegmentedLog(contextOf(ports, context), logDirectory, sparse, { kind: "all" }, toOffset(0));
+      expect(await readOver(log), `bit ${bit}`).toMatchObject({
+        bases: [0, 2, 3, 4, 5],
+        corruption: [{ from: 1, resumeAt: 2 }],
+      });
+      await log.close();
+      flip();
+    }
+  });
+});

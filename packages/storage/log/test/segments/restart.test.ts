@@ -248,7 +248,7 @@ test("a bit flip below the recovery point, found while opening, loses only its b
     mark = await log.sync();
     log.appendStamped(batchAt(6));
   });
-  // In the length of batch 3, so that not even its own end is known, and in the body of batch 1.
+  // In the length of batch 3, so that only its checksum shows its end, and in the body of batch 1.
   world.disk.flipBit(`${logDirectory}/00000000000000000000.log`, 3 * size + 8, 6);
   world.disk.flipBit(`${logDirectory}/00000000000000000000.log`, size + 65, 0);
   await world.run(async (ports) => {
@@ -269,8 +269,8 @@ test("a bit flip below the recovery point, found while opening, loses only its b
     });
     expect(basesOf(await log.read(toOffset(2), 10_000, log.logEnd))).toEqual([2]);
     const lost = await log.read(toOffset(3), 1, log.logEnd);
-    expect(lost).toMatchObject({ kind: "damaged", resumeAt: 6, error: { position: 3 * size } });
-    expect(basesOf(await log.read(toOffset(6), 1, log.logEnd))).toEqual([6]);
+    expect(lost).toMatchObject({ kind: "damaged", resumeAt: 4, error: { position: 3 * size } });
+    expect(basesOf(await log.read(toOffset(4), 10_000, log.logEnd))).toEqual([4, 5, 6]);
     log.appendStamped(batchAt(7));
     expect(basesOf(await log.read(toOffset(6), 10_000, log.logEnd))).toEqual([6, 7]);
   });
