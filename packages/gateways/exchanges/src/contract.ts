@@ -54,6 +54,8 @@ export interface Delivery {
   readonly count: number;
   /** It was delivered before, or may have been. */
   readonly isRedelivered: boolean;
+  /** It is the last redelivery that the queue's limit allows. For `closingVerdicts`. */
+  readonly isLast?: boolean | undefined;
   /**
    * "release" and "return" put it back ahead of later messages. A second call is ignored.
    * @param stored called once the verdict is durable, or has failed.

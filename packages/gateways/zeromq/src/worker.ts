@@ -16,6 +16,7 @@ const probe = "probe";
 const writePollMsMax = 100;
 
 export class Worker implements Role, QueueSubscriber {
+  readonly isBatched: boolean = true;
   readonly #peer: Peer;
   #consumer: QueueConsumer | undefined;
   #joining: AbortController | undefined;

@@ -107,7 +107,7 @@ export class Channel {
     this.#publishing.rollback();
     this.#deliveries.rollback();
     const cancelled = this.#consuming.cancelAll();
-    this.#deliveries.requeueAll();
+    this.#deliveries.abandon();
     await Promise.all([cancelled, this.#deliveries.whenStored()]);
     const { output } = this.#context;
     const failure = this.#failure ?? this.#inputFailure;
@@ -225,7 +225,7 @@ export class Channel {
       case "basic.recover":
       case "basic.recover-async":
         if (!command.requeue) throw new AmqpError("NOT_IMPLEMENTED", "requeue=false");
-        this.#deliveries.requeueAll();
+        this.#deliveries.settle(0, true, "release", false);
         if (command.name === "basic.recover") this.#reply("basic.recover-ok", {});
         return this.#consuming.wake();
       case "confirm.select":

@@ -1,6 +1,6 @@
 // A channel's delivery tags: the messages that await their acks, and the acks of its transaction.
 
-import type { Verdict } from "@varve/gateway";
+import { closingVerdicts, type Verdict } from "@varve/gateway";
 import type { Delivery, ExchangeError, HostSession } from "@varve/gateway-exchanges";
 import { preconditionFailed } from "./errors.ts";
 
@@ -81,8 +81,10 @@ export class Deliveries {
     this.#unacked = new Map(entries.sort((one, other) => one.tag - other.tag).map((entry) => [entry.tag, entry]));
   }
 
-  requeueAll(): void {
-    this.settle(0, true, "release", false);
+  /** The channel has closed. */
+  abandon(): void {
+    const verdictOf = closingVerdicts();
+    for (const entry of this.#unacked.values()) this.#take(entry, verdictOf(entry.delivery.isLast), false);
   }
 
   /** Resolves once the verdicts so far are durable or have failed. Undefined if there were none since the last call. */

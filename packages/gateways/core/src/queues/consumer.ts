@@ -9,21 +9,25 @@ import { RecordMessage } from "../bus/message.ts";
 import { quotaRecheckMs } from "../fairness/quota-wait.ts";
 import { consumedBytes } from "../records/record-size.ts";
 import type { QueueConsumer, QueueSubscriber, Verdict } from "./contract.ts";
+import { closingVerdicts, type DeliveryLimit } from "./delivery-limit.ts";
 import type { Stored } from "./held-jobs.ts";
-import { Isolation, type SuspectRule } from "./isolation.ts";
 import type { LoopConsumer, QueueLoop } from "./queue-loop.ts";
+
+/** Most consumers close for another reason than a job, so one redelivery slows nothing down. */
+const suspectDeliveryCount = 3;
 
 export class Consumer implements QueueConsumer, LoopConsumer {
   readonly #host: QueueLoop;
   readonly #caller: BusCaller;
   readonly #subscriber: QueueSubscriber;
   readonly #quota: RateQuota;
-  readonly #suspects: SuspectRule;
-  readonly #isolation: Isolation;
+  readonly #limit: DeliveryLimit;
   readonly #endClaim: ((keepMs: number | undefined) => Promise<void>) | undefined;
   /** By tag. Undefined while there are none. */
   #jobs: Map<number, JobLocation> | undefined;
   #lastTag = 0;
+  /** The last job that it was offered must be a batch of its own. */
+  #isSingle = false;
   /** Runs while the quota is used up. */
   #delay: Timer | undefined;
   #closed: Promise<void> | undefined;
@@ -31,14 +35,13 @@ export class Consumer implements QueueConsumer, LoopConsumer {
 
   constructor(
     host: QueueLoop,
-    suspects: SuspectRule,
+    limit: DeliveryLimit,
     caller: BusCaller,
     subscriber: QueueSubscriber,
     endClaim: ((keepMs: number | undefined) => Promise<void>) | undefined,
   ) {
     this.#host = host;
-    this.#suspects = suspects;
-    this.#isolation = new Isolation(caller, this);
+    this.#limit = limit;
     this.#caller = caller;
     this.#subscriber = subscriber;
     this.#quota = caller.session.quotasOf(caller.clientId).fetchQuota;
@@ -63,7 +66,6 @@ export class Consumer implements QueueConsumer, LoopConsumer {
     this.#jobs!.delete(tag);
     if (this.#jobs!.size === 0) this.#jobs = undefined;
     this.#host.held.settle(location, verdict, stored);
-    this.#isolation.settled();
   }
 
   close(keepMs?: number): Promise<void> {
@@ -75,7 +77,8 @@ export class Consumer implements QueueConsumer, LoopConsumer {
   credit(): number {
     if (this.#closed !== undefined || this.#delay !== undefined) return 0;
     const delayMs = this.#quota.delayMs();
-    if (delayMs === 0) return this.#isolation.limit(Math.max(0, this.#subscriber.credit()));
+    if (delayMs === 0)
+      return Math.max(0, Math.min(this.#subscriber.credit(), this.#isSingle ? 1 - this.unsettled : Infinity));
     this.#delay = this.#host.ports.clock.setTimer(Math.min(delayMs, quotaRecheckMs), () => {
       this.#delay = undefined;
       this.wake();
@@ -84,7 +87,7 @@ export class Consumer implements QueueConsumer, LoopConsumer {
   }
 
   /**
-   * @returns false for a suspect that would not run alone, or if the caller has lost the permission, which
+   * @returns false for a job that must start another batch, or if the caller has lost the permission, which
    * closes the consumer.
    * @internal
    */
@@ -96,7 +99,10 @@ export class Consumer implements QueueConsumer, LoopConsumer {
       this.fail(new ClusterError(denial.code, denial.message));
       return false;
     }
-    if (!this.#isolation.admit(this.#suspects.isSuspect(location.deliveryCount))) return false;
+    this.#isSingle =
+      this.#subscriber.isBatched === true &&
+      location.deliveryCount >= Math.min(this.#limit.count, suspectDeliveryCount);
+    if (this.#isSingle && this.unsettled > 0) return false;
     const tag = ++this.#lastTag;
     this.#jobs ??= new Map();
     this.#jobs.set(tag, location);
@@ -126,9 +132,10 @@ export class Consumer implements QueueConsumer, LoopConsumer {
     if (this.#closed !== undefined) return this.#closed;
     const { held } = this.#host;
     this.#delay?.cancel();
-    for (const location of this.#jobs?.values() ?? []) held.settle(location, "release");
+    const verdictOf = closingVerdicts();
+    for (const location of this.#jobs?.values() ?? [])
+      held.settle(location, verdictOf(location.deliveryCount >= this.#limit.count));
     this.#host.remove(this);
-    this.#isolation.settled(this.unsettled);
     this.#jobs = undefined;
     this.#closed = held.stored().then(() => this.#endClaim?.(keepMs));
     return this.#closed;

@@ -9,7 +9,7 @@ import type { GatewayOptions } from "../options.ts";
 import type { BusTopics } from "../publishing/bus-topics.ts";
 import { Consumer } from "./consumer.ts";
 import type { ConsumeOptions, GatewayQueues, QueueConsumer, QueueSpec, QueueSubscriber } from "./contract.ts";
-import { SuspectRule } from "./isolation.ts";
+import { DeliveryLimit } from "./delivery-limit.ts";
 import { groupFilterOf, scopeOf } from "./job-filters.ts";
 import { QueueLoop } from "./queue-loop.ts";
 import { QueueReaper } from "./reaper.ts";
@@ -22,7 +22,7 @@ export interface QueuesOptions extends Pick<GatewayOptions, "ports" | "nodeId"> 
 
 interface RunningQueue {
   readonly loop: QueueLoop;
-  readonly suspects: SuspectRule;
+  readonly limit: DeliveryLimit;
 }
 
 const defaultSettings = {
@@ -65,13 +65,13 @@ export class Queues implements GatewayQueues {
     await untilAborted(busTopics.ensure(queue.topic), signal);
     const claim = queue.isTemporary ? await this.#attached().claim(caller, queue, keeper) : undefined;
     node.signal.throwIfAborted();
-    const { loop, suspects } = this.#loopOf(caller, queue, settings, scope, claim);
+    const { loop, limit } = this.#loopOf(caller, queue, settings, scope, claim);
     const endClaim = claim && ((keepMs = keeper?.keepMs ?? 0) => claim.end(keepMs));
-    const consumer = new Consumer(loop, suspects, caller, subscriber, endClaim);
+    const consumer = new Consumer(loop, limit, caller, subscriber, endClaim);
     loop.add(consumer);
     try {
       await untilAborted(loop.started, signal);
-      await untilAborted(suspects.load(), signal);
+      await untilAborted(limit.load(), signal);
     } catch (error) {
       void consumer.close();
       throw error;
@@ -101,7 +101,7 @@ export class Queues implements GatewayQueues {
     const key = JSON.stringify([groupId, queue.topic, scope, claim?.epoch]);
     const running = this.#loops.get(key);
     if (running !== undefined) return running;
-    const suspects = new SuspectRule(ports.clock, async () =>
+    const limit = new DeliveryLimit(ports.clock, async () =>
       (await node.client()).admin.queues.config(groupId, { signal: node.signal }),
     );
     const loop = new QueueLoop({
@@ -114,15 +114,15 @@ export class Queues implements GatewayQueues {
       scope,
       signal: node.signal,
       ensureTopic() {
-        suspects.refresh();
+        limit.refresh();
         return busTopics.ensure(queue.topic);
       },
       isClaimed: () => claim === undefined || claim.epoch === this.#attached().epoch,
       stopped: () => this.#loops.delete(key),
     });
-    this.#loops.set(key, { loop, suspects });
+    this.#loops.set(key, { loop, limit });
     if (claim !== undefined) void loop.ended.then(() => this.#deleteIfRemoved(protocol, queue, groupId));
-    return { loop, suspects };
+    return { loop, limit };
   }
 
   /** The loop's last calls may have created the group again. */

@@ -1,6 +1,6 @@
 // Tracks a session's deliveries until their verdicts are durable.
 
-import type { Verdict } from "@varve/gateway";
+import { closingVerdicts, type Verdict } from "@varve/gateway";
 import type { Delivery } from "../contract.ts";
 import type { ExchangeError } from "../errors.ts";
 
@@ -23,13 +23,14 @@ export class Deliveries {
 
   track(delivery: Delivery): Delivery {
     this.#unsettled.add(delivery);
-    const { count, isRedelivered } = delivery;
-    return { count, isRedelivered, settle: (verdict, stored) => this.#settle(delivery, verdict, stored) };
+    const { count, isRedelivered, isLast } = delivery;
+    return { count, isRedelivered, isLast, settle: (verdict, stored) => this.#settle(delivery, verdict, stored) };
   }
 
   /** In the order of their delivery. */
   releaseAll(): void {
-    for (const delivery of this.#unsettled) this.#settle(delivery, "release", undefined);
+    const verdictOf = closingVerdicts();
+    for (const delivery of this.#unsettled) this.#settle(delivery, verdictOf(delivery.isLast), undefined);
   }
 
   async settled(): Promise<void> {

@@ -178,7 +178,7 @@ export class GroupStore {
         job = await take(searchMs);
       if (job === undefined) return undefined;
       node.signal.throwIfAborted();
-      const delivery = new JobDelivery(this.#open.of(queue).held, job, ports.clock.monotonicMs());
+      const delivery = new JobDelivery(queue, this.#open.of(queue).held, job, ports.clock.monotonicMs());
       const message = readMessage(this.#topology, caller, queue, job.record);
       if (message instanceof ExchangeError || signal.aborted) {
         delivery.settle("return");

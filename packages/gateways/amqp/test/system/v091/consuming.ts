@@ -151,6 +151,18 @@ export function testConsuming(scenario: Scenario): void {
     expect(reasons).toEqual(["expired", "delivery_limit"]);
   });
 
+  scenario("last deliveries fill a prefetch, and a closed channel dead-letters only the oldest", async (scene) => {
+    const queue = await scene.queue("q", { "x-queue-type": "quorum", "x-delivery-limit": 1 });
+    await scene.send(queue, ["a", "b", "c"]);
+    for (let round = 0; round < 2; round += 1) {
+      const channel = await scene.channel(1);
+      const { texts } = await scene.collect(queue, {}, channel);
+      await eventually(() => texts, ["a", "b", "c"]);
+      await channel.close();
+    }
+    expect(await scene.takeAll(queue)).toEqual(scene.isVarve ? ["b", "c"] : []);
+  });
+
   scenario("direct reply-to reaches the caller on another node", async (scene) => {
     const queue = await scene.queue();
     const replyTo = "amq.rabbitmq.reply-to";

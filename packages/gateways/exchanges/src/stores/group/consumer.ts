@@ -1,10 +1,11 @@
 // A subscriber's share of the jobs that its node takes from a queue.
 
 import type { ConsumerRecord, JobLocation, TakenJob } from "@varve/client";
-import { type HeldJobs, Isolation, type LoopConsumer, type QueueLoop, type Verdict } from "@varve/gateway";
+import type { HeldJobs, LoopConsumer, QueueLoop, Verdict } from "@varve/gateway";
 import { type ClusterError, queueHeaders } from "@varve/model";
 import type { Consumer, Delivery } from "../../contract.ts";
 import type { ExchangeError } from "../../errors.ts";
+import type { Queue } from "../../topology/contract.ts";
 import { errorOfFailure } from "./failures.ts";
 import { type LinkOptions, SubscriberLink } from "./subscriber-link.ts";
 
@@ -15,14 +16,14 @@ const leaveMsMax = 2_000;
 export class JobDelivery implements Delivery {
   readonly count: number;
   isRedelivered: boolean;
+  readonly isLast: boolean;
   readonly #held: HeldJobs;
-  readonly #isolation: Isolation | undefined;
   #location: JobLocation | undefined;
 
-  constructor(held: HeldJobs, { location, lockMs }: TakenJob, nowMs: number, isolation?: Isolation) {
-    this.#isolation = isolation;
+  constructor({ rules }: Queue, held: HeldJobs, { location, lockMs }: TakenJob, nowMs: number) {
     this.count = location.deliveryCount;
     this.isRedelivered = this.count > 1;
+    this.isLast = this.isRedelivered && this.count > (rules.deliveryLimit ?? Infinity);
     this.#held = held;
     this.#location = location;
     held.hold(location, lockMs, nowMs);
@@ -33,28 +34,18 @@ export class JobDelivery implements Delivery {
     if (location === undefined) return;
     this.#location = undefined;
     this.#held.settle(location, verdict, stored && ((failure) => stored(failure && errorOfFailure(failure))));
-    this.#isolation?.settled();
   }
 }
 
 export class GroupConsumer extends SubscriberLink implements Consumer, LoopConsumer {
   readonly #loop: QueueLoop;
-  /** Only for a queue that redelivers up to a limit. A message gets its last delivery alone. */
-  readonly #isolation: Isolation | undefined;
   /** By partition, the highest offset of the jobs without a priority that it has got. */
   readonly #highest: number[] = [];
 
   constructor(options: LinkOptions, loop: QueueLoop) {
     super(options);
     this.#loop = loop;
-    // A client may wait for one consumer's message before it acks another's, so they do not share a turn.
-    if (options.queue.rules.deliveryLimit) this.#isolation = new Isolation(this, this);
     loop.add(this);
-  }
-
-  override credit(): number {
-    const credit = super.credit();
-    return this.#isolation?.limit(credit) ?? credit;
   }
 
   wake(): void {
@@ -68,9 +59,7 @@ export class GroupConsumer extends SubscriberLink implements Consumer, LoopConsu
   deliver(job: TakenJob, nowMs: number): boolean {
     const message = this.read(job.record);
     if (message === undefined) return false;
-    const { deliveryLimit = Number.POSITIVE_INFINITY } = this.options.queue.rules;
-    if (this.#isolation?.admit(job.location.deliveryCount > deliveryLimit) === false) return false;
-    const delivery = new JobDelivery(this.#loop.held, job, nowMs, this.#isolation);
+    const delivery = new JobDelivery(this.options.queue, this.#loop.held, job, nowMs);
     if (this.#wasOvertaken(job.record)) delivery.isRedelivered = true;
     this.send(job.record, message, delivery);
     return true;
