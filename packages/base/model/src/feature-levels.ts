@@ -68,6 +68,8 @@ export const featureLevels = {
   abandonedReplicas: 6,
   /** A bucket's manifest says where the catalog's began. */
   manifestOrigins: 6,
+  /** The default delivery limit in the declaration of an AMQP quorum queue. */
+  quorumDeliveryLimits: 6,
 } as const;
 
 /** Both bounds are inclusive. */

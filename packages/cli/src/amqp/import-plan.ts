@@ -155,7 +155,8 @@ class Planner {
     const reason = "RabbitMQ's default of 20 redeliveries; add a delivery-limit policy to the file to keep it";
     for (const { virtualHost, name, arguments: table, policy } of queues) {
       const all = { ...table, ...policy };
-      if (this.#quorumQueues.has(keyOf("queue", virtualHost, name)) && !("x-delivery-limit" in all))
+      const getsDefault = all["x-queue-type"] === "quorum" && "x-dead-letter-exchange" in all;
+      if (this.#quorumQueues.has(keyOf("queue", virtualHost, name)) && !("x-delivery-limit" in all) && !getsDefault)
         this.#omit("delivery limit", virtualHost, name, reason);
     }
   }

@@ -119,6 +119,11 @@ export class Gateway {
     }
   }
 
+  /** The cluster's, from this node's metadata. */
+  get featureLevel(): number {
+    return this.#options.cluster.featureLevel();
+  }
+
   /** Whether this node's metadata has a topic with this id. It visits every topic. */
   hasTopicId(topicId: TopicId): boolean {
     return [...this.#options.catalog().topicIds.keys()].some((name) => this.topicOf(name)?.topicId === topicId);

@@ -175,7 +175,8 @@ export class Relay implements LoopConsumer {
     const own = record.headers.filter((header) => !header.key.startsWith(deadLetterHeaderPrefix));
     const message = this.#topology.messageOf({ value, headers: own }, queue.name);
     const reason = reasonOf(record, queue);
-    if (!queue.rules.keepsDeadLetters) return this.#deadLetter(queue, message, reason).then(() => true);
+    const isKept = queue.rules.keepsDeadLetters || (queue.rules.isLimitByDefault && reason === "delivery_limit");
+    if (!isKept) return this.#deadLetter(queue, message, reason).then(() => true);
     const earlier = record.header(storedInHeader)?.split(",").filter(Boolean) ?? [];
     const { isDone, storedIn } = await this.#offerLetter(queue, message, reason, earlier);
     // Waiting letters end with their queue, as its other messages do.

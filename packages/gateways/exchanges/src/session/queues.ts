@@ -8,7 +8,7 @@ import { ExchangeError } from "../errors.ts";
 import { creationsInFlightMax } from "../limits.ts";
 import type { QueueStore } from "../stores/contract.ts";
 import { unwrap } from "../topology/access.ts";
-import { implicitRules, queueRulesOf, requireEquivalentQueue } from "../topology/arguments.ts";
+import { defaultDeliveryLimitOf, implicitRules, queueRulesOf, requireEquivalentQueue } from "../topology/arguments.ts";
 import type { Queue } from "../topology/contract.ts";
 import { type Entry, keys, type QueueEntry, type QueueValue, queueSpecOf, queueValueOf } from "../topology/entries.ts";
 import type { Model } from "../topology/model.ts";
@@ -96,7 +96,8 @@ export class Queues {
     const { caller, virtualHost } = session;
     checkName("a queue's name", given.name);
     const name = given.name || serverNamePrefix + uuidToText(model.context.gateway.ports.entropy.bytes(16));
-    const spec = { ...queueSpecOf(given), name };
+    const defaultDeliveryLimit = defaultDeliveryLimitOf(given, model.context.gateway.featureLevel);
+    const spec = { ...queueSpecOf(given), name, defaultDeliveryLimit };
     const rules = isImplicit ? implicitRules : queueRulesOf(virtualHost, spec);
     for (;;) {
       const current = await this.find(virtualHost, name, signal);

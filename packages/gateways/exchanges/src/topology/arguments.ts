@@ -1,5 +1,6 @@
 // Parses the arguments of declarations, and compares a redeclaration by RabbitMQ's rules and in its words.
 
+import { featureLevels } from "@varve/model";
 import type { ExchangeSpec, QueueSpec } from "../contract.ts";
 import { ExchangeError } from "../errors.ts";
 import type { HeaderTable, HeaderValue } from "../message/message.ts";
@@ -13,6 +14,8 @@ export const delayedType = "x-delayed-message";
 
 /** RabbitMQ's limit: ten years. */
 const durationMsMax = 315_360_000_000;
+/** RabbitMQ 4's default. */
+const quorumDeliveryLimit = 20;
 const effectiveQueueArguments = [
   "x-message-ttl",
   "x-expires",
@@ -80,14 +83,29 @@ class ArgumentReader {
   }
 }
 
+/** For a new queue, which stores it. Without a dead-letter exchange a limit would drop messages, so there is none. */
+export function defaultDeliveryLimitOf(queue: QueueSpec, featureLevel: number): number | undefined {
+  const read = new ArgumentReader(queue.arguments, queue.name, queue.policy);
+  const isWanted =
+    read.unchecked("x-queue-type") === "quorum" &&
+    read.unchecked("x-dead-letter-exchange") !== undefined &&
+    read.unchecked("x-delivery-limit") === undefined;
+  return isWanted && !queue.isExclusive && featureLevel >= featureLevels.quorumDeliveryLimits
+    ? quorumDeliveryLimit
+    : undefined;
+}
+
 /** @throws {ExchangeError} "precondition" */
-export function queueRulesOf(virtualHost: string, queue: Pick<QueueSpec, "name" | "arguments" | "policy">): QueueRules {
+export function queueRulesOf(
+  virtualHost: string,
+  queue: Pick<QueueSpec, "name" | "arguments" | "policy"> & { readonly defaultDeliveryLimit?: number | undefined },
+): QueueRules {
   if (queue.arguments.length === 0 && queue.policy === undefined) return defaultRules;
   const read = new ArgumentReader(queue.arguments, describe("queue", virtualHost, queue.name), queue.policy);
   // A stream's consumers each get every message, so a queue cannot stand in for it. RabbitMQ exports
   // "undefined" for the default type.
   if (read.text("x-queue-type") !== "undefined") read.choice("x-queue-type", ["classic", "quorum"]);
-  const deliveryLimit = read.integer("x-delivery-limit", -1);
+  const deliveryLimit = read.integer("x-delivery-limit", -1) ?? queue.defaultDeliveryLimit;
   const rules: QueueRules = {
     messageTtlMs: read.integer("x-message-ttl", 0, durationMsMax),
     expiresMs: read.integer("x-expires", 1, durationMsMax),
@@ -98,6 +116,7 @@ export function queueRulesOf(virtualHost: string, queue: Pick<QueueSpec, "name" 
     deadLetterRoutingKey: read.text("x-dead-letter-routing-key"),
     keepsDeadLetters: read.unchecked("x-dead-letter-strategy") === "at-least-once",
     deliveryLimit: deliveryLimit === -1 ? undefined : deliveryLimit,
+    isLimitByDefault: queue.defaultDeliveryLimit !== undefined,
     maxPriority: read.integer("x-max-priority", 0, 255) ?? 0,
     isSingleActiveConsumer: read.choice("x-single-active-consumer", [true, false]) ?? false,
   };

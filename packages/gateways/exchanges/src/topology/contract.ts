@@ -25,6 +25,8 @@ export interface QueueRules {
   /** A dead letter that no target stores waits, and is not dropped. */
   readonly keepsDeadLetters?: boolean | undefined;
   readonly deliveryLimit?: number | undefined;
+  /** No client has asked for `deliveryLimit`, so it must lose no message. */
+  readonly isLimitByDefault?: boolean | undefined;
   /** 0 ignores priorities. */
   readonly maxPriority: number;
   /** Of a message that has none; by default 0. */

@@ -39,6 +39,8 @@ export interface QueueValue extends Declared, QueueSpec {
   readonly topicId?: string | undefined;
   /** Created by its first use. */
   readonly isImplicit?: boolean | undefined;
+  /** Applies in place of `x-delivery-limit`. */
+  readonly defaultDeliveryLimit?: number | undefined;
   /** Its storage is being created, and it takes no messages yet. */
   readonly isCreating?: boolean | undefined;
 }
@@ -186,6 +188,7 @@ function queueEntryOf(stored: Stored<"queue" | "removed">, value: QueueValue): Q
     storage: storage.kind === "exclusive" ? exclusiveStorage : storage,
     topicId: value.topicId,
     isImplicit: value.isImplicit,
+    defaultDeliveryLimit: value.defaultDeliveryLimit,
     isCreating: value.isCreating,
     rules: value.isImplicit ? implicitRules : queueRulesOf(virtualHost, value),
     resource: storage.kind === "topic" ? storage.topic : topicNameOf(virtualHost, name),
@@ -216,8 +219,8 @@ function bindingEntryOf(key: string, version: number, bytes: number, value: Bind
 
 /** Without the fields that are not stored. */
 export function queueValueOf(queue: QueueValue): QueueValue {
-  const { id, virtualHost, user, storage, topicId, isImplicit } = queue;
-  return { ...queueSpecOf(queue), id, virtualHost, user, storage, topicId, isImplicit };
+  const { id, virtualHost, user, storage, topicId, isImplicit, defaultDeliveryLimit } = queue;
+  return { ...queueSpecOf(queue), id, virtualHost, user, storage, topicId, isImplicit, defaultDeliveryLimit };
 }
 
 export function queueSpecOf(queue: QueueSpec): QueueSpec {

@@ -68,20 +68,25 @@ export function settingsOf(queue: Queue): Settings {
     "share.order": "key",
     "share.filter": filter,
     ...requestedSettingsOf(queue),
+    ...limitSettingsOf(queue),
   };
 }
 
 /** Those that the queue's arguments ask for. */
-export function requestedSettingsOf({ rules: { deadLetterExchange, deliveryLimit } }: Queue): Settings {
-  const { max } = queueConfigTable["share.delivery.count.limit"];
+export function requestedSettingsOf(queue: Queue): Settings {
   return {
-    ...(deadLetterExchange !== undefined && {
+    ...(queue.rules.deadLetterExchange !== undefined && {
       "errors.deadletterqueue.topic.name": stagingTopic,
       "share.expired.dead.letter": "true",
     }),
-    // The argument counts redeliveries.
-    ...(deliveryLimit !== undefined && { "share.delivery.count.limit": String(Math.min(deliveryLimit + 1, max)) }),
+    ...(!queue.rules.isLimitByDefault && limitSettingsOf(queue)),
   };
+}
+
+function limitSettingsOf({ rules: { deliveryLimit } }: Queue): Settings {
+  const { max } = queueConfigTable["share.delivery.count.limit"];
+  // The argument counts redeliveries.
+  return deliveryLimit === undefined ? {} : { "share.delivery.count.limit": String(Math.min(deliveryLimit + 1, max)) };
 }
 
 /** Whether an SDK worker or an operator made the group, whose settings a declaration must leave alone. */
