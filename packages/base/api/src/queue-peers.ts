@@ -21,6 +21,8 @@ export interface QueueStateQuery {
   readonly leaderEpoch: number;
   /** If false, a partition without state is rejected with GROUP_ID_NOT_FOUND. */
   readonly create: boolean;
+  /** As in `AcquireRequest`. */
+  readonly ifOwner?: string | undefined;
   /** Undefined starts a load, which begins a new state epoch and so fences all earlier writes. */
   readonly resume: { readonly stateEpoch: number; readonly afterIndex: number } | undefined;
 }

@@ -63,6 +63,11 @@ export interface AcquireRequest {
    * that the member holds in these partitions, and ends its requests with a lower number. A released broker ignores it.
    */
   readonly retry?: number | undefined;
+  /**
+   * Fails with GROUP_ID_NOT_FOUND unless the group exists with this `share.owner`, so that the request cannot
+   * create it. A broker without `featureLevels.queueOwners` ignores it.
+   */
+  readonly ifOwner?: string | undefined;
 }
 
 /** Both bounds are inclusive. */
@@ -351,9 +356,16 @@ export interface ForwardedQueueApi {
   /**
    * Drops all state of the partition, including locks, and continues at `to`. "latest" is a purge.
    * Goes to the partition's leader.
+   * @param ifOwner as in `AcquireRequest`.
    * @returns the new start offset.
    */
-  resetQueue(groupId: string, id: PartitionId, to: Offset | "latest", signal: AbortSignal): Promise<Offset>;
+  resetQueue(
+    groupId: string,
+    id: PartitionId,
+    to: Offset | "latest",
+    ifOwner: string | undefined,
+    signal: AbortSignal,
+  ): Promise<Offset>;
 }
 
 /**
@@ -391,8 +403,17 @@ export interface QueueApi extends ForwardedQueueApi {
   changeJobs(request: JobChangeRequest, signal: AbortSignal): Promise<readonly JobChangeResult[]>;
   /** Removes the jobs in some states, a bounded number per call. @throws as `changeJobs` */
   purgeJobs(request: PurgeRequest, signal: AbortSignal): Promise<PurgeProgress>;
-  /** Fixes the group's start in the partition now, unless it has one. From then on retention keeps its jobs. */
-  startQueue(groupId: string, id: PartitionId, from: QueueStart, signal: AbortSignal): Promise<void>;
+  /**
+   * Fixes the group's start in the partition now, unless it has one. From then on retention keeps its jobs.
+   * @param ifOwner as in `AcquireRequest`.
+   */
+  startQueue(
+    groupId: string,
+    id: PartitionId,
+    from: QueueStart,
+    ifOwner: string | undefined,
+    signal: AbortSignal,
+  ): Promise<void>;
   /**
    * Any broker responds, and creates no queue topic.
    * @param holdMs unless a queue reads the topic, retention keeps its records for at least this long.

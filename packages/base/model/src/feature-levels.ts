@@ -70,6 +70,8 @@ export const featureLevels = {
   manifestOrigins: 6,
   /** The default delivery limit in the declaration of an AMQP quorum queue. */
   quorumDeliveryLimits: 6,
+  /** Every broker honours `ifOwner` in acquires, and the claims on the topics of deleted queues. */
+  queueOwners: 6,
 } as const;
 
 /** Both bounds are inclusive. */

@@ -3728,6 +3728,11 @@ export interface LoadQueueStateRequestInput {
    * Absent begins a new state epoch, which fences all earlier writes.
    */
   resume?: QueueStateCursorInput | null | undefined;
+  /**
+   * Fails with GROUP_ID_NOT_FOUND unless the group exists with this share.owner.
+   */
+  ifOwner?: string | undefined;
+  _ifOwner?: "ifOwner" | undefined;
 }
 
 export interface LoadQueueStateRequest {
@@ -3743,6 +3748,11 @@ export interface LoadQueueStateRequest {
    * Absent begins a new state epoch, which fences all earlier writes.
    */
   resume: QueueStateCursor | null;
+  /**
+   * Fails with GROUP_ID_NOT_FOUND unless the group exists with this share.owner.
+   */
+  ifOwner?: string | undefined;
+  _ifOwner?: "ifOwner" | undefined;
 }
 
 export interface LoadQueueStateResponseInput {
@@ -7079,7 +7089,13 @@ export interface AcquireRequestInput {
    * `max_records` may then be 0. An older server ignores it.
    */
   retry?: number | undefined;
+  /**
+   * Fails with GROUP_ID_NOT_FOUND unless the group exists with this share.owner, so that the request cannot
+   * create it. A server without feature level 6 ignores it.
+   */
+  ifOwner?: string | undefined;
   _lockMs?: "lockMs" | undefined;
+  _ifOwner?: "ifOwner" | undefined;
 }
 
 export interface AcquireRequest {
@@ -7139,7 +7155,13 @@ export interface AcquireRequest {
    * `max_records` may then be 0. An older server ignores it.
    */
   retry: number;
+  /**
+   * Fails with GROUP_ID_NOT_FOUND unless the group exists with this share.owner, so that the request cannot
+   * create it. A server without feature level 6 ignores it.
+   */
+  ifOwner?: string | undefined;
   _lockMs?: "lockMs" | undefined;
+  _ifOwner?: "ifOwner" | undefined;
 }
 
 export interface AcquireResponseInput {
@@ -8006,7 +8028,12 @@ export interface ResetQueueRequestInput {
    * Purges the partition.
    */
   latest?: LatestInput | null | undefined;
+  /**
+   * As in AcquireRequest.
+   */
+  ifOwner?: string | undefined;
   position?: "offset"|"latest" | undefined;
+  _ifOwner?: "ifOwner" | undefined;
 }
 
 export interface ResetQueueRequest {
@@ -8018,7 +8045,12 @@ export interface ResetQueueRequest {
    * Purges the partition.
    */
   latest?: Latest | null | undefined;
+  /**
+   * As in AcquireRequest.
+   */
+  ifOwner?: string | undefined;
   position?: "offset"|"latest" | undefined;
+  _ifOwner?: "ifOwner" | undefined;
 }
 
 export interface ResetQueueResponseInput {
@@ -8037,6 +8069,11 @@ export interface StartQueueRequestInput {
    * Unless the group's settings say where it starts.
    */
   fromLatest?: boolean | undefined;
+  /**
+   * As in AcquireRequest.
+   */
+  ifOwner?: string | undefined;
+  _ifOwner?: "ifOwner" | undefined;
 }
 
 export interface StartQueueRequest {
@@ -8047,6 +8084,11 @@ export interface StartQueueRequest {
    * Unless the group's settings say where it starts.
    */
   fromLatest: boolean;
+  /**
+   * As in AcquireRequest.
+   */
+  ifOwner?: string | undefined;
+  _ifOwner?: "ifOwner" | undefined;
 }
 
 export interface StartQueueResponseInput {

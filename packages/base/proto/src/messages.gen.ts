@@ -24905,6 +24905,13 @@ LoadQueueStateRequest.prototype.partition = 0;
 LoadQueueStateRequest.prototype.leaderEpoch = 0;
 LoadQueueStateRequest.prototype.create = false;
 LoadQueueStateRequest.prototype.resume = null;
+LoadQueueStateRequest.prototype.ifOwner = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(LoadQueueStateRequest.prototype, "_ifOwner", {
+get: $util.oneOfGetter($oneOfFields = ["ifOwner"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 LoadQueueStateRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -24924,6 +24931,8 @@ if (m.create != null && Object.hasOwnProperty.call(m, "create"))
 w.uint32(40).bool(m.create);
 if (m.resume != null && Object.hasOwnProperty.call(m, "resume"))
 $root.varve.v1.QueueStateCursor.encode(m.resume, w.uint32(50).fork(), q + 1).ldelim();
+if (m.ifOwner != null && Object.hasOwnProperty.call(m, "ifOwner"))
+w.uint32(58).string(m.ifOwner);
 return w;
 };
 LoadQueueStateRequest.decode = function decode(r, l, e, n) {
@@ -24961,6 +24970,10 @@ break;
 }
 case 6: {
 m.resume = $root.varve.v1.QueueStateCursor.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 7: {
+m.ifOwner = r.string();
 break;
 }
 default:
@@ -25009,6 +25022,11 @@ d.create = m.create;
 }
 if (m.resume != null && Object.hasOwnProperty.call(m, "resume")) {
 d.resume = $root.varve.v1.QueueStateCursor.toObject(m.resume, o, q + 1);
+}
+if (m.ifOwner != null && Object.hasOwnProperty.call(m, "ifOwner")) {
+d.ifOwner = m.ifOwner;
+if (o.oneofs)
+d._ifOwner = "ifOwner";
 }
 return d;
 };
@@ -27032,10 +27050,16 @@ AcquireRequest.prototype.lockMs = null;
 AcquireRequest.prototype.filter = "";
 AcquireRequest.prototype.jobsPerKey = 0;
 AcquireRequest.prototype.retry = 0;
+AcquireRequest.prototype.ifOwner = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(AcquireRequest.prototype, "_lockMs", {
 get: $util.oneOfGetter($oneOfFields = ["lockMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(AcquireRequest.prototype, "_ifOwner", {
+get: $util.oneOfGetter($oneOfFields = ["ifOwner"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 AcquireRequest.encode = function encode(m, w, q) {
@@ -27075,6 +27099,8 @@ if (m.jobsPerKey != null && Object.hasOwnProperty.call(m, "jobsPerKey"))
 w.uint32(96).uint32(m.jobsPerKey);
 if (m.retry != null && Object.hasOwnProperty.call(m, "retry"))
 w.uint32(104).uint32(m.retry);
+if (m.ifOwner != null && Object.hasOwnProperty.call(m, "ifOwner"))
+w.uint32(114).string(m.ifOwner);
 return w;
 };
 AcquireRequest.decode = function decode(r, l, e, n) {
@@ -27144,6 +27170,10 @@ break;
 }
 case 13: {
 m.retry = r.uint32();
+break;
+}
+case 14: {
+m.ifOwner = r.string();
 break;
 }
 default:
@@ -27228,6 +27258,11 @@ d.jobsPerKey = m.jobsPerKey;
 }
 if (m.retry != null && Object.hasOwnProperty.call(m, "retry")) {
 d.retry = m.retry;
+}
+if (m.ifOwner != null && Object.hasOwnProperty.call(m, "ifOwner")) {
+d.ifOwner = m.ifOwner;
+if (o.oneofs)
+d._ifOwner = "ifOwner";
 }
 return d;
 };
@@ -29167,6 +29202,13 @@ StartQueueRequest.prototype.groupId = "";
 StartQueueRequest.prototype.topicId = $util.newBuffer([]);
 StartQueueRequest.prototype.partition = 0;
 StartQueueRequest.prototype.fromLatest = false;
+StartQueueRequest.prototype.ifOwner = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(StartQueueRequest.prototype, "_ifOwner", {
+get: $util.oneOfGetter($oneOfFields = ["ifOwner"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 StartQueueRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -29182,6 +29224,8 @@ if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
 w.uint32(24).int32(m.partition);
 if (m.fromLatest != null && Object.hasOwnProperty.call(m, "fromLatest"))
 w.uint32(32).bool(m.fromLatest);
+if (m.ifOwner != null && Object.hasOwnProperty.call(m, "ifOwner"))
+w.uint32(42).string(m.ifOwner);
 return w;
 };
 StartQueueRequest.decode = function decode(r, l, e, n) {
@@ -29211,6 +29255,10 @@ break;
 }
 case 4: {
 m.fromLatest = r.bool();
+break;
+}
+case 5: {
+m.ifOwner = r.string();
 break;
 }
 default:
@@ -29251,6 +29299,11 @@ d.partition = m.partition;
 }
 if (m.fromLatest != null && Object.hasOwnProperty.call(m, "fromLatest")) {
 d.fromLatest = m.fromLatest;
+}
+if (m.ifOwner != null && Object.hasOwnProperty.call(m, "ifOwner")) {
+d.ifOwner = m.ifOwner;
+if (o.oneofs)
+d._ifOwner = "ifOwner";
 }
 return d;
 };
@@ -29496,9 +29549,15 @@ ResetQueueRequest.prototype.topicId = $util.newBuffer([]);
 ResetQueueRequest.prototype.partition = 0;
 ResetQueueRequest.prototype.offset = null;
 ResetQueueRequest.prototype.latest = null;
+ResetQueueRequest.prototype.ifOwner = null;
 var $oneOfFields;
 Object.defineProperty(ResetQueueRequest.prototype, "position", {
 get: $util.oneOfGetter($oneOfFields = ["offset", "latest"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ResetQueueRequest.prototype, "_ifOwner", {
+get: $util.oneOfGetter($oneOfFields = ["ifOwner"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 ResetQueueRequest.encode = function encode(m, w, q) {
@@ -29518,6 +29577,8 @@ if (m.offset != null && Object.hasOwnProperty.call(m, "offset"))
 w.uint32(32).int64(m.offset);
 if (m.latest != null && Object.hasOwnProperty.call(m, "latest"))
 $root.varve.v1.Latest.encode(m.latest, w.uint32(42).fork(), q + 1).ldelim();
+if (m.ifOwner != null && Object.hasOwnProperty.call(m, "ifOwner"))
+w.uint32(50).string(m.ifOwner);
 return w;
 };
 ResetQueueRequest.decode = function decode(r, l, e, n) {
@@ -29551,6 +29612,10 @@ break;
 }
 case 5: {
 m.latest = $root.varve.v1.Latest.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 6: {
+m.ifOwner = r.string();
 break;
 }
 default:
@@ -29602,6 +29667,11 @@ if (m.latest != null && Object.hasOwnProperty.call(m, "latest")) {
 d.latest = $root.varve.v1.Latest.toObject(m.latest, o, q + 1);
 if (o.oneofs)
 d.position = "latest";
+}
+if (m.ifOwner != null && Object.hasOwnProperty.call(m, "ifOwner")) {
+d.ifOwner = m.ifOwner;
+if (o.oneofs)
+d._ifOwner = "ifOwner";
 }
 return d;
 };

@@ -118,7 +118,7 @@ export class Acquirer {
 
   async #claim(request: AcquireRequest, id: PartitionId, { isSuperseded }: Poll, wait: RemoteWait): Promise<Part> {
     try {
-      const queue = await this.#registry.get(request.groupId, id, request.from);
+      const queue = await this.#registry.get(request.groupId, id, request.from, request.ifOwner);
       // Advancing first finds the locks that have expired since the queue's last tick.
       queue.jobs.times.noteUse(queue.advance());
       if (request.retry && !isSuperseded()) queue.jobs.returnAll(request.memberId, queue.advance());

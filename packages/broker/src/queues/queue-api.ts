@@ -134,15 +134,15 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
       return registry.use(request.groupId, request.id, undefined, (queue) => purgeJobs(queue, request, broker.clock));
     },
     prepareJobTopic: (name, holdMs, signal) => prepareJobTopic(context, name, holdMs, signal),
-    async startQueue(groupId, id, from, signal) {
+    async startQueue(groupId, id, from, ifOwner, signal) {
       validateGroupId(groupId);
       await ensureTopic(signal);
-      await registry.use(groupId, id, from, () => {});
+      await registry.use(groupId, id, from, () => {}, ifOwner);
     },
-    async resetQueue(groupId, id, to, signal) {
+    async resetQueue(groupId, id, to, ifOwner, signal) {
       validateGroupId(groupId);
       await ensureTopic(signal);
-      return router.toLeader(id, signal, (peer, within) => peer.resetQueue(groupId, id, to, within));
+      return router.toLeader(id, signal, (peer, within) => peer.resetQueue(groupId, id, to, ifOwner, within));
     },
 
     async queueHeartbeat(request, signal) {

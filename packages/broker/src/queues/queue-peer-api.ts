@@ -110,7 +110,7 @@ export function queuePeerApi(
 
     queueStatus: (groupId, partitions) =>
       Promise.all(partitions.map((id) => outcomeOf(registry.use(groupId, id, undefined, (queue) => queue.status())))),
-    resetQueue: (groupId, id, to) => registry.use(groupId, id, "latest", (queue) => queue.reset(to)),
+    resetQueue: (groupId, id, to, ifOwner) => registry.use(groupId, id, "latest", (queue) => queue.reset(to), ifOwner),
     appendTicks: (ticks, signal) => appendTicks(broker, ticks, signal),
     async appendDeadLetters(id, batch) {
       const [result] = await produce(broker, {

@@ -12,9 +12,14 @@ import { LoadedQueue } from "./loaded-queue.ts";
 import { instant, type QueueContext, type QueuePlace } from "./queue-context.ts";
 import { unavailable } from "./queue-router.ts";
 
-interface Entry {
-  readonly loading: Promise<LoadedQueue>;
+/** Of the request that starts a load. See `QueueRegistry.get`. */
+interface LoadTerms {
   readonly from: QueueStart | undefined;
+  readonly ifOwner: string | undefined;
+}
+
+interface Entry extends LoadTerms {
+  readonly loading: Promise<LoadedQueue>;
   readonly unload: (reason: unknown) => void;
   queue: LoadedQueue | undefined;
 }
@@ -57,23 +62,27 @@ export class QueueRegistry {
 
   /**
    * @param from where a new group starts; undefined if the group must have read the partition before.
+   * @param ifOwner as in `AcquireRequest`.
    * @throws {ClusterError} the errors of a fetch, COORDINATOR_NOT_AVAILABLE or GROUP_ID_NOT_FOUND.
    */
-  async get(groupId: string, id: PartitionId, from: QueueStart | undefined): Promise<LoadedQueue> {
+  async get(groupId: string, id: PartitionId, from: QueueStart | undefined, ifOwner?: string): Promise<LoadedQueue> {
     const { broker, signal } = this.#context;
     signal.throwIfAborted();
     const key = `${partitionKey(id)} ${groupId}`;
-    const entry = this.#entries.get(key) ?? this.#open(key, groupId, id, from);
+    const entry = this.#entries.get(key) ?? this.#open(key, groupId, id, { from, ifOwner });
     try {
       const queue =
         entry.queue ??
         (await attempt(broker.clock, queueLoadWaitMsMax, new AbortController().signal, () => entry.loading));
+      if (ifOwner !== undefined && queue.jobs.settings["share.owner"] !== ifOwner) await confirmOwner(queue, ifOwner);
       queue.markUsed();
       return queue;
     } catch (error) {
       const { code } = failureOf(error);
-      if (code === "GROUP_ID_NOT_FOUND" && entry.from === undefined && from !== undefined)
-        return this.get(groupId, id, from);
+      const wasStricter = (entry.from === undefined && from !== undefined) || (entry.ifOwner ?? ifOwner) !== ifOwner;
+      // Another request's load has failed, under terms that are not this one's.
+      if (code === "GROUP_ID_NOT_FOUND" && entry.queue === undefined && wasStricter)
+        return this.get(groupId, id, from, ifOwner);
       throw code === "REQUEST_TIMED_OUT" ? unavailable({ message: "it is still loading" }) : error;
     }
   }
@@ -84,9 +93,10 @@ export class QueueRegistry {
     id: PartitionId,
     from: QueueStart | undefined,
     work: (queue: LoadedQueue) => T | Promise<T>,
+    ifOwner?: string,
   ): Promise<T> {
     const once = async () => {
-      const queue = await this.get(groupId, id, from);
+      const queue = await this.get(groupId, id, from, ifOwner);
       const result = await work(queue);
       await queue.commit();
       return result;
@@ -94,7 +104,7 @@ export class QueueRegistry {
     return once().catch((error) => (isStale(error) ? once() : Promise.reject(error)));
   }
 
-  #open(key: string, groupId: string, id: PartitionId, from: QueueStart | undefined): Entry {
+  #open(key: string, groupId: string, id: PartitionId, terms: LoadTerms): Entry {
     const { broker } = this.#context;
     const led = broker.partitions.led(id, undefined);
     if (led.kind === "failed") throw errorOf(led.failure);
@@ -116,7 +126,7 @@ export class QueueRegistry {
     const ended = () =>
       unload(new ClusterError("NOT_LEADER_OR_FOLLOWER", `broker ${broker.nodeId} no longer leads the partition`));
     const stopListening = leadership.listen({ appended() {}, watermarksMoved() {}, ended });
-    const loading = this.#load(place, from, unload).then(
+    const loading = this.#load(place, terms, unload).then(
       (queue) => (entry.queue = queue),
       (error) => {
         unload(error);
@@ -124,7 +134,7 @@ export class QueueRegistry {
       },
     );
     loading.catch(failureOf);
-    const entry: Entry = { loading, from, unload, queue: undefined };
+    const entry: Entry = { ...terms, loading, unload, queue: undefined };
     this.#entries.set(key, entry);
     this.#byGroup.set(groupId, group.add(entry));
     return entry;
@@ -152,7 +162,7 @@ export class QueueRegistry {
 
   async #load(
     place: QueuePlace,
-    from: QueueStart | undefined,
+    { from, ifOwner }: LoadTerms,
     unload: (reason: unknown) => void,
   ): Promise<LoadedQueue> {
     const { router, broker } = this.#context;
@@ -165,7 +175,7 @@ export class QueueRegistry {
     const shard = router.shardOf(groupId);
     const query = { groupId, id: partition.id, leaderEpoch: leadership.leaderEpoch, create: from !== undefined };
     const read = (resume: QueueStateQuery["resume"]) =>
-      router.toShard(shard, signal, (peer, within) => peer.loadQueueState({ ...query, resume }, within));
+      router.toShard(shard, signal, (peer, within) => peer.loadQueueState({ ...query, ifOwner, resume }, within));
     const first = await read(undefined);
     const { stateEpoch, config } = first;
     const blocksMax = () => (this.#isThrottled(shard) ? guaranteedBlocks / 2 : Number.POSITIVE_INFINITY);
@@ -189,6 +199,13 @@ export class QueueRegistry {
     queue.changed();
     return queue;
   }
+}
+
+/** The loaded settings may be outdated. A write brings the current ones. */
+async function confirmOwner(queue: LoadedQueue, owner: string): Promise<void> {
+  await queue.commit();
+  if (queue.jobs.settings["share.owner"] !== owner)
+    throw new ClusterError("GROUP_ID_NOT_FOUND", `queue group ${queue.place.groupId} has another share.owner`);
 }
 
 function startsAtEarliest(

@@ -3,7 +3,7 @@
 import { expect, test, vi } from "vitest";
 import { orders, ordersPartition, signal, topicRecords } from "../broker-rig.ts";
 import { FakeController } from "../fake-controller.ts";
-import { newEpoch, withQueues } from "./queue-rig.ts";
+import { newEpoch, withJobs, withQueues } from "./queue-rig.ts";
 
 const member = {
   groupId: "g",
@@ -34,14 +34,43 @@ test("a purge voids locks, and a reset delivers finished jobs again", () =>
     await rig.send(["1", "2"]);
     await rig.acquire();
     await rig.ack(1);
-    expect(await rig.api.resetQueue("g", ordersPartition, "latest", signal)).toBe(2);
+    expect(await rig.api.resetQueue("g", ordersPartition, "latest", undefined, signal)).toBe(2);
     expect([await rig.ack(0), await rig.values()]).toEqual(["INVALID_RECORD_STATE", []]);
-    await expect(rig.api.resetQueue("g", ordersPartition, 3, signal)).rejects.toMatchObject({
+    await expect(rig.api.resetQueue("g", ordersPartition, 3, undefined, signal)).rejects.toMatchObject({
       code: "OFFSET_OUT_OF_RANGE",
     });
-    await rig.api.resetQueue("g", ordersPartition, 1, signal);
+    await rig.api.resetQueue("g", ordersPartition, 1, undefined, signal);
     expect(await rig.states()).toEqual(["1 ready"]);
     expect(await rig.acquire()).toMatchObject([{ value: "2", count: 1 }]);
+  }));
+
+test("calls with ifOwner never create a group, also if it is deleted during their wait", () =>
+  withJobs(async (rig) => {
+    const notFound = { code: "GROUP_ID_NOT_FOUND" };
+    await expect(rig.acquire({ ifOwner: "q1" })).rejects.toMatchObject(notFound);
+    await rig.configure({ "share.owner": "q1" });
+    await rig.send(["job"]);
+    expect(await rig.values({ ifOwner: "q1" })).toEqual(["job"]);
+    const waiting = rig.acquire({ ifOwner: "q1", maxWaitMs: 5_000 }).catch((error) => error);
+    await rig.sleep(100);
+    await rig.api.deleteQueue("g", undefined, "q1", signal);
+    expect(await waiting).toMatchObject(notFound);
+    await expect(rig.api.startQueue("g", ordersPartition, "earliest", "q1", signal)).rejects.toMatchObject(notFound);
+    await expect(rig.api.resetQueue("g", ordersPartition, 0, "q1", signal)).rejects.toMatchObject(notFound);
+    expect(await rig.api.listQueues("", signal)).toEqual({ queues: [], more: false });
+  }));
+
+test("after a change of owner, only the new one gets jobs", () =>
+  withJobs(async (rig) => {
+    await rig.configure({ "share.owner": "q1" });
+    const [stranger, owner] = await Promise.allSettled(["q0", "q1"].map((ifOwner) => rig.acquire({ ifOwner })));
+    expect(stranger).toMatchObject({ reason: { code: "GROUP_ID_NOT_FOUND" } });
+    expect(owner).toMatchObject({ value: [] });
+    await rig.send(["job"]);
+    await rig.configure({ "share.owner": "q2" });
+    await expect(rig.acquire({ ifOwner: "q1" })).rejects.toMatchObject({ code: "GROUP_ID_NOT_FOUND" });
+    await rig.configure({ "share.owner": "q3" });
+    expect(await rig.acquire({ ifOwner: "q3" })).toMatchObject([{ value: "job", count: 1 }]);
   }));
 
 test("a group can be deleted once its members are gone, and then starts afresh", () =>

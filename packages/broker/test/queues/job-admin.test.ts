@@ -57,7 +57,7 @@ test("a purge of ready jobs keeps running and delayed ones, read or not", () =>
     expect(await purge(rig, "ready")).toEqual({ purged: 1_501, beforeOffset: 1_504, more: false });
     expect(await rig.states()).toEqual(["0 locked", "2 delayed", "1503 delayed"]);
     expect(await rig.ack(0)).toBeUndefined();
-    await rig.api.resetQueue("g", ordersPartition, "latest", signal);
+    await rig.api.resetQueue("g", ordersPartition, "latest", undefined, signal);
     expect(await rig.status()).toMatchObject({ depth: 0, purged: 1_503 });
   }));
 

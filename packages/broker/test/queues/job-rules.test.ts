@@ -197,7 +197,7 @@ test("advice quotes the queue's name for the shell", () =>
     const set = new Map([["share.paused", "true"]]);
     await rig.api.alterQueueConfig({ groupId, set, unset: [], validateOnly: false }, signal);
     await rig.send(["job"]);
-    await rig.api.startQueue(groupId, id, "earliest", signal);
+    await rig.api.startQueue(groupId, id, "earliest", undefined, signal);
     const { partitions } = await rig.api.describeQueue(groupId, signal);
     expect(partitions[0].status.value.problems).toMatchObject([{ next: "`varve queue resume 'a b; c'` resumes it" }]);
   }));

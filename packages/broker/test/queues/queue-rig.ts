@@ -109,7 +109,7 @@ class QueueRig {
   }
 
   start(from = "earliest") {
-    return this.api.startQueue("g", { topicId: orders, partition: 0 }, from, signal);
+    return this.api.startQueue("g", { topicId: orders, partition: 0 }, from, undefined, signal);
   }
 
   async status() {

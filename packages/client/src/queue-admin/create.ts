@@ -25,7 +25,7 @@ export async function createQueue(context: ClientContext, groupId: string, optio
   await settings.store(signal ?? context.brokers.signal);
   await inParallel(partitions, (partition) =>
     callQueueLeader(context, partition, `creating queue ${groupId}`, signal, (queues, id, within) =>
-      queues.startQueue(groupId, id, start, within),
+      queues.startQueue(groupId, id, start, undefined, within),
     ),
   );
 }

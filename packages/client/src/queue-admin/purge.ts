@@ -57,7 +57,8 @@ async function reset(
     const some = partitions.slice(at, at + parallelResetsMax);
     const offsets = await brokers.change(
       `purging queue ${groupId}`,
-      ({ queues }, within) => Promise.all(some.map((id) => queues.resetQueue(groupId, id, "latest", within))),
+      ({ queues }, within) =>
+        Promise.all(some.map((id) => queues.resetQueue(groupId, id, "latest", undefined, within))),
       signal,
     );
     purged.push(...some.map(({ topic, partition }, index) => ({ topic, partition, startOffset: offsets[index]! })));

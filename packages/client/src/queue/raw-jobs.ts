@@ -2,7 +2,7 @@
 // so any client can acknowledge a job that another took. Nothing renews the locks.
 
 import type { JobAction, JobPage, JobQuery, QueueConfig, QueueStart } from "@varve/api";
-import { type Offset, type PartitionId, type TopicId, uuidToText } from "@varve/model";
+import { hasOwnQueueSettings, type Offset, type PartitionId, type TopicId, uuidToText } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import type { CallOptions } from "../options/call-options.ts";
 import { describeQueue, type QueueState } from "../queue-admin/describe.ts";
@@ -25,6 +25,8 @@ export interface RawQueueOptions extends CallOptions {
   /** The group reads only this topic. It then reads a recreated one from its start, whatever a later call asks for. */
   readonly isSoleTopic?: boolean | undefined;
 }
+
+export type StartOptions = Pick<TakeOptions, "from" | "ifOwner" | "signal">;
 
 export interface ListingOptions {
   readonly clientId: string;
@@ -54,11 +56,13 @@ export class RawJobs {
     return (await this.#settingsOf(groupId, signal)).has(deadLetterKey);
   }
 
-  /** Creates the group with exactly these settings, and fixes its start in the topic. Idempotent. */
-  async create(groupId: string, topic: string, options: RawQueueOptions): Promise<void> {
+  /**
+   * Creates the group with exactly these settings, and fixes its start in the topic. Idempotent.
+   * @returns its `share.owner`, for `ifOwner`. With `overridesSettings`, that of the given settings.
+   */
+  async create(groupId: string, topic: string, options: RawQueueOptions): Promise<string> {
     const { settings, overridesSettings, from, isSoleTopic, signal } = options;
-    const context = this.#context;
-    const { brokers, metadata } = context;
+    const { brokers, metadata } = this.#context;
     const what = `creating queue ${groupId}`;
     const store = (set: QueueConfig) => {
       const change = { groupId, set, unset: [], validateOnly: false };
@@ -69,14 +73,19 @@ export class RawJobs {
       overridesSettings && store(settings),
     ]);
     const stored = overridesSettings ? settings : await this.#settingsOf(groupId, signal);
-    if (!overridesSettings && stored.size === 0) await store(settings);
-    await inParallel([...partitions.keys()], (partition) =>
-      callQueueLeader(context, { topic, partition }, what, signal, (queues, id, within) =>
-        queues.startQueue(groupId, id, from, within),
-      ),
-    );
+    const isNew = !overridesSettings && !hasOwnQueueSettings(stored.keys());
+    if (isNew) await store(settings);
+    const ifOwner = (isNew ? settings : stored).get("share.owner");
+    await this.#start(groupId, topic, partitions.length, { from, ifOwner, signal });
     // Only now that the start is fixed: the setting overrides every caller's `from`.
     if (isSoleTopic && from === "latest" && !stored.has(startKey)) await store(new Map([[startKey, "earliest"]]));
+    return ifOwner ?? "";
+  }
+
+  /** Fixes the group's start in the topic, unless it has one. @throws {ClusterError} GROUP_ID_NOT_FOUND */
+  async start(groupId: string, topic: string, options: StartOptions): Promise<void> {
+    const { partitions } = await this.#context.metadata.resolveAtOnce(topic, options.signal);
+    await this.#start(groupId, topic, partitions.length, options);
   }
 
   /**
@@ -126,7 +135,7 @@ export class RawJobs {
    */
   async take(groupId: string, topic: string, options: TakeOptions): Promise<readonly TakenJob[]> {
     const signal = options.signal ?? new AbortController().signal;
-    if (!options.isPrepared) await this.prepare(groupId, topic, signal);
+    if (!options.isPrepared && options.ifOwner === undefined) await this.prepare(groupId, topic, signal);
     return takeJobs(this.#context, groupId, topic, options, signal);
   }
 
@@ -163,16 +172,20 @@ export class RawJobs {
       ));
   }
 
-  /** Drops the group's state in a partition, and continues at `offset`. Never affects a later topic of that name. */
+  /**
+   * Drops the group's state in a partition, and continues at `offset`. Never affects a later topic of that name.
+   * @param ifOwner as in `TakeOptions`.
+   */
   async reset(
     groupId: string,
     place: TopicPartition & PartitionId,
     offset: Offset,
     signal: AbortSignal,
+    ifOwner?: string,
   ): Promise<void> {
     const id = { topicId: place.topicId, partition: place.partition };
     await callQueueLeader(this.#context, place, `resetting queue ${groupId}`, signal, (queues, _, within) =>
-      queues.resetQueue(groupId, id, offset, within),
+      queues.resetQueue(groupId, id, offset, ifOwner, within),
     );
   }
 
@@ -212,6 +225,15 @@ export class RawJobs {
   /** The records of a page's jobs, as copies. Leaves out those that have just been deleted. */
   records(partition: TopicPartition, { jobs }: JobPage, signal: AbortSignal): AsyncIterable<PeekedJob> {
     return withRecords(this.#context, partition, jobs, signal);
+  }
+
+  async #start(groupId: string, topic: string, partitionCount: number, options: StartOptions): Promise<void> {
+    const { from, ifOwner, signal } = options;
+    await inParallel([...Array(partitionCount).keys()], (partition) =>
+      callQueueLeader(this.#context, { topic, partition }, `creating queue ${groupId}`, signal, (queues, id, within) =>
+        queues.startQueue(groupId, id, from, ifOwner, within),
+      ),
+    );
   }
 
   #settingsOf(groupId: string, signal: AbortSignal | undefined): Promise<QueueConfig> {

@@ -25,6 +25,8 @@ export interface TakeOptions extends CallOptions {
   readonly from: QueueStart;
   /** Leaves the group's settings alone, as after `prepare` or `create`. */
   readonly isPrepared?: boolean | undefined;
+  /** The take fails with GROUP_ID_NOT_FOUND unless the group exists with this `share.owner`. Implies `isPrepared`. */
+  readonly ifOwner?: string | undefined;
   /** A `JobFilter` as JSON. Jobs that it rejects stay for other workers. */
   readonly filter?: string | undefined;
   /** Replaces the group's duration, up to `jobLockMsMax`. */
@@ -88,7 +90,8 @@ export async function takeJobs(
   options: TakeOptions,
   signal: AbortSignal,
 ): Promise<readonly TakenJob[]> {
-  const { limit, waitMs, from, filter, lockMs, jobsPerKey, stopWaiting } = options;
+  const { limit, waitMs, from, ifOwner, filter, lockMs, jobsPerKey, stopWaiting } = options;
+  const terms = { groupId, from, ifOwner, filter, lockMs, jobsPerKey };
   const { pollMs = soleLeaderTurnMs } = options;
   const { metadata, ports } = context;
   const { clock } = ports;
@@ -112,7 +115,7 @@ export async function takeJobs(
       const { memberId } = attempt;
       const retry = source.repeats && ++attempt.retries;
       const maxRecords = limit - jobs.length;
-      const request = { groupId, memberId, retry, from, filter, lockMs, jobsPerKey, maxRecords, maxBytes, maxWaitMs };
+      const request = { ...terms, memberId, retry, maxRecords, maxBytes, maxWaitMs };
       for (const { id } of source.partitions) failed.set(id.partition, attempt);
       for (const [at, outcome] of (await acquire(context, source, request, stopWaiting, signal)).entries()) {
         if (outcome.kind === "failed") {

@@ -78,7 +78,7 @@ export class Gateway {
     this.routes = new Routes(options.routes ?? []);
     this.publisher = new Publisher({ ports, node, busTopics, routes: this.routes, topicOf, catalog });
     this.onceWriter = new OnceWriter({ ports, routes: this.routes, cluster, ensure: (name) => busTopics.ensure(name) });
-    this.queues = new Queues({ ports, nodeId, node, busTopics });
+    this.queues = new Queues({ ports, nodeId, cluster, node, busTopics });
     const { feeds } = this.subscriptions;
     this.bus = new SubjectBus({ ports, routes: this.routes, feeds, ensure: (name) => busTopics.ensure(name) });
     this.interest = new Interests({ ports, nodeId, links });

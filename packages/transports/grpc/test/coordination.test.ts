@@ -99,8 +99,8 @@ const forwardedRows: readonly Row[] = [
   ["queues", "deleteQueue", ["g", undefined, undefined], undefined],
   ["queues", "deleteQueue", ["g", [], ""], undefined],
   ["queues", "deleteQueue", ["g", [topicId], "q1"], undefined],
-  ["queues", "resetQueue", ["g", id, "latest"], 12],
-  ["queues", "resetQueue", ["g", id, 0], 0],
+  ["queues", "resetQueue", ["g", id, "latest", "q1"], 12],
+  ["queues", "resetQueue", ["g", id, 0, undefined], 0],
 ];
 
 const clientRows: readonly Row[] = [
@@ -172,7 +172,7 @@ const clientRows: readonly Row[] = [
     [{ groupId: "g", id, states: ["ready"], beforeOffset: 7 }],
     { purged: 3, beforeOffset: 7, more: true },
   ],
-  ["queues", "startQueue", ["g", id, "latest"], undefined],
+  ["queues", "startQueue", ["g", id, "latest", "q1"], undefined],
   ["queues", "prepareJobTopic", ["mail", 2 ** 34], { featureLevel: 5, retentionMs: 0, delayMsMax: 9 }],
   ["queues", "listQueues", ["a"], { queues: [{ groupId: "g", memberCount: 2 }], more: true }],
   ...forwardedRows,
@@ -308,7 +308,7 @@ test.each([
     [acknowledge({ kind: "accept", result: { ...report.result, format: "xml" } })],
     /format of a result/,
   ],
-  ["queues", "resetQueue", ["g", id, -1], /offset/],
+  ["queues", "resetQueue", ["g", id, -1, undefined], /offset/],
 ] as const)("a bad %s.%s never reaches the broker (%#)", async (service, method, args, message) => {
   expect(await asClient(service, method, args, () => {})).toMatchObject({
     result: { code: "INVALID_REQUEST", message: expect.stringMatching(message) },

@@ -112,7 +112,7 @@ export const coordinationRules: Rules<GrpcClient> = {
   },
   "Queues/StartQueue": {
     needs: ["read group", "read topic"],
-    call: ({ queues }, { group, id }) => queues.startQueue(group, id, "earliest", signal),
+    call: ({ queues }, { group, id }) => queues.startQueue(group, id, "earliest", undefined, signal),
   },
   "Queues/PrepareJobTopic": [
     { needs: ["describe topic"], call: ({ queues }, { topic }) => queues.prepareJobTopic(topic, 0, signal) },
@@ -120,7 +120,7 @@ export const coordinationRules: Rules<GrpcClient> = {
   ],
   "Queues/ResetQueue": {
     needs: ["read group", "read topic"],
-    call: ({ queues }, { group, id }) => queues.resetQueue(group, id, "latest", signal),
+    call: ({ queues }, { group, id }) => queues.resetQueue(group, id, "latest", undefined, signal),
   },
   "Queues/QueueHeartbeat": {
     needs: ["read group", "describe topic"],

@@ -65,7 +65,7 @@ async function newTarget(): Promise<Target> {
   await expect
     .poll(() => root.groups.commitOffsets({ groupId: group, member: undefined, offsets }, signal), { timeout: 30_000 })
     .toHaveLength(1);
-  await root.queues.resetQueue(group, id, toOffset(0), signal);
+  await root.queues.resetQueue(group, id, toOffset(0), undefined, signal);
   await root.security.createAcls([bystanderAcl(target)], signal);
   return target;
 }

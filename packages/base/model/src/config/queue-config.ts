@@ -149,6 +149,11 @@ queueConfigTable satisfies Table;
 /** The `share.owner` of a gateway's temporary queue. The gateway, and not its user, has made it strict. */
 export const temporaryQueueOwner = "temporary";
 
+/** @param keys of a group's described settings. Even a missing group may inherit `share.lock.expiry`. */
+export function hasOwnQueueSettings(keys: Iterable<string>): boolean {
+  return [...keys].some((key) => key !== "share.lock.expiry");
+}
+
 const ownerLengthMax = 255;
 
 export type QueueConfigKey = keyof typeof queueConfigTable;

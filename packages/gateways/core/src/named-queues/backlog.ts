@@ -10,13 +10,15 @@ export class Backlog {
   readonly #varve: Varve;
   readonly #queue: Named<unknown>;
   readonly #groupId: string;
+  readonly #owner: string;
   readonly #partitions: readonly number[];
   readonly #signal: AbortSignal;
 
-  constructor(varve: Varve, queue: Named<unknown>, partitionCount: number, signal: AbortSignal) {
+  constructor(varve: Varve, queue: Named<unknown>, owner: string, partitionCount: number, signal: AbortSignal) {
     this.#varve = varve;
     this.#queue = queue;
     this.#groupId = queue.groupId!;
+    this.#owner = owner;
     this.#partitions = Array.from({ length: partitionCount }, (_, partition) => partition);
     this.#signal = signal;
   }
@@ -49,7 +51,7 @@ export class Backlog {
     await this.#each((place) => {
       const { partition } = place;
       const offset = Math.max(starts[partition]!, Math.min(wanted[partition] ?? ends[partition]!, ends[partition]!));
-      return this.#varve.raw.jobs.reset(this.#groupId, place, toOffset(offset), this.#signal);
+      return this.#varve.raw.jobs.reset(this.#groupId, place, toOffset(offset), this.#signal, this.#owner);
     });
   }
 

@@ -25,7 +25,7 @@ import {
   type StoredGroup,
   topicClaimKey,
 } from "./stored-entry.ts";
-import { StrayGroups } from "./stray-groups.ts";
+import { Tombstones } from "./tombstones.ts";
 import { TopicStorage } from "./topic-storage.ts";
 
 type Entry<Attributes> = Named<Attributes> | undefined;
@@ -40,7 +40,7 @@ export class Entries<Attributes> {
   readonly #host: NamedHost;
   readonly #table: CatalogJsonTable<StoredEntry<Attributes>>;
   readonly #reconciler: Reconciler<Attributes>;
-  readonly #strays: StrayGroups;
+  readonly #tombstones: Tombstones;
   readonly #isClaimed: (key: string, signal: AbortSignal) => Promise<boolean>;
   #isObserving = false;
 
@@ -53,7 +53,7 @@ export class Entries<Attributes> {
     this.#reconciler = new Reconciler({ host, table: this.#table, topics: this.topics, groups: this.groups });
     this.#isClaimed = async (key, signal) => (await catalog.get(table, key, signal)) !== undefined;
     const entryOf = async (name: string, signal: AbortSignal) => liveEntryOf(await this.#read(name, signal))?.stored;
-    this.#strays = new StrayGroups({ host, catalog, table, groups: this.groups, entryOf });
+    this.#tombstones = new Tombstones({ host, catalog, table, groups: this.groups, entryOf });
     // What an earlier incarnation left unfinished must not wait for a client.
     const timer = ports.clock.setTimer(unfinishedChangeMs, () => this.#observe());
     node.signal.addEventListener("abort", () => timer.cancel());
@@ -187,7 +187,7 @@ export class Entries<Attributes> {
     if (this.#isObserving) return;
     this.#isObserving = true;
     this.#table.watch((key, row) => this.#reconciler.observe(key, row));
-    this.#strays.start();
+    this.#tombstones.start();
   }
 
   /** Stores the intent to create an entry. @returns undefined after a conflict. */
@@ -231,7 +231,7 @@ export class Entries<Attributes> {
     const { hasSettings, topics } = await this.groups.useOf(id, signal);
     // Kafka's share consumers store no settings either.
     for (const read of hasSettings ? [] : topics) {
-      if (this.topics.known(read) !== undefined && !(await this.#strays.isExpected(id, read.topicId, signal)))
+      if (this.topics.known(read) !== undefined && !(await this.#tombstones.isExpected(id, read.topicId, signal)))
         throw foreignGroupError(id);
     }
     const target = deadLetterTopicOf(settings);

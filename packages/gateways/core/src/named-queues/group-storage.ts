@@ -4,9 +4,10 @@
 // if it still has the `share.owner` that was read, and an owner other than the entry's is read before `confirm`.
 
 import type { RawJobs, TopicId } from "@varve/client";
-import { ClusterError, type ErrorCode, queueConfigTable } from "@varve/model";
+import { ClusterError, hasOwnQueueSettings, queueConfigTable } from "@varve/model";
+import { hasCode } from "../error-codes.ts";
 import type { GroupSettings, TopicRef } from "./contract.ts";
-import { type NamedHost, pinOf } from "./host.ts";
+import { type NamedHost, ownerOf, pinOf } from "./host.ts";
 import { namedLocksMax } from "./limits.ts";
 import type { StoredEntry } from "./stored-entry.ts";
 import type { Confirm } from "./topic-storage.ts";
@@ -37,7 +38,9 @@ export class GroupStorage {
   }
 
   settingsOf(entry: StoredEntry): ReadonlyMap<string, string> {
-    return new Map(Object.entries({ ...baseSettings, ...entry.group!.settings, "share.owner": this.#ownerOf(entry) }));
+    return new Map(
+      Object.entries({ ...baseSettings, ...entry.group!.settings, "share.owner": ownerOf(this.#host, entry) }),
+    );
   }
 
   /** Replaces whatever an earlier entry left, and fixes the start. */
@@ -46,13 +49,12 @@ export class GroupStorage {
     for (let attempt = 1; ; attempt += 1) {
       try {
         await this.#claim(jobs, entry, confirm, signal);
-        break;
+        return await this.#start(jobs, entry, signal);
       } catch (error) {
         // Another node has changed the owner meanwhile.
         if (!hasCode(error, "GROUP_ID_NOT_FOUND") || attempt === claimAttemptsMax) throw error;
       }
     }
-    await this.#start(jobs, entry, signal);
   }
 
   /** Applies the entry's settings. A group that an operator has deleted comes back. */
@@ -60,58 +62,57 @@ export class GroupStorage {
     const jobs = await this.#jobs();
     await this.restore(entry, confirm, signal);
     const unset = allKeys.filter((key) => !operatorKeys.includes(key));
-    await jobs.configureIfOwner(entry.group!.id, this.#ownerOf(entry), this.settingsOf(entry), signal, unset);
+    await jobs.configureIfOwner(entry.group!.id, ownerOf(this.#host, entry), this.settingsOf(entry), signal, unset);
   }
 
-  /** An acquire recreates a deleted group with the default settings, under which jobs would be dropped. */
+  /** Creates the group again if an operator has deleted it, or an SDK worker has since created it with other settings. */
   async restore(entry: StoredEntry, confirm: Confirm, signal: AbortSignal): Promise<void> {
     const { id } = entry.group!;
     const { admin, raw } = await this.#host.gateway.node.client();
     const owner = (await admin.queues.config(id, { signal }))["share.owner"] ?? "";
-    if (owner === this.#ownerOf(entry)) return;
+    if (owner === ownerOf(this.#host, entry)) return;
     await confirm();
     await this.#takeOver(raw.jobs, entry, owner, signal);
     if (this.#host.gateway.topicOf(entry.topic)?.topicId === entry.topicId) await this.#start(raw.jobs, entry, signal);
   }
 
-  async delete(entry: StoredEntry, signal: AbortSignal): Promise<void> {
+  /** @returns false if its workers keep the group from being deleted. */
+  async delete(entry: StoredEntry, signal: AbortSignal): Promise<boolean> {
     const { id } = entry.group!;
+    const owner = ownerOf(this.#host, entry);
     const jobs = await this.#jobs();
     try {
-      await jobs.deleteIfOwner(id, this.#ownerOf(entry), signal).catch((error) => {
-        if (!hasCode(error, "NON_EMPTY_GROUP")) throw error;
-        // The name must not wait for the group's workers to leave, nor the topic's retention for its jobs.
-        const released = new Map([["share.retention.strict", "true"]]);
-        return jobs.configureIfOwner(id, this.#ownerOf(entry), released, signal);
-      });
+      await jobs.deleteIfOwner(id, owner, signal);
     } catch (error) {
-      if (!hasCode(error, "GROUP_ID_NOT_FOUND")) throw error;
+      ignoreAbsentOrInUse(error);
+      if (hasCode(error, "GROUP_ID_NOT_FOUND")) return true;
+      // The name must not wait for the group's workers to leave, nor the topic's retention for its jobs.
+      const released = new Map([["share.retention.strict", "true"]]);
+      await jobs.configureIfOwner(id, owner, released, signal).catch(ignoreAbsentOrInUse);
+      return false;
     }
-    await this.deleteStray(id, signal);
+    return true;
   }
 
-  /**
-   * Deletes the group if it has no workers and no settings, as when a late acquire has recreated it.
-   * @param deleted an entry whose settings do not count.
-   */
-  async deleteStray(groupId: string, signal: AbortSignal, deleted?: Pick<StoredEntry, "id">): Promise<void> {
+  /** Deletes the group if it has no workers, and either the settings of the deleted entry or none. */
+  async deleteLeftover(groupId: string, signal: AbortSignal, deleted: Pick<StoredEntry, "id">): Promise<void> {
     const { admin, raw } = await this.#host.gateway.node.client();
     const config = await admin.queues.config(groupId, { signal });
     const owner = config["share.owner"] ?? "";
-    if (Object.keys(config).length > 0 && (deleted === undefined || owner !== this.#ownerOf(deleted))) return;
+    if (hasOwnQueueSettings(Object.keys(config)) && owner !== ownerOf(this.#host, deleted)) return;
     await raw.jobs.deleteIfOwner(groupId, owner, signal).catch(ignoreAbsentOrInUse);
   }
 
   /** Deletes the state that the entry's group has in another topic, unless the group has workers. */
   async dropTopic(entry: StoredEntry, topicId: TopicId, signal: AbortSignal): Promise<void> {
     const jobs = await this.#jobs();
-    await jobs.deleteIfOwner(entry.group!.id, this.#ownerOf(entry), signal, [topicId]).catch(ignoreAbsentOrInUse);
+    await jobs.deleteIfOwner(entry.group!.id, ownerOf(this.#host, entry), signal, [topicId]).catch(ignoreAbsentOrInUse);
   }
 
   async useOf(groupId: string, signal: AbortSignal): Promise<GroupUse> {
     const { config = {}, partitions = [] } = (await this.#describe(groupId, signal)) ?? {};
     const topics = [...new Map(partitions.map(({ topic, topicId }) => [topicId, { topic, topicId }])).values()];
-    return { hasSettings: Object.keys(config).length > 0, topics };
+    return { hasSettings: hasOwnQueueSettings(Object.keys(config)), topics };
   }
 
   async #describe(groupId: string, signal: AbortSignal) {
@@ -124,9 +125,9 @@ export class GroupStorage {
     const { id } = entry.group!;
     const found = await this.#describe(id, signal);
     const owner = found?.config["share.owner"] ?? "";
-    if (owner === this.#ownerOf(entry)) return;
+    if (owner === ownerOf(this.#host, entry)) return;
     if (found === undefined) return this.#takeOver(jobs, entry, "", signal);
-    if (Object.keys(found.config).length > 0 && !owner.startsWith(`${this.#host.protocol}:`))
+    if (hasOwnQueueSettings(Object.keys(found.config)) && !owner.startsWith(`${this.#host.protocol}:`))
       throw foreignGroupError(id);
     await confirm();
     // Its workers keep it from being deleted, but it has no jobs that the new entry could inherit.
@@ -144,13 +145,10 @@ export class GroupStorage {
   }
 
   /** A start that is fixed stays as it is. */
-  async #start(jobs: RawJobs, { topic, topicId, group }: StoredEntry, signal: AbortSignal): Promise<void> {
+  async #start(jobs: RawJobs, entry: StoredEntry, signal: AbortSignal): Promise<void> {
+    const { topic, topicId, group } = entry;
     await jobs.awaitTopic(topic, pinOf(this.#host, { topic, topicId: topicId! }), signal);
-    await jobs.create(group!.id, topic, { settings: new Map(), overridesSettings: true, from: group!.from, signal });
-  }
-
-  #ownerOf({ id }: Pick<StoredEntry, "id">): string {
-    return `${this.#host.protocol}:${id}`;
+    await jobs.start(group!.id, topic, { from: group!.from, ifOwner: ownerOf(this.#host, entry), signal });
   }
 
   async #jobs(): Promise<RawJobs> {
@@ -164,8 +162,4 @@ export function foreignGroupError(groupId: string): ClusterError {
 
 function ignoreAbsentOrInUse(error: unknown): void {
   if (!hasCode(error, "GROUP_ID_NOT_FOUND", "NON_EMPTY_GROUP")) throw error;
-}
-
-export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): error is ClusterError {
-  return error instanceof ClusterError && codes.includes(error.code);
 }

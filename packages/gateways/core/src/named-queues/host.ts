@@ -20,6 +20,11 @@ export interface NamedHost extends Pick<GatewayOptions, "cluster"> {
   topicNames(): Iterable<string>;
 }
 
+/** The `share.owner` of the entry's group. */
+export function ownerOf({ protocol }: NamedHost, { id }: { readonly id: string }): string {
+  return `${protocol}:${id}`;
+}
+
 /** Call it only once this node has known the topic. */
 export function pinOf({ gateway }: NamedHost, { topic, topicId }: TopicRef): TopicPin {
   return { topicId, exists: () => gateway.topicOf(topic)?.topicId === topicId };

@@ -7,5 +7,3 @@ export const namedLengthMax = 1_000;
 export const namedLocksMax = 120_000;
 /** A creation, change or deletion that is unfinished after this long is completed by any node with its protocol. */
 export const unfinishedChangeMs = 30_000;
-/** A deleted entry's group is deleted again after about this long, when no acquire of it is in flight any more. */
-export const strayGroupMs = 60_000;

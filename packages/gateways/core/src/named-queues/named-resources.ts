@@ -7,7 +7,7 @@ import { audited } from "./audit.ts";
 import { Backlog } from "./backlog.ts";
 import type { Named, NamedAccess, NamedRegistry, NamedResources } from "./contract.ts";
 import { Entries } from "./entries.ts";
-import { type NamedHost, pinOf } from "./host.ts";
+import { type NamedHost, ownerOf, pinOf } from "./host.ts";
 import { CatalogJsonTable } from "./json-table.ts";
 import { Pulls } from "./pulls.ts";
 import { storedOf } from "./stored-entry.ts";
@@ -36,7 +36,7 @@ function namedRegistry<Attributes>(
     await pulls.restoreGroup(queue, signal);
     const varve = await host.gateway.node.client();
     await varve.raw.jobs.awaitTopic(queue.topic, pinOf(host, queue), signal);
-    return new Backlog(varve, queue, partitionCount, signal);
+    return new Backlog(varve, queue, ownerOf(host, queue), partitionCount, signal);
   }
 
   async function changeBacklog(
@@ -56,6 +56,7 @@ function namedRegistry<Attributes>(
     watch: (listener) => entries.watch(listener),
     list: (caller, query, signal) => entries.list(caller, query, signal),
     require: (caller, access, entry) => requireAccess(caller, access, storedOf(entry)),
+    ownerOf: (entry) => ownerOf(host, entry),
     hasTopic: (entry) => entries.topics.known(entry) !== undefined,
     create: (caller, name, spec, signal) => entries.create(caller, name, spec, signal),
     update: (caller, name, change, signal) => entries.update(caller, name, change, signal),

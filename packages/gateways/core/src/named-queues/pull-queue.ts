@@ -12,11 +12,11 @@ export interface PullQueueOptions {
   readonly clock: Clock;
   readonly jobs: RawJobs;
   readonly groupId: string;
+  /** The polls fail with GROUP_ID_NOT_FOUND while the group lacks this `share.owner`. */
+  readonly ifOwner: string;
   readonly from: "earliest" | "latest";
   /** Aborts at shutdown. */
   readonly closing: AbortSignal;
-  /** Awaited before each take. If it rejects, the polls fail. */
-  check(): Promise<void> | undefined;
 }
 
 /** Polls with equal terms can share a take. */
@@ -70,7 +70,6 @@ export class PullQueue {
     if (poll.signal.aborted) return [];
     if (poll.waitMs > 0) return this.#wait(poll);
     // It must see every partition, and cannot wait for the shared take to end.
-    await this.#options.check();
     const { lockMs, jobsPerKey, maxBytes, limit } = poll;
     return this.#take({ lockMs, jobsPerKey, maxBytes, limit, waitMs: 0 });
   }
@@ -123,7 +122,6 @@ export class PullQueue {
     this.#isServing = true;
     while (this.#waiters.size > 0) {
       try {
-        await this.#options.check();
         await this.#serveOldest();
       } catch (error) {
         this.#current = undefined;
@@ -179,10 +177,10 @@ export class PullQueue {
 
   /** It repeats an earlier take's failed requests, so that an outage does not pile them up. */
   #take(take: Take): Promise<readonly TakenJob[]> {
-    const { jobs, groupId, topic, pin, from, closing } = this.#options;
+    const { jobs, groupId, topic, pin, ifOwner, from, closing } = this.#options;
     const failed: FailedAcquires = this.#failed.shift() ?? new Map();
     // Only a shutdown cancels it, since that could strand the jobs in its response.
-    const options = { ...take, pin, from, pollMs, failed, isPrepared: true, signal: closing };
+    const options = { ...take, pin, ifOwner, from, pollMs, failed, signal: closing };
     const taken = jobs.take(groupId, topic, options).finally(() => {
       if (failed.size === 0) return;
       this.#failed.push(failed);

@@ -1,16 +1,17 @@
 // Receives and settles jobs for callers without a lasting connection, under their ACLs and quotas.
 
 import type { JobLocation, TakenJob } from "@varve/client";
-import { ClusterError, toFailure } from "@varve/model";
+import { ClusterError, featureLevels } from "@varve/model";
 import type { BusCaller } from "../bus/contract.ts";
+import { hasCode } from "../error-codes.ts";
 import { awaitQuota, debtMsMax, throttledMsMax } from "../fairness/quota-wait.ts";
 import { shuttingDown } from "../node-client.ts";
 import { consumedBytes } from "../records/record-size.ts";
 import { hasAccess, requireAccess } from "./access.ts";
 import type { Named, PulledJob, PullOptions, Settlement, SettleResult } from "./contract.ts";
 import type { Entries } from "./entries.ts";
-import { type NamedHost, pinOf } from "./host.ts";
-import { PullQueue } from "./pull-queue.ts";
+import { type NamedHost, ownerOf, pinOf } from "./host.ts";
+import { type Poll, PullQueue } from "./pull-queue.ts";
 import { decodeReceipt, encodeReceipt } from "./receipts.ts";
 import { Settler } from "./settler.ts";
 import { storedOf } from "./stored-entry.ts";
@@ -18,14 +19,11 @@ import { storedOf } from "./stored-entry.ts";
 interface OpenQueue {
   readonly polls: PullQueue;
   entry: Named<unknown>;
-  /** When its group was last found to exist. Monotonic. */
-  checkedMs: number;
-  checking: Promise<void> | undefined;
+  restoring: Promise<void> | undefined;
 }
 
 /** A lock that ended while its acquire ran could put a job into one response twice. */
 const acquireLockMsMin = 1_000;
-const groupCheckMs = 5_000;
 
 export class Pulls {
   readonly #host: NamedHost;
@@ -52,16 +50,18 @@ export class Pulls {
     const stored = storedOf(queue);
     requireAccess(caller, "read", stored);
     const untilMs = clock.monotonicMs() + options.waitMs;
-    const { polls } = await this.#open(queue);
+    const open = await this.#open(queue);
     const maxBytes = Number.isFinite(fetchQuota.bytesPerSecond) ? fetchQuota.bytesPerSecond : undefined;
     if (!(await awaitQuota(clock, fetchQuota, untilMs + throttledMsMax, signal).catch(() => false))) return [];
-    const waitMs = Math.max(0, untilMs - clock.monotonicMs());
     const terms = { lockMs: Math.max(lockMs, acquireLockMsMin), jobsPerKey, maxBytes };
-    const jobs = await polls.poll({ ...terms, limit, waitMs, signal });
+    const jobs = await this.#poll(open, { ...terms, limit, signal }, untilMs);
     if (jobs.length === 0) return [];
+    // An older leader recreates a group that an operator has deleted, with a delivery limit that would drop jobs.
+    const isUnchecked = this.#host.cluster.featureLevel() < featureLevels.queueOwners;
+    if (isUnchecked && jobs.some(({ location }) => location.deliveryCount > 1)) this.#restore(open).catch(() => {});
     // The permission may have been revoked during the wait.
     if (signal.aborted || !hasAccess(caller, "read", stored) || fetchQuota.delayMs() > debtMsMax) {
-      polls.giveBack(jobs);
+      open.polls.giveBack(jobs);
       requireAccess(caller, "read", stored);
       return [];
     }
@@ -135,34 +135,32 @@ export class Pulls {
       topic,
       pin: pinOf(this.#host, queue),
       groupId,
+      ifOwner: ownerOf(this.#host, queue),
       from,
-      check: () => this.#check(open),
     });
-    const open: OpenQueue = { polls, entry: current, checkedMs: Number.NEGATIVE_INFINITY, checking: undefined };
+    const open: OpenQueue = { polls, entry: current, restoring: undefined };
     this.#queues.set(name, open);
     return open;
   }
 
-  /** Only the first check delays a take. */
-  #check(open: OpenQueue): Promise<void> | undefined {
-    if (this.#host.gateway.ports.clock.monotonicMs() - open.checkedMs < groupCheckMs) return undefined;
-    open.checking ??= this.#restoreGroup(open).finally(() => {
-      open.checking = undefined;
-    });
-    if (open.checkedMs === Number.NEGATIVE_INFINITY) return open.checking;
-    // A lasting cause fails the takes too.
-    open.checking.catch(() => {});
-    return undefined;
+  /** Restores the group if a take does not find it. */
+  async #poll(open: OpenQueue, poll: Omit<Poll, "waitMs">, untilMs: number): Promise<readonly TakenJob[]> {
+    const { ports } = this.#host.gateway;
+    const once = () => open.polls.poll({ ...poll, waitMs: Math.max(0, untilMs - ports.clock.monotonicMs()) });
+    try {
+      return await once();
+    } catch (error) {
+      if (!hasCode(error, "GROUP_ID_NOT_FOUND")) throw error;
+      await this.#restore(open);
+      return once();
+    }
   }
 
-  async #restoreGroup(open: OpenQueue): Promise<void> {
-    const { ports, node } = this.#host.gateway;
-    const { entry } = open;
-    if (!(await this.#entries.restoreGroup(entry.name, storedOf(entry), node.signal))) {
-      this.#close(open);
-      throw deletedError(entry);
-    }
-    open.checkedMs = ports.clock.monotonicMs();
+  #restore(open: OpenQueue): Promise<void> {
+    open.restoring ??= this.restoreGroup(open.entry, this.#host.gateway.node.signal).finally(() => {
+      open.restoring = undefined;
+    });
+    return open.restoring;
   }
 
   #changed(name: string, entry: Named<unknown> | undefined): void {
@@ -174,22 +172,15 @@ export class Pulls {
 
   /** This node's copy may still be catching up with the queue's creation. */
   async #closeIfDeleted(open: OpenQueue): Promise<void> {
-    // If the read fails, the next check of its group decides.
+    // If the read fails, its next take fails too.
     const current = await this.#entries.get(open.entry.name, this.#host.gateway.node.signal).catch(() => open.entry);
     if (current?.id !== open.entry.id) this.#close(open);
   }
 
   #close(open: OpenQueue): void {
-    const { ports, node } = this.#host.gateway;
     const { polls, entry } = open;
     if (this.#queues.get(entry.name) === open) this.#queues.delete(entry.name);
-    polls
-      .close(deletedError(entry))
-      .then(() => this.#entries.groups.deleteStray(entry.groupId!, node.signal))
-      .catch((error) => {
-        const fields = { queue: entry.groupId, cause: toFailure(error).message };
-        if (!node.signal.aborted) ports.logger.warn("cannot check that a deleted queue has no group", fields);
-      });
+    void polls.close(deletedError(entry));
   }
 }
 

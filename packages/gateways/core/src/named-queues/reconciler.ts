@@ -3,13 +3,15 @@
 // The intent is stored first, each step can be repeated, and the last write is conditional. So any number of
 // nodes may finish one entry at once, and each node finishes those that it sees stall.
 
-import { type GroupStorage, hasCode } from "./group-storage.ts";
+import { featureLevels } from "@varve/model";
+import { hasCode } from "../error-codes.ts";
+import type { GroupStorage } from "./group-storage.ts";
 import type { NamedHost } from "./host.ts";
 import type { CatalogJsonTable } from "./json-table.ts";
 import { unfinishedChangeMs } from "./limits.ts";
 import { RowTimers } from "./row-timers.ts";
 import { claimKeysOf, type EntryRow, nameOf, type StoredEntry } from "./stored-entry.ts";
-import { tombstonesOf } from "./stray-groups.ts";
+import { tombstonesOf } from "./tombstones.ts";
 import type { TopicStorage } from "./topic-storage.ts";
 
 export interface ReconcilerOptions<Attributes> {
@@ -128,12 +130,12 @@ export class Reconciler<Attributes> {
   }
 
   async #delete(row: EntryRow<Attributes>, signal: AbortSignal): Promise<undefined> {
-    const { table, topics, groups } = this.#options;
-    // The topic goes first: without it, no acquire can recreate the group.
+    const { host, table, topics, groups } = this.#options;
+    const isGroupGone = row.value.group === undefined || (await groups.delete(row.value, signal));
     await topics.delete(row.value, () => this.#confirm(row, signal), signal);
-    if (row.value.group !== undefined) await groups.delete(row.value, signal);
+    const staysGone = isGroupGone && host.cluster.featureLevel() >= featureLevels.queueOwners;
     const claims = claimKeysOf(row.value).map((key) => ({ kind: "delete", key }) as const);
-    await table.delete(row.key, row.version, signal, [...claims, ...tombstonesOf(row)]);
+    await table.delete(row.key, row.version, signal, [...claims, ...(staysGone ? [] : tombstonesOf(row))]);
     return undefined;
   }
 

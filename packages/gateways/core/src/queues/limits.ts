@@ -9,6 +9,11 @@ export const queueIdentityLengthMax = 1_000;
 export const jobsPerTakeMax = 500;
 /** The same in bytes. The first job may exceed it. */
 export const bytesPerTakeMax = 1_048_576;
+/**
+ * Below `featureLevels.queueOwners`, an acquire that is in flight can recreate a deleted group. The deletion is
+ * repeated after about this long.
+ */
+export const lateAcquireMs = 60_000;
 
 /** A node locks jobs ahead for AMQP and STOMP consumers that accept at least this many per second. */
 export const readAheadRateMin = 800;

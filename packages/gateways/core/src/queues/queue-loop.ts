@@ -3,8 +3,8 @@
 import type { FailedAcquires, RawJobs, TakenJob } from "@varve/client";
 import { ClusterError, failureOf } from "@varve/model";
 import { sleep, ThrottledLogger } from "@varve/runtime";
+import { hasCode } from "../error-codes.ts";
 import type { GatewayPorts } from "../options.ts";
-import type { QueueSpec } from "./contract.ts";
 import { HeldJobs, isOutage } from "./held-jobs.ts";
 import { bytesPerTakeMax, jobsPerTakeMax, readAheadBytesMax } from "./limits.ts";
 import { ReadAhead, type ReadAheadMode } from "./read-ahead.ts";
@@ -21,7 +21,7 @@ export interface LoopConsumer {
 export interface QueueLoopOptions {
   readonly ports: GatewayPorts;
   readonly jobs: RawJobs;
-  readonly queue: Pick<QueueSpec, "topic" | "from" | "isTemporary">;
+  readonly topic: string;
   /** The group's, if it outlives the loop. */
   readonly held?: HeldJobs;
   /** See read-ahead.ts. By default it locks no more jobs than its consumers have credit for. */
@@ -29,13 +29,17 @@ export interface QueueLoopOptions {
   readonly groupId: string;
   /** Shown in the queue's description. */
   readonly clientId: string;
-  readonly settings: ReadonlyMap<string, string>;
   /** A filter for what the consumers may read, if that is less than the group has. */
   readonly scope: string | undefined;
   /** Aborts at shutdown. */
   readonly signal: AbortSignal;
   ensureTopic(): Promise<unknown>;
-  /** False once the group may have been deleted. Taking jobs would create it again, without its settings. */
+  /**
+   * Makes sure that the group exists and reads the topic. Called first, and after a take has not found the group.
+   * @returns its `share.owner`. @throws if the queue was deleted.
+   */
+  open(): Promise<string>;
+  /** False once this node may have lost its claim on the queue. */
   isClaimed(): boolean;
   /** The last consumer has left. */
   stopped(): void;
@@ -59,6 +63,8 @@ export class QueueLoop {
   readonly #ready = new Set<LoopConsumer>();
   readonly #ahead: ReadAhead;
   #scope: string | undefined;
+  /** Undefined while the group is not known to exist. */
+  #owner: string | undefined;
   #isDealDue = false;
   readonly #stopping = new AbortController();
   /** Calls of `drain` that no take has served yet. */
@@ -135,12 +141,11 @@ export class QueueLoop {
 
   /** Waits while the cluster is unavailable, unless every consumer gives up. */
   async #start(): Promise<void> {
-    const { jobs, groupId, queue, settings, signal } = this.#options;
     for (;;) {
       try {
         await this.#options.ensureTopic();
-        const options = { settings, from: queue.from, isSoleTopic: queue.isTemporary, signal };
-        return await jobs.create(groupId, queue.topic, options);
+        this.#owner = await this.#options.open();
+        return;
       } catch (error) {
         if (this.#stopping.signal.aborted || !(await this.#backOff(error))) throw error;
       }
@@ -148,18 +153,19 @@ export class QueueLoop {
   }
 
   #stayListed(): Promise<void> {
-    const { jobs, groupId, queue, clientId, signal } = this.#options;
-    return jobs.stayListed(groupId, queue.topic, { clientId, leaving: this.#stopping.signal, signal });
+    const { jobs, groupId, topic, clientId, signal } = this.#options;
+    return jobs.stayListed(groupId, topic, { clientId, leaving: this.#stopping.signal, signal });
   }
 
   async #run(): Promise<void> {
-    const { jobs, groupId, queue, signal } = this.#options;
+    const { jobs, groupId, topic, signal } = this.#options;
     const failed: FailedAcquires = new Map();
     // The start is fixed, so `from` applies only to new partitions and a recreated topic, whose records are all later.
-    const fixed = { from: "earliest", pollMs, isPrepared: true, failed, signal } as const;
+    const fixed = { from: "earliest", pollMs, failed, signal } as const;
     while (!this.#stopping.signal.aborted) {
       try {
         await this.#options.ensureTopic();
+        this.#owner ??= await this.#options.open();
         if (this.held.isRequeueing) await this.held.requeued();
         if (!this.#options.isClaimed())
           this.fail(new ClusterError("BROKER_NOT_AVAILABLE", "this node has lost contact with the cluster"));
@@ -173,8 +179,8 @@ export class QueueLoop {
         const drains = this.#drains.length;
         const mayWait = drains === 0 && (extra === 0 || this.#ahead.mayWait);
         const waiting = { waitMs: mayWait ? pollMs : 0, stopWaiting: this.#polling.signal };
-        const wanted = { limit, maxBytes, filter: this.#scope };
-        const taken = limit === 0 ? [] : await jobs.take(groupId, queue.topic, { ...fixed, ...waiting, ...wanted });
+        const wanted = { limit, maxBytes, filter: this.#scope, ifOwner: this.#owner };
+        const taken = limit === 0 ? [] : await jobs.take(groupId, topic, { ...fixed, ...waiting, ...wanted });
         this.#ahead.add(taken, limit);
         // They would overtake the jobs that went back meanwhile.
         if (isAhead && this.held.requeues !== requeues) this.#ahead.giveBack();
@@ -182,17 +188,18 @@ export class QueueLoop {
         if (this.#drains.length > 0) this.#endDrains(taken.length === 0 ? drains : 0);
         if (limit === 0 && !this.#stopping.signal.aborted) await this.#sleep();
       } catch (error) {
-        if (!(await this.#backOff(error))) this.fail(error as ClusterError);
+        if (this.#owner !== undefined && hasCode(error, "GROUP_ID_NOT_FOUND")) this.#owner = undefined;
+        else if (!(await this.#backOff(error))) this.fail(error as ClusterError);
       }
     }
     this.#ahead.giveBack();
     this.#endDrains(this.#drains.length);
     await this.held.stored();
-    if (failed.size === 0 || signal.aborted || !this.#options.isClaimed()) return;
+    if (failed.size === 0 || signal.aborted || this.#owner === undefined) return;
     // The queue's next consumer would otherwise get these jobs only when their locks expire.
     await this.#options
       .ensureTopic()
-      .then(() => jobs.take(groupId, queue.topic, { ...fixed, limit: 0, waitMs: 0 }))
+      .then(() => jobs.take(groupId, topic, { ...fixed, ifOwner: this.#owner, limit: 0, waitMs: 0 }))
       .catch((error) => signal.aborted || failureOf(error));
   }
 

@@ -1,9 +1,10 @@
 // Consumes share groups for the connections of all protocols. Design: docs/decisions/0025-gateway.md.
 
 import type { Catalog, CatalogService, HostedTable } from "@varve/api";
-import { ClusterError, invariant, parseQueueConfig, temporaryQueueOwner } from "@varve/model";
+import { invariant, parseQueueConfig, temporaryQueueOwner } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
 import type { BusCaller } from "../bus/contract.ts";
+import { hasCode } from "../error-codes.ts";
 import { type NodeClient, shuttingDown } from "../node-client.ts";
 import type { GatewayOptions } from "../options.ts";
 import type { BusTopics } from "../publishing/bus-topics.ts";
@@ -15,7 +16,7 @@ import { QueueLoop } from "./queue-loop.ts";
 import { QueueReaper } from "./reaper.ts";
 import { type Claim, QueueRegistry } from "./registry.ts";
 
-export interface QueuesOptions extends Pick<GatewayOptions, "ports" | "nodeId"> {
+export interface QueuesOptions extends Pick<GatewayOptions, "ports" | "nodeId" | "cluster"> {
   readonly node: NodeClient;
   readonly busTopics: BusTopics;
 }
@@ -50,7 +51,7 @@ export class Queues implements GatewayQueues {
   }
 
   reap(table: HostedTable): CatalogService {
-    return new QueueReaper(this.#options.ports, table, (groupId, signal) => this.#delete(groupId, signal));
+    return new QueueReaper(this.#options, table, (groupId, signal) => this.#delete(groupId, signal));
   }
 
   async consume(
@@ -104,46 +105,34 @@ export class Queues implements GatewayQueues {
     const limit = new DeliveryLimit(ports.clock, async () =>
       (await node.client()).admin.queues.config(groupId, { signal: node.signal }),
     );
+    const { jobs } = node.connected!.raw;
+    const { topic, from, isTemporary } = queue;
+    const create = () => jobs.create(groupId, topic, { settings, from, isSoleTopic: isTemporary, signal: node.signal });
     const loop = new QueueLoop({
       ports,
-      jobs: node.connected!.raw.jobs,
-      queue,
+      jobs,
+      topic,
       groupId,
       clientId: `${protocol} gateway of node ${nodeId}`,
-      settings,
       scope,
       signal: node.signal,
       ensureTopic() {
         limit.refresh();
         return busTopics.ensure(queue.topic);
       },
+      open: () => (claim === undefined ? create() : this.#attached().createGroup(protocol, queue, groupId, create)),
       isClaimed: () => claim === undefined || claim.epoch === this.#attached().epoch,
       stopped: () => this.#loops.delete(key),
     });
     this.#loops.set(key, { loop, limit });
-    if (claim !== undefined) void loop.ended.then(() => this.#deleteIfRemoved(protocol, queue, groupId));
     return { loop, limit };
-  }
-
-  /** The loop's last calls may have created the group again. */
-  async #deleteIfRemoved(protocol: string, queue: QueueSpec, groupId: string): Promise<void> {
-    const { ports, node } = this.#options;
-    try {
-      if ((await this.#attached().groupOf(protocol, queue)) !== groupId) await this.#delete(groupId, node.signal);
-    } catch (error) {
-      if (node.signal.aborted) return;
-      if (!(error instanceof ClusterError)) throw error;
-      // Another node's loop is still listed, and will do the same.
-      if (error.code !== "NON_EMPTY_GROUP")
-        ports.logger.warn("cannot delete a temporary queue", { queue: groupId, cause: error.message });
-    }
   }
 
   async #delete(groupId: string, signal: AbortSignal): Promise<void> {
     try {
       await (await this.#options.node.client()).admin.queues.delete(groupId, { signal });
     } catch (error) {
-      if (!(error instanceof ClusterError && error.code === "GROUP_ID_NOT_FOUND")) throw error;
+      if (!hasCode(error, "GROUP_ID_NOT_FOUND")) throw error;
     }
   }
 }

@@ -2,9 +2,11 @@
 // arrive between its check and its write.
 
 import type { CatalogChange, CatalogEntry, CatalogService, CatalogUpdate, HostedTable } from "@varve/api";
-import { ClusterError } from "@varve/model";
+import { ClusterError, featureLevels } from "@varve/model";
 import { sleep, turn } from "@varve/runtime";
-import type { GatewayPorts } from "../options.ts";
+import type { ClusterView } from "../cluster-view.ts";
+import type { GatewayOptions, GatewayPorts } from "../options.ts";
+import { lateAcquireMs } from "./limits.ts";
 import { decodeKeepMs, decodeQueue, expiryOf, noValue, registryKeys } from "./registry-table.ts";
 
 const retryMsMin = 200;
@@ -13,17 +15,19 @@ const scanEntries = 200;
 
 export class QueueReaper implements CatalogService {
   readonly #ports: GatewayPorts;
+  readonly #cluster: ClusterView;
   readonly #table: HostedTable;
   readonly #deleteGroup: (groupId: string, signal: AbortSignal) => Promise<void>;
   /** The keys that are being reviewed, each with whether it has changed since. */
   readonly #reviews = new Map<string, boolean>();
 
   constructor(
-    ports: GatewayPorts,
+    { ports, cluster }: Pick<GatewayOptions, "ports" | "cluster">,
     table: HostedTable,
     deleteGroup: (groupId: string, signal: AbortSignal) => Promise<void>,
   ) {
     this.#ports = ports;
+    this.#cluster = cluster;
     this.#table = table;
     this.#deleteGroup = deleteGroup;
     void this.#scan();
@@ -84,7 +88,11 @@ export class QueueReaper implements CatalogService {
     if (kind === "removed") {
       await table.confirm();
       await this.#deleteGroup(name, table.signal);
-      return table.write([{ kind: "delete", key }]);
+      if (this.#cluster.featureLevel() < featureLevels.queueOwners) {
+        await sleep(this.#ports.clock, lateAcquireMs, table.signal);
+        await this.#deleteGroup(name, table.signal);
+      }
+      return table.write([{ kind: "delete", key, ifVersion: entry.version }]);
     }
     if (entry.releasedAtMs !== undefined) {
       const expiresAtMs = expiryOf(entry.releasedAtMs, decodeKeepMs(entry));

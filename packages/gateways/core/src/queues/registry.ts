@@ -68,10 +68,27 @@ export class QueueRegistry {
     await this.#catalog.write(temporaryQueuesTable, [{ kind: "delete", key }], signal);
   }
 
-  async groupOf(protocol: string, queue: QueueSpec): Promise<string | undefined> {
+  /**
+   * Runs `create` unless the queue was deleted. A group that outlives its queue this way goes to the reaper.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND
+   */
+  async createGroup<Result>(
+    protocol: string,
+    queue: QueueSpec,
+    groupId: string,
+    create: () => Promise<Result>,
+  ): Promise<Result> {
     const key = registryKeys.queue(identityOf(protocol, queue));
-    const entry = await this.#catalog.get(temporaryQueuesTable, key, this.#closing);
-    return entry && decodeQueue(entry).groupId;
+    const exists = async () => {
+      const entry = await this.#catalog.get(temporaryQueuesTable, key, this.#closing);
+      return entry !== undefined && decodeQueue(entry).groupId === groupId;
+    };
+    if (!(await exists())) throw new ClusterError("GROUP_ID_NOT_FOUND", `queue ${groupId} was deleted`);
+    try {
+      return await create();
+    } finally {
+      if (!(await exists())) await this.#write({ kind: "put", key: registryKeys.removed(groupId), value: noValue });
+    }
   }
 
   /** @returns undefined if the queue does not exist. */
@@ -124,15 +141,19 @@ export class QueueRegistry {
   }
 
   async #end(key: string, ifVersion: number | undefined, keepMs: number): Promise<void> {
-    const { clock } = this.#ports;
-    const expiresAtMs = expiryOf(clock.wallMs(), keepMs);
+    const expiresAtMs = expiryOf(this.#ports.clock.wallMs(), keepMs);
     const change: CatalogChange =
       keepMs > 0
         ? { kind: "put", key, value: encodeKeepMs(keepMs), expiresAtMs, ifVersion }
         : { kind: "delete", key, ifVersion };
     // At shutdown, the node's fencing ends the claim.
+    await this.#write(change);
+  }
+
+  /** Repeats it until it is stored or the node shuts down. */
+  async #write(change: CatalogChange): Promise<void> {
     await retryUntilAborted(() => this.#catalog.write(temporaryQueuesTable, [change], this.#closing), {
-      clock,
+      clock: this.#ports.clock,
       signal: this.#closing,
       backoff: retryMs,
       shouldRetry: (error) => error instanceof ClusterError,

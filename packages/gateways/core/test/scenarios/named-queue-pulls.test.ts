@@ -105,6 +105,8 @@ test("concurrent accepts of jobs from different acquires share group commits", (
 test("the jobs of a key go to one caller, in order", () =>
   inNamedWorld(single, async ({ registry, create, send, receive, run, pass }) => {
     const queue = await create(1, "q", specOf("q", ordered));
+    // Once the queue is open on the node, the polls arrive together and share a take.
+    await run(receive(1, queue));
     const polls = [3, 3, 3].map((limit) => receive(1, queue, { limit, jobsPerKey: 10, waitMs: 5_000 }));
     await pass(1_000);
     await send(1, queue, ["a0", "b0", "a1", "a2", "b1", "a3", "a4"], (value) => value[0]!);

@@ -161,27 +161,47 @@ test("each call needs the caller's own permissions, and clients cannot set contr
     ]);
   }));
 
-test("a group that a late acquire recreates is deleted, even if its node dies and no client returns", () =>
-  inNamedWorld(single, async ({ registry, create, run, pass, kill, start, varve, catalog, groups }) => {
-    const first = await create(1, "first", { ...specOf("first"), group: undefined });
-    const second = await create(1, "second", { ...specOf("second"), group: undefined });
-    for (const name of ["gone", "moved", "same"]) {
-      await create(1, name, subscriptionOf(first, name));
-      await run(registry(1).delete(ann, name, signal));
-      await run(varve.raw.jobs.create(`sqs.${name}`, "first", bare));
-    }
-    await create(1, "same", subscriptionOf(first, "same"));
-    await create(1, "moved", subscriptionOf(second, "moved"));
-    await run(varve.raw.jobs.create("sqs.moved", "first", bare));
-    kill(1);
-    await start(1);
-    await pass(130_000);
-    const topicsOf = async (groupId: string) =>
-      (await run(varve.raw.jobs.describe(groupId, signal))).partitions.map(({ topic }) => topic);
-    expect(await groups()).toEqual(["sqs.moved", "sqs.same"]);
-    expect([await topicsOf("sqs.moved"), await topicsOf("sqs.same")]).toEqual([["second"], ["first"]]);
+test("a poll that outlasts its subscription does not recreate the group", () =>
+  inNamedWorld({}, async ({ registry, create, send, receive, run, pass, catalog, groups }) => {
+    const topic = await create(1, "t", { ...specOf("t"), group: undefined });
+    const subscription = await create(1, "s", subscriptionOf(topic, "s"));
+    // Node 2 never learns of the deletion.
+    vi.spyOn(catalog(2), "watch").mockImplementation(async function* () {
+      yield await new Promise<never>(() => {});
+    });
+    const waiting = receive(2, subscription, { waitMs: 60_000 }).catch((error) => error);
+    await pass(1_000);
+    await run(registry(1).delete(ann, "s", signal));
+    await send(1, topic, ["late"]);
+    expect(await run(waiting)).toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION" });
+    expect(await groups()).toEqual([]);
     expect((await run(catalog(1).list(table, { prefix: "deleted" }, signal))).entries).toEqual([]);
   }));
+
+test("during an upgrade, a group that an older broker recreates is deleted, even if the gateway's node dies", () =>
+  inNamedWorld(
+    { ...single, config: { "feature.level.max": 5 } },
+    async ({ registry, create, run, pass, kill, start, varve, catalog, groups }) => {
+      const first = await create(1, "first", { ...specOf("first"), group: undefined });
+      const second = await create(1, "second", { ...specOf("second"), group: undefined });
+      for (const name of ["gone", "moved", "same"]) {
+        await create(1, name, subscriptionOf(first, name));
+        await run(registry(1).delete(ann, name, signal));
+        await run(varve.raw.jobs.create(`sqs.${name}`, "first", bare));
+      }
+      await create(1, "same", subscriptionOf(first, "same"));
+      await create(1, "moved", subscriptionOf(second, "moved"));
+      await run(varve.raw.jobs.create("sqs.moved", "first", bare));
+      kill(1);
+      await start(1);
+      await pass(130_000);
+      const topicsOf = async (groupId: string) =>
+        (await run(varve.raw.jobs.describe(groupId, signal))).partitions.map(({ topic }) => topic);
+      expect(await groups()).toEqual(["sqs.moved", "sqs.same"]);
+      expect([await topicsOf("sqs.moved"), await topicsOf("sqs.same")]).toEqual([["second"], ["first"]]);
+      expect((await run(catalog(1).list(table, { prefix: "deleted" }, signal))).entries).toEqual([]);
+    },
+  ));
 
 test("an existing group or topic gives a caller no rights that it lacks", () =>
   inNamedWorld(single, async ({ registry, create, run, varve, catalog, topics }) => {

@@ -4,7 +4,8 @@ import { temporaryQueuesTable } from "@varve/api";
 import type { Gateway, QueueConsumer, QueueJob, QueueKeeper, QueueSpec, QueueSubscriber } from "@varve/gateway";
 import { temporaryQueuesPerUserMax } from "@varve/gateway";
 import type { ClusterError } from "@varve/model";
-import { expect, test } from "vitest";
+import { sleep } from "@varve/runtime";
+import { expect, test, vi } from "vitest";
 import {
   type CallerOptions,
   callerOf,
@@ -157,6 +158,42 @@ test("a temporary queue goes with its last consumer, but stays for a keeper, als
     await pass(50_000);
     expect(await groups(fixture)).toHaveLength(1);
     await pass(20_000);
+    expect(await groups(fixture)).toEqual([]);
+  }));
+
+test("a queue stores its settings although the cluster passes one down", () =>
+  inGatewayWorld({ ...single, config: { "group.share.lock.expiry": "count" } }, async ({ gateway, run, varve }) => {
+    const { consumer } = await run(Worker.open(gateway(1)));
+    expect(await run(varve.admin.queues.config(consumer.groupId))).toHaveProperty(["share.filter"]);
+  }));
+
+test("a group that is created after its temporary queue has ended is deleted", () =>
+  inGatewayWorld(single, async (fixture) => {
+    const { gateway, run, pass } = fixture;
+    await run((await run(Worker.open(gateway(1)))).consumer.close());
+    const { jobs } = gateway(1).node.connected!.raw;
+    const create = jobs.create.bind(jobs);
+    const leaver = new AbortController();
+    vi.spyOn(jobs, "create").mockImplementationOnce(async (...args) => {
+      leaver.abort();
+      await sleep(gateway(1).ports.clock, 5_000);
+      return create(...args);
+    });
+    const consuming = gateway(1).queues.consume(callerOf(), shared, new Worker(1), { signal: leaver.signal });
+    await expect(run(consuming)).rejects.toThrow("aborted");
+    await pass(30_000);
+    expect(await groups(fixture)).toEqual([]);
+  }));
+
+test("during an upgrade, a temporary queue's group that an older broker recreates is deleted", () =>
+  inGatewayWorld({ ...single, config: { "feature.level.max": 5 } }, async (fixture) => {
+    const { gateway, run, pass, varve } = fixture;
+    const { consumer } = await run(Worker.open(gateway(1)));
+    await run(consumer.close());
+    await pass(10_000);
+    expect(await groups(fixture)).toEqual([]);
+    await run(varve.raw.jobs.start(consumer.groupId, "mqtt", { from: "earliest" }));
+    await pass(60_000);
     expect(await groups(fixture)).toEqual([]);
   }));
 

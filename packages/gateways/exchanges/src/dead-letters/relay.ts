@@ -113,16 +113,17 @@ export class Relay implements LoopConsumer {
     for (const other of links.liveNodes()) if (other < nodeId && (await this.#relays(other))) return this.#stop();
     if (this.#loop !== undefined) return;
     const { jobs } = (await node.client()).raw;
+    const settings = new Map(Object.entries(baseSettings));
     const loop = new QueueLoop({
       ports,
       jobs,
-      queue: { topic: stagingTopic, from: "earliest", isTemporary: false },
+      topic: stagingTopic,
       groupId: stagingTopic,
       clientId: `dead-letter relay of node ${nodeId}`,
-      settings: new Map(Object.entries(baseSettings)),
       scope: this.#inFlight.filter,
       signal: node.signal,
       ensureTopic: () => busTopics.ensure(stagingTopic, stagingTopicConfig),
+      open: () => jobs.create(stagingTopic, stagingTopic, { settings, from: "earliest", signal: node.signal }),
       isClaimed: () => true,
       stopped() {},
     });

@@ -60,6 +60,8 @@ export class GroupStore {
   readonly #gateway: Gateway;
   readonly #topology: Topology;
   readonly #open: PerQueue<OpenQueue>;
+  /** The `share.owner` of each group that was found to be a worker's or an operator's. */
+  readonly #foreignOwners = new WeakMap<Queue, string>();
 
   constructor({ context: { gateway }, topology }: GroupStoreOptions) {
     const { ports, node } = gateway;
@@ -119,7 +121,7 @@ export class GroupStore {
 
   /** Drops the oldest messages while the queue is over its length limit. @returns what is left. */
   trim(queue: Queue, signal: AbortSignal): Promise<QueueSize> {
-    return this.#use(queue, signal, ({ raw }) => dropHead(this.#gateway.ports, raw.jobs, queue, signal));
+    return this.#use(queue, signal, ({ raw }, owner) => dropHead(this.#gateway.ports, raw.jobs, queue, owner, signal));
   }
 
   purge(queue: Queue, signal: AbortSignal): Promise<number> {
@@ -168,9 +170,9 @@ export class GroupStore {
     const { fetchQuota } = caller.session.quotasOf(caller.clientId);
     await awaitQuota(ports.clock, fetchQuota, Infinity, signal);
     const failed: FailedAcquires = new Map();
-    return this.#use(queue, signal, async ({ raw: { jobs } }) => {
+    return this.#use(queue, signal, async ({ raw: { jobs } }, ifOwner) => {
       // Only a shutdown cancels the request, since that could strand a locked job.
-      const options = { limit: 1, from: "earliest", isPrepared: true, failed, signal: node.signal } as const;
+      const options = { limit: 1, from: "earliest", ifOwner, failed, signal: node.signal } as const;
       const take = async (waitMs: number): Promise<TakenJob | undefined> =>
         (await jobs.take(place.groupId, place.topic, { ...options, waitMs, stopWaiting: signal }))[0];
       let job = await take(0);
@@ -190,7 +192,11 @@ export class GroupStore {
   }
 
   /** Runs `work` after this node's verdicts and unused jobs are stored, and retries it while the queue exists. */
-  #use<Result>(queue: Queue, signal: AbortSignal, work: (varve: Varve) => Promise<Result>): Promise<Result> {
+  #use<Result>(
+    queue: Queue,
+    signal: AbortSignal,
+    work: (varve: Varve, owner: string) => Promise<Result>,
+  ): Promise<Result> {
     return retrying(this.#gateway.ports.clock, signal, async () => {
       const varve = await this.#client(signal);
       const open = this.#open.find(queue);
@@ -198,15 +204,39 @@ export class GroupStore {
       if (open !== undefined) await untilAborted(open.held.stored(), signal);
       if (this.#topology.queueById(queue.id) === undefined) throw deletedError(queue);
       try {
-        return await work(varve);
+        return await work(varve, this.#foreignOwners.get(queue) ?? queue.id);
       } catch (error) {
         if (!hasCode(error, "GROUP_ID_NOT_FOUND")) throw error;
-        if (this.#topology.queueById(queue.id) === undefined) throw deletedError(queue);
-        // An operator has deleted the group of a declared queue.
-        await this.create(queue, signal);
-        return work(varve);
+        const owner = await this.#restore(queue, signal);
+        if (owner === undefined) throw deletedError(queue);
+        return work(varve, owner);
       }
     });
+  }
+
+  /**
+   * Creates the group again if an operator has deleted it.
+   * @returns its `share.owner`; undefined if the queue was deleted.
+   */
+  async #restore(queue: Queue, signal: AbortSignal): Promise<string | undefined> {
+    const { topic, groupId, isShared } = placeOf(queue);
+    const { admin, raw } = await this.#client(signal);
+    const stored = await admin.queues.config(groupId, { signal });
+    const owner = stored["share.owner"] ?? "";
+    const from = isShared ? "latest" : "earliest";
+    if (owner !== queue.id && !(await this.#topology.isDeclared(queue, signal))) return undefined;
+    if (owner === queue.id || layout.isForeign(stored)) {
+      await raw.jobs.start(groupId, topic, { from, ifOwner: owner, signal });
+      if (owner !== queue.id) this.#foreignOwners.set(queue, owner);
+      return owner;
+    }
+    const settings = new Map(Object.entries(layout.settingsOf(queue)));
+    await raw.jobs.create(groupId, topic, { settings, overridesSettings: true, from, signal });
+    this.#foreignOwners.delete(queue);
+    if (await this.#topology.isDeclared(queue, signal)) return queue.id;
+    // A temporary queue's group id is never reused, and its reaper may have finished.
+    if (isShared) await this.remove(queue, signal);
+    return undefined;
   }
 
   #client(signal: AbortSignal): Promise<Varve> | Varve {
@@ -229,31 +259,27 @@ export class GroupStore {
 
   #loopOf(queue: Queue, filter: string | undefined): QueueLoop {
     const { ports, node, nodeId } = this.#gateway;
-    const { topic, groupId, isShared } = placeOf(queue);
+    const { topic, groupId } = placeOf(queue);
     const { held, loops } = this.#open.of(queue);
     const running = loops.get(filter ?? "");
     if (running !== undefined) return running;
-    const exists = () => this.#topology.queueById(queue.id) !== undefined;
+    const deleted = () => Promise.reject(new ClusterError("GROUP_ID_NOT_FOUND", deletedError(queue).message));
     const loop: QueueLoop = new QueueLoop({
       ports,
       jobs: node.connected!.raw.jobs,
-      queue: { topic, from: isShared ? "latest" : "earliest", isTemporary: false },
+      topic,
       groupId,
       held,
       readAhead: readAheadOf(queue),
       clientId: `amqp gateway of node ${nodeId}`,
-      settings: new Map(Object.entries(layout.settingsOf(queue))),
       scope: filter,
       signal: node.signal,
-      async ensureTopic() {
-        if (!exists()) throw new ClusterError("GROUP_ID_NOT_FOUND", deletedError(queue).message);
-      },
+      ensureTopic: async () => this.#topology.queueById(queue.id) ?? deleted(),
+      open: async () => (await this.#restore(queue, node.signal)) ?? deleted(),
       isClaimed: () => true,
       stopped: () => loops.delete(filter ?? ""),
     });
     loops.set(filter ?? "", loop);
-    // The loop's last calls may have created the group again. A shared queue's group id is never reused.
-    if (isShared) void loop.ended.then(() => (exists() ? undefined : this.remove(queue, node.signal).catch(() => {})));
     return loop;
   }
 }

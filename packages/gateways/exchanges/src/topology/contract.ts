@@ -75,6 +75,8 @@ export interface Topology {
   /** Any record as a message, without a `userId` that is not proven. Never throws. */
   messageOf(record: Pick<ConsumerRecord, "value" | "headers">, queueName: string): Message;
   queueById(id: string): Queue | undefined;
+  /** Linearizable, unlike this copy. */
+  isDeclared(queue: Queue, signal: AbortSignal): Promise<boolean>;
   /** Also a recently deleted queue, if it had a dead-letter exchange. */
   queueOfGroup(groupId: string): Queue | undefined;
 }

@@ -6,6 +6,7 @@
 
 import type { TopicId, Varve } from "@varve/client";
 import type { Gateway, KnownTopic } from "@varve/gateway";
+import { hasOwnQueueSettings } from "@varve/model";
 import { gatewayNodePrincipal } from "@varve/security";
 import { hasCode } from "../stores/group/failures.ts";
 import { baseSettings, isForeign, placeOf, queueTopicConfig } from "../stores/group/layout.ts";
@@ -58,7 +59,7 @@ async function removeGroup(removal: Removal, { admin, raw }: Varve, deletedId: T
   const { topic, groupId } = placeOf(queue);
   const { config, partitions } = await raw.jobs.describe(groupId, signal);
   // A group without settings is a Kafka client's.
-  if (Object.keys(config).length === 0 || isForeign(config)) return;
+  if (!hasOwnQueueSettings(Object.keys(config)) || isForeign(config)) return;
   const owner = config["share.owner"] ?? "";
   const read = partitions.filter(
     (one) => one.topicId !== deletedId && gateway.topicOf(one.topic)?.topicId === one.topicId,

@@ -1,6 +1,6 @@
 // One node's declarations: its copy, the writer of its changes, and the store of its share groups.
 
-import type { CatalogOwner } from "@varve/api";
+import { type CatalogOwner, exchangesTable } from "@varve/api";
 import type { ConsumerRecord } from "@varve/client";
 import type { BusCaller, Gateway, ProtocolContext } from "@varve/gateway";
 import { ExchangeError } from "../errors.ts";
@@ -11,6 +11,7 @@ import { GroupStore } from "../stores/group-store.ts";
 import { Access, isBusExchange } from "./access.ts";
 import type { Queue, Route, Topology } from "./contract.ts";
 import type { Declarations } from "./declarations.ts";
+import { decodeEntry, keys } from "./entries.ts";
 import { Holds } from "./holds.ts";
 import { Mirror } from "./mirror.ts";
 import { describe, isTooLong, notFound } from "./names.ts";
@@ -113,6 +114,12 @@ export class Model implements Topology {
 
   queueById(id: string): Queue | undefined {
     return this.state.queueById(id);
+  }
+
+  async isDeclared({ id, virtualHost, name }: Queue, signal: AbortSignal): Promise<boolean> {
+    const stored = await this.context.catalog.get(exchangesTable, keys.queue(virtualHost, name), signal);
+    const entry = stored && decodeEntry(stored);
+    return entry?.kind === "queue" && entry.id === id;
   }
 
   queueOfGroup(groupId: string): Queue | undefined {

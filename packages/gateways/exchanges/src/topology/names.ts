@@ -64,8 +64,3 @@ export function sharedGroupIdOf(name: string, queueId: string): string {
   const shown = name.slice(0, isSecretName(name) ? serverNamePrefix.length + 4 : 64);
   return `amqp.${shown.replace(/[^\w-]/g, "_")}.${queueId}`;
 }
-
-/** Undefined for any other group. */
-export function sharedQueueIdOf(groupId: string): string | undefined {
-  return /^amqp\.[\w-]+\.([0-9a-f]{24})$/.exec(groupId)?.[1];
-}

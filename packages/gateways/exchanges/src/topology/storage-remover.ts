@@ -1,11 +1,12 @@
 // Removes the share groups and topics of deleted queues, for the reaper.
 
 import type { HostedTable } from "@varve/api";
+import { lateAcquireMs } from "@varve/gateway";
+import { featureLevels } from "@varve/model";
 import { ExchangeError } from "../errors.ts";
 import { keys } from "./entries.ts";
 import { removeLastingStorage } from "./lasting-storage.ts";
 import type { Model } from "./model.ts";
-import { StrayGroups } from "./stray-groups.ts";
 
 const removalsInFlightMax = 16;
 const removalRetryMs = 1_000;
@@ -14,15 +15,15 @@ const removalMsMax = 10_000;
 export class StorageRemover {
   readonly #model: Model;
   readonly #table: HostedTable;
-  readonly #strays: StrayGroups;
   /** The keys of removed queues that wait for their turn. */
   readonly #removals = new Set<string>();
   readonly #removing = new Set<string>();
+  /** Those whose group is deleted once more, since an older broker may recreate it. */
+  readonly #repeats = new Set<string>();
 
   constructor(model: Model, table: HostedTable) {
     this.#model = model;
     this.#table = table;
-    this.#strays = new StrayGroups(model, table.signal);
   }
 
   get #isStopped(): boolean {
@@ -57,7 +58,7 @@ export class StorageRemover {
   }
 
   async #remove(key: string, signal: AbortSignal): Promise<void> {
-    const { state, groupStore, leases, writer, context } = this.#model;
+    const { state, groupStore, leases, writer, tasks, context } = this.#model;
     const queue = state.entries.get(key);
     // The copy may lag behind an earlier reaper.
     if (queue?.kind !== "removed" || this.#table.get(key) === undefined) return;
@@ -74,7 +75,11 @@ export class StorageRemover {
     } else {
       await confirm();
       await groupStore.remove(queue, signal);
-      this.#strays.expect();
+      if (!this.#repeats.delete(key) && context.catalog.featureLevel < featureLevels.queueOwners) {
+        this.#repeats.add(key);
+        tasks.after(lateAcquireMs, () => this.schedule(key));
+        return;
+      }
     }
     await writer.store((draft) => {
       if (draft.state.versionOf(key) === 0) return;

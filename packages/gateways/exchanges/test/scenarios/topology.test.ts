@@ -257,8 +257,39 @@ test("concurrent declarations share writes, and ACLs guard declarations and the 
     expect((await storedKinds(fixture, 1)).filter((kind) => kind === "binding")).toHaveLength(2);
   }));
 
-test("a temporary queue's share group is deleted if a late call creates it again", () =>
-  inExchangesWorld({ shape: [bothRoles] }, async ({ run, pass, open, varve }) => {
+test("a get that is overtaken by its queue's deletion does not recreate the share group", () =>
+  inExchangesWorld({ shape: [bothRoles] }, async ({ run, open, varve, gateway }) => {
+    const client = await open(1);
+    await run(client.queue("gone", autoDelete));
+    const { node, ports } = gateway(1);
+    const { jobs } = node.connected!.raw;
+    const take = jobs.take.bind(jobs);
+    vi.spyOn(jobs, "take").mockImplementationOnce(async (...args) => {
+      await client.deleteQueue("gone");
+      await sleep(ports.clock, 1_000);
+      return take(...args);
+    });
+    await expect(run(client.session.get("gone"))).rejects.toThrow("was deleted");
+    expect(await run(varve.admin.queues.list())).toEqual([]);
+  }));
+
+test("a consumer brings back a share group that an operator has deleted, with its settings", () =>
+  inExchangesWorld(
+    { shape: [bothRoles], config: { "group.share.lock.expiry": "count" } },
+    async ({ run, pass, open, varve }) => {
+      const client = await open(1);
+      await run(client.queue("mail"));
+      await run(client.publish("", "mail", "kept"));
+      await run(varve.admin.queues.delete("mail"));
+      const consumer = await run(client.consume("mail"));
+      await pass(500);
+      expect(consumer.texts).toEqual(["kept"]);
+      expect(await run(varve.admin.queues.config("mail"))).toMatchObject({ "share.delivery.count.limit": "-1" });
+    },
+  ));
+
+test("during an upgrade, a temporary queue's share group is deleted if a late call creates it again", () =>
+  inExchangesWorld({ shape: [bothRoles], config: { "feature.level.max": 5 } }, async ({ run, pass, open, varve }) => {
     const client = await open(1);
     const groups = async () => (await run(varve.admin.queues.list())).map(({ groupId }) => groupId).sort();
     await run(Promise.all([client.queue("gone", autoDelete), client.queue("kept", autoDelete)]));

@@ -34,22 +34,24 @@ export class QueuePartition {
   readonly #partition: LedPartition;
   readonly #queues: QueueApi;
   readonly #groupId: string;
+  readonly #owner: string;
   /** Aborts when the node shuts down. */
   readonly #signal: AbortSignal;
   #waiting = new Map<Verdict, number[]>();
   #lastRound: Promise<void> = Promise.resolve();
 
-  constructor(partition: LedPartition, groupId: string) {
+  constructor(partition: LedPartition, groupId: string, owner: string) {
     this.#partition = partition;
     this.#queues = partition.broker.queues;
     this.#groupId = groupId;
+    this.#owner = owner;
     this.#signal = partition.gateway.node.signal;
   }
 
   /** Returns every job that the member holds, without counting the delivery. @throws {ClusterError} */
   async recall(signal: AbortSignal): Promise<void> {
     const query = { groupId: this.#groupId, id: this.#partition.id, limit: acknowledgementsMax };
-    await this.#queues.startQueue(query.groupId, query.id, "earliest", signal);
+    await this.#queues.startQueue(query.groupId, query.id, "earliest", this.#owner, signal);
     for (let fromOffset: Offset | undefined = 0 as Offset; fromOffset !== undefined; ) {
       const page = await this.#queues.listJobs({ ...query, fromOffset, states: ["locked"] }, signal);
       await this.#acknowledge(
@@ -64,7 +66,8 @@ export class QueuePartition {
   async take(limit: number, signal: AbortSignal): Promise<Job[]> {
     const partitions = [this.#partition.id];
     const limits = { maxRecords: Math.min(limit, acquireRecordsMax), maxBytes: takeBytesMax, maxWaitMs: pollMs };
-    const request = { groupId: this.#groupId, memberId, partitions, from: "earliest", lockMs, ...limits } as const;
+    const group = { groupId: this.#groupId, ifOwner: this.#owner, from: "earliest" } as const;
+    const request = { ...group, memberId, partitions, lockMs, ...limits };
     const { ranges, chunks } = unwrap((await this.#queues.acquire(request, signal))[0]);
     const jobs: Job[] = [];
     let range = 0;

@@ -103,7 +103,7 @@ export class Subscriptions {
     this.#registry.require(caller, "read", subscription);
     const groupId = subscription.groupId!;
     if (subscription.attributes.unsubscribed.includes(id.partition)) {
-      await reset(partition, subscription, from === "latest" ? from : 0, signal);
+      await this.#reset(partition, subscription, from === "latest" ? from : 0, signal);
       await this.#update(
         caller,
         subscription,
@@ -111,7 +111,7 @@ export class Subscriptions {
         signal,
       );
     }
-    const queue = new QueuePartition(partition, groupId);
+    const queue = new QueuePartition(partition, groupId, this.#registry.ownerOf(subscription));
     await queue.recall(signal);
     const { jobs } = (await node.client()).raw;
     const dispatcher = new Dispatcher(partition, queue, type);
@@ -132,7 +132,7 @@ export class Subscriptions {
     const { dispatcher, subscription } = running;
     dispatcher.fail("the subscription has sought");
     await dispatcher.ended;
-    await reset(dispatcher.partition, subscription, offset, signal);
+    await this.#reset(dispatcher.partition, subscription, offset, signal);
   }
 
   async #unsubscribe(
@@ -183,13 +183,9 @@ export class Subscriptions {
     });
     return (await this.#registry.update(caller, name, changed, signal))?.attributes.unsubscribed.length ?? 0;
   }
-}
 
-async function reset(
-  { broker, id }: LedPartition,
-  { groupId }: Subscription,
-  to: number | "latest",
-  signal: AbortSignal,
-) {
-  await broker.queues.resetQueue(groupId!, id, to as Offset | "latest", signal);
+  async #reset({ broker, id }: LedPartition, subscription: Subscription, to: number | "latest", signal: AbortSignal) {
+    const owner = this.#registry.ownerOf(subscription);
+    await broker.queues.resetQueue(subscription.groupId!, id, to as Offset | "latest", owner, signal);
+  }
 }

@@ -97,20 +97,25 @@ export const queueOperations: Operations<QueueApi> = defineOperations<QueueApi, 
     startQueue: {
       route: "leader",
       request: {
-        decode: ({ groupId, id, fromLatest }) => [groupId, id, fromLatest ? "latest" : "earliest"],
-        encode: (groupId, id, from) => ({ groupId, id, fromLatest: from === "latest" }),
+        decode: ({ groupId, id, fromLatest, ifOwner }) => [groupId, id, fromLatest ? "latest" : "earliest", ifOwner],
+        encode: (groupId, id, from, ifOwner) => ({ groupId, id, fromLatest: from === "latest", ifOwner }),
       },
       result: "nothing",
     },
     resetQueue: {
       route: "forward to leader",
       request: {
-        decode({ groupId, id, position, offset }) {
+        decode({ groupId, id, position, offset, ifOwner }) {
           const to = position === "latest" ? position : offset;
           if (to === undefined) throw invalidRequest("position must be one of offset, latest");
-          return [groupId, id, to];
+          return [groupId, id, to, ifOwner];
         },
-        encode: (groupId, id, to) => ({ groupId, id, ...(to === "latest" ? { latest: {} } : { offset: to }) }),
+        encode: (groupId, id, to, ifOwner) => ({
+          groupId,
+          id,
+          ifOwner,
+          ...(to === "latest" ? { latest: {} } : { offset: to }),
+        }),
       },
       result: "startOffset",
     },
@@ -186,6 +191,7 @@ function toAcquireRequest(request: values.AcquireRequest): AcquireRequest {
     filter: request.filter || undefined,
     jobsPerKey: request.jobsPerKey || undefined,
     retry: request.retry || undefined,
+    ifOwner: request.ifOwner,
     ...withinLimits(request),
   };
 }

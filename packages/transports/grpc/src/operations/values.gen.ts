@@ -3611,6 +3611,7 @@ export type AcquireRequest = {
   readonly filter: string;
   readonly jobsPerKey: number;
   readonly retry: number;
+  readonly ifOwner: string | undefined;
 };
 export type AcquireRequestInput = {
   readonly groupId?: string | undefined;
@@ -3626,6 +3627,7 @@ export type AcquireRequestInput = {
   readonly filter?: string | undefined;
   readonly jobsPerKey?: number | undefined;
   readonly retry?: number | undefined;
+  readonly ifOwner?: string | undefined;
 };
 export function toAcquireRequest(message: contract.AcquireRequest, bounds: Bounds): AcquireRequest {
 return {
@@ -3642,6 +3644,7 @@ return {
   filter: message.filter,
   jobsPerKey: message.jobsPerKey,
   retry: message.retry,
+  ifOwner: message.ifOwner != null ? message.ifOwner : undefined,
 };
 }
 export function fromAcquireRequest(value: AcquireRequestInput): contract.AcquireRequestInput {
@@ -3659,6 +3662,7 @@ return {
   filter: value.filter,
   jobsPerKey: value.jobsPerKey,
   retry: value.retry,
+  ifOwner: value.ifOwner,
 };
 }
 
@@ -4057,17 +4061,20 @@ export type StartQueueRequest = {
   readonly groupId: string;
   readonly id: PartitionId;
   readonly fromLatest: boolean;
+  readonly ifOwner: string | undefined;
 };
 export type StartQueueRequestInput = {
   readonly groupId?: string | undefined;
   readonly id: PartitionId;
   readonly fromLatest?: boolean | undefined;
+  readonly ifOwner?: string | undefined;
 };
 export function toStartQueueRequest(message: contract.StartQueueRequest, _bounds: Bounds): StartQueueRequest {
 return {
   groupId: message.groupId,
   id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
   fromLatest: message.fromLatest,
+  ifOwner: message.ifOwner != null ? message.ifOwner : undefined,
 };
 }
 export function fromStartQueueRequest(value: StartQueueRequestInput): contract.StartQueueRequestInput {
@@ -4075,6 +4082,7 @@ return {
   groupId: value.groupId,
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
   fromLatest: value.fromLatest,
+  ifOwner: value.ifOwner,
 };
 }
 
@@ -4146,6 +4154,7 @@ export type ResetQueueRequest = {
   readonly id: PartitionId;
   readonly offset: Offset | undefined;
   readonly latest: Latest | undefined;
+  readonly ifOwner: string | undefined;
   readonly position: contract.ResetQueueRequest["position"];
 };
 export type ResetQueueRequestInput = {
@@ -4153,6 +4162,7 @@ export type ResetQueueRequestInput = {
   readonly id: PartitionId;
   readonly offset?: number | undefined;
   readonly latest?: LatestInput | undefined;
+  readonly ifOwner?: string | undefined;
 };
 export function toResetQueueRequest(message: contract.ResetQueueRequest, bounds: Bounds): ResetQueueRequest {
 return {
@@ -4160,6 +4170,7 @@ return {
   id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
   offset: message.offset != null ? toOffset(message.offset, "offset") : undefined,
   latest: message.latest != null ? toLatest(message.latest, bounds) : undefined,
+  ifOwner: message.ifOwner != null ? message.ifOwner : undefined,
   position: message.position,
 };
 }
@@ -4169,6 +4180,7 @@ return {
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
   offset: value.offset,
   latest: value.latest === undefined ? undefined : fromLatest(value.latest),
+  ifOwner: value.ifOwner,
 };
 }
 
@@ -9033,6 +9045,7 @@ export type LoadQueueStateRequest = {
   readonly leaderEpoch: number;
   readonly create: boolean;
   readonly resume: QueueStateCursor | undefined;
+  readonly ifOwner: string | undefined;
 };
 export type LoadQueueStateRequestInput = {
   readonly groupId?: string | undefined;
@@ -9040,6 +9053,7 @@ export type LoadQueueStateRequestInput = {
   readonly leaderEpoch?: number | undefined;
   readonly create?: boolean | undefined;
   readonly resume?: QueueStateCursorInput | undefined;
+  readonly ifOwner?: string | undefined;
 };
 export function toLoadQueueStateRequest(message: contract.LoadQueueStateRequest, bounds: Bounds): LoadQueueStateRequest {
 return {
@@ -9048,6 +9062,7 @@ return {
   leaderEpoch: message.leaderEpoch,
   create: message.create,
   resume: message.resume != null ? toQueueStateCursor(message.resume, bounds) : undefined,
+  ifOwner: message.ifOwner != null ? message.ifOwner : undefined,
 };
 }
 export function fromLoadQueueStateRequest(value: LoadQueueStateRequestInput): contract.LoadQueueStateRequestInput {
@@ -9057,6 +9072,7 @@ return {
   leaderEpoch: value.leaderEpoch,
   create: value.create,
   resume: value.resume === undefined ? undefined : fromQueueStateCursor(value.resume),
+  ifOwner: value.ifOwner,
 };
 }
 

@@ -110,14 +110,14 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
       caller.require(holdMs > 0 ? "write" : "describe", { type: "topic", name });
       return queues.prepareJobTopic(name, holdMs, signal);
     },
-    async startQueue(groupId, id, from, signal) {
+    async startQueue(groupId, id, from, ifOwner, signal) {
       await requireReader(groupId, id, signal);
-      return queues.startQueue(groupId, id, from, signal);
+      return queues.startQueue(groupId, id, from, ifOwner, signal);
     },
-    async resetQueue(groupId, id, to, signal) {
+    async resetQueue(groupId, id, to, ifOwner, signal) {
       await requireReader(groupId, id, signal);
       const target = `${placeOf(groupId, id)} to ${to}`;
-      return auditOne(caller, "reset-queue", target, queues.resetQueue(groupId, id, to, signal));
+      return auditOne(caller, "reset-queue", target, queues.resetQueue(groupId, id, to, ifOwner, signal));
     },
 
     async describeQueueConfig(groupId, signal) {

@@ -76,7 +76,7 @@ function groupRecord(
 /** Begins a state epoch, or continues its load. @param partitionCount of the topic, now. */
 export function loadState(
   state: ShardState,
-  { groupId, id, leaderEpoch, create, resume }: QueueStateQuery,
+  { groupId, id, leaderEpoch, create, ifOwner, resume }: QueueStateQuery,
   partitionCount: number,
   nowMs: number,
 ): Decision<QueueRecord, QueueStatePage> {
@@ -101,6 +101,7 @@ export function loadState(
     requireEpoch(state, groupId, id, resume.stateEpoch);
     return { records: [], response: page(resume.stateEpoch, resume.afterIndex) };
   }
+  requireOwner(state, groupId, ifOwner);
   if (!create && !isAddedPartition && !partition?.blocks.size) {
     throw group
       ? new ClusterError("GROUP_ID_NOT_FOUND", `queue group ${groupId} has not read this partition`)

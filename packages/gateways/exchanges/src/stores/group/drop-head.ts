@@ -26,6 +26,7 @@ export async function dropHead(
   { clock, entropy }: GatewayPorts,
   jobs: RawJobs,
   queue: Queue,
+  ifOwner: string,
   signal: AbortSignal,
 ): Promise<QueueSize> {
   const { rules } = queue;
@@ -49,7 +50,7 @@ export async function dropHead(
   ) {
     if (idleAttempts > 0) await sleep(clock, entropy.u32() % backoffMsMax, signal);
     const limit = Math.min(excessOf(rules, size), exactLengthMax);
-    const taken = await jobs.take(groupId, topic, { limit, waitMs: 0, from: "earliest", isPrepared: true, signal });
+    const taken = await jobs.take(groupId, topic, { limit, waitMs: 0, from: "earliest", ifOwner, signal });
     if (taken.length === 0) break;
     let dropped = 0;
     try {

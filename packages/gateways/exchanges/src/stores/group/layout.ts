@@ -5,6 +5,7 @@ import { transientTopicConfig } from "@varve/gateway";
 import {
   amqpCommonTopics,
   amqpHeaderPrefix,
+  hasOwnQueueSettings,
   invariant,
   type QueueConfigKey,
   queueConfigTable,
@@ -93,5 +94,5 @@ function limitSettingsOf({ rules: { deliveryLimit } }: Queue): Settings {
 export function isForeign(stored: Readonly<Record<string, string>>): boolean {
   const key = "share.partition.max.record.locks";
   const isOwn = stored[key] === baseSettings[key] && Object.keys(baseSettings).every((name) => name in stored);
-  return Object.keys(stored).length > 0 && !isOwn;
+  return hasOwnQueueSettings(Object.keys(stored)) && !isOwn;
 }

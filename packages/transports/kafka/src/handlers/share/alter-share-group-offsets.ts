@@ -34,7 +34,7 @@ export const alterShareGroupOffsets: Handler<typeof AlterShareGroupOffsets> = {
         startOffset >= 0 && Number.isSafeInteger(startOffset)
           ? ok({ id, offset: startOffset as Offset })
           : invalidOffset,
-      ...singly(({ id, offset }: Reset) => queues.resetQueue(groupId, id, offset, signal)),
+      ...singly(({ id, offset }: Reset) => queues.resetQueue(groupId, id, offset, undefined, signal)),
     });
     const partitionErrorOf = itemErrors();
     return {

@@ -1,15 +1,13 @@
-// Deletes a group a second time, a while after its entry.
-//
-// An acquire that is in flight during the deletion recreates the group, which then holds the topic's retention.
-// The acquiring node may die before it notices. So the entry leaves a tombstone, on which any node can act.
+// Deletes the groups that have outlived their entries: one that still had workers, and one that a broker without
+// `featureLevels.queueOwners` may have recreated for a late acquire. Any node can act on such an entry's tombstone.
 
 import type { CatalogApi, CatalogChange, CatalogTable } from "@varve/api";
 import type { TopicId } from "@varve/client";
+import { lateAcquireMs } from "../queues/limits.ts";
 import type { Row } from "./contract.ts";
 import type { GroupStorage } from "./group-storage.ts";
 import type { NamedHost } from "./host.ts";
 import { CatalogJsonTable } from "./json-table.ts";
-import { strayGroupMs } from "./limits.ts";
 import { RowTimers } from "./row-timers.ts";
 import { type EntryRow, nameOf, type StoredEntry } from "./stored-entry.ts";
 
@@ -21,7 +19,7 @@ interface Tombstone {
   readonly topicId: TopicId;
 }
 
-export interface StrayGroupOptions {
+export interface TombstonesOptions {
   readonly host: NamedHost;
   readonly catalog: CatalogApi;
   readonly table: CatalogTable;
@@ -32,19 +30,19 @@ export interface StrayGroupOptions {
 
 const prefix = "deleted\0";
 
-/** The changes to apply with an entry's deletion. None if its topic goes too, since the group then has no state. */
+/** The changes to apply with an entry's deletion. */
 export function tombstonesOf(row: EntryRow): CatalogChange[] {
-  const { id, group, origin, topicId } = row.value;
-  if (group === undefined || origin === "created" || topicId === undefined) return [];
+  const { id, group, topicId } = row.value;
+  if (group === undefined || topicId === undefined) return [];
   const tombstone: Tombstone = { name: nameOf(row), id, groupId: group.id, topicId };
   return [{ kind: "put", key: keyOf(group.id, topicId), value: new TextEncoder().encode(JSON.stringify(tombstone)) }];
 }
 
-export class StrayGroups {
-  readonly #options: StrayGroupOptions;
+export class Tombstones {
+  readonly #options: TombstonesOptions;
   readonly #table: CatalogJsonTable<Tombstone>;
 
-  constructor(options: StrayGroupOptions) {
+  constructor(options: TombstonesOptions) {
     const { host, catalog, table } = options;
     const { ports, node } = host.gateway;
     this.#options = options;
@@ -57,7 +55,7 @@ export class StrayGroups {
     const timers = new RowTimers<Tombstone>({
       host,
       table: this.#table,
-      delayMs: strayGroupMs,
+      delayMs: lateAcquireMs,
       run: (row, signal) => this.#reap(row, signal),
       warn: ({ value }, cause) =>
         host.gateway.ports.logger.warn("cannot check that a deleted queue has no group", {
@@ -77,7 +75,7 @@ export class StrayGroups {
     const { groups, entryOf } = this.#options;
     const { name, groupId, topicId } = value;
     const successor = await entryOf(name, signal);
-    if (successor?.group?.id !== groupId) await groups.deleteStray(groupId, signal, value);
+    if (successor?.group?.id !== groupId) await groups.deleteLeftover(groupId, signal, value);
     else if (successor.topicId !== topicId) await groups.dropTopic(successor, topicId, signal);
     await this.#table.delete(key, version, signal);
   }
