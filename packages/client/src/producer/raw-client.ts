@@ -1,6 +1,6 @@
 // Low-level access for tools that build and number their own record batches, such as @varve/replay.
 
-import type { Outcome, ProduceEntry, ProducerIdentity } from "@varve/api";
+import type { DeleteRecordsEntry, Outcome, ProduceEntry, ProducerIdentity } from "@varve/api";
 import { ClusterError, type Offset, type TopicId } from "@varve/model";
 import { uploadBytesPerMsMin } from "@varve/transport-grpc";
 import type { ClientContext, ClientPorts } from "../client-context.ts";
@@ -48,6 +48,20 @@ export class RawClient {
     if (outcome!.kind === "failed" && outcome!.failure.code !== "UNKNOWN_TOPIC_ID")
       throw new ClusterError(outcome!.failure.code, outcome!.failure.message);
     metadata.deleted(topicId);
+  }
+
+  /** Deletes a partition's records below `before`, and never those of a later topic of its name. */
+  async deleteRecords(
+    records: TopicPartition & { readonly topicId: TopicId; readonly before: number },
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { topic, topicId, partition, before } = records;
+    const operation: LeaderCall<TopicPartition, DeleteRecordsEntry, Offset> = {
+      what: `deleting records of ${topic}`,
+      entryOf: () => ({ id: { topicId, partition }, before: before as Offset }),
+      call: ({ admin }, entries, within) => admin.deleteRecords(entries, within),
+    };
+    await callLeaders(this.#context, operation, [{ topic, partition }], signal);
   }
 
   /**

@@ -11,6 +11,13 @@ export interface ReplicaCounts {
   readonly controllers: number;
 }
 
+export interface LocalReplica {
+  readonly partition: number;
+  readonly logStart: number;
+  /** Of its segments on this node's disk. */
+  readonly bytes: number;
+}
+
 export interface ClusterView {
   readonly appender: OnceAppender;
   /** From this node's metadata, like the counts. */
@@ -19,6 +26,8 @@ export interface ClusterView {
   topicDefaults(): TopicConfig;
   /** Of this node's disk. @throws {ClusterError} BROKER_NOT_AVAILABLE */
   freeDiskBytes(): Promise<number>;
+  /** The partitions of the topic that this node stores. */
+  localReplicas(topicName: string): readonly LocalReplica[];
   /**
    * Why every partition of the topic rejects records, as far as this node can tell: its disk is nearly full and no
    * other replica can take over, or a queue's backlog has filled its replica.

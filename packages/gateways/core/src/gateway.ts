@@ -34,6 +34,7 @@ export class Gateway {
   readonly ports: GatewayPorts;
   readonly nodeId: NodeId;
   readonly links: NodeLinks;
+  readonly cluster: GatewayOptions["cluster"];
   readonly subscriptions: Subscriptions;
   readonly decoders: Decoders;
   readonly routes: Routes;
@@ -57,6 +58,7 @@ export class Gateway {
     this.ports = ports;
     this.nodeId = nodeId;
     this.links = links;
+    this.cluster = cluster;
     this.permissionsOf = permissionsOf;
     this.topicOf = topicOf;
     const connectAs = (principal: Principal, signal?: AbortSignal) =>
@@ -117,11 +119,6 @@ export class Gateway {
         throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${name} does not exist`);
       await sleep(this.ports.clock, unknownTopicPollMs);
     }
-  }
-
-  /** The cluster's, from this node's metadata. */
-  get featureLevel(): number {
-    return this.#options.cluster.featureLevel();
   }
 
   /** Whether this node's metadata has a topic with this id. It visits every topic. */

@@ -14,7 +14,7 @@ export { SubjectTrie } from "./bus/subject-trie.ts";
 export { type BatchOutcome, BatchWriter } from "./catalog/batch-writer.ts";
 export { type TableCopy, TableFollower } from "./catalog/table-follower.ts";
 export type { ClientLease } from "./client-pool.ts";
-export type { ClusterView } from "./cluster-view.ts";
+export type { ClusterView, LocalReplica } from "./cluster-view.ts";
 export * from "./commands/index.ts";
 export { anonymousHolder, FairPool, holderOf, PoolError } from "./fairness/fair-pool.ts";
 export { FairQueue } from "./fairness/fair-queue.ts";

@@ -31,6 +31,13 @@ export function clusterView(
         (cause) =>
           Promise.reject(new ClusterError("BROKER_NOT_AVAILABLE", "cannot read the free disk space", { cause })),
       ),
+    localReplicas(topicName) {
+      const topic = topicByName(broker.image, topicName);
+      return [...(topic?.partitions.keys() ?? [])].flatMap((partition) => {
+        const log = broker.partition({ topicId: topic!.topicId, partition })?.log;
+        return log === undefined ? [] : { partition, logStart: log.logStart, bytes: log.byteLength };
+      });
+    },
     writeRejection(topicName) {
       const { image } = broker;
       const topic = topicByName(image, topicName);

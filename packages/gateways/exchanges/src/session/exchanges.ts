@@ -7,6 +7,7 @@ import { ExchangeError } from "../errors.ts";
 import { bodyBytesMax } from "../limits.ts";
 import { Senders } from "../sending/senders.ts";
 import { ExclusiveStore } from "../stores/exclusive-store.ts";
+import { FinishedRecords } from "../stores/group/finished-records.ts";
 import { modelOf } from "../topology/model.ts";
 import { checkName, defaultVirtualHost } from "../topology/names.ts";
 import { Claims } from "./claims.ts";
@@ -31,6 +32,7 @@ class NodeExchanges implements Exchanges {
     const senders = new Senders({ context, topology: model, stores: { group: model.groupStore } });
     const queues = new Queues(model, new ExclusiveStore({ context, topology: model, deadLetter: senders.deadLetter }));
     this.#node = { model, senders, queues, claims: new Claims(model, queues), closing: new Set() };
+    void new FinishedRecords(model).run();
   }
 
   async open(caller: BusCaller, virtualHost: string, options: SessionOptions): Promise<HostSession> {

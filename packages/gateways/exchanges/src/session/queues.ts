@@ -96,7 +96,7 @@ export class Queues {
     const { caller, virtualHost } = session;
     checkName("a queue's name", given.name);
     const name = given.name || serverNamePrefix + uuidToText(model.context.gateway.ports.entropy.bytes(16));
-    const defaultDeliveryLimit = defaultDeliveryLimitOf(given, model.context.gateway.featureLevel);
+    const defaultDeliveryLimit = defaultDeliveryLimitOf(given, model.context.gateway.cluster.featureLevel());
     const spec = { ...queueSpecOf(given), name, defaultDeliveryLimit };
     const rules = isImplicit ? implicitRules : queueRulesOf(virtualHost, spec);
     for (;;) {

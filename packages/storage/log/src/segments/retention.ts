@@ -12,6 +12,9 @@ import { syncLog } from "./sync.ts";
 import { maxTimestampOfClosed } from "./time-bounds.ts";
 import { deleteSegment } from "./truncate.ts";
 
+/** Of an active segment that contains the log start. */
+const partlyDeletedBytesMax = 1_048_576;
+
 /** See `SegmentedLog.retentionStart`. */
 export async function retentionStart(
   state: LogState,
@@ -55,6 +58,8 @@ export async function expiredEnd(
 /** See `SegmentedLog.blocksRetention`. */
 export function blocksRetention({ active, config, logStart }: LogState): boolean {
   const hasSizeLimit = config["cleanup.policy"].includes("delete") && config["retention.bytes"] >= 0;
+  // The start of a busy log never reaches its end, so only a roll lets a later deletion free the space.
+  if (logStart > active.base && active.bytes >= partlyDeletedBytesMax) return true;
   return active.bytes > 0 && (logStart >= active.end || (hasSizeLimit && active.bytes > config["retention.bytes"]));
 }
 

@@ -50,7 +50,10 @@ export interface SegmentedLog {
   readonly hasResidue: boolean;
   /** Segments lie wholly below `logStart`, and `deleteBelowStart` would delete them. */
   readonly hasExpired: boolean;
-  /** The active segment should be rolled: all its records are deleted, or it alone exceeds `retention.bytes`. */
+  /**
+   * The active segment should be rolled: all its records are deleted, some are and it is large, or it alone exceeds
+   * `retention.bytes`.
+   */
   readonly blocksRetention: boolean;
   /** Ranges of offsets that are known to be offline. */
   readonly corruptRanges: readonly CorruptRange[];
