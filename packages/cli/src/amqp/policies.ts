@@ -29,7 +29,7 @@ const foreignKeys: Readonly<Record<PolicyTarget, readonly string[]>> = {
   classic: [...streamKeys, ...quorumKeys, "max-in-memory-length", "max-in-memory-bytes"],
   quorum: [...streamKeys, "max-priority", "queue-mode", ...mirroringKeys],
 };
-const limitKeys = ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit"];
+const limitKeys = ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit", "consumer-timeout"];
 const queueKeys = [...limitKeys, "overflow", "dead-letter-exchange", "dead-letter-routing-key", "dead-letter-strategy"];
 const exchangeKey = "alternate-exchange";
 

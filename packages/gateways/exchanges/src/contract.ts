@@ -70,6 +70,11 @@ export interface Subscriber {
   deliver(message: Message, delivery: Delivery): void;
   /** The consumer has ended: its queue was deleted ("not-found"), or it may or can no longer read it. */
   cancelled(error: ExchangeError): void;
+  /**
+   * A delivery has outlasted its queue's `x-consumer-timeout`, perhaps after the consumer was cancelled. Give back all
+   * deliveries. Without this method, the consumer is cancelled with the error.
+   */
+  timedOut?(error: ExchangeError): void;
 }
 
 export interface ConsumerOptions {
@@ -141,8 +146,11 @@ export interface HostSession {
   bindingsOf(queue: string): Promise<readonly BindingSpec[]>;
   sender(): Sender;
   consume(queue: string, subscriber: Subscriber, options: ConsumerOptions): Promise<Consumer>;
-  /** One message without waiting, and how many are left. */
-  get(queue: string): Promise<{ message: Message; delivery: Delivery; left: number } | undefined>;
+  /** One message without waiting, and how many are left. @param timedOut as `Subscriber.timedOut`. */
+  get(
+    queue: string,
+    timedOut?: (error: ExchangeError) => void,
+  ): Promise<{ message: Message; delivery: Delivery; left: number } | undefined>;
   /**
    * Direct reply-to: a queue that is declared nowhere and ends with its consumer.
    * @returns its name, which starts with `amq.rabbitmq.reply-to.` and cannot be guessed.

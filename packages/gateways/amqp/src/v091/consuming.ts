@@ -121,7 +121,7 @@ export class Consuming {
     const { host, output } = this.#context;
     if (this.#deliveries.size >= unackedMax)
       throw preconditionFailed(`a channel may have ${unackedMax} messages that await their acks`);
-    const found = this.#isStopped ? undefined : await host.get(queue);
+    const found = this.#isStopped ? undefined : await host.get(queue, this.#timedOut);
     if (found === undefined || this.#isStopped) {
       found?.delivery.settle("return");
       // A stopped channel is about to close, and must not claim that the queue is empty.
@@ -165,8 +165,11 @@ export class Consuming {
       },
       deliver: (message, delivery) => this.#deliver(consumer, message, delivery),
       cancelled: (error) => this.#cancelled(consumer, error),
+      timedOut: this.#timedOut,
     };
   }
+
+  readonly #timedOut = (error: ExchangeError): void => this.#fail(error, 0);
 
   #creditOf({ needsAcks, prefetch, unacked }: ChannelConsumer): number {
     if (this.#isStopped || !this.#isFlowing || this.#context.output.isBehind) return 0;

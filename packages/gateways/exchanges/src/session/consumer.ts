@@ -4,6 +4,7 @@ import type { Clock } from "@varve/runtime";
 import type { Consumer, ConsumerOptions, Delivery, Subscriber } from "../contract.ts";
 import type { ExchangeError } from "../errors.ts";
 import type { Message } from "../message/message.ts";
+import type { Queue } from "../topology/contract.ts";
 import type { Claimant } from "./claims.ts";
 import type { Deliveries } from "./deliveries.ts";
 import { closedError } from "./queues.ts";
@@ -19,6 +20,7 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant {
   readonly isExclusive: boolean;
   readonly isBrowser: boolean;
   readonly #host: ConsumerHost;
+  readonly #queue: Queue;
   readonly #subscriber: Subscriber;
   readonly #leave: (hasConsumed: boolean) => Promise<void>;
   #inner: Consumer | undefined;
@@ -30,6 +32,7 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant {
   /** @param leave gives up its claim. */
   constructor(
     host: ConsumerHost,
+    queue: Queue,
     subscriber: Subscriber,
     options: ConsumerOptions,
     leave: (hasConsumed: boolean) => Promise<void>,
@@ -37,6 +40,7 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant {
     this.isExclusive = options.isExclusive === true;
     this.isBrowser = options.isBrowser === true;
     this.#host = host;
+    this.#queue = queue;
     this.#subscriber = subscriber;
     this.#leave = leave;
   }
@@ -79,8 +83,14 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant {
   }
 
   deliver(message: Message, delivery: Delivery): void {
-    this.#subscriber.deliver(message, this.isBrowser ? delivery : this.#host.deliveries.track(delivery));
+    const tracked = this.isBrowser ? delivery : this.#host.deliveries.track(delivery, this.#queue, this.#timedOut);
+    this.#subscriber.deliver(message, tracked);
   }
+
+  readonly #timedOut = (error: ExchangeError): void => {
+    if (this.#subscriber.timedOut === undefined) this.cancelled(error);
+    else this.#subscriber.timedOut(error);
+  };
 
   cancelled(error: ExchangeError): void {
     if (this.#cancelled !== undefined) return;

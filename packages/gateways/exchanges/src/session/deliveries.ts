@@ -1,8 +1,12 @@
-// Tracks a session's deliveries until their verdicts are durable.
+// Tracks a session's deliveries until their verdicts are durable, and applies `x-consumer-timeout`.
 
 import { closingVerdicts, type Verdict } from "@varve/gateway";
+import type { Timer } from "@varve/runtime";
 import type { Delivery } from "../contract.ts";
-import type { ExchangeError } from "../errors.ts";
+import { ExchangeError } from "../errors.ts";
+import type { Queue } from "../topology/contract.ts";
+import { describe } from "../topology/names.ts";
+import type { Tasks } from "../topology/tasks.ts";
 
 type Stored = (failure: ExchangeError | undefined) => void;
 
@@ -13,16 +17,25 @@ interface Generation {
 }
 
 export class Deliveries {
-  readonly #unsettled = new Set<Delivery>();
+  readonly #tasks: Tasks;
+  /** Each with its timeout, if it has one. */
+  readonly #unsettled = new Map<Delivery, Timer | undefined>();
   #generation: Generation = { pending: 0, done: undefined };
   #earlier: Promise<unknown> | undefined;
+
+  constructor(tasks: Tasks) {
+    this.#tasks = tasks;
+  }
 
   get hasUnsettled(): boolean {
     return this.#unsettled.size > 0;
   }
 
-  track(delivery: Delivery): Delivery {
-    this.#unsettled.add(delivery);
+  track(delivery: Delivery, queue: Queue, timedOut: (error: ExchangeError) => void): Delivery {
+    const timeoutMs = queue.rules.consumerTimeoutMs;
+    const timer =
+      timeoutMs === undefined ? undefined : this.#tasks.after(timeoutMs, () => timedOut(timeoutError(queue)));
+    this.#unsettled.set(delivery, timer);
     const { count, isRedelivered, isLast } = delivery;
     return { count, isRedelivered, isLast, settle: (verdict, stored) => this.#settle(delivery, verdict, stored) };
   }
@@ -30,7 +43,7 @@ export class Deliveries {
   /** In the order of their delivery. */
   releaseAll(): void {
     const verdictOf = closingVerdicts();
-    for (const delivery of this.#unsettled) this.#settle(delivery, verdictOf(delivery.isLast), undefined);
+    for (const delivery of this.#unsettled.keys()) this.#settle(delivery, verdictOf(delivery.isLast), undefined);
   }
 
   async settled(): Promise<void> {
@@ -44,6 +57,7 @@ export class Deliveries {
   }
 
   #settle(delivery: Delivery, verdict: Verdict, stored: Stored | undefined): void {
+    this.#unsettled.get(delivery)?.cancel();
     if (!this.#unsettled.delete(delivery)) return;
     const generation = this.#generation;
     generation.pending += 1;
@@ -53,4 +67,10 @@ export class Deliveries {
       stored?.(failure);
     });
   }
+}
+
+/** It starts with RabbitMQ's words. */
+function timeoutError({ virtualHost, name, rules }: Queue): ExchangeError {
+  const cause = `${describe("queue", virtualHost, name)} has an x-consumer-timeout of ${rules.consumerTimeoutMs} ms`;
+  return new ExchangeError("precondition", `delivery acknowledgement timed out: ${cause}`);
 }

@@ -46,7 +46,7 @@ export class Session implements HostSession, Declarer, ConsumerHost {
   readonly virtualHost: string;
   readonly exclusiveIds: Set<string> = new Set();
   readonly consumers: Set<SessionConsumer> = new Set();
-  readonly deliveries: Deliveries = new Deliveries();
+  readonly deliveries: Deliveries;
   readonly #node: SessionNode;
   readonly #options: SessionOptions;
   #closed: Promise<void> | undefined;
@@ -54,6 +54,7 @@ export class Session implements HostSession, Declarer, ConsumerHost {
 
   constructor(node: SessionNode, caller: BusCaller, virtualHost: string, options: SessionOptions) {
     this.#node = node;
+    this.deliveries = new Deliveries(node.model.tasks);
     this.caller = caller;
     this.virtualHost = virtualHost;
     this.#options = options;
@@ -154,7 +155,7 @@ export class Session implements HostSession, Declarer, ConsumerHost {
         if (queue.rules.isSingleActiveConsumer) await this.settled();
         await claims.leave(queue, consumer, hasConsumed);
       };
-      const consumer: SessionConsumer = new SessionConsumer(this, subscriber, options, leave);
+      const consumer: SessionConsumer = new SessionConsumer(this, queue, subscriber, options, leave);
       await consumer.start(async () => {
         await claims.join(queue, consumer, signal);
         return queues.storeOf(queue).consume(this.caller, queue, consumer, options, signal);
@@ -163,7 +164,10 @@ export class Session implements HostSession, Declarer, ConsumerHost {
     });
   }
 
-  get(name: string): Promise<{ message: Message; delivery: Delivery; left: number } | undefined> {
+  get(
+    name: string,
+    timedOut: (error: ExchangeError) => void = () => {},
+  ): Promise<{ message: Message; delivery: Delivery; left: number } | undefined> {
     const { queues } = this.#node;
     return this.#run("get a message", async (signal) => {
       const queue = await queues.require(this, name, "read", signal);
@@ -175,7 +179,7 @@ export class Session implements HostSession, Declarer, ConsumerHost {
         const left = await store.depth(queue, signal);
         signal.throwIfAborted();
         if (this.isClosed) throw closedError();
-        return { message: found.message, delivery: this.deliveries.track(found.delivery), left };
+        return { message: found.message, delivery: this.deliveries.track(found.delivery, queue, timedOut), left };
       } catch (error) {
         found.delivery.settle("return");
         throw error;
@@ -190,7 +194,7 @@ export class Session implements HostSession, Declarer, ConsumerHost {
       const queue = replyQueueOf(this.virtualHost, address)!;
       const store = queues.storeOf(queue);
       const leave = () => model.tasks.runWithRetries("remove a queue", (removing) => store.remove(queue, removing));
-      const consumer = new SessionConsumer(this, subscriber, {}, leave);
+      const consumer = new SessionConsumer(this, queue, subscriber, {}, leave);
       consumer.setActive(true);
       await consumer.start(async () => {
         await store.create(queue, signal);

@@ -29,6 +29,8 @@ const effectiveQueueArguments = [
   "x-max-priority",
   "x-single-active-consumer",
 ];
+/** It has an effect too, but a redeclaration need not repeat it. */
+const consumerTimeoutArgument = "x-consumer-timeout";
 /** RabbitMQ ignores a difference in any other but `x-queue-type`, whose choices are the same here. */
 const comparedQueueArguments = [
   ...effectiveQueueArguments,
@@ -117,12 +119,18 @@ export function queueRulesOf(
     keepsDeadLetters: read.unchecked("x-dead-letter-strategy") === "at-least-once",
     deliveryLimit: deliveryLimit === -1 ? undefined : deliveryLimit,
     isLimitByDefault: queue.defaultDeliveryLimit !== undefined,
+    consumerTimeoutMs: timeoutOf(read.unchecked(consumerTimeoutArgument)),
     maxPriority: read.integer("x-max-priority", 0, 255) ?? 0,
     isSingleActiveConsumer: read.choice("x-single-active-consumer", [true, false]) ?? false,
   };
   if (rules.deadLetterRoutingKey !== undefined && rules.deadLetterExchange === undefined)
     throw read.invalid("x-dead-letter-routing-key", "it needs x-dead-letter-exchange");
   return rules;
+}
+
+function timeoutOf(value: HeaderValue | undefined): number | undefined {
+  const isNumeric = typeof value === "bigint" || typeof value === "number" || typeof value === "string";
+  return isNumeric && Number(value) >= 1 ? Math.min(Math.ceil(Number(value)), durationMsMax) : undefined;
 }
 
 export interface ExchangeRules {
@@ -155,7 +163,9 @@ export function checkHeadersBinding(table: HeaderTable): void {
 }
 
 export function ignoredQueueArguments(table: HeaderTable): string[] {
-  return table.map(([name]) => name).filter((name) => !effectiveQueueArguments.includes(name));
+  const isIgnored = ([name, value]: HeaderTable[number]) =>
+    name === consumerTimeoutArgument ? timeoutOf(value) === undefined : !effectiveQueueArguments.includes(name);
+  return table.filter(isIgnored).map(([name]) => name);
 }
 
 export function ignoredExchangeArguments({ type, arguments: table }: ExchangeSpec): string[] {

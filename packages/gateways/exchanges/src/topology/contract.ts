@@ -32,6 +32,8 @@ export interface QueueRules {
   /** Of a message that has none; by default 0. */
   readonly defaultPriority?: number | undefined;
   readonly isSingleActiveConsumer: boolean;
+  /** How long a delivery may await its ack. */
+  readonly consumerTimeoutMs?: number | undefined;
   /** How long the queue may be unused. */
   readonly expiresMs?: number | undefined;
 }

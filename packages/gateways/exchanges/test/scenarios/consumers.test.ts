@@ -263,3 +263,18 @@ test("an adopted topic's partitions are shared with SDK workers, and a deletion 
     await run(varve.admin.queues.create("taken", { topics: "mail" }));
     await expect(run(client.queue("taken"))).rejects.toThrow(/reads another topic/);
   }));
+
+test("x-consumer-timeout cancels only a consumer whose ack is late", () =>
+  inExchangesWorld(single, async ({ open, run, pass }) => {
+    const client = await open(1);
+    await run(client.queue("q", {}, { "x-consumer-timeout": 5_000n }));
+    const consumer = await run(client.consume("q", { accepts: false }));
+    await run(sendAll(client, "q", ["in time"]));
+    await pass(4_000);
+    consumer.received[0]!.delivery.settle("accept");
+    await run(sendAll(client, "q", ["late"]));
+    await pass(4_000);
+    expect(consumer.cancels).toEqual([]);
+    await pass(1_500);
+    expect(consumer.cancels).toMatchObject([{ kind: "precondition" }]);
+  }));

@@ -163,6 +163,23 @@ export function testConsuming(scenario: Scenario): void {
     expect(await scene.takeAll(queue)).toEqual(scene.isVarve ? ["b", "c"] : []);
   });
 
+  scenario("x-consumer-timeout closes a channel that keeps a message, and frees the message", async (scene) => {
+    // RabbitMQ checks only once a minute.
+    if (!scene.isVarve) return;
+    const queue = await scene.queue("q", { "x-consumer-timeout": 200 });
+    await scene.queue("q");
+    await scene.send(queue, ["m"]);
+    const cancelled = async (channel: typeof scene.publisher) => {
+      const { texts, consumerTag } = await scene.collect(queue, {}, channel);
+      await eventually(() => texts, ["m"]);
+      await channel.cancel(consumerTag);
+    };
+    const timedOut = { code: 406, message: expect.stringContaining("delivery acknowledgement timed out") };
+    expect(await scene.channelError(cancelled)).toMatchObject(timedOut);
+    expect(await scene.channelError((channel) => channel.get(queue))).toMatchObject(timedOut);
+    expect(await scene.takeAll(queue)).toEqual(["m"]);
+  });
+
   scenario("direct reply-to reaches the caller on another node", async (scene) => {
     const queue = await scene.queue();
     const replyTo = "amq.rabbitmq.reply-to";
