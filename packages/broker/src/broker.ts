@@ -282,6 +282,7 @@ export function createBroker(
     partitions: () => partitions.all(),
     partition: (id) => partitions.get(id),
     backlogRejection: context.backlogRejection,
+    groupsOn: queues.groupsOn,
     get image() {
       return metadata.image;
     },

@@ -33,7 +33,7 @@ import type {
 } from "@varve/api";
 import type { HighWatermarkCheckpoint } from "@varve/log";
 import type { MetadataImage } from "@varve/metadata";
-import type { Failure, ListenerId, NodeId, PartitionId, ServerConfig } from "@varve/model";
+import type { Failure, ListenerId, NodeId, PartitionId, ServerConfig, TopicId } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { GroupOptions } from "./groups/group-coordinator.ts";
 import type { ScheduleOptions } from "./schedules/context.ts";
@@ -115,6 +115,8 @@ export interface Broker {
   partition(id: PartitionId): Partition | undefined;
   /** See `BrokerContext.backlogRejection`. */
   backlogRejection(partition: Partition): Failure | undefined;
+  /** The share groups that read the topic. Linearizable. @throws {ClusterError} COORDINATOR_NOT_AVAILABLE */
+  groupsOn(topicId: TopicId, signal: AbortSignal): Promise<string[]>;
   /** The applied metadata, and the index of its last entry. */
   readonly image: MetadataImage;
   readonly imageIndex: number;

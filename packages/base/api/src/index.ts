@@ -29,4 +29,5 @@ export * from "./schemas.ts";
 export * from "./security.ts";
 export * from "./settings.ts";
 export * from "./temporary-queues.ts";
+export * from "./topic-claims.ts";
 export * from "./transactions.ts";

@@ -89,8 +89,14 @@ export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
   /**
    * The groups in one partition of the queue topic that read the topic of `id`. Goes to its leader,
    * from feature level 5.
+   * @param includesStrict also those that retention ignores. A broker without `featureLevels.queueOwners` omits them.
    */
-  queueReaders(shard: number, id: PartitionId, signal: AbortSignal): Promise<readonly QueueReader[]>;
+  queueReaders(
+    shard: number,
+    id: PartitionId,
+    includesStrict: boolean | undefined,
+    signal: AbortSignal,
+  ): Promise<readonly QueueReader[]>;
   /** Goes to the partitions' leader. One outcome per partition. */
   queueStatus(
     groupId: string,

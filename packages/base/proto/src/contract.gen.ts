@@ -3828,6 +3828,11 @@ export interface QueueReadersRequestInput {
   shard?: number | undefined;
   topicId?: Uint8Array | undefined;
   partition?: number | undefined;
+  /**
+   * Also the groups that retention ignores.
+   */
+  includesStrict?: boolean | undefined;
+  _includesStrict?: "includesStrict" | undefined;
 }
 
 export interface QueueReadersRequest {
@@ -3837,6 +3842,11 @@ export interface QueueReadersRequest {
   shard: number;
   topicId: Uint8Array;
   partition: number;
+  /**
+   * Also the groups that retention ignores.
+   */
+  includesStrict?: boolean | undefined;
+  _includesStrict?: "includesStrict" | undefined;
 }
 
 export interface QueueReadersResponseInput {

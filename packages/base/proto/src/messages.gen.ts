@@ -26229,6 +26229,13 @@ this[ks[i]] = p[ks[i]];
 QueueReadersRequest.prototype.shard = 0;
 QueueReadersRequest.prototype.topicId = $util.newBuffer([]);
 QueueReadersRequest.prototype.partition = 0;
+QueueReadersRequest.prototype.includesStrict = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(QueueReadersRequest.prototype, "_includesStrict", {
+get: $util.oneOfGetter($oneOfFields = ["includesStrict"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 QueueReadersRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -26242,6 +26249,8 @@ if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
 w.uint32(18).bytes(m.topicId);
 if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
 w.uint32(24).int32(m.partition);
+if (m.includesStrict != null && Object.hasOwnProperty.call(m, "includesStrict"))
+w.uint32(32).bool(m.includesStrict);
 return w;
 };
 QueueReadersRequest.decode = function decode(r, l, e, n) {
@@ -26267,6 +26276,10 @@ break;
 }
 case 3: {
 m.partition = r.int32();
+break;
+}
+case 4: {
+m.includesStrict = r.bool();
 break;
 }
 default:
@@ -26303,6 +26316,11 @@ d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.len
 }
 if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
 d.partition = m.partition;
+}
+if (m.includesStrict != null && Object.hasOwnProperty.call(m, "includesStrict")) {
+d.includesStrict = m.includesStrict;
+if (o.oneofs)
+d._includesStrict = "includesStrict";
 }
 return d;
 };

@@ -93,7 +93,8 @@ export function queuePeerApi(
     deleteQueue: async (groupId, topicIds, ifOwner, signal) =>
       (await confirmed(shardOf(groupId), signal)).delete(groupId, topicIds, ifOwner),
     listShardQueues: async (partition, after) => host.shard(partition).list(after),
-    queueReaders: async (shard, id, signal) => (await confirmed(host.shard(shard), signal)).readers(id),
+    queueReaders: async (shard, id, includesStrict, signal) =>
+      (await confirmed(host.shard(shard), signal)).readers(id, includesStrict),
 
     async loadQueueState(query, signal) {
       const shard = shardOf(query.groupId);

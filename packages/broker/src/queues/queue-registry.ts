@@ -1,9 +1,10 @@
 // The queue partitions that this broker serves. Loads each on demand from its coordinator, and
 // unloads it when the leadership ends or a write fails.
 
-import type { QueueStart, QueueStatePage, QueueStateQuery } from "@varve/api";
+import { type CatalogApi, joinTopic, type QueueStart, type QueueStatePage, type QueueStateQuery } from "@varve/api";
 import { guaranteedBlocks } from "@varve/coordinators";
-import { ClusterError, type Failure, failureOf, type PartitionId, partitionKey } from "@varve/model";
+import { stateTopicOf } from "@varve/metadata";
+import { ClusterError, catalogTopicName, type Failure, failureOf, type PartitionId, partitionKey } from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
 import { attempt } from "../attempt.ts";
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
@@ -36,13 +37,15 @@ export function isStale(error: unknown): boolean {
 
 export class QueueRegistry {
   readonly #context: QueueContext;
+  readonly #catalog: CatalogApi;
   readonly #entries = new Map<string, Entry>();
   readonly #byGroup = new Map<string, Set<Entry>>();
   /** By shard. */
   readonly #throttledUntilMs = new Map<number, number>();
 
-  constructor(context: QueueContext) {
+  constructor(context: QueueContext, catalog: CatalogApi) {
     this.#context = context;
+    this.#catalog = catalog;
     context.signal.addEventListener("abort", () => {
       for (const { unload } of this.#entries.values()) unload(context.signal.reason);
     });
@@ -192,12 +195,24 @@ export class QueueRegistry {
       if (!page.more || page.blocks.length === 0) break;
     }
     if (truncation !== undefined) queue.source.reportLoss(voided, "truncated", truncation);
-    if (!queue.jobs.isStarted) queue.reset(startsAtEarliest(queue, first, from) ? 0 : "latest");
+    if (!queue.jobs.isStarted) {
+      await this.#join(place);
+      queue.reset(startsAtEarliest(queue, first, from) ? 0 : "latest");
+    }
     queue.activate();
     // Pins a new group's start before any request can observe it.
     if (queue.jobs.hasChanges) await queue.commit();
     queue.changed();
     return queue;
+  }
+
+  /** Keeps a gateway from deleting the topic under a group that it has not seen. */
+  async #join({ partition: { id, topicName }, signal }: QueuePlace): Promise<void> {
+    // A gateway stores a queue in the catalog before it creates the topic.
+    if (stateTopicOf(this.#context.broker.metadata.image, catalogTopicName) === undefined) return;
+    if ((await joinTopic(this.#catalog, id.topicId, signal)) === "deleting")
+      throw new ClusterError("UNKNOWN_TOPIC_ID", `topic ${topicName} is being deleted with its queue`);
+    signal.throwIfAborted();
   }
 }
 

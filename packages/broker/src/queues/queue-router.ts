@@ -3,7 +3,15 @@
 import type { QueuePeerApi, QueueReader } from "@varve/api";
 import { partitionForId } from "@varve/coordinators";
 import { stateTopicOf, type TopicImage } from "@varve/metadata";
-import { ClusterError, type Failure, failureOf, type NodeId, type PartitionId, queueTopicName } from "@varve/model";
+import {
+  ClusterError,
+  type Failure,
+  failureOf,
+  type NodeId,
+  type PartitionId,
+  queueTopicName,
+  type TopicId,
+} from "@varve/model";
 import { exactBackoff, retry } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { callLeader } from "../coordinators/call-leader.ts";
@@ -77,8 +85,15 @@ export class QueueRouter {
   }
 
   /** `QueuePeerApi.queueReaders`. */
-  readers(shard: number, id: PartitionId, signal: AbortSignal): Promise<readonly QueueReader[]> {
-    return this.toShard(shard, AbortSignal.any([signal]), (peer, within) => peer.queueReaders(shard, id, within));
+  readers(
+    shard: number,
+    id: PartitionId,
+    signal: AbortSignal,
+    includesStrict?: boolean,
+  ): Promise<readonly QueueReader[]> {
+    return this.toShard(shard, AbortSignal.any([signal]), (peer, within) =>
+      peer.queueReaders(shard, id, includesStrict, within),
+    );
   }
 
   /** @throws {ClusterError} COORDINATOR_NOT_AVAILABLE for any failure to reach a coordinator. */
@@ -113,6 +128,22 @@ export async function confirmLeaderships(
 ): Promise<void> {
   const failure = await awaitCurrentMetadata(broker, AbortSignal.any([signal]));
   if (failure !== undefined) throw unavailable(failure);
+}
+
+/** The share groups that read the topic. Linearizable. @throws {ClusterError} COORDINATOR_NOT_AVAILABLE */
+export async function groupsOn(
+  context: { readonly broker: BrokerContext; readonly router: QueueRouter },
+  topicId: TopicId,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const { router } = context;
+  // The queue topic may just have been created.
+  if (router.topic === undefined) await confirmLeaderships(context, signal);
+  const shards = [...(router.topic?.partitions.keys() ?? [])];
+  const found = await Promise.all(
+    shards.map((shard) => router.readers(shard, { topicId, partition: 0 }, signal, true)),
+  );
+  return found.flat().map(({ groupId }) => groupId);
 }
 
 export function unavailable({ message }: Pick<Failure, "message">): ClusterError {

@@ -4,7 +4,7 @@
 import type { BrokerQueueApi, CatalogApi, QueuePeerApi } from "@varve/api";
 import { QueueShard } from "@varve/coordinators";
 import type { ExpiryGate } from "@varve/log";
-import { ClusterError, failureOf, type PartitionId, queueTopicName } from "@varve/model";
+import { ClusterError, failureOf, type PartitionId, queueTopicName, type TopicId } from "@varve/model";
 import type { Logger, Metrics } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { ShardHost } from "../coordinators/shard-host.ts";
@@ -19,7 +19,7 @@ import { queueMetrics } from "./queue-metrics.ts";
 import { QueueMonitor } from "./queue-monitor.ts";
 import { queuePeerApi } from "./queue-peer-api.ts";
 import { QueueRegistry } from "./queue-registry.ts";
-import { QueueRouter } from "./queue-router.ts";
+import { groupsOn, QueueRouter } from "./queue-router.ts";
 import { RecordCacheBudget } from "./record-cache.ts";
 import { RetentionGates } from "./retention-gates.ts";
 import { StateWrites } from "./state-writes.ts";
@@ -30,6 +30,7 @@ export interface Queues {
   readonly peerApi: QueuePeerApi;
   /** See `LogStore.gateExpiry`. */
   readonly expiryGateOf: (id: PartitionId) => ExpiryGate | undefined;
+  groupsOn(topicId: TopicId, signal: AbortSignal): Promise<string[]>;
   start(metadata: AppliedMetadata): void;
   close(): void;
 }
@@ -74,7 +75,7 @@ export function createQueues(
     cacheBudget: new RecordCacheBudget(),
     signal,
   };
-  const registry = new QueueRegistry(context);
+  const registry = new QueueRegistry(context, catalog);
   const monitor = new QueueMonitor(context, () => host.shards(), bounds);
   const peerApi: QueuePeerApi = queuePeerApi(context, host, registry, monitor);
   const expiryGateOf = (id: PartitionId) => context.retention.gateOf(id);
@@ -88,6 +89,7 @@ export function createQueues(
     api: queueApi(context, host, registry),
     peerApi,
     expiryGateOf,
+    groupsOn: (topicId, within) => groupsOn(context, topicId, within),
     start(metadata) {
       const help =
         "Unix time at which the next delayed job is due or a lock may expire, in the queues loaded here. 0 if there is none.";

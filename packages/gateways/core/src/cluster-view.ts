@@ -1,7 +1,7 @@
 // What a gateway needs to know of its cluster before it acts as the node or creates a topic.
 
-import type { OnceAppender } from "@varve/api";
-import type { Failure, TopicConfig } from "@varve/model";
+import type { CatalogApi, OnceAppender } from "@varve/api";
+import type { Failure, TopicConfig, TopicId } from "@varve/model";
 
 export interface ReplicaCounts {
   /** `default.replication.factor`, or 1 on a node that no other can join. */
@@ -20,6 +20,9 @@ export interface LocalReplica {
 
 export interface ClusterView {
   readonly appender: OnceAppender;
+  readonly catalog: CatalogApi;
+  /** The share groups that read the topic. Linearizable. */
+  groupsOn(topicId: TopicId, signal: AbortSignal): Promise<string[]>;
   /** From this node's metadata, like the counts. */
   featureLevel(): number;
   replicaCounts(): ReplicaCounts;

@@ -2,7 +2,7 @@
 
 import type { CatalogApi } from "@varve/api";
 import { ClusterError, connect, type TopicId } from "@varve/client";
-import { type NodeId, topicNameProblem } from "@varve/model";
+import { type NodeId, type ProtocolName, topicNameProblem } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { Principal } from "@varve/security";
 import { Routes } from "./bus/routes.ts";
@@ -21,6 +21,7 @@ import { OnceWriter } from "./publishing/once-writer.ts";
 import { Publisher } from "./publishing/publisher.ts";
 import type { GatewayQueues } from "./queues/contract.ts";
 import { Queues } from "./queues/queues.ts";
+import { QueueTopics } from "./queues/storage/queue-topics.ts";
 import { Decoders } from "./reading/decoders.ts";
 import { Subscriptions } from "./subscriptions/subscriptions.ts";
 
@@ -101,8 +102,13 @@ export class Gateway {
 
   /** The topics and queues that clients of SQS, Pub/Sub and Pulsar create by name. */
   named(catalog: CatalogApi): NamedResources {
-    const { cluster, catalog: metadata } = this.#options;
-    return namedResources({ gateway: this, cluster, topicNames: () => metadata().topicIds.keys() }, catalog);
+    return namedResources({ gateway: this, cluster: this.#options.cluster }, catalog);
+  }
+
+  /** The topics that a protocol's queues create or adopt. */
+  queueTopics(protocol: ProtocolName): QueueTopics {
+    const { node, busTopics, routes } = this;
+    return new QueueTopics({ ...this.#options, node, busTopics, routes, acquire: this.acquire.bind(this) }, protocol);
   }
 
   /**

@@ -27,6 +27,11 @@ export function digestOf(parts: readonly unknown[]): string {
   return hash.toString(16).padStart(16, "0");
 }
 
+/** The key that a registry's table has while one of its entries has created or adopted the topic. A stored form. */
+export function topicClaimKey(topic: string): string {
+  return `topic\0${unifiedTopicName(topic)}`;
+}
+
 /** Two topics cannot differ in `.` and `_` only. */
 export function unifiedTopicName(topic: string): string {
   return topic.replaceAll(".", "_");

@@ -10,7 +10,7 @@ import { growingTopicsTable } from "../topic-growth.ts";
 
 export function clusterView(
   config: ServerConfig,
-  broker: Pick<Broker, "image" | "catalog" | "appender" | "security" | "partition" | "backlogRejection">,
+  broker: Pick<Broker, "image" | "catalog" | "appender" | "security" | "partition" | "backlogRejection" | "groupsOn">,
   disk: Pick<Disk, "space">,
   logs: Pick<LogStore, "identity" | "writeRejection">,
 ): ClusterView {
@@ -18,6 +18,8 @@ export function clusterView(
   const wanted = () => (isAlone ? 1 : effectiveSetting(broker.image, config, "default.replication.factor"));
   return {
     appender: broker.appender,
+    catalog: broker.catalog,
+    groupsOn: broker.groupsOn,
     featureLevel: () => broker.image.featureLevel,
     replicaCounts: () => ({
       wanted: wanted(),

@@ -148,6 +148,8 @@ queueConfigTable satisfies Table;
 
 /** The `share.owner` of a gateway's temporary queue. The gateway, and not its user, has made it strict. */
 export const temporaryQueueOwner = "temporary";
+/** Starts the `share.owner` of a group that only keeps the position of a deleted AMQP queue. */
+export const deletedQueueOwnerPrefix = "deleted ";
 
 /** @param keys of a group's described settings. Even a missing group may inherit `share.lock.expiry`. */
 export function hasOwnQueueSettings(keys: Iterable<string>): boolean {

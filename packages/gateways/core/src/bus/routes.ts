@@ -24,6 +24,10 @@ export class Routes {
     });
   }
 
+  hasTopic(topic: string): boolean {
+    return this.#routes.some((route) => route.topic === topic);
+  }
+
   /** The topic of the first matching route, or else the protocol's own, and the subject as a key in it. */
   route(protocol: ProtocolName, subject: Subject): { readonly topic: string; readonly key: Subject } {
     const { separator, topic: own = protocol } = protocols[protocol];

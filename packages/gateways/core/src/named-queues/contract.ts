@@ -76,7 +76,7 @@ export interface Named<Attributes> extends TopicRef {
 export interface NewTopic {
   /**
    * Any text. It is kept if it is a legal topic name that is neither reserved nor used by another entry of the
-   * registry; an existing topic is then adopted as it is. Otherwise it is cleaned and gets a hash.
+   * registry; an existing topic is then adopted as it is, unless it is compacted. Otherwise it is cleaned and gets a hash.
    */
   readonly name: string;
   /** 1 by default. */
@@ -161,7 +161,7 @@ export interface NamedRegistry<Attributes> extends NamedPulls, NamedWrites {
     signal: AbortSignal,
   ): Promise<Named<Attributes> | undefined>;
   /**
-   * Deletes the entry, its group, and its topic if it created that. Close the node's own consumers of the
+   * Deletes the entry, its group, and its topic if a queue created that and no other uses it. Close the node's own consumers of the
    * group first. If the call fails halfway, a repeat or a later `create` completes it.
    * @param ifId spares a namesake with another id.
    * @returns false if there is no such entry.

@@ -3,7 +3,8 @@
 import type { CatalogApi, CatalogQuery, CatalogTable } from "@varve/api";
 import { ClusterError, parseQueueConfig, topicNameProblem } from "@varve/model";
 import type { BusCaller } from "../bus/contract.ts";
-import { hashedName, isFreeTopicName } from "../topic-names.ts";
+import type { QueueTopics } from "../queues/storage/queue-topics.ts";
+import { hashedName, isFreeTopicName, topicClaimKey } from "../topic-names.ts";
 import { hasAccess, requireAccess, requireCopy, requireCreation } from "./access.ts";
 import { audited } from "./audit.ts";
 import type { Listing, Named, NamedChange, NamedSpec, NewGroup, NewTopic } from "./contract.ts";
@@ -23,10 +24,8 @@ import {
   liveEntryOf,
   type StoredEntry,
   type StoredGroup,
-  topicClaimKey,
 } from "./stored-entry.ts";
 import { Tombstones } from "./tombstones.ts";
-import { TopicStorage } from "./topic-storage.ts";
 
 type Entry<Attributes> = Named<Attributes> | undefined;
 
@@ -35,7 +34,7 @@ const noValue = new Uint8Array(0);
 
 /** The administrative part of `NamedRegistry`. */
 export class Entries<Attributes> {
-  readonly topics: TopicStorage;
+  readonly topics: QueueTopics;
   readonly groups: GroupStorage;
   readonly #host: NamedHost;
   readonly #table: CatalogJsonTable<StoredEntry<Attributes>>;
@@ -47,10 +46,10 @@ export class Entries<Attributes> {
   constructor(host: NamedHost, catalog: CatalogApi, table: CatalogTable) {
     const { ports, node } = host.gateway;
     this.#host = host;
-    this.topics = new TopicStorage(host);
+    this.topics = host.topics;
     this.groups = new GroupStorage(host);
     this.#table = new CatalogJsonTable({ ...ports, catalog, table, prefix: entryPrefix, closing: node.signal });
-    this.#reconciler = new Reconciler({ host, table: this.#table, topics: this.topics, groups: this.groups });
+    this.#reconciler = new Reconciler({ host, table: this.#table, tableName: table.name, groups: this.groups });
     this.#isClaimed = async (key, signal) => (await catalog.get(table, key, signal)) !== undefined;
     const entryOf = async (name: string, signal: AbortSignal) => liveEntryOf(await this.#read(name, signal))?.stored;
     this.#tombstones = new Tombstones({ host, catalog, table, groups: this.groups, entryOf });
@@ -246,7 +245,7 @@ export class Entries<Attributes> {
     const { gateway, cluster, protocol } = this.#host;
     await cluster.catchUp(signal);
     for (const topic of [...(isFreeTopicName(wanted) ? [wanted] : []), hashedName(wanted, [protocol, name])]) {
-      if (this.topics.collides(topic) || (await this.#isClaimed(topicClaimKey(topic), signal))) continue;
+      if (!this.topics.isUsable(topic) || (await this.#isClaimed(topicClaimKey(topic), signal))) continue;
       // By id, or a caller without `create` would get a new topic if this one is deleted meanwhile.
       const topicId = gateway.topicOf(topic)?.topicId;
       return { topic, topicId, origin: topicId === undefined ? "created" : "adopted", newTopic };
@@ -281,7 +280,7 @@ export class Entries<Attributes> {
     if (before.origin !== "created" || config === undefined) return entry;
     const newTopic = { ...before.newTopic, config: { ...before.newTopic!.config, ...config } };
     entry = { ...entry, state: "altering", newTopic, pendingConfig: { ...before.pendingConfig, ...config } };
-    await this.topics.alter(entry, signal, true);
+    await this.topics.alter({ topic: entry.topic, topicId: entry.topicId! }, entry.pendingConfig!, signal, true);
     return entry;
   }
 }

@@ -6,11 +6,11 @@
 import type { RawJobs, TopicId } from "@varve/client";
 import { ClusterError, hasOwnQueueSettings, queueConfigTable } from "@varve/model";
 import { hasCode } from "../error-codes.ts";
+import type { Confirm } from "../queues/storage/topic-claims.ts";
 import type { GroupSettings, TopicRef } from "./contract.ts";
 import { type NamedHost, ownerOf, pinOf } from "./host.ts";
 import { namedLocksMax } from "./limits.ts";
 import type { StoredEntry } from "./stored-entry.ts";
-import type { Confirm } from "./topic-storage.ts";
 
 export interface GroupUse {
   readonly hasSettings: boolean;

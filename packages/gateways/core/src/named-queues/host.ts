@@ -1,12 +1,11 @@
 // What a registry needs from its node.
 
 import type { TopicPin } from "@varve/client";
-import type { Principal } from "@varve/security";
-import type { ClientLease } from "../client-pool.ts";
 import type { NodeClient } from "../node-client.ts";
 import type { GatewayOptions } from "../options.ts";
 import type { BusTopics } from "../publishing/bus-topics.ts";
 import type { Publisher } from "../publishing/publisher.ts";
+import type { QueueTopics } from "../queues/storage/queue-topics.ts";
 import type { NamingProtocol, TopicRef } from "./contract.ts";
 
 export interface NamedHost extends Pick<GatewayOptions, "cluster"> {
@@ -14,10 +13,10 @@ export interface NamedHost extends Pick<GatewayOptions, "cluster"> {
     readonly node: NodeClient;
     readonly busTopics: BusTopics;
     readonly publisher: Publisher;
-    acquire(principal: Principal, signal: AbortSignal): Promise<ClientLease>;
+    queueTopics(protocol: NamingProtocol): QueueTopics;
   };
   readonly protocol: NamingProtocol;
-  topicNames(): Iterable<string>;
+  readonly topics: QueueTopics;
 }
 
 /** The `share.owner` of the entry's group. */

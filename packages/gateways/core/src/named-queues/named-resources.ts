@@ -13,11 +13,12 @@ import { Pulls } from "./pulls.ts";
 import { storedOf } from "./stored-entry.ts";
 import { Writes } from "./writes.ts";
 
-export function namedResources(host: Omit<NamedHost, "protocol">, catalog: CatalogApi): NamedResources {
+export function namedResources(host: Omit<NamedHost, "protocol" | "topics">, catalog: CatalogApi): NamedResources {
   const { ports, node } = host.gateway;
   return {
     table: (table) => new CatalogJsonTable({ clock: ports.clock, catalog, table, prefix: "", closing: node.signal }),
-    registry: (protocol, table) => namedRegistry({ ...host, protocol }, catalog, table),
+    registry: (protocol, table) =>
+      namedRegistry({ ...host, protocol, topics: host.gateway.queueTopics(protocol) }, catalog, table),
   };
 }
 

@@ -10,14 +10,13 @@ import type { NamedHost } from "./host.ts";
 import type { CatalogJsonTable } from "./json-table.ts";
 import { unfinishedChangeMs } from "./limits.ts";
 import { RowTimers } from "./row-timers.ts";
-import { claimKeysOf, type EntryRow, nameOf, type StoredEntry } from "./stored-entry.ts";
+import { claimKeysOf, type EntryRow, nameOf, newTopicConfigOf, type StoredEntry } from "./stored-entry.ts";
 import { tombstonesOf } from "./tombstones.ts";
-import type { TopicStorage } from "./topic-storage.ts";
 
 export interface ReconcilerOptions<Attributes> {
   readonly host: NamedHost;
   readonly table: CatalogJsonTable<StoredEntry<Attributes>>;
-  readonly topics: TopicStorage;
+  readonly tableName: string;
   readonly groups: GroupStorage;
 }
 
@@ -99,11 +98,15 @@ export class Reconciler<Attributes> {
   }
 
   async #create(row: EntryRow<Attributes>, signal: AbortSignal): Promise<EntryRow<Attributes> | undefined> {
-    const { table, topics, groups } = this.#options;
+    const { table, groups } = this.#options;
     let entry = row.value;
     try {
-      entry = await topics.create(entry, signal);
-      if (entry.group !== undefined) await groups.create(entry, () => this.#confirm(row, signal), signal);
+      const joined = await this.#joinTopic(entry, signal);
+      // The topic was deleted before the entry could adopt it. The caller chooses again.
+      if (joined === undefined) return void (await this.remove(row, signal));
+      entry = joined.entry;
+      const group = entry.group && (joined.isInherited ? { ...entry.group, from: "latest" as const } : entry.group);
+      if (group !== undefined) await groups.create({ ...entry, group }, () => this.#confirm(row, signal), signal);
     } catch (error) {
       if (!isFinal(error)) throw error;
       if (!(await this.remove({ ...row, value: entry }, signal))) return undefined;
@@ -112,31 +115,59 @@ export class Reconciler<Attributes> {
     return table.put(row.key, { ...entry, state: "ready" }, row.version, signal);
   }
 
+  /** @returns the entry with its topic's id, and with the origin that turned out to be true. */
+  async #joinTopic(entry: StoredEntry<Attributes>, signal: AbortSignal) {
+    const { topics } = this.#options.host;
+    const { topic, topicId, origin } = entry;
+    if (origin === "borrowed") {
+      await topics.require({ topic, topicId: topicId! }, signal);
+      return { entry, isInherited: false };
+    }
+    const config = newTopicConfigOf(entry);
+    const joined = await (topicId === undefined
+      ? topics.ensure(topic, config, signal, entry.newTopic!.partitions)
+      : topics.adopt({ topic, topicId }, signal));
+    if (joined === undefined) return undefined;
+    const isOwn =
+      joined.isNew || (origin === "created" && (await topics.leftoverOf(topic, config, signal)) === joined.topicId);
+    const placed = { ...entry, topicId: joined.topicId, origin: isOwn ? "created" : "adopted" } as const;
+    return { entry: placed, isInherited: joined.isInherited };
+  }
+
   async #alter(row: EntryRow<Attributes>, signal: AbortSignal): Promise<EntryRow<Attributes> | undefined> {
-    const { table, topics, groups } = this.#options;
-    const { pendingConfig: _, ...entry } = row.value;
-    await topics.alter(row.value, signal);
+    const { host, table, groups } = this.#options;
+    const { pendingConfig, ...entry } = row.value;
+    const ref = { topic: entry.topic, topicId: entry.topicId! };
+    if (pendingConfig !== undefined) await host.topics.alter(ref, pendingConfig, signal);
     if (entry.group !== undefined) await groups.alter(entry, () => this.#confirm(row, signal), signal);
     const ready = await table.put(row.key, { ...entry, state: "ready" }, row.version, signal);
     if (ready !== undefined) return ready;
     // These settings may have overwritten those of a later change.
     const current = await table.get(row.key, signal);
     if (current?.value.id !== entry.id || current.value.state === "deleting") return undefined;
-    const { newTopic, origin } = current.value;
-    const pendingConfig = row.value.pendingConfig && origin === "created" ? newTopic?.config : undefined;
-    await topics.alter({ ...current.value, pendingConfig }, signal);
+    if (pendingConfig !== undefined) await host.topics.alter(ref, current.value.newTopic!.config, signal);
     if (entry.group !== undefined) await groups.alter(current.value, () => this.#confirm(current, signal), signal);
     return undefined;
   }
 
   async #delete(row: EntryRow<Attributes>, signal: AbortSignal): Promise<undefined> {
-    const { host, table, topics, groups } = this.#options;
+    const { host, table, groups } = this.#options;
     const isGroupGone = row.value.group === undefined || (await groups.delete(row.value, signal));
-    await topics.delete(row.value, () => this.#confirm(row, signal), signal);
+    if (row.value.origin !== "borrowed") await this.#releaseTopic(row, signal);
     const staysGone = isGroupGone && host.cluster.featureLevel() >= featureLevels.queueOwners;
     const claims = claimKeysOf(row.value).map((key) => ({ kind: "delete", key }) as const);
     await table.delete(row.key, row.version, signal, [...claims, ...(staysGone ? [] : tombstonesOf(row))]);
     return undefined;
+  }
+
+  async #releaseTopic(row: EntryRow<Attributes>, signal: AbortSignal): Promise<void> {
+    const { host, tableName: table } = this.#options;
+    const { topic, origin, group } = row.value;
+    const topicId = row.value.topicId ?? (await host.topics.leftoverOf(topic, newTopicConfigOf(row.value), signal));
+    if (topicId === undefined) return;
+    const confirm = () => this.#confirm(row, signal);
+    const departure = { topic, topicId, table, groupId: group?.id, isCreator: origin === "created", confirm };
+    await host.topics.release(departure, signal);
   }
 
   async #confirm({ key, version }: EntryRow<Attributes>, signal: AbortSignal): Promise<void> {

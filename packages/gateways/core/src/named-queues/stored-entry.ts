@@ -1,7 +1,7 @@
 // The entries of a registry's table. This is a stored format: docs/formats/named-queues.md.
 
 import type { TopicId } from "@varve/client";
-import { unifiedTopicName } from "../topic-names.ts";
+import { topicClaimKey } from "../topic-names.ts";
 import type { GroupSettings, Named, NewTopic, Row } from "./contract.ts";
 import { namedLengthMax } from "./limits.ts";
 
@@ -20,7 +20,7 @@ export interface StoredEntry<Attributes = unknown> {
   readonly topic: string;
   /** Unknown until a topic that it creates exists. */
   readonly topicId?: TopicId | undefined;
-  /** While the topic's id is unknown, "created" means that the topic was missing. Only such a topic is deleted. */
+  /** While the topic's id is unknown, "created" means that the topic was missing. Only such a topic is changed. */
   readonly origin: "created" | "adopted" | "borrowed";
   /** Absent for a borrowed topic. */
   readonly newTopic?: Omit<NewTopic, "name"> | undefined;
@@ -42,12 +42,13 @@ export function nameOf({ key }: EntryRow): string {
   return key.slice(entryPrefix.length);
 }
 
-export function deadLetterTopicOf(settings: GroupSettings): string | undefined {
-  return settings["errors.deadletterqueue.topic.name"] || undefined;
+/** Whatever the cluster's defaults are, a new topic takes records without a key. */
+export function newTopicConfigOf({ newTopic }: StoredEntry): NewTopic["config"] {
+  return { "cleanup.policy": "delete", ...newTopic!.config };
 }
 
-export function topicClaimKey(topic: string): string {
-  return `topic\0${unifiedTopicName(topic)}`;
+export function deadLetterTopicOf(settings: GroupSettings): string | undefined {
+  return settings["errors.deadletterqueue.topic.name"] || undefined;
 }
 
 export function groupClaimKey(groupId: string): string {

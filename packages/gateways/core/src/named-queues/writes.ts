@@ -6,9 +6,9 @@ import type { BusCaller, RecordPosition } from "../bus/contract.ts";
 import { gatewayDeliveryMs } from "../limits.ts";
 import type { Destination, PublishFailure } from "../publishing/contract.ts";
 import { publishFailure } from "../publishing/pending-message.ts";
+import type { QueueTopics } from "../queues/storage/queue-topics.ts";
 import type { NamedRecord, NamedWriter, NamedWrites, TopicRef } from "./contract.ts";
 import type { NamedHost } from "./host.ts";
-import type { TopicStorage } from "./topic-storage.ts";
 
 const sweepSizeMin = 64;
 /** A request has no connection to pause. The publisher's pool bounds its memory. */
@@ -16,11 +16,11 @@ const noHold = () => () => {};
 
 export class Writes implements NamedWrites {
   readonly #host: NamedHost;
-  readonly #topics: TopicStorage;
+  readonly #topics: QueueTopics;
   readonly #destinations = new Map<TopicId, Destination>();
   #sweepSize = sweepSizeMin;
 
-  constructor(host: NamedHost, topics: TopicStorage) {
+  constructor(host: NamedHost, topics: QueueTopics) {
     this.#host = host;
     this.#topics = topics;
   }

@@ -225,7 +225,7 @@ test("an existing group or topic gives a caller no rights that it lacks", () =>
     const adoption = { ...specOf("secret"), group: undefined };
     await expect(
       run(registry(1).create(callerWith("describe topic secret"), "secret", adoption, signal)),
-    ).rejects.toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION" });
+    ).rejects.toThrow("lacks create topic secret");
     expect(await topics()).toEqual(["q"]);
   }));
 

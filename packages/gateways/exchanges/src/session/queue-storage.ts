@@ -1,8 +1,6 @@
 // Chooses where a new queue keeps its messages, checks the permissions for that, and waits for them to be readable.
 
 import type { BusCaller } from "@varve/gateway";
-import { unifiedTopicName } from "@varve/gateway";
-import { parseRoute } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { QueueSpec } from "../contract.ts";
 import { ExchangeError } from "../errors.ts";
@@ -32,12 +30,13 @@ export function storageOf(
   if (isInMemory(queue)) return exclusiveStorage;
   if (queue.isExclusive || queue.isAutoDelete || name.startsWith(serverNamePrefix))
     return { kind: "shared", groupId: sharedGroupIdOf(name, queue.id) };
+  const { routes, topicOf } = model.context.gateway;
   const hashed = hashedTopicNameOf(virtualHost, name);
   for (const topic of [topicNameOf(virtualHost, name), hashed]) {
     const holder = model.state.entries.get(keys.topic(topic));
     if (holder?.kind === "topic" && model.state.entries.has(keys.removed(holder.queueId))) return undefined;
-    if (holder === undefined && isUsable(model, topic))
-      return { kind: "topic", topic, groupId: topic, ownsTopic: model.context.gateway.topicOf(topic) === undefined };
+    if (holder === undefined && !routes.hasTopic(topic) && model.topics.isUsable(topic))
+      return { kind: "topic", topic, groupId: topic, ownsTopic: topicOf(topic) === undefined };
   }
   throw new ExchangeError(
     "precondition",
@@ -77,16 +76,4 @@ export async function awaitStable({ context: { gateway } }: Model, queue: Queue,
   const ends = await endsOf("read-uncommitted");
   while ([...(await endsOf("read-committed"))].some(([partition, stable]) => stable < (ends.get(partition) ?? 0)))
     await sleep(clock, stablePollMs, signal);
-}
-
-/** Whether it can be created, or is an ordinary topic. */
-function isUsable({ context }: Model, topic: string): boolean {
-  const { gateway, config } = context;
-  const isRouted = config["gateway.routes"]
-    .map(parseRoute)
-    .some((route) => typeof route !== "string" && route.topic === topic);
-  if (isRouted) return false;
-  const known = gateway.topicOf(topic);
-  if (known !== undefined) return !known.config["cleanup.policy"].includes("compact");
-  return [unifiedTopicName(topic), topic.replaceAll("_", ".")].every((twin) => gateway.topicOf(twin) === undefined);
 }

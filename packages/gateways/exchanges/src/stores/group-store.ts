@@ -83,17 +83,15 @@ export class GroupStore {
         await untilAborted(busTopics.ensure(layout.stagingTopic, layout.stagingTopicConfig), signal);
       const varve = await this.#client(signal);
       const stored = isShared ? {} : await this.#storedSettings(varve, queue, signal);
-      const ensured = isShared
-        ? busTopics.ensure(topic, layout.commonTopicConfig)
-        : busTopics.ensureCurrent(topic, layout.queueTopicConfig, signal);
-      const { topicId, isNew } = await untilAborted(ensured, signal);
-      if (isNew) created = topicId;
+      if (isShared) await untilAborted(busTopics.ensure(topic, layout.commonTopicConfig), signal);
+      const own = isShared ? undefined : await this.#topology.topics.ensure(topic, layout.queueTopicConfig, signal);
+      if (own?.isNew) created = own.topicId;
       const set = layout.isForeign(stored) ? layout.requestedSettingsOf(queue) : layout.settingsOf(queue);
       const settings = new Map(Object.entries(set));
-      const from = isShared ? "latest" : "earliest";
+      const from = isShared || own?.isInherited ? "latest" : "earliest";
       // The group may be left from an earlier queue of that name, or be an SDK worker's.
       await varve.raw.jobs.create(groupId, topic, { settings, overridesSettings: true, from, signal });
-      return isShared ? undefined : { topicId, isNew: topicId === created };
+      return own && { topicId: own.topicId, isNew: own.topicId === created };
     });
   }
 

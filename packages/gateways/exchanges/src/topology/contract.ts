@@ -1,7 +1,7 @@
 // The declarations as the sender and the queue stores see them.
 
 import type { ConsumerRecord } from "@varve/client";
-import type { BusCaller } from "@varve/gateway";
+import type { BusCaller, QueueTopics } from "@varve/gateway";
 import type { ExchangeError } from "../errors.ts";
 import type { Message } from "../message/message.ts";
 import type { MessageRecord } from "../message/record.ts";
@@ -58,6 +58,7 @@ export interface Route {
 
 /** This node's copy of the declarations. */
 export interface Topology {
+  readonly topics: QueueTopics;
   /** Undefined while the copy is current. Otherwise await it before routing; it rejects after 30 s. */
   whenCurrent(): Promise<void> | undefined;
   /** Follows exchange bindings and alternate exchanges. @returns undefined if the exchange does not exist. */

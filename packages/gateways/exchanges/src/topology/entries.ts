@@ -1,7 +1,7 @@
 // The entries of `exchangesTable`. This is a stored format: docs/formats/amqp-topology.md.
 
 import type { CatalogEntry, CatalogOwner } from "@varve/api";
-import { unifiedTopicName } from "@varve/gateway";
+import { topicClaimKey } from "@varve/gateway";
 import type { NodeId } from "@varve/model";
 import type { BindingSpec, ExchangeSpec, QueueSpec } from "../contract.ts";
 import { type ExchangeRules, exchangeRulesOf, implicitRules, queueRulesOf, type RoutingType } from "./arguments.ts";
@@ -16,7 +16,7 @@ export const keys = {
   claim: (queueId: string, { nodeId, epoch }: CatalogOwner): string => `claim\0${queueId}\0${nodeId}\0${epoch}`,
   hold: (queueId: string, holdId: string): string => `hold\0${queueId}\0${holdId}`,
   use: (id: string): string => `use\0${id}`,
-  topic: (topic: string): string => `topic\0${unifiedTopicName(topic)}`,
+  topic: (topic: string): string => topicClaimKey(topic),
   removed: (queueId: string): string => `removed\0${queueId}`,
   lease: (nodeId: NodeId): string => `lease\0${nodeId}`,
   secret: "secret\0",

@@ -4,16 +4,17 @@
 // deleted by id, a purge ends at an offset, and a group changes only if it still has its `share.owner`. All three
 // are read before the reaper confirms its turn.
 
+import { exchangesTable } from "@varve/api";
 import type { TopicId, Varve } from "@varve/client";
-import type { Gateway, KnownTopic } from "@varve/gateway";
-import { hasOwnQueueSettings } from "@varve/model";
-import { gatewayNodePrincipal } from "@varve/security";
+import type { Gateway, QueueTopics } from "@varve/gateway";
+import { deletedQueueOwnerPrefix, hasOwnQueueSettings } from "@varve/model";
 import { hasCode } from "../stores/group/failures.ts";
 import { baseSettings, isForeign, placeOf, queueTopicConfig } from "../stores/group/layout.ts";
 import type { Queue } from "./contract.ts";
 
 export interface Removal {
   readonly gateway: Gateway;
+  readonly topics: QueueTopics;
   readonly queue: Queue;
   /** Resolves if the queue's name is still reserved, so that it has no successor. Also refreshes the metadata. */
   confirm(): Promise<void>;
@@ -22,35 +23,27 @@ export interface Removal {
 
 /** Safe to repeat. @throws {ClusterError} */
 export async function removeLastingStorage(removal: Removal): Promise<void> {
-  const { gateway, queue, confirm, signal } = removal;
+  const { gateway, topics, queue, confirm, signal } = removal;
+  const { topic, groupId } = placeOf(queue);
   const varve = await gateway.node.client();
-  await confirm();
-  const known = gateway.topicOf(placeOf(queue).topic);
-  let deletedId: TopicId | undefined;
-  if (queue.topicId !== undefined) {
-    if (queue.storage.kind === "topic" && queue.storage.ownsTopic) deletedId = queue.topicId as TopicId;
-  } else if (known !== undefined) {
-    if (!(await isLeftover(removal, varve, known))) return;
-    await confirm();
-    deletedId = known.topicId;
+  const tryRemoveGroup = (deletedId?: TopicId) =>
+    removeGroup(removal, varve, deletedId).catch((error) => {
+      // Without its topic a group holds nothing, and the name must not wait for its workers to leave.
+      if (!hasCode(error, "GROUP_ID_NOT_FOUND", "NON_EMPTY_GROUP")) throw error;
+    });
+  const topicId = (queue.topicId as TopicId | undefined) ?? (await topics.leftoverOf(topic, queueTopicConfig, signal));
+  if (topicId === undefined) return gateway.topicOf(topic) === undefined ? tryRemoveGroup() : undefined;
+  const config = await varve.admin.queues.config(groupId, { signal });
+  const isWorkers = isForeign(config) && config["share.owner"] !== queue.id;
+  const isCreator = queue.storage.kind === "topic" && queue.storage.ownsTopic;
+  const own = { table: exchangesTable.name, groupId: isWorkers ? undefined : groupId };
+  const release = () => topics.release({ ...own, topic, topicId, isCreator, confirm }, signal);
+  if (!(await release())) {
+    await tryRemoveGroup();
+    // Another protocol's queue may have left meanwhile, and kept the topic for this one's group.
+    if (!(await release())) return;
   }
-  if (deletedId !== undefined) {
-    using lease = await gateway.acquire(gatewayNodePrincipal("amqp"), signal);
-    await lease.varve.raw.deleteTopic(deletedId, signal);
-  }
-  await removeGroup(removal, varve, deletedId).catch((error) => {
-    // Without its topic a group holds nothing, and the name must not wait for its workers to leave.
-    if (!hasCode(error, "GROUP_ID_NOT_FOUND", "NON_EMPTY_GROUP")) throw error;
-  });
-}
-
-/** Whether an unfinished declaration has made the topic: it has a queue's settings and has never had a record. */
-async function isLeftover({ queue, signal }: Removal, { admin }: Varve, { config }: KnownTopic): Promise<boolean> {
-  const settings = new Map(Object.entries(config));
-  if (Object.entries(queueTopicConfig).some(([key, value]) => String(settings.get(key)) !== String(value)))
-    return false;
-  const ends = await admin.listOffsets(placeOf(queue).topic, "latest", { isolation: "read-uncommitted", signal });
-  return ends.every(({ offset }) => offset === 0);
+  await tryRemoveGroup(topicId);
 }
 
 /** Deletes the group, unless it is a worker's or still reads a topic. */
@@ -72,7 +65,7 @@ async function removeGroup(removal: Removal, { admin, raw }: Varve, deletedId: T
   const ends = adopted.length === 0 ? [] : await admin.listOffsets(topic, "latest", { signal });
   await confirm();
   // The group stays, or a new queue of that name would get the finished messages again.
-  const set = { ...baseSettings, "share.retention.strict": "true", "share.owner": `deleted ${queue.id}` };
+  const set = { ...baseSettings, "share.retention.strict": "true", "share.owner": deletedQueueOwnerPrefix + queue.id };
   await raw.jobs.configureIfOwner(groupId, owner, new Map(Object.entries(set)), signal).catch((error) => {
     // An earlier reaper's request has come first, and its purge may not follow.
     if (!hasCode(error, "GROUP_ID_NOT_FOUND")) throw error;

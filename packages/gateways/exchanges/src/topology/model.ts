@@ -2,7 +2,7 @@
 
 import { type CatalogOwner, exchangesTable } from "@varve/api";
 import type { ConsumerRecord } from "@varve/client";
-import type { BusCaller, Gateway, ProtocolContext } from "@varve/gateway";
+import type { BusCaller, Gateway, ProtocolContext, QueueTopics } from "@varve/gateway";
 import { ExchangeError } from "../errors.ts";
 import { nameBytesMax } from "../limits.ts";
 import type { Message } from "../message/message.ts";
@@ -40,6 +40,7 @@ export class Model implements Topology {
   readonly holds: Holds;
   readonly proofs: UserProofs;
   readonly access: Access;
+  readonly topics: QueueTopics;
   readonly groupStore: GroupStore;
 
   constructor(context: ProtocolContext) {
@@ -53,6 +54,7 @@ export class Model implements Topology {
     this.holds = new Holds(this);
     this.proofs = new UserProofs(this);
     this.access = new Access(this.state, gateway.routes);
+    this.topics = gateway.queueTopics("amqp");
     this.groupStore = new GroupStore({ context, topology: this });
   }
 

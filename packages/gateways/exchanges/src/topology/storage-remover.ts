@@ -58,7 +58,7 @@ export class StorageRemover {
   }
 
   async #remove(key: string, signal: AbortSignal): Promise<void> {
-    const { state, groupStore, leases, writer, tasks, context } = this.#model;
+    const { state, groupStore, leases, writer, tasks, topics, context } = this.#model;
     const queue = state.entries.get(key);
     // The copy may lag behind an earlier reaper.
     if (queue?.kind !== "removed" || this.#table.get(key) === undefined) return;
@@ -71,7 +71,7 @@ export class StorageRemover {
     if (storage.kind === "topic") {
       // No node may commit a message for this queue once a successor has the topic's name.
       await leases.spread(signal);
-      await removeLastingStorage({ gateway: context.gateway, queue, confirm, signal });
+      await removeLastingStorage({ gateway: context.gateway, topics, queue, confirm, signal });
     } else {
       await confirm();
       await groupStore.remove(queue, signal);

@@ -1,5 +1,6 @@
 // Creates, reads, changes, purges and deletes queues.
 
+import { isAdoptable } from "@varve/gateway";
 import type { Action } from "../call.ts";
 import { invalidValue, noSuchQueue, SqsError } from "../errors.ts";
 import {
@@ -32,11 +33,12 @@ export const createQueue: Action = async (call) => {
   const given = parseAttributes(name, input.textMap("Attributes"));
   if (isFifoName(name) && given.FifoQueue === undefined)
     throw invalidValue("a name that ends with .fifo needs the attribute FifoQueue=true");
+  const existing = node.topicOf(name);
   const definition: QueueDefinition = {
     attributes: mergeAttributes(defaultAttributes(name), given),
     tags: mergeTags({}, input.textMap("tags")),
     deadLetterTopic: await deadLetterTopicOf(call, name, given),
-    isAdopted: node.topicOf(name) !== undefined,
+    isAdopted: existing !== undefined && isAdoptable(existing),
   };
   const spec = {
     topic: { name, config: topicConfigOf(definition) },

@@ -88,7 +88,7 @@ export const queuePeerOperations: Operations<QueuePeerApi> = {
     },
     takeQueuePermits: { route: "coordinator", request: ["groupId", "wanted", "unused"], result: "*" },
     listShardQueues: { route: "leader", request: ["partition", "after"], result: "*" },
-    queueReaders: { route: "leader", request: ["shard", "id"], result: "readers", large: "response" },
+    queueReaders: { route: "leader", request: ["shard", "id", "includesStrict"], result: "readers", large: "response" },
     queueStatus: {
       route: "leader",
       request: ["groupId", "partitions"],

@@ -9376,21 +9376,25 @@ return {
 export type QueueReadersRequest = {
   readonly shard: number;
   readonly id: PartitionId;
+  readonly includesStrict: boolean | undefined;
 };
 export type QueueReadersRequestInput = {
   readonly shard?: number | undefined;
   readonly id: PartitionId;
+  readonly includesStrict?: boolean | undefined;
 };
 export function toQueueReadersRequest(message: contract.QueueReadersRequest, _bounds: Bounds): QueueReadersRequest {
 return {
   shard: atLeast(0, message.shard, "shard"),
   id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  includesStrict: message.includesStrict != null ? message.includesStrict : undefined,
 };
 }
 export function fromQueueReadersRequest(value: QueueReadersRequestInput): contract.QueueReadersRequestInput {
 return {
   shard: value.shard,
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  includesStrict: value.includesStrict,
 };
 }
 

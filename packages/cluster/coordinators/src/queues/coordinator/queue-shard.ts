@@ -17,6 +17,7 @@ import type {
 import { type MetadataImage, topicByName } from "@varve/metadata";
 import {
   ClusterError,
+  deletedQueueOwnerPrefix,
   failureOf,
   type Offset,
   type PartitionId,
@@ -112,16 +113,17 @@ export class QueueShard {
   }
 
   /** As `QueuePeerApi.queueReaders`. */
-  /** The groups for which the partition keeps its records. */
-  readers(id: PartitionId): Promise<QueueReader[]> {
+  readers(id: PartitionId, includesStrict = false): Promise<QueueReader[]> {
     return this.#replicated.read((state) => {
       const readers: QueueReader[] = [];
       for (const [groupId, { topics }] of state.groups) {
         if (!topics.has(id.topicId)) continue;
         const config = configOf(state, groupId);
         const reader = { groupId, startOffset: this.startOf(groupId, id) as Offset };
-        if (!isStrict(config)) readers.push(reader);
-        else if (config.get("share.owner") === temporaryQueueOwner) readers.push({ ...reader, isTemporary: true });
+        const owner = config.get("share.owner") ?? "";
+        const isUnused = owner.startsWith(deletedQueueOwnerPrefix) && !this.hasMembers(groupId);
+        if (!isStrict(config) || (includesStrict && !isUnused)) readers.push(reader);
+        else if (owner === temporaryQueueOwner) readers.push({ ...reader, isTemporary: true });
       }
       return readers;
     });
