@@ -1,6 +1,5 @@
 // What a job's handle reports of forgotten jobs, deleted queues and wrong arguments.
 
-import type { Job } from "@varve/client";
 import { expect, test } from "vitest";
 import { inJobWorld } from "./job-world.ts";
 
@@ -58,20 +57,6 @@ test("a timeout says that the queue is paused", () =>
   inJobWorld({ queue: { "share.paused": "true" } }, async ({ varve, run }) => {
     const job = varve.job("g", await run(varve.send("t", { value: "x" }, keep)));
     await expect(run(job.result({ timeoutMs: 3_000 }))).rejects.toThrow("3000 ms; the queue is paused");
-  }));
-
-test("a forced cancel aborts the handler's signal at the next renewal, and says why", () =>
-  inJobWorld({}, async ({ cluster, varve, run, work }) => {
-    const running: Job[] = [];
-    await work((job) => {
-      running.push(job);
-      return new Promise((resolve) => job.signal.addEventListener("abort", resolve));
-    });
-    const job = varve.job("g", await run(varve.send("t", { value: "x" })));
-    await cluster.pass(500);
-    await run(job.cancel({ force: true }));
-    await cluster.pass(15_000);
-    expect(running[0]!.signal.reason.message).toContain("the job was cancelled");
   }));
 
 test("a result that JSON would change is reported in place of a wrong value", () =>

@@ -140,6 +140,13 @@ export interface AcknowledgeRequest {
   readonly acknowledgements: readonly Acknowledgement[];
 }
 
+export interface RevocationWait {
+  readonly groupId: string;
+  readonly memberId: string;
+  /** The broker lowers it to `revocationWaitMsMax`. */
+  readonly maxWaitMs: number;
+}
+
 /** "blocked" waits for an earlier job with its key. "dead" waits for its dead letter to be stored. */
 export type JobState = "ready" | "locked" | "delayed" | "blocked" | "dead";
 
@@ -194,7 +201,10 @@ export interface JobPage {
 export interface JobChangeRequest extends QueuePartitionRef {
   /** At most `changedJobsMax`. */
   readonly offsets: readonly Offset[];
-  /** "abort" also cancels a running job, whose worker then loses the lock. "promote" ends a delay or a backoff. */
+  /**
+   * "abort" also cancels a running job. Its worker's acknowledgements then fail, but its key stays held until
+   * one other than a renewal arrives, or the lock expires. "promote" ends a delay or a backoff.
+   */
   readonly action: "cancel" | "abort" | "promote";
 }
 
@@ -386,6 +396,12 @@ export interface QueueApi extends ForwardedQueueApi {
    * topic's retention. After a retriable failure the outcome is unknown.
    */
   acknowledge(request: AcknowledgeRequest, signal: AbortSignal): Promise<readonly Outcome<void>[]>;
+  /**
+   * Waits until a job that the member holds at this broker is cancelled or purged. A renewal then tells
+   * which. Each job is reported once, and a released broker lacks the call.
+   * @returns false if the wait is over.
+   */
+  awaitRevocation(request: RevocationWait, signal: AbortSignal): Promise<boolean>;
   /** The first unfinished jobs at or above `from`. Changes nothing. @throws {ClusterError} GROUP_ID_NOT_FOUND */
   peekQueue(
     groupId: string,

@@ -45,6 +45,25 @@ export const jobLockMsMax = 43_200_000;
 /** Offsets in one request to cancel or promote jobs. */
 export const changedJobsMax = 10_000;
 
+/** The endings by which an operator takes a job from its worker. */
+export type Revocation = "cancelled" | "purged";
+
+/** Ends the message of the INVALID_RECORD_STATE that the job's worker gets. */
+export function revocationText(ending: Revocation): string {
+  return `the job was ${ending}`;
+}
+
+/** Whether an ack failed because its job was cancelled or purged, and so will not run again. */
+export function isRevocation({ code, message }: { readonly code: string; readonly message: string }): boolean {
+  return (
+    code === "INVALID_RECORD_STATE" &&
+    (message.endsWith(revocationText("cancelled")) || message.endsWith(revocationText("purged")))
+  );
+}
+
+/** The longest wait of `awaitRevocation`. */
+export const revocationWaitMsMax = 30_000;
+
 /** The cause in the dead letter of a job that has expired. */
 export const expiredJobCause = "the job expired";
 /** Characters of a failure's cause that are kept. */

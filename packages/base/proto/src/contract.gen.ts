@@ -7302,6 +7302,38 @@ export interface AlterQueueConfigResponseInput {
 export interface AlterQueueConfigResponse {
 }
 
+export interface AwaitRevocationRequestInput {
+  groupId?: string | undefined;
+  memberId?: string | undefined;
+  /**
+   * The server waits at most 30 s.
+   */
+  maxWaitMs?: number | undefined;
+}
+
+export interface AwaitRevocationRequest {
+  groupId: string;
+  memberId: string;
+  /**
+   * The server waits at most 30 s.
+   */
+  maxWaitMs: number;
+}
+
+export interface AwaitRevocationResponseInput {
+  /**
+   * False if the wait is over. Each job is reported once.
+   */
+  isRevoked?: boolean | undefined;
+}
+
+export interface AwaitRevocationResponse {
+  /**
+   * False if the wait is over. Each job is reported once.
+   */
+  isRevoked: boolean;
+}
+
 export interface ChangeJobsRequestInput {
   groupId?: string | undefined;
   topicId?: Uint8Array | undefined;

@@ -28185,6 +28185,150 @@ return d;
 };
 return AcknowledgeResult;
 })();
+v1.AwaitRevocationRequest = (function() {
+function AwaitRevocationRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AwaitRevocationRequest.prototype.groupId = "";
+AwaitRevocationRequest.prototype.memberId = "";
+AwaitRevocationRequest.prototype.maxWaitMs = 0;
+AwaitRevocationRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.memberId != null && Object.hasOwnProperty.call(m, "memberId"))
+w.uint32(18).string(m.memberId);
+if (m.maxWaitMs != null && Object.hasOwnProperty.call(m, "maxWaitMs"))
+w.uint32(24).uint32(m.maxWaitMs);
+return w;
+};
+AwaitRevocationRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AwaitRevocationRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.memberId = r.string();
+break;
+}
+case 3: {
+m.maxWaitMs = r.uint32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AwaitRevocationRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+d.memberId = "";
+d.maxWaitMs = 0;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.memberId != null && Object.hasOwnProperty.call(m, "memberId")) {
+d.memberId = m.memberId;
+}
+if (m.maxWaitMs != null && Object.hasOwnProperty.call(m, "maxWaitMs")) {
+d.maxWaitMs = m.maxWaitMs;
+}
+return d;
+};
+return AwaitRevocationRequest;
+})();
+v1.AwaitRevocationResponse = (function() {
+function AwaitRevocationResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AwaitRevocationResponse.prototype.isRevoked = false;
+AwaitRevocationResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.isRevoked != null && Object.hasOwnProperty.call(m, "isRevoked"))
+w.uint32(8).bool(m.isRevoked);
+return w;
+};
+AwaitRevocationResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AwaitRevocationResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.isRevoked = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AwaitRevocationResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.isRevoked = false;
+}
+if (m.isRevoked != null && Object.hasOwnProperty.call(m, "isRevoked")) {
+d.isRevoked = m.isRevoked;
+}
+return d;
+};
+return AwaitRevocationResponse;
+})();
 v1.PeekQueueRequest = (function() {
 function PeekQueueRequest(p) {
 if (p)

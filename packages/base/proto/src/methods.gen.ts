@@ -105,6 +105,7 @@ export const transactionMethods: {
 export const queueMethods: {
   readonly Acquire: MethodCodec<contract.AcquireRequestInput, contract.AcquireRequest, contract.AcquireResponseInput, contract.AcquireResponse>;
   readonly Acknowledge: MethodCodec<contract.AcknowledgeRequestInput, contract.AcknowledgeRequest, contract.AcknowledgeResponseInput, contract.AcknowledgeResponse>;
+  readonly AwaitRevocation: MethodCodec<contract.AwaitRevocationRequestInput, contract.AwaitRevocationRequest, contract.AwaitRevocationResponseInput, contract.AwaitRevocationResponse>;
   readonly PeekQueue: MethodCodec<contract.PeekQueueRequestInput, contract.PeekQueueRequest, contract.PeekQueueResponseInput, contract.PeekQueueResponse>;
   readonly ListJobs: MethodCodec<contract.ListJobsRequestInput, contract.ListJobsRequest, contract.ListJobsResponseInput, contract.ListJobsResponse>;
   readonly ChangeJobs: MethodCodec<contract.ChangeJobsRequestInput, contract.ChangeJobsRequest, contract.ChangeJobsResponseInput, contract.ChangeJobsResponse>;
@@ -121,6 +122,7 @@ export const queueMethods: {
 } = /* @__PURE__ */ methodCodecs("varve.v1.Queues", varveMessages, {
   Acquire: ["AcquireRequest", "AcquireResponse"],
   Acknowledge: ["AcknowledgeRequest", "AcknowledgeResponse"],
+  AwaitRevocation: ["AwaitRevocationRequest", "AwaitRevocationResponse"],
   PeekQueue: ["PeekQueueRequest", "PeekQueueResponse"],
   ListJobs: ["ListJobsRequest", "ListJobsResponse"],
   ChangeJobs: ["ChangeJobsRequest", "ChangeJobsResponse"],

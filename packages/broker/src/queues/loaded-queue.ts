@@ -285,6 +285,7 @@ export class LoadedQueue {
     const { groupId, partition, signal } = this.place;
     signal.throwIfAborted();
     if (this.#context.broker.metadata.image.featureLevel >= featureLevels.jobs) this.jobs.storeAllCounters();
+    if (this.#context.broker.metadata.image.featureLevel >= featureLevels.jobHandovers) this.jobs.storeRevokedJobs();
     this.#storedReadOffset = this.jobs.head.readOffset;
     const changes = this.jobs.takeChanges();
     const jobChanges = this.tracker.takeChanges();

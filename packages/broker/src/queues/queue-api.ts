@@ -32,10 +32,12 @@ import { jobsPerKeyMax } from "./limits.ts";
 import { instant, type QueueContext } from "./queue-context.ts";
 import type { QueueRegistry } from "./queue-registry.ts";
 import { confirmLeaderships, unavailable } from "./queue-router.ts";
+import { RevocationWaits } from "./revocation-waits.ts";
 
 export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, registry: QueueRegistry): BrokerQueueApi {
   const { broker, router } = context;
   const acquirer = new Acquirer(context, registry);
+  const revocations = new RevocationWaits(context, registry);
 
   /** Another broker may be creating the topic at the same time. */
   async function ensureTopic(signal: AbortSignal): Promise<void> {
@@ -111,6 +113,10 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
       await ensureTopic(signal);
       return acknowledge(registry, request, broker.metadata.image.featureLevel);
     },
+    async awaitRevocation(request, signal) {
+      validateMember(request);
+      return revocations.wait(request, signal);
+    },
     releaseMember(groupId, memberId) {
       for (const queue of registry.ofGroup(groupId)) {
         queue.jobs.releaseMember(memberId, instant(broker.clock));
@@ -126,12 +132,16 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
       // A deposed leader would report the latest jobs as absent.
       const logEnd = broker.partitions.get(request.id)?.log.logEnd ?? Number.POSITIVE_INFINITY;
       if (request.offsets.some((offset) => offset >= logEnd)) await confirmLeaderships(context, signal);
-      return registry.use(request.groupId, request.id, undefined, (queue) => changeJobs(queue, request));
+      return registry
+        .use(request.groupId, request.id, undefined, (queue) => changeJobs(queue, request))
+        .finally(() => revocations.notify(request.groupId));
     },
     async purgeJobs(request, signal) {
       requireFeature("a purge by state", featureLevels.jobs, broker.metadata.image.featureLevel);
       await requireTopic(request.groupId, signal);
-      return registry.use(request.groupId, request.id, undefined, (queue) => purgeJobs(queue, request, broker.clock));
+      return registry
+        .use(request.groupId, request.id, undefined, (queue) => purgeJobs(queue, request, broker.clock))
+        .finally(() => revocations.notify(request.groupId));
     },
     prepareJobTopic: (name, holdMs, signal) => prepareJobTopic(context, name, holdMs, signal),
     async startQueue(groupId, id, from, ifOwner, signal) {

@@ -47,6 +47,7 @@ export interface AcquirerOptions {
   readonly acks: Acknowledger;
   readonly turns: SuspectTurns;
   readonly onPositioned: () => void;
+  readonly onJobs: (partition: QueuePartition) => void;
   readonly onSuspects: (partition: QueuePartition) => void;
   readonly onFailure: (error: unknown) => void;
 }
@@ -313,6 +314,7 @@ export class Acquirer implements TurnTaker {
     });
     grant.jobBytes = Math.ceil(bytes / received.length);
     for (const lease of received) leases.add(lease);
+    this.#options.onJobs(partition);
     return received;
   }
 }

@@ -75,7 +75,7 @@ async function report(worker: QueueWorker, error: unknown, lease: Lease, job: Jo
   try {
     if (onError !== undefined && job !== undefined)
       await worker.context.tracing.within(job, () => onError.call(worker.options, error, job));
-    else if (!lease.isInterrupted) worker.warnings.jobFailed(lease, error, job);
+    else if (!lease.isInterrupted && !lease.isRevoked) worker.warnings.jobFailed(lease, error, job);
   } catch (thrown) {
     worker.fail(thrown);
   }

@@ -1,7 +1,7 @@
 // The locks that a worker holds. Renews them, and aborts a job whose lock is in doubt or whose time is up.
 
 import type { JobAction } from "@varve/api";
-import { ClusterError, partitionKey } from "@varve/model";
+import { ClusterError, isRevocation, type NodeId, partitionKey } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { ProcessingTimeoutError } from "../errors/errors.ts";
 import type { JobReports } from "../jobs/job-reports.ts";
@@ -12,6 +12,7 @@ import type { Acknowledger } from "./acknowledger.ts";
 import { AckError, type Job } from "./job.ts";
 import type { AckCallback, Confirmation, Lease, LeaseOwner } from "./lease.ts";
 import { LeaseSet } from "./lease-set.ts";
+import type { QueuePartition } from "./queue-partitions.ts";
 
 /** A lock is renewed between these shares of its duration. The range lets renewals share a request. */
 const renewFromShare = 0.25;
@@ -70,6 +71,11 @@ export class JobLeases implements LeaseOwner {
 
   get holdsSuspects(): boolean {
     return [...this.#held].some(({ grant }) => grant.hasSuspects);
+  }
+
+  /** Those of the running and prefetched jobs. */
+  get partitions(): ReadonlySet<QueuePartition> {
+    return new Set([...this.#held].map(({ grant }) => grant.partition));
   }
 
   /** Resolves when the next running job is acknowledged. */
@@ -140,12 +146,20 @@ export class JobLeases implements LeaseOwner {
 
   /** Call when an ack is confirmed or has failed. */
   ackEnded({ lease, action }: PendingAck, error: AckError | undefined, confirmation: Confirmation | undefined): void {
+    if (error !== undefined && isRevocation(error)) this.#revoke(lease, error);
     if (action.kind === "renew") return;
     if (this.#accepting.has(lease))
       this.#watchAccept(lease, confirmation?.receivedAtMs ?? this.#options.clock.monotonicMs());
     this.#accepting.delete(lease);
     if (error?.code === "INVALID_RECORD_STATE") lease.abort(error);
     if (error?.code === "INVALID_REQUEST" && action.kind === "release") this.#reopen(lease);
+  }
+
+  /** Renews the locks at this leader now, to learn which jobs it has revoked. */
+  renewAt(leader: NodeId): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const lease of this.#held)
+      if (lease.grant.partition.leader === leader && !lease.isLost && !lease.isRevoked) this.#renew(lease, nowMs);
   }
 
   /** Tells the leaders that the worker is shutting down, so that its jobs lose no attempt if it is killed. */
@@ -179,6 +193,12 @@ export class JobLeases implements LeaseOwner {
   dispose(): void {
     this.#isDisposed = true;
     this.#alarm.cancel();
+  }
+
+  #revoke(lease: Lease, error: AckError): void {
+    lease.isRevoked = true;
+    lease.abort(error);
+    if (lease.state === "prefetched") this.giveBack(lease);
   }
 
   #watchAccept(lease: Lease, nowMs: number): void {
@@ -259,7 +279,7 @@ export class JobLeases implements LeaseOwner {
       (error, confirmation) => {
         lease.isRenewing = false;
         if (lease.state === "finished") return;
-        if (error === undefined) lease.lockedAtMs = confirmation?.sentAtMs ?? nowMs;
+        if (error === undefined || isRevocation(error)) lease.lockedAtMs = confirmation?.sentAtMs ?? nowMs;
         else if (!error.retriable) {
           lease.isLost = true;
           lease.abort(error);

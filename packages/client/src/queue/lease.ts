@@ -56,6 +56,8 @@ export class Lease implements JobLock {
   isRenewing = false;
   /** The leader has rejected a renewal. */
   isLost = false;
+  /** The job was cancelled or purged. It will not run again, and renewals only keep its key held. */
+  isRevoked = false;
   /** The application has let go of the job, so it will not acknowledge it again. */
   isLeft = false;
   /** A shutdown or an outage has aborted the job, so its failure is no attempt. */

@@ -27,13 +27,16 @@ export interface QueuePartitionEvents {
   failed(error: ClusterError): void;
 }
 
-export interface LeaderRequest<Value> {
+export interface LeaderCall<Response> {
   readonly leader: NodeId;
   readonly partitions: readonly QueuePartition[];
-  readonly outcomeCount: number;
   /** How long the leader may hold the request. */
   readonly waitMs: number;
-  readonly send: (queues: QueueApi, signal: AbortSignal) => Promise<readonly Outcome<Value>[]>;
+  readonly send: (queues: QueueApi, signal: AbortSignal) => Promise<Response>;
+}
+
+export interface LeaderRequest<Value> extends LeaderCall<readonly Outcome<Value>[]> {
+  readonly outcomeCount: number;
 }
 
 export class QueuePartitions {
@@ -83,7 +86,7 @@ export class QueuePartitions {
   /** Sends one request. If it fails as a whole, every outcome has that failure. */
   async call<Value>(request: LeaderRequest<Value>): Promise<readonly Outcome<Value>[]> {
     try {
-      const outcomes = await this.#call(request);
+      const outcomes = await this.callLeader(request);
       if (outcomes.length === request.outcomeCount) return outcomes;
       throw new ClusterError(
         "UNKNOWN_SERVER_ERROR",
@@ -94,8 +97,8 @@ export class QueuePartitions {
     }
   }
 
-  /** Ends early if the leader is silent and has been replaced. */
-  #call<Value>({ leader, partitions, waitMs, send }: LeaderRequest<Value>): Promise<readonly Outcome<Value>[]> {
+  /** Ends early if the leader is silent and has been replaced. @throws {ClusterError} */
+  callLeader<Response>({ leader, partitions, waitMs, send }: LeaderCall<Response>): Promise<Response> {
     const context = this.#context;
     const { brokers, ports } = context;
     const address = brokers.addressOf(leader);

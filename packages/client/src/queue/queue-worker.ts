@@ -19,6 +19,7 @@ import { JobLeases } from "./job-leases.ts";
 import type { Lease } from "./lease.ts";
 import { PrefetchBuffer } from "./prefetch-buffer.ts";
 import { QueuePartitions } from "./queue-partitions.ts";
+import { RevocationWatch } from "./revocation-watch.ts";
 import type { SuspectTurns } from "./suspect-turns.ts";
 import { type WorkOptions, workBounds } from "./work-options.ts";
 import { WorkerWarnings } from "./worker-warnings.ts";
@@ -65,6 +66,7 @@ export class QueueWorker {
   readonly #partitions: QueuePartitions;
   readonly #acks: Acknowledger;
   readonly #acquirer: Acquirer;
+  readonly #revocations: RevocationWatch;
   readonly #closing = new AbortController();
   readonly #abandoned = new AbortController();
   readonly #ended = new AbortController();
@@ -94,6 +96,7 @@ export class QueueWorker {
     const onFailure = (error: unknown) => this.fail(error);
     const changed = () => {
       this.#acks.wake();
+      for (const partition of this.leases.partitions) this.#revocations.watch(partition);
       onDemand();
     };
     this.#partitions = new QueuePartitions(context, this.#topics, this.#backoff, { changed, failed: onFailure });
@@ -128,6 +131,7 @@ export class QueueWorker {
     this.leases = leases;
     this.warnings = warnings;
     this.buffer = buffer;
+    this.#revocations = new RevocationWatch({ ...member, leases });
     this.#acquirer = new Acquirer({
       ...member,
       from,
@@ -137,6 +141,7 @@ export class QueueWorker {
       acks,
       turns,
       onPositioned: () => this.#checkReady(),
+      onJobs: (partition) => this.#revocations.watch(partition),
       onSuspects: (partition) => warnings.isolating(partition),
       onFailure,
     });
@@ -264,6 +269,7 @@ export class QueueWorker {
       if (leases.running > 0 && !this.hasFailed) this.warnings.abandoned(leases.running);
     }
     leases.dispose();
+    this.#revocations.dispose();
     // The last acquire responses may add jobs to return.
     await withGrace(clock, abandoned, leaveMs, "acknowledging", () => leaving.then(() => this.#acks.drained())).catch(
       () => {},

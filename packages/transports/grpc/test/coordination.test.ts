@@ -173,6 +173,7 @@ const clientRows: readonly Row[] = [
     { purged: 3, beforeOffset: 7, more: true },
   ],
   ["queues", "startQueue", ["g", id, "latest", "q1"], undefined],
+  ["queues", "awaitRevocation", [{ groupId: "g", memberId: "m", maxWaitMs: 5_000 }], true],
   ["queues", "prepareJobTopic", ["mail", 2 ** 34], { featureLevel: 5, retentionMs: 0, delayMsMax: 9 }],
   ["queues", "listQueues", ["a"], { queues: [{ groupId: "g", memberCount: 2 }], more: true }],
   ...forwardedRows,

@@ -79,6 +79,10 @@ export const coordinationRules: Rules<GrpcClient> = {
       return queues.acknowledge({ ...memberOf(target), acknowledgements: [accept] }, signal);
     },
   },
+  "Queues/AwaitRevocation": {
+    needs: ["read group"],
+    call: ({ queues }, target) => queues.awaitRevocation({ ...memberOf(target), maxWaitMs: 0 }, signal),
+  },
   "Jobs/DescribeJob": {
     needs: ["read group", "read topic"],
     call: ({ jobs }, { group, id }) =>

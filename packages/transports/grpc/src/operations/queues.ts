@@ -1,7 +1,7 @@
 // The rows of the Queues service. See table.ts.
 
 import type { AcquireRequest, JobChangeRequest, JobState, QueueApi, QueuePeerApi } from "@varve/api";
-import { acknowledgementsMax, acquireRecordsMax, changedJobsMax, codecs } from "@varve/model";
+import { acknowledgementsMax, acquireRecordsMax, changedJobsMax, codecs, revocationWaitMsMax } from "@varve/model";
 import { atLeast, invalidRequest, mapOutcomes, onePerItem, required } from "../admin/values.ts";
 import { checkPartitions } from "../groups/values.ts";
 import { acquireWaitMsMax, entriesMax, fetchBytesMax, groupTopicsMax, throttledFetchMsMax } from "../limits.ts";
@@ -52,6 +52,12 @@ export const queueOperations: Operations<QueueApi> = defineOperations<QueueApi, 
         }
         return outcomes.flat();
       },
+    },
+    awaitRevocation: {
+      route: "leader",
+      request: ["*"],
+      result: "isRevoked",
+      waitMs: ({ maxWaitMs }) => Math.min(maxWaitMs, revocationWaitMsMax),
     },
     peekQueue: {
       route: "leader",

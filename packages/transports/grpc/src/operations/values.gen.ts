@@ -115,6 +115,7 @@ return {
 export interface QueueService {
   readonly acquire: Rpc<ValueCodec<AcquireRequestInput, AcquireRequest, "partitions" | "storedCodecs">, ValueCodec<AcquireResponseInput, AcquireResponse, "results" | "ranges">>;
   readonly acknowledge: Rpc<ValueCodec<AcknowledgeRequestInput, AcknowledgeRequest, "acknowledgements">, ValueCodec<AcknowledgeResponseInput, AcknowledgeResponse, "results">>;
+  readonly awaitRevocation: Rpc<ValueCodec<AwaitRevocationRequestInput, AwaitRevocationRequest, never>, ValueCodec<AwaitRevocationResponseInput, AwaitRevocationResponse, never>>;
   readonly peekQueue: Rpc<ValueCodec<PeekQueueRequestInput, PeekQueueRequest, never>, ValueCodec<PeekQueueResponseInput, PeekQueueResponse, "jobs">>;
   readonly listJobs: Rpc<ValueCodec<ListJobsRequestInput, ListJobsRequest, "states">, ValueCodec<ListJobsResponseInput, ListJobsResponse, "jobs">>;
   readonly changeJobs: Rpc<ValueCodec<ChangeJobsRequestInput, ChangeJobsRequest, "offsets">, ValueCodec<ChangeJobsResponseInput, ChangeJobsResponse, "results">>;
@@ -133,6 +134,7 @@ export function queueService(): QueueService {
 return {
   acquire: rpc(proto.queueMethods.Acquire, toAcquireRequest, fromAcquireRequest, toAcquireResponse, fromAcquireResponse),
   acknowledge: rpc(proto.queueMethods.Acknowledge, toAcknowledgeRequest, fromAcknowledgeRequest, toAcknowledgeResponse, fromAcknowledgeResponse),
+  awaitRevocation: rpc(proto.queueMethods.AwaitRevocation, toAwaitRevocationRequest, fromAwaitRevocationRequest, toAwaitRevocationResponse, fromAwaitRevocationResponse),
   peekQueue: rpc(proto.queueMethods.PeekQueue, toPeekQueueRequest, fromPeekQueueRequest, toPeekQueueResponse, fromPeekQueueResponse),
   listJobs: rpc(proto.queueMethods.ListJobs, toListJobsRequest, fromListJobsRequest, toListJobsResponse, fromListJobsResponse),
   changeJobs: rpc(proto.queueMethods.ChangeJobs, toChangeJobsRequest, fromChangeJobsRequest, toChangeJobsResponse, fromChangeJobsResponse),
@@ -3800,6 +3802,48 @@ export function fromJobResult(value: JobResultInput): contract.JobResultInput {
 return {
   format: value.format,
   content: value.bytes,
+};
+}
+
+export type AwaitRevocationResponse = {
+  readonly isRevoked: boolean;
+};
+export type AwaitRevocationResponseInput = {
+  readonly isRevoked?: boolean | undefined;
+};
+export function toAwaitRevocationResponse(message: contract.AwaitRevocationResponse, _bounds: Bounds): AwaitRevocationResponse {
+return {
+  isRevoked: message.isRevoked,
+};
+}
+export function fromAwaitRevocationResponse(value: AwaitRevocationResponseInput): contract.AwaitRevocationResponseInput {
+return {
+  isRevoked: value.isRevoked,
+};
+}
+
+export type AwaitRevocationRequest = {
+  readonly groupId: string;
+  readonly memberId: string;
+  readonly maxWaitMs: number;
+};
+export type AwaitRevocationRequestInput = {
+  readonly groupId?: string | undefined;
+  readonly memberId?: string | undefined;
+  readonly maxWaitMs?: number | undefined;
+};
+export function toAwaitRevocationRequest(message: contract.AwaitRevocationRequest, _bounds: Bounds): AwaitRevocationRequest {
+return {
+  groupId: message.groupId,
+  memberId: message.memberId,
+  maxWaitMs: message.maxWaitMs,
+};
+}
+export function fromAwaitRevocationRequest(value: AwaitRevocationRequestInput): contract.AwaitRevocationRequestInput {
+return {
+  groupId: value.groupId,
+  memberId: value.memberId,
+  maxWaitMs: value.maxWaitMs,
 };
 }
 

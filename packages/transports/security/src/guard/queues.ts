@@ -78,6 +78,10 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
         (acknowledgements) => queues.acknowledge({ ...request, acknowledgements }, signal),
       );
     },
+    async awaitRevocation(request, signal) {
+      requireGroup("read", request.groupId);
+      return queues.awaitRevocation(request, signal);
+    },
     releaseMember(groupId, memberId) {
       if (caller.allows("read", { type: "group", name: groupId })) queues.releaseMember(groupId, memberId);
     },

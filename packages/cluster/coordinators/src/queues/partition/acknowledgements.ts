@@ -1,7 +1,7 @@
 // Applies the end of a delivery to a job: its worker's acknowledgement, or the loss of its lock.
 
-import type { Acknowledgement, JobAction, JobEnding } from "@varve/api";
-import type { Failure, QueueSettings } from "@varve/model";
+import type { Acknowledgement, JobAction } from "@varve/api";
+import { type Failure, type QueueSettings, type Revocation, revocationText } from "@varve/model";
 import { backoffMsOf, excusedAfterExpiry, isExhausted } from "./attempts.ts";
 import type { Instant } from "./instant.ts";
 import type { JobFailure } from "./job-index.ts";
@@ -34,7 +34,7 @@ export class Acknowledgements {
   failures: FailureRun | undefined;
   readonly #options: AcknowledgementsOptions;
   /** The latest jobs that ended without an accept, so that a late one is not taken for a repeat. */
-  readonly #failed = new Map<number, JobEnding | undefined>();
+  readonly #failed = new Map<number, Revocation | undefined>();
 
   constructor(options: AcknowledgementsOptions) {
     this.#options = options;
@@ -44,6 +44,7 @@ export class Acknowledgements {
   apply(owner: number, acknowledgement: Omit<Acknowledgement, "id">, now: Instant): number | Failure {
     const { firstOffset, lastOffset, action } = acknowledgement;
     const { store } = this.#options;
+    if (store.index.revoked.locks.size > 0) this.#applyToRevoked(owner, acknowledgement, now);
     const jobs: Job[] = [];
     for (let offset: number = firstOffset; offset <= lastOffset; offset += 1) {
       const job = store.index.table.get(offset);
@@ -53,7 +54,7 @@ export class Acknowledgements {
         jobs.push(job);
       } else {
         const ending = this.#failed.get(offset);
-        const reason = ending ? `the job was ${ending}` : "the lock expired, or the job is finished";
+        const reason = ending ? revocationText(ending) : "the lock expired, or the job is finished";
         const message = `this worker does not hold the lock on offset ${offset}; ${reason}`;
         return { code: "INVALID_RECORD_STATE", message };
       }
@@ -82,13 +83,21 @@ export class Acknowledgements {
   }
 
   /** The job has left the queue without an accept. @param ending is told to a worker that still runs it. */
-  noteFailed({ offset, state, excused }: Job, ending?: JobEnding): void {
+  noteFailed({ offset, state, excused }: Job, ending?: Revocation): void {
     const { store } = this.#options;
     // Only then can a worker still be running the job, and send its accept to the next leader.
     if (excused > 0 || state === "locked")
       store.record({ lapsed: [...store.history.lapsed, offset].slice(-storedFailuresMax) });
-    this.#failed.set(offset, ending);
-    if (this.#failed.size > rememberedFailuresMax) this.#failed.delete(this.#failed.keys().next().value!);
+    this.#remember(offset, ending);
+  }
+
+  /** Frees the keys of revoked jobs whose workers have stopped or vanished. */
+  endRevoked(offsets: readonly number[]): void {
+    const { store } = this.#options;
+    for (const offset of offsets) {
+      store.index.endRevoked(offset);
+      store.touch(offset);
+    }
   }
 
   clear(): void {
@@ -96,6 +105,28 @@ export class Acknowledgements {
     store.record({ lapsed: [] });
     this.#failed.clear();
     this.failures = undefined;
+  }
+
+  #remember(offset: number, ending: Revocation | undefined): void {
+    this.#failed.set(offset, ending);
+    if (this.#failed.size > rememberedFailuresMax) this.#failed.delete(this.#failed.keys().next().value!);
+  }
+
+  /** The acknowledgement will fail, but it tells whether the worker is still running a revoked job. */
+  #applyToRevoked(owner: number, acknowledgement: Omit<Acknowledgement, "id">, now: Instant): void {
+    const { firstOffset, lastOffset, action, deliveryCount } = acknowledgement;
+    const { store } = this.#options;
+    const { revoked } = store.index;
+    for (let offset: number = firstOffset; offset <= lastOffset; offset += 1) {
+      const found = revoked.get(offset);
+      if (found === undefined) continue;
+      this.#remember(offset, found.ending);
+      const isCurrent = deliveryCount === undefined || deliveryCount === found.job.deliveryCount;
+      if (!isCurrent || revoked.locks.ownerOf(offset) !== owner) continue;
+      store.touch(offset);
+      if (action.kind === "renew") revoked.locks.renew(offset, now, false, action.lockMs);
+      else store.index.endRevoked(offset);
+    }
   }
 
   #wasAccepted(offset: number): boolean {

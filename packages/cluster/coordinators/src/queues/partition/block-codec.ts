@@ -2,7 +2,8 @@
 // unfinished jobs. Layout: docs/formats/queue-state.md.
 
 import type { JobState, QueueStateBlock } from "@varve/api";
-import { ClusterError, deadLetterCauseLengthMax } from "@varve/model";
+import { ClusterError, deadLetterCauseLengthMax, type Revocation } from "@varve/model";
+import type { JobFailure } from "./job-index.ts";
 import { blockOffsets, type Job } from "./job-table.ts";
 import type { Lock } from "./locks.ts";
 
@@ -65,6 +66,15 @@ export interface StoredJob {
   readonly chosenLock: { readonly durationMs: number; readonly wallDeadlineMs: number } | undefined;
   /** Of a dead job. */
   readonly cause: string;
+  /** Set if the job is finished, and only its lock remains. */
+  readonly revocation: Revocation | undefined;
+}
+
+/** What an entry holds besides its `Job`, by offset. */
+export interface JobDetails {
+  lockOf(offset: number): Lock;
+  failureOf(offset: number): JobFailure;
+  revocationOf(offset: number): Revocation | undefined;
 }
 
 export const headIndex = 0;
@@ -91,6 +101,9 @@ const hasExpiry = 2;
 const tracked = 4;
 const hasChosenLock = 8;
 const inRun = 16;
+/** The last three bits need `featureLevels.jobHandovers`, and their meaning depends on the state. */
+const markMask = 224;
+const revocationMarks: Readonly<Record<Revocation, number>> = { cancelled: 32, purged: 64 };
 const entryBytesMax = 43 + 3 * deadLetterCauseLengthMax;
 
 const encoder = new TextEncoder();
@@ -125,12 +138,8 @@ export function decodeHead(block: QueueStateBlock): { readonly head: Head; reado
 }
 
 /** Empty bytes if there are no jobs, which deletes the block. The version is 0 unless a job needs 1. */
-export function encodeJobs(
-  block: number,
-  jobs: readonly Job[],
-  lockOf: (offset: number) => Lock,
-  causeOf: (offset: number) => string,
-): QueueStateBlock {
+export function encodeJobs(block: number, jobs: readonly Job[], details: JobDetails): QueueStateBlock {
+  const { lockOf, failureOf } = details;
   scratch ??= new Uint8Array(1 + blockOffsets * entryBytesMax);
   const view = new DataView(scratch.buffer);
   const traitsOf = ({ offset, state, priority, expiresMs, isTracked, isInRun }: Job) =>
@@ -138,7 +147,7 @@ export function encodeJobs(
     (expiresMs > 0 ? hasExpiry : 0) |
     (isTracked ? tracked : 0) |
     (isInRun ? inRun : 0) |
-    (state === "locked" && lockOf(offset).wallDeadlineMs !== undefined ? hasChosenLock : 0);
+    (state === "locked" ? lockTraitsOf(offset, details) : 0);
   const version = Number(jobs.some((job) => traitsOf(job) !== 0));
   view.setUint8(0, version);
   let at = 1;
@@ -167,13 +176,19 @@ export function encodeJobs(
       view.setInt32(at, lockOf(offset).owner);
       at += 4;
     } else if (state === "dead") {
-      const { written } = encoder.encodeInto(causeOf(offset), scratch.subarray(at + 2));
+      const { written } = encoder.encodeInto(failureOf(offset).cause, scratch.subarray(at + 2));
       view.setUint16(at, written);
       at += 2 + written;
     }
     previousDueMs = dueMs;
   }
   return { index: block + 1, bytes: scratch.slice(0, jobs.length === 0 ? 0 : at) };
+}
+
+function lockTraitsOf(offset: number, { lockOf, revocationOf }: JobDetails): number {
+  const revocation = revocationOf(offset);
+  const mark = revocation === undefined ? 0 : revocationMarks[revocation];
+  return mark | (lockOf(offset).wallDeadlineMs === undefined ? 0 : hasChosenLock);
 }
 
 /** @returns the position after them. */
@@ -247,10 +262,16 @@ export function decodeJobs(block: QueueStateBlock): StoredJob[] {
         owner,
         chosenLock,
         cause,
+        revocation: state === "locked" ? revocationOfMark(traits & markMask) : undefined,
       });
     }
     return jobs;
   });
+}
+
+function revocationOfMark(mark: number): Revocation | undefined {
+  if (mark === revocationMarks.cancelled) return "cancelled";
+  return mark === revocationMarks.purged ? "purged" : undefined;
 }
 
 function decoding<T>({ index, bytes }: QueueStateBlock, decode: (view: DataView) => T): T {

@@ -82,6 +82,11 @@ export class JobEdits {
   }
 
   #remove(job: Job, ending: "cancelled" | "purged" | "expired"): void {
+    const { index } = this.#store;
+    const lock = index.locks.get(job.offset);
+    // A lock with a deadline of its own may last for hours, and its holder expects a purge to free every key.
+    if (lock !== undefined && (ending === "cancelled" || (ending === "purged" && lock.wallDeadlineMs === undefined)))
+      index.addRevoked({ job, ending }, lock);
     if (job.deliveryCount > 0) this.#acks.noteFailed(job, ending === "expired" ? undefined : ending);
     this.#endings.finish(job, ending);
   }

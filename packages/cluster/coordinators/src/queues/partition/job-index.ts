@@ -13,6 +13,7 @@ import { type Job, JobTable, rankOf } from "./job-table.ts";
 import { KeyOrder, type KeyRuns } from "./key-order.ts";
 import { type Lock, Locks } from "./locks.ts";
 import type { ReadyView } from "./ready-view.ts";
+import { type RevokedJob, RevokedJobs } from "./revoked-jobs.ts";
 import { SweptHeap } from "./swept-heap.ts";
 
 /** Jobs that one call moves between indexes, which bounds its duration. */
@@ -37,6 +38,8 @@ export interface Selection {
 export class JobIndex {
   readonly table: JobTable = new JobTable();
   readonly locks: Locks = new Locks();
+  /** They are in no other index. Change them with `addRevoked` and `endRevoked`. */
+  readonly revoked: RevokedJobs = new RevokedJobs();
   /** The causes of dead jobs, in the order in which their dead letters are to be written. */
   readonly dead: Map<number, JobFailure> = new Map();
   /** Each is told of the jobs that become ready. */
@@ -87,6 +90,8 @@ export class JobIndex {
       if (job.state === "blocked") this.#makeReady(job);
       this.#order?.adopt(job);
     }
+    for (const block of this.revoked.blockNumbers())
+      for (const { job } of this.revoked.inBlock(block)) this.#order?.revoked(job);
   }
 
   /** Adds a job above all others. The caller adds the lock of a locked job. */
@@ -210,6 +215,18 @@ export class JobIndex {
     }
     this.locks.delete(offset);
     this.#order?.changed(job, job.state === "locked");
+  }
+
+  /** Call before the job is removed, or its key would be free in between. */
+  addRevoked(revoked: RevokedJob, lock: Lock): void {
+    this.revoked.add(revoked, lock);
+    this.#order?.revoked(revoked.job);
+  }
+
+  endRevoked(offset: number): void {
+    const { job } = this.revoked.get(offset)!;
+    this.revoked.delete(offset);
+    this.#order?.revocationEnded(job);
   }
 
   /** One step of freeing stale heap entries. */

@@ -99,13 +99,19 @@ export class JobQueue {
 
   /** Milliseconds until `advance` has something to do; Infinity if nothing is pending. */
   idleMs(now: Instant): number {
-    const { nextDueMs, nextExpiryMs, locks } = this.#index;
-    return Math.max(0, Math.min(Math.min(nextDueMs, nextExpiryMs) - now.wallMs, locks.nextScanMs - now.monotonicMs));
+    const { nextDueMs, nextExpiryMs, locks, revoked } = this.#index;
+    const nextScanMs = Math.min(locks.nextScanMs, revoked.locks.nextScanMs);
+    return Math.max(0, Math.min(Math.min(nextDueMs, nextExpiryMs) - now.wallMs, nextScanMs - now.monotonicMs));
   }
 
   /** Call once the cluster is at `featureLevels.jobs`. Until then the newer counters are not stored. */
   storeAllCounters(): void {
     this.#store.headVersion = 1;
+  }
+
+  /** Call once the cluster is at `featureLevels.jobHandovers`. Until then revoked jobs are kept only in memory. */
+  storeRevokedJobs(): void {
+    this.#store.storesRevoked = true;
   }
 
   configure(settings: QueueSettings): void {
@@ -187,6 +193,7 @@ export class JobQueue {
     const expired = this.#index.locks.expired(now.monotonicMs);
     this.#acks.expire(expired, undefined, "the job's lock expired", now);
     if (expired.length > 0) this.#observer.count("expired", expired.length);
+    this.#acks.endRevoked(this.#index.revoked.locks.expired(now.monotonicMs));
     if (this.#index.nextExpiryMs <= now.wallMs)
       this.edits.expire(now.wallMs, this.#settings["share.expired.dead.letter"]);
     this.#index.promote(now.wallMs);
@@ -232,12 +239,19 @@ export class JobQueue {
     const action = { kind: "return" } as const;
     for (const offset of this.#index.locks.ownedBy(owner) as Offset[])
       this.#acks.apply(owner, { firstOffset: offset, lastOffset: offset, deliveryCount: undefined, action }, now);
+    this.#acks.endRevoked(this.#index.revoked.locks.ownedBy(owner));
   }
 
   releaseMember(memberId: string, now: Instant): void {
     const offsets = this.#index.locks.ownedBy(hashText(memberId));
     this.#acks.expire(offsets, 0, "the worker's session ended", now);
     this.#observer.count("released", offsets.length);
+    this.#acks.endRevoked(this.#index.revoked.locks.ownedBy(hashText(memberId)));
+  }
+
+  /** Whether a job that the member holds was cancelled or purged since the last call. */
+  takeRevocationNotice(memberId: string): boolean {
+    return this.#index.revoked.takeNotice(hashText(memberId));
   }
 
   /** @param atMs undefined if the removal needs no warning. */

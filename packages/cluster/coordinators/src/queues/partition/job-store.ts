@@ -9,12 +9,13 @@ import {
   type Head,
   type History,
   headIndex,
+  type JobDetails,
   noHistory,
   type StoredJob,
 } from "./block-codec.ts";
 import type { Instant } from "./instant.ts";
 import { JobIndex } from "./job-index.ts";
-import { blockOf } from "./job-table.ts";
+import { blockOf, type Job } from "./job-table.ts";
 import { type Lock, newLock } from "./locks.ts";
 
 const unstarted: Head = { floor: 0, readOffset: 0, readEpoch: -1 };
@@ -26,6 +27,7 @@ export class JobStore {
   history: History = noHistory;
   /** 1 once the cluster's feature level allows it. */
   headVersion: 0 | 1 = 0;
+  storesRevoked = false;
   readonly #dirtyBlocks = new Set<number>();
   /** A dirty block, or -1. */
   #lastTouched = -1;
@@ -62,10 +64,14 @@ export class JobStore {
     }
     let voided = 0;
     for (const stored of decodeJobs(block)) {
-      const { job, cause } = stored;
+      const { job, cause, revocation } = stored;
       if (job.offset < this.head.floor || job.offset >= this.head.readOffset) {
         this.touch(job.offset);
-        voided += 1;
+        if (revocation === undefined) voided += 1;
+        continue;
+      }
+      if (revocation !== undefined) {
+        this.index.addRevoked({ job, ending: revocation }, restoredLock(stored, lockMs, now));
         continue;
       }
       this.index.add(job, { cause });
@@ -76,6 +82,7 @@ export class JobStore {
 
   reset(offset: number, readEpoch: number): void {
     for (const block of this.index.table.blockNumbers()) this.#dirtyBlocks.add(block);
+    for (const block of this.index.revoked.blockNumbers()) this.#dirtyBlocks.add(block);
     const { views } = this.index;
     this.index = new JobIndex();
     for (const view of views) {
@@ -88,10 +95,13 @@ export class JobStore {
 
   /** The head of a reset comes first and voids the old blocks. The current head comes last. */
   takeChanges(): QueueStateBlock[] {
-    const { table, locks, dead } = this.index;
-    const lockOf = (offset: number) => locks.get(offset)!;
-    const causeOf = (offset: number) => dead.get(offset)!.cause;
-    const blocks = [...this.#dirtyBlocks].map((block) => encodeJobs(block, table.inBlock(block), lockOf, causeOf));
+    const { locks, dead, revoked } = this.index;
+    const details: JobDetails = {
+      lockOf: (offset) => locks.get(offset) ?? revoked.locks.get(offset)!,
+      failureOf: (offset) => dead.get(offset)!,
+      revocationOf: (offset) => revoked.get(offset)?.ending,
+    };
+    const blocks = [...this.#dirtyBlocks].map((block) => encodeJobs(block, this.#jobsIn(block), details));
     if (this.#resetHead !== undefined) blocks.unshift(encodeHead(this.#resetHead, this.history, this.headVersion));
     if (this.head !== (this.#resetHead ?? this.#storedHead) || this.history !== this.#storedHistory)
       blocks.push(encodeHead(this.head, this.history, this.headVersion));
@@ -101,6 +111,13 @@ export class JobStore {
     this.#storedHistory = this.history;
     this.#resetHead = undefined;
     return blocks;
+  }
+
+  #jobsIn(block: number): Job[] {
+    const { table, revoked } = this.index;
+    const jobs = table.inBlock(block);
+    if (!this.storesRevoked || revoked.locks.size === 0) return jobs;
+    return [...jobs, ...revoked.inBlock(block).map(({ job }) => job)].sort((one, other) => one.offset - other.offset);
   }
 }
 

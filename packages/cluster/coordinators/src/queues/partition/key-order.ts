@@ -28,6 +28,8 @@ export class KeyOrder {
   readonly #holders = new Map<number, number>();
   /** Locked jobs per key. More than one only in a run, or if they were locked before the order was enabled. */
   readonly #lockCounts = new Map<number, number>();
+  /** Revoked jobs per key that their workers may still be running. */
+  readonly #revokedCounts = new Map<number, number>();
   /** Blocked jobs, and delivered jobs that do not hold their key. Entries may be stale. */
   readonly #waiting = new Map<number, OffsetHeap>();
   /** Any other event of the key closes its run, since the run could then skip a job. */
@@ -47,7 +49,7 @@ export class KeyOrder {
   /** Registers a job that was loaded, or that predates the order. Call in offset order. */
   adopt(job: Job): void {
     if (job.keyHash === 0 || !hasPlace(job)) return;
-    if (job.state === "locked") this.#countLock(job.keyHash, 1);
+    if (job.state === "locked") count(this.#lockCounts, job.keyHash, 1);
     if (this.#holders.has(job.keyHash)) this.#wait(job);
     else this.#holders.set(job.keyHash, job.offset);
   }
@@ -58,7 +60,8 @@ export class KeyOrder {
     if (run !== undefined && run.runs === runs && run.left > 0 && rankOf(job) < run.endRank) return true;
     this.#openRuns.delete(job.keyHash);
     const holder = this.#holders.get(job.keyHash);
-    if ((holder ?? job.offset) === job.offset && !this.#lockCounts.has(job.keyHash)) return true;
+    const isBusy = this.#lockCounts.has(job.keyHash) || this.#revokedCounts.has(job.keyHash);
+    if ((holder ?? job.offset) === job.offset && !isBusy) return true;
     if (holder !== job.offset) this.#wait(job);
     return false;
   }
@@ -66,7 +69,7 @@ export class KeyOrder {
   locked(job: Job, runs: KeyRuns | undefined): void {
     const { keyHash, offset } = job;
     if (keyHash === 0) return;
-    this.#countLock(keyHash, 1);
+    count(this.#lockCounts, keyHash, 1);
     const run = this.#openRuns.get(keyHash);
     if (run !== undefined) {
       run.left -= 1;
@@ -77,17 +80,29 @@ export class KeyOrder {
     if (runs !== undefined) this.#openRun(keyHash, runs);
   }
 
+  /** No job of the key is admitted until `revocationEnded`. */
+  revoked({ keyHash }: Job): void {
+    if (keyHash !== 0) count(this.#revokedCounts, keyHash, 1);
+  }
+
+  revocationEnded(job: Job): void {
+    if (job.keyHash !== 0) count(this.#revokedCounts, job.keyHash, -1);
+    this.changed(job, false);
+  }
+
   /** Call after the table reflects that the job was unlocked or finished. */
   changed({ keyHash, offset }: Job, wasLocked: boolean): void {
     if (keyHash === 0) return;
     this.#openRuns.delete(keyHash);
-    if (wasLocked) this.#countLock(keyHash, -1);
+    if (wasLocked) count(this.#lockCounts, keyHash, -1);
     if (this.#holders.get(keyHash) === offset && !hasPlace(this.#jobs.get(offset))) this.#holders.delete(keyHash);
     const holder = this.#holders.get(keyHash);
     const next = holder === undefined ? this.#nextWaiting(keyHash) : this.#jobs.get(holder);
     if (next === undefined) return;
     if (hasPlace(next)) this.#holders.set(keyHash, next.offset);
-    if (next.state === "blocked") this.#unblock(next);
+    if (next.state !== "blocked") return;
+    if (!this.#revokedCounts.has(keyHash)) this.#unblock(next);
+    else if (!hasPlace(next)) this.#wait(next);
   }
 
   /** Makes the next waiting jobs ready, up to one that is in its backoff. */
@@ -124,10 +139,10 @@ export class KeyOrder {
     waiting.push(job.offset, rankOf(job));
     this.#waiting.set(job.keyHash, waiting);
   }
+}
 
-  #countLock(keyHash: number, change: number): void {
-    const count = (this.#lockCounts.get(keyHash) ?? 0) + change;
-    if (count === 0) this.#lockCounts.delete(keyHash);
-    else this.#lockCounts.set(keyHash, count);
-  }
+function count(counts: Map<number, number>, keyHash: number, change: number): void {
+  const sum = (counts.get(keyHash) ?? 0) + change;
+  if (sum === 0) counts.delete(keyHash);
+  else counts.set(keyHash, sum);
 }
