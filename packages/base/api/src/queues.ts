@@ -58,6 +58,8 @@ export interface AcquireRequest {
    * return the rest if one fails. Default 1.
    */
   readonly jobsPerKey?: number | undefined;
+  /** A key's first unfinished job is delivered again although later jobs of its run are still locked. */
+  readonly ignoresLaterLocks?: boolean | undefined;
   /**
    * From 1 on, it numbers the repeats of a request that failed or got no response. The leader first returns every job
    * that the member holds in these partitions, and ends its requests with a lower number. A released broker ignores it.
@@ -118,9 +120,15 @@ type JobVerb =
   | { readonly kind: "reject"; readonly cause: string; readonly stack?: string | undefined }
   /**
    * Restarts the lock, with a new duration if `lockMs` is set. With `isLeaving`, the worker is shutting
-   * down, and an expiry has the effect of "return".
+   * down, and an expiry has the effect of "return". With `mayRelock`, it restores a lock that has expired,
+   * unless the job has been delivered since.
    */
-  | { readonly kind: "renew"; readonly isLeaving?: boolean | undefined; readonly lockMs?: number | undefined }
+  | {
+      readonly kind: "renew";
+      readonly isLeaving?: boolean | undefined;
+      readonly lockMs?: number | undefined;
+      readonly mayRelock?: boolean | undefined;
+    }
   /**
    * The worker never started the job, or its shutdown interrupted it. It returns at once, and the
    * delivery is not counted. With `isUnstarted`, it does not count against the rate limit either, however late it returns.

@@ -6987,6 +6987,10 @@ export interface AcknowledgementInput {
    * With RETURN: no handler saw the job, so it does not count against the rate limit, however late it returns.
    */
   isUnstarted?: boolean | undefined;
+  /**
+   * With RENEW: restores a lock that has expired, unless the job has been delivered since. An older server ignores it.
+   */
+  mayRelock?: boolean | undefined;
   _deliveryCount?: "deliveryCount" | undefined;
   _delayMs?: "delayMs" | undefined;
   _lockMs?: "lockMs" | undefined;
@@ -7037,6 +7041,10 @@ export interface Acknowledgement {
    * With RETURN: no handler saw the job, so it does not count against the rate limit, however late it returns.
    */
   isUnstarted: boolean;
+  /**
+   * With RENEW: restores a lock that has expired, unless the job has been delivered since. An older server ignores it.
+   */
+  mayRelock: boolean;
   _deliveryCount?: "deliveryCount" | undefined;
   _delayMs?: "delayMs" | undefined;
   _lockMs?: "lockMs" | undefined;
@@ -7104,6 +7112,11 @@ export interface AcquireRequestInput {
    * create it. A server without feature level 6 ignores it.
    */
   ifOwner?: string | undefined;
+  /**
+   * With order per key, a key's first unfinished job is delivered again although later jobs of its run are
+   * still locked. An older server ignores it.
+   */
+  ignoresLaterLocks?: boolean | undefined;
   _lockMs?: "lockMs" | undefined;
   _ifOwner?: "ifOwner" | undefined;
 }
@@ -7170,6 +7183,11 @@ export interface AcquireRequest {
    * create it. A server without feature level 6 ignores it.
    */
   ifOwner?: string | undefined;
+  /**
+   * With order per key, a key's first unfinished job is delivered again although later jobs of its run are
+   * still locked. An older server ignores it.
+   */
+  ignoresLaterLocks: boolean;
   _lockMs?: "lockMs" | undefined;
   _ifOwner?: "ifOwner" | undefined;
 }

@@ -27069,6 +27069,7 @@ AcquireRequest.prototype.filter = "";
 AcquireRequest.prototype.jobsPerKey = 0;
 AcquireRequest.prototype.retry = 0;
 AcquireRequest.prototype.ifOwner = null;
+AcquireRequest.prototype.ignoresLaterLocks = false;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(AcquireRequest.prototype, "_lockMs", {
@@ -27119,6 +27120,8 @@ if (m.retry != null && Object.hasOwnProperty.call(m, "retry"))
 w.uint32(104).uint32(m.retry);
 if (m.ifOwner != null && Object.hasOwnProperty.call(m, "ifOwner"))
 w.uint32(114).string(m.ifOwner);
+if (m.ignoresLaterLocks != null && Object.hasOwnProperty.call(m, "ignoresLaterLocks"))
+w.uint32(120).bool(m.ignoresLaterLocks);
 return w;
 };
 AcquireRequest.decode = function decode(r, l, e, n) {
@@ -27194,6 +27197,10 @@ case 14: {
 m.ifOwner = r.string();
 break;
 }
+case 15: {
+m.ignoresLaterLocks = r.bool();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -27224,6 +27231,7 @@ d.concurrency = 0;
 d.filter = "";
 d.jobsPerKey = 0;
 d.retry = 0;
+d.ignoresLaterLocks = false;
 }
 if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
 d.groupId = m.groupId;
@@ -27281,6 +27289,9 @@ if (m.ifOwner != null && Object.hasOwnProperty.call(m, "ifOwner")) {
 d.ifOwner = m.ifOwner;
 if (o.oneofs)
 d._ifOwner = "ifOwner";
+}
+if (m.ignoresLaterLocks != null && Object.hasOwnProperty.call(m, "ignoresLaterLocks")) {
+d.ignoresLaterLocks = m.ignoresLaterLocks;
 }
 return d;
 };
@@ -27725,6 +27736,7 @@ Acknowledgement.prototype.lockMs = null;
 Acknowledgement.prototype.progress = $util.newBuffer([]);
 Acknowledgement.prototype.result = null;
 Acknowledgement.prototype.isUnstarted = false;
+Acknowledgement.prototype.mayRelock = false;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(Acknowledgement.prototype, "_deliveryCount", {
@@ -27776,6 +27788,8 @@ if (m.result != null && Object.hasOwnProperty.call(m, "result"))
 $root.varve.v1.JobResult.encode(m.result, w.uint32(106).fork(), q + 1).ldelim();
 if (m.isUnstarted != null && Object.hasOwnProperty.call(m, "isUnstarted"))
 w.uint32(112).bool(m.isUnstarted);
+if (m.mayRelock != null && Object.hasOwnProperty.call(m, "mayRelock"))
+w.uint32(120).bool(m.mayRelock);
 return w;
 };
 Acknowledgement.decode = function decode(r, l, e, n) {
@@ -27847,6 +27861,10 @@ case 14: {
 m.isUnstarted = r.bool();
 break;
 }
+case 15: {
+m.mayRelock = r.bool();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -27894,6 +27912,7 @@ d.progress = $util.newBuffer(d.progress);
 }
 d.result = null;
 d.isUnstarted = false;
+d.mayRelock = false;
 }
 if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
 d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
@@ -27962,6 +27981,9 @@ d.result = $root.varve.v1.JobResult.toObject(m.result, o, q + 1);
 }
 if (m.isUnstarted != null && Object.hasOwnProperty.call(m, "isUnstarted")) {
 d.isUnstarted = m.isUnstarted;
+}
+if (m.mayRelock != null && Object.hasOwnProperty.call(m, "mayRelock")) {
+d.mayRelock = m.mayRelock;
 }
 return d;
 };

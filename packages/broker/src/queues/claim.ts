@@ -71,6 +71,7 @@ export class Claim {
     this.selection = {
       view: filter === undefined ? undefined : queue.filters.open(filter),
       runs: jobsPerKey > 1 ? { jobsPerKey } : undefined,
+      ignoresLaterLocks: request.ignoresLaterLocks,
     };
   }
 

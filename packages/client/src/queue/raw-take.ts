@@ -33,6 +33,8 @@ export interface TakeOptions extends CallOptions {
   readonly lockMs?: number | undefined;
   /** With order per key, up to this many consecutive jobs of a key. */
   readonly jobsPerKey?: number | undefined;
+  /** A key's first unfinished job is delivered again although later jobs of its run are still locked. */
+  readonly ignoresLaterLocks?: boolean | undefined;
   /** The take fails with UNKNOWN_TOPIC_OR_PARTITION instead of reading another topic of that name. */
   readonly pin?: TopicPin | undefined;
   /** By default, all. */
@@ -90,8 +92,8 @@ export async function takeJobs(
   options: TakeOptions,
   signal: AbortSignal,
 ): Promise<readonly TakenJob[]> {
-  const { limit, waitMs, from, ifOwner, filter, lockMs, jobsPerKey, stopWaiting } = options;
-  const terms = { groupId, from, ifOwner, filter, lockMs, jobsPerKey };
+  const { limit, waitMs, from, ifOwner, filter, lockMs, jobsPerKey, ignoresLaterLocks, stopWaiting } = options;
+  const terms = { groupId, from, ifOwner, filter, lockMs, jobsPerKey, ignoresLaterLocks };
   const { pollMs = soleLeaderTurnMs } = options;
   const { metadata, ports } = context;
   const { clock } = ports;

@@ -1,5 +1,6 @@
 // How a key passes from one delivery to the next when the first does not simply end.
 
+import { Random } from "@varve/sim";
 import { expect, test } from "vitest";
 import { StoredQueue } from "./stored-queue.ts";
 
@@ -55,4 +56,62 @@ test("a cancelled job is not stored while older nodes would take it for a runnin
   queue.jobs.edits.change(0, "abort", queue.nowMs);
   queue.store();
   expect([...queue.blocks.keys()]).toEqual([0]);
+});
+
+const run = { runs: { jobsPerKey: 10 } };
+const fifo = { ...run, ignoresLaterLocks: true };
+const lateRenewal = { kind: "renew", lockMs: 5_000, mayRelock: true };
+
+test.each([0, 1, 2])("when job %d of a run stays locked, only the jobs after it wait", (extended) => {
+  const queue = orderedQueue(4);
+  queue.acquire("a", 3, fifo);
+  queue.acknowledge("a", extended, { kind: "renew", lockMs: 5_000 });
+  queue.nowMs += lockMs;
+  const earlier = [0, 1, 2].slice(0, extended);
+  expect(queue.acquire("b", 10, fifo)).toEqual(earlier);
+  for (const offset of earlier) queue.acknowledge("b", offset, { kind: "accept" });
+  expect(queue.acquire("b", 10, fifo)).toEqual([]);
+  queue.acknowledge("a", extended, { kind: "accept" });
+  expect(queue.acquire("b", 10, fifo)).toEqual([0, 1, 2, 3].slice(extended + 1));
+});
+
+test("a late renewal restores the lock only if it asks to, and only until the next delivery", () => {
+  const queue = orderedQueue(2);
+  queue.acquire("a", 1);
+  queue.nowMs += lockMs;
+  queue.jobs.advance(queue.now);
+  failOver(queue);
+  expect(queue.acknowledge("a", 0, { kind: "renew" })).toBe("INVALID_RECORD_STATE");
+  expect(queue.acknowledge("a", 0, lateRenewal, { deliveryCount: 1 })).toBeUndefined();
+  failOver(queue);
+  queue.nowMs += 4_999;
+  expect(queue.acquire("b", 2)).toEqual([]);
+  queue.nowMs += 100;
+  expect(queue.acquire("b", 2)).toEqual([0]);
+  queue.nowMs += lockMs;
+  queue.jobs.advance(queue.now);
+  expect(queue.acknowledge("a", 0, lateRenewal, { deliveryCount: 1 })).toBe("INVALID_RECORD_STATE");
+});
+
+test("with expiries and late renewals, an acquire gets exactly the jobs before the key's first lock", () => {
+  for (let seed = 1; seed <= 30; seed += 1) {
+    const random = new Random(seed);
+    const queue = orderedQueue(40, { "share.delivery.count.limit": -1 });
+    const owners = new Map<number, string>();
+    for (let step = 0; step < 200 && queue.offsets().length > 0; step += 1) {
+      queue.nowMs += random.pick([0, 0, 600]);
+      queue.jobs.advance(queue.now);
+      const jobs = queue.jobs.peek(0, 100);
+      const { offset } = random.pick(jobs.slice(0, 4));
+      const action = random.pick([{ kind: "accept" }, lateRenewal, { ...lateRenewal, lockMs: 0 }]);
+      if (random.chance(0.05)) failOver(queue);
+      else if (random.chance(0.6)) queue.acknowledge(owners.get(offset) ?? "", offset, action);
+      else {
+        const firstLocked = jobs.findIndex(({ state }) => state === "locked");
+        const visible = jobs.slice(0, firstLocked < 0 ? 4 : Math.min(4, firstLocked)).map(({ offset }) => offset);
+        expect(queue.acquire(`m${step}`, 4, fifo), `seed ${seed}, step ${step}`).toEqual(visible);
+        for (const each of visible) owners.set(each, `m${step}`);
+      }
+    }
+  }
 });

@@ -182,6 +182,8 @@ export interface PullOptions {
   readonly lockMs: number;
   /** With `share.order=key`, up to this many consecutive jobs of a key; 1 by default. They go to one caller. */
   readonly jobsPerKey?: number | undefined;
+  /** A key's first unfinished job is delivered again although later jobs of its run are still locked. */
+  readonly ignoresLaterLocks?: boolean | undefined;
   /** How long to wait if no job is ready. With Infinity, only the signal ends the wait. */
   readonly waitMs: number;
   /** Abort it when the client leaves. The call then resolves with no jobs, and any that it took go back. */
@@ -201,8 +203,8 @@ export type Settlement =
   | { readonly kind: "accept" }
   /** Counts as a failed delivery. Without `delayMs`, the group's backoff applies. */
   | { readonly kind: "release"; readonly delayMs?: number | undefined }
-  /** The lock ends `lockMs` from now. */
-  | { readonly kind: "renew"; readonly lockMs: number }
+  /** The lock ends `lockMs` from now. With `mayRelock` it may have expired, unless the job was delivered since. */
+  | { readonly kind: "renew"; readonly lockMs: number; readonly mayRelock?: boolean | undefined }
   /** The client never saw the job, so the delivery does not count. */
   | { readonly kind: "return" };
 

@@ -23,6 +23,7 @@ export interface PullQueueOptions {
 interface Terms {
   readonly lockMs: number;
   readonly jobsPerKey: number;
+  readonly ignoresLaterLocks: boolean;
   /** Set for a caller with a quota. */
   readonly maxBytes: number | undefined;
 }
@@ -44,7 +45,14 @@ type Take = Terms & Pick<TakeOptions, "limit" | "waitMs" | "stopWaiting" | "part
 /** Of one request. An added partition is noticed after it. */
 const pollMs = 20_000;
 const recoveryBackoffMs = 500;
-const returningTake: Take = { limit: 0, waitMs: 0, lockMs: 0, jobsPerKey: 1, maxBytes: undefined };
+const returningTake: Take = {
+  limit: 0,
+  waitMs: 0,
+  lockMs: 0,
+  jobsPerKey: 1,
+  ignoresLaterLocks: false,
+  maxBytes: undefined,
+};
 
 export class PullQueue {
   readonly #options: PullQueueOptions;
@@ -70,8 +78,7 @@ export class PullQueue {
     if (poll.signal.aborted) return [];
     if (poll.waitMs > 0) return this.#wait(poll);
     // It must see every partition, and cannot wait for the shared take to end.
-    const { lockMs, jobsPerKey, maxBytes, limit } = poll;
-    return this.#take({ lockMs, jobsPerKey, maxBytes, limit, waitMs: 0 });
+    return this.#take({ ...termsOf(poll), limit: poll.limit, waitMs: 0 });
   }
 
   /** The deliveries do not count. If that fails, the locks expire. */
@@ -136,8 +143,7 @@ export class PullQueue {
     const leaders = await jobs.partitionsByLeader(topic, pin, closing);
     const [oldest] = this.#waiters;
     if (oldest === undefined) return;
-    const { lockMs, jobsPerKey, maxBytes } = oldest.poll;
-    const terms = { lockMs, jobsPerKey, maxBytes };
+    const terms = termsOf(oldest.poll);
     const stop = new AbortController();
     let waiters = 0;
     let wanted = 0;
@@ -209,6 +215,15 @@ export class PullQueue {
   }
 }
 
+function termsOf({ lockMs, jobsPerKey, ignoresLaterLocks, maxBytes }: Terms): Terms {
+  return { lockMs, jobsPerKey, ignoresLaterLocks, maxBytes };
+}
+
 function isSame(one: Terms, other: Terms): boolean {
-  return one.lockMs === other.lockMs && one.jobsPerKey === other.jobsPerKey && one.maxBytes === other.maxBytes;
+  return (
+    one.lockMs === other.lockMs &&
+    one.jobsPerKey === other.jobsPerKey &&
+    one.ignoresLaterLocks === other.ignoresLaterLocks &&
+    one.maxBytes === other.maxBytes
+  );
 }

@@ -44,7 +44,7 @@ export class Pulls {
   }
 
   async receive(caller: BusCaller, queue: Named<unknown>, options: PullOptions): Promise<readonly PulledJob[]> {
-    const { limit, lockMs, jobsPerKey = 1, signal } = options;
+    const { limit, lockMs, jobsPerKey = 1, ignoresLaterLocks = false, signal } = options;
     const { clock } = this.#host.gateway.ports;
     const { fetchQuota } = caller.session.quotasOf(caller.clientId);
     const stored = storedOf(queue);
@@ -53,7 +53,7 @@ export class Pulls {
     const open = await this.#open(queue);
     const maxBytes = Number.isFinite(fetchQuota.bytesPerSecond) ? fetchQuota.bytesPerSecond : undefined;
     if (!(await awaitQuota(clock, fetchQuota, untilMs + throttledMsMax, signal).catch(() => false))) return [];
-    const terms = { lockMs: Math.max(lockMs, acquireLockMsMin), jobsPerKey, maxBytes };
+    const terms = { lockMs: Math.max(lockMs, acquireLockMsMin), jobsPerKey, ignoresLaterLocks, maxBytes };
     const jobs = await this.#poll(open, { ...terms, limit, signal }, untilMs);
     if (jobs.length === 0) return [];
     // An older leader recreates a group that an operator has deleted, with a delivery limit that would drop jobs.

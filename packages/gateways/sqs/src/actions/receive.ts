@@ -51,7 +51,7 @@ async function receiveUnexpired(call: Call, queue: Queue, limit: number, lockMs:
   const endMs = clock.monotonicMs() + waitMs;
   const jobsPerKey = isFifoName(queue.name) ? limit : 1;
   for (let leftMs = waitMs; leftMs > -expiryMsMax; leftMs = endMs - clock.monotonicMs()) {
-    const options = { limit, lockMs, jobsPerKey, waitMs: Math.max(0, leftMs), signal };
+    const options = { limit, lockMs, jobsPerKey, ignoresLaterLocks: true, waitMs: Math.max(0, leftMs), signal };
     const jobs = await node.queues.receive(caller, queue, options);
     const oldestMs = clock.wallMs() - retentionMsOf(queue.attributes);
     const expired = jobs.filter(({ record }) => {

@@ -66,7 +66,7 @@ async function settleAll({ node, caller }: Call, queue: Queue, requests: readonl
 
 /** A timeout of 0 lets the lock expire. After a release, the same receipt could no longer delete the message. */
 function settlementOf(seconds: Request["seconds"]): Settlement {
-  return seconds === undefined ? { kind: "accept" } : { kind: "renew", lockMs: seconds * 1_000 };
+  return seconds === undefined ? { kind: "accept" } : { kind: "renew", lockMs: seconds * 1_000, mayRelock: true };
 }
 
 function resultOf(queue: Queue, isDelete: boolean, result: SettleResult): EntryResult {
@@ -74,7 +74,10 @@ function resultOf(queue: Queue, isDelete: boolean, result: SettleResult): EntryR
   if (result === "malformed") return new SqsError("ReceiptHandleIsInvalid", "the receipt handle is not valid");
   if (result !== "stale") return sqsErrorOf(result);
   if (!isDelete)
-    return new SqsError("MessageNotInflight", "the message was deleted, or its visibility timeout is over");
+    return new SqsError(
+      "MessageNotInflight",
+      "the message was deleted, moved to a dead-letter queue, or received again",
+    );
   // As in SQS, only a FIFO queue reports that an old handle has deleted nothing.
   return isFifoName(queue.name) ? invalidValue("The receipt handle has expired.") : {};
 }

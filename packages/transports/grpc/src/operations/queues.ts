@@ -196,6 +196,7 @@ function toAcquireRequest(request: values.AcquireRequest): AcquireRequest {
     lockMs: request.lockMs,
     filter: request.filter || undefined,
     jobsPerKey: request.jobsPerKey || undefined,
+    ...(request.ignoresLaterLocks && { ignoresLaterLocks: true }),
     retry: request.retry || undefined,
     ifOwner: request.ifOwner,
     ...withinLimits(request),

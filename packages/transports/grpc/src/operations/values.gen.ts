@@ -3614,6 +3614,7 @@ export type AcquireRequest = {
   readonly jobsPerKey: number;
   readonly retry: number;
   readonly ifOwner: string | undefined;
+  readonly ignoresLaterLocks: boolean;
 };
 export type AcquireRequestInput = {
   readonly groupId?: string | undefined;
@@ -3630,6 +3631,7 @@ export type AcquireRequestInput = {
   readonly jobsPerKey?: number | undefined;
   readonly retry?: number | undefined;
   readonly ifOwner?: string | undefined;
+  readonly ignoresLaterLocks?: boolean | undefined;
 };
 export function toAcquireRequest(message: contract.AcquireRequest, bounds: Bounds): AcquireRequest {
 return {
@@ -3647,6 +3649,7 @@ return {
   jobsPerKey: message.jobsPerKey,
   retry: message.retry,
   ifOwner: message.ifOwner != null ? message.ifOwner : undefined,
+  ignoresLaterLocks: message.ignoresLaterLocks,
 };
 }
 export function fromAcquireRequest(value: AcquireRequestInput): contract.AcquireRequestInput {
@@ -3665,6 +3668,7 @@ return {
   jobsPerKey: value.jobsPerKey,
   retry: value.retry,
   ifOwner: value.ifOwner,
+  ignoresLaterLocks: value.ignoresLaterLocks,
 };
 }
 
@@ -3733,6 +3737,7 @@ export type Acknowledgement = {
   readonly progress: Uint8Array;
   readonly result: JobResult | undefined;
   readonly isUnstarted: boolean;
+  readonly mayRelock: boolean;
 };
 export type AcknowledgementInput = {
   readonly id: PartitionId;
@@ -3748,6 +3753,7 @@ export type AcknowledgementInput = {
   readonly progress?: Uint8Array | undefined;
   readonly result?: JobResultInput | undefined;
   readonly isUnstarted?: boolean | undefined;
+  readonly mayRelock?: boolean | undefined;
 };
 export function toAcknowledgement(message: contract.Acknowledgement, bounds: Bounds): Acknowledgement {
 return {
@@ -3764,6 +3770,7 @@ return {
   progress: toBytes(message.progress),
   result: message.result != null ? toJobResult(message.result, bounds) : undefined,
   isUnstarted: message.isUnstarted,
+  mayRelock: message.mayRelock,
 };
 }
 export function fromAcknowledgement(value: AcknowledgementInput): contract.AcknowledgementInput {
@@ -3781,6 +3788,7 @@ return {
   progress: value.progress,
   result: value.result === undefined ? undefined : fromJobResult(value.result),
   isUnstarted: value.isUnstarted,
+  mayRelock: value.mayRelock,
 };
 }
 

@@ -36,6 +36,7 @@ function toAction({
   isLeaving,
   isUnstarted,
   lockMs,
+  mayRelock,
 }: values.Acknowledgement): JobAction {
   switch (action) {
     case jobActions.JOB_ACTION_ACCEPT:
@@ -49,7 +50,12 @@ function toAction({
     case jobActions.JOB_ACTION_REJECT:
       return { kind: "reject", ...shortened(cause, stack) };
     case jobActions.JOB_ACTION_RENEW:
-      return { kind: "renew", ...(isLeaving && { isLeaving }), ...(lockMs !== undefined && { lockMs }) };
+      return {
+        kind: "renew",
+        ...(isLeaving && { isLeaving }),
+        ...(lockMs !== undefined && { lockMs }),
+        ...(mayRelock && { mayRelock }),
+      };
     case jobActions.JOB_ACTION_RETURN:
       return { kind: "return", ...(isUnstarted && { isUnstarted }) };
     default:
@@ -87,6 +93,7 @@ export function fromAcknowledgement({
     isLeaving,
     isUnstarted: (action.kind === "return" && action.isUnstarted) || undefined,
     lockMs: action.kind === "renew" ? action.lockMs : undefined,
+    mayRelock: (action.kind === "renew" && action.mayRelock) || undefined,
     progress: action.progress,
     result: action.result,
   };

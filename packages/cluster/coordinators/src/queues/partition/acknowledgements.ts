@@ -7,6 +7,7 @@ import type { Instant } from "./instant.ts";
 import type { JobFailure } from "./job-index.ts";
 import type { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";
+import { newLock } from "./locks.ts";
 import type { Timekeeper } from "./timekeeper.ts";
 
 /** Deliveries that failed since the last accept. */
@@ -21,6 +22,8 @@ export interface AcknowledgementsOptions {
   readonly store: JobStore;
   readonly times: Timekeeper;
   settings(): QueueSettings;
+  /** Whether the partition is below its limit on locks. */
+  canLock(): boolean;
   /** Removes an accepted job. */
   finish(job: Job): void;
   /** Told of what is added to the history's `failedDeliveries`. */
@@ -59,9 +62,12 @@ export class Acknowledgements {
         return { code: "INVALID_RECORD_STATE", message };
       }
     }
-    // An earlier job's ending can unblock a later one, so each is read again.
-    for (const job of jobs)
-      this.#applyTo(job.state === "locked" ? job : store.index.table.get(job.offset)!, action, now);
+    for (const found of jobs) {
+      // An earlier job's ending can unblock a later one, so each is read again.
+      const job = found.state === "locked" ? found : store.index.table.get(found.offset)!;
+      if (action.kind === "renew" && job.state !== "locked") this.#relock(owner, job, now);
+      this.#applyTo(job, action, now);
+    }
     if (action.kind === "release" || action.kind === "reject") this.#countFailedDeliveries(jobs.length);
     return jobs.length;
   }
@@ -147,7 +153,17 @@ export class Acknowledgements {
     // A dead job's letter may be stored already, by this leader or an earlier one.
     if (job.excused === 0 || job.state === "dead" || (holder !== undefined && holder !== owner)) return false;
     if (action.kind === "accept") return deliveryCount <= job.deliveryCount;
-    return action.kind === "return" && holder === undefined && deliveryCount === job.deliveryCount;
+    if (holder !== undefined || deliveryCount !== job.deliveryCount) return false;
+    return (
+      action.kind === "return" || (action.kind === "renew" && action.mayRelock === true && this.#options.canLock())
+    );
+  }
+
+  /** Takes back the expiry of the job's last lock. */
+  #relock(owner: number, job: Job, now: Instant): void {
+    const { store, settings } = this.#options;
+    const lock = newLock(owner, settings()["share.record.lock.duration.ms"], undefined, now);
+    store.index.relock({ ...job, excused: job.excused - 1 }, lock);
   }
 
   #applyTo(job: Job, action: JobAction, now: Instant): void {

@@ -33,6 +33,8 @@ export interface JobFailure {
 export interface Selection {
   readonly view?: ReadyView | undefined;
   readonly runs?: KeyRuns | undefined;
+  /** As in `AcquireRequest`. */
+  readonly ignoresLaterLocks?: boolean | undefined;
 }
 
 export class JobIndex {
@@ -134,7 +136,7 @@ export class JobIndex {
   }
 
   /** The first job that may be locked. Undefined also after a step's worth of work without a result. */
-  next(nowMs: number, { view, runs }: Selection): Job | undefined {
+  next(nowMs: number, { view, runs, ignoresLaterLocks = false }: Selection): Job | undefined {
     // A due job that is still to be promoted may precede the ready jobs of its key.
     if (this.#order !== undefined && this.nextDueMs <= nowMs) return undefined;
     if (this.nextExpiryMs <= nowMs) return undefined;
@@ -147,7 +149,8 @@ export class JobIndex {
       if (ready.size === 0) break;
       const job = this.table.get(ready.first!);
       const isWanted = job?.state === "ready" && (view === undefined || view.accepts(job));
-      if (isWanted === undefined || (isWanted && (this.#order?.admit(job!, runs) ?? true))) return job;
+      if (isWanted === undefined || (isWanted && (this.#order?.admit(job!, runs, ignoresLaterLocks) ?? true)))
+        return job;
       ready.pop();
       if (isWanted) this.#place({ ...job!, state: "blocked" });
     }
@@ -164,6 +167,16 @@ export class JobIndex {
     this.table.put(job);
     this.locks.add(job.offset, lock);
     this.#order?.locked(job, runs);
+  }
+
+  /** Continues a delivery whose lock has expired. @param job neither locked nor dead. */
+  relock(job: Job, lock: Lock): void {
+    invariant(job.deliveryCount > 0 && job.state !== "locked" && job.state !== "dead", "a job cannot be relocked");
+    if (job.state === "delayed") this.#delayedCount -= 1;
+    if (job.state === "blocked") this.#blockedCount -= 1;
+    this.table.put({ ...job, state: "locked" });
+    this.locks.add(job.offset, lock);
+    this.#order?.relocked(job);
   }
 
   /** @param job a locked job, with its new state. */

@@ -35,6 +35,7 @@ export class JobQueue {
     store: this.#store,
     times: this.times,
     settings: () => this.#settings,
+    canLock: () => this.canLock,
     finish: (job) => this.#endings.finish(job, "accepted"),
     countFailed: (deliveries) => this.#observer.count("failed", deliveries),
   });

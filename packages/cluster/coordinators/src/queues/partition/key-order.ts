@@ -54,14 +54,17 @@ export class KeyOrder {
     else this.#holders.set(job.keyHash, job.offset);
   }
 
-  /** Whether the job may be locked now. If not, the caller must mark it as blocked. */
-  admit(job: Job, runs: KeyRuns | undefined): boolean {
+  /**
+   * Whether the job may be locked now. If not, the caller must mark it as blocked.
+   * @param ignoresLaterLocks whether the key's holder may be, while other jobs of the key are locked.
+   */
+  admit(job: Job, runs: KeyRuns | undefined, ignoresLaterLocks: boolean): boolean {
     const run = this.#openRuns.get(job.keyHash);
     if (run !== undefined && run.runs === runs && run.left > 0 && rankOf(job) < run.endRank) return true;
     this.#openRuns.delete(job.keyHash);
     const holder = this.#holders.get(job.keyHash);
-    const isBusy = this.#lockCounts.has(job.keyHash) || this.#revokedCounts.has(job.keyHash);
-    if ((holder ?? job.offset) === job.offset && !isBusy) return true;
+    const awaitsLocks = this.#lockCounts.has(job.keyHash) && !(ignoresLaterLocks && holder === job.offset);
+    if ((holder ?? job.offset) === job.offset && !awaitsLocks && !this.#revokedCounts.has(job.keyHash)) return true;
     if (holder !== job.offset) this.#wait(job);
     return false;
   }
@@ -77,7 +80,14 @@ export class KeyOrder {
       return;
     }
     this.#holders.set(keyHash, offset);
-    if (runs !== undefined) this.#openRun(keyHash, runs);
+    if (runs !== undefined) this.#openRun(job, runs);
+  }
+
+  /** The job has kept its place since its lock expired. */
+  relocked({ keyHash }: Job): void {
+    if (keyHash === 0) return;
+    this.#openRuns.delete(keyHash);
+    count(this.#lockCounts, keyHash, 1);
   }
 
   /** No job of the key is admitted until `revocationEnded`. */
@@ -105,13 +115,14 @@ export class KeyOrder {
     else if (!hasPlace(next)) this.#wait(next);
   }
 
-  /** Makes the next waiting jobs ready, up to one that is in its backoff. */
-  #openRun(keyHash: number, runs: KeyRuns): void {
+  /** Makes the next waiting jobs ready, up to one that is in its backoff or still locked. */
+  #openRun({ keyHash, offset }: Job, runs: KeyRuns): void {
     const waiting = this.#waiting.get(keyHash);
     const placed = new Map<number, Job>();
     for (let left = runs.jobsPerKey - 1; left > 0 && waiting?.size; waiting.pop()) {
       const job = this.#jobs.get(waiting.first!);
       if (job?.state === "delayed" || job?.state === "dead") break;
+      if (job?.state === "locked" && job.offset !== offset) break;
       if (hasPlace(job)) placed.set(job!.offset, job!);
       if (job?.state !== "blocked") continue;
       this.#unblock(job);

@@ -1,0 +1,61 @@
+// Late changes of visibility, messages that a FIFO consumer gives back, and what a purge clears.
+
+import { afterEach, expect, test } from "vitest";
+import { Stage } from "../../../../../test/support/protocols/stage.ts";
+import { SqsClient } from "../driver.ts";
+
+const stage = await Stage.start(3, {}, ["sqs"]);
+const clients: SqsClient[] = [];
+afterEach(() => {
+  for (const client of clients.splice(0)) client.destroy();
+});
+
+const bodiesOf = (messages) => messages.map(({ Body }) => Body);
+
+async function newQueue(isFifo: boolean, VisibilityTimeout: string) {
+  const QueueUrl = stage.name("queue") + (isFifo ? ".fifo" : "");
+  const call = (node: number, action: string, input = {}) => {
+    clients.push(new SqsClient(stage.world.node("client").ports, `n${node}:9324`));
+    return stage.run(clients.at(-1)!.call(action, { QueueUrl, ...input }));
+  };
+  const fifo = isFifo && { FifoQueue: "true", ContentBasedDeduplication: "true" };
+  await call(1, "CreateQueue", { QueueName: QueueUrl, Attributes: { VisibilityTimeout, ...fifo } });
+  return {
+    call,
+    send: (MessageBody: string) => call(1, "SendMessage", { MessageBody, ...(isFifo && { MessageGroupId: "g" }) }),
+    receive: async () => (await call(2, "ReceiveMessage", { MaxNumberOfMessages: 10 })).Messages ?? [],
+    change: ({ ReceiptHandle }, VisibilityTimeout: number) =>
+      call(3, "ChangeMessageVisibility", { ReceiptHandle, VisibilityTimeout }),
+    remove: ({ ReceiptHandle }) => call(3, "DeleteMessage", { ReceiptHandle }),
+  };
+}
+
+test.each([false, true])(
+  "a late heartbeat hides a message that no receive has taken since (FIFO: %s)",
+  async (isFifo) => {
+    const queue = await newQueue(isFifo, "1");
+    await queue.send("a");
+    const [message] = await queue.receive();
+    await stage.world.runFor(3_000);
+    await queue.change(message, 10);
+    await stage.world.runFor(9_000);
+    expect(await queue.receive()).toEqual([]);
+    await stage.world.runFor(1_500);
+    expect(bodiesOf(await queue.receive())).toEqual(["a"]);
+    await expect(queue.change(message, 10)).rejects.toThrow("MessageNotInflight");
+  },
+);
+
+test("a FIFO message that is given back is received at once, and those after an invisible one wait", async () => {
+  const queue = await newQueue(true, "25");
+  for (const body of ["m1", "m2"]) await queue.send(body);
+  const [first, second] = await queue.receive();
+  await queue.send("m3");
+  await queue.change(first, 0);
+  const again = await queue.receive();
+  expect(bodiesOf(again)).toEqual(["m1"]);
+  await queue.remove(again[0]);
+  expect(await queue.receive()).toEqual([]);
+  await queue.remove(second);
+  expect(bodiesOf(await queue.receive())).toEqual(["m3"]);
+});
