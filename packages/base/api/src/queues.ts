@@ -104,8 +104,11 @@ export interface AcquiredJobs {
 export type JobAction = JobVerb & JobReport;
 
 type JobVerb =
-  /** The job is done. */
-  | { readonly kind: "accept" }
+  /**
+   * The job is done. With `isInOrder`, which needs `featureLevels.jobHandovers`, it stays locked until the earlier
+   * jobs of its run are finished, and returns to the queue if one of them does.
+   */
+  | { readonly kind: "accept"; readonly isInOrder?: boolean | undefined }
   /**
    * The attempt failed. The job returns after `delayMs`, by default the group's backoff, or is
    * dead-lettered if this was its last delivery.

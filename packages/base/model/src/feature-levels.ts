@@ -66,6 +66,8 @@ export const featureLevels = {
   defaultSizeLimits: 6,
   /** The complete copies of a cancelled or replaced move count as added replicas that are no targets. */
   abandonedReplicas: 6,
+  /** The purges of FIFO queues in the catalog, which void deduplication ids. */
+  fifoPurges: 6,
   /** Revoked locks, early accepts and the places of dead letters in a queue's state, and the calls that use them. */
   jobHandovers: 6,
   /** A bucket's manifest says where the catalog's began. */

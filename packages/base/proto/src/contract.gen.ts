@@ -6991,6 +6991,11 @@ export interface AcknowledgementInput {
    * With RENEW: restores a lock that has expired, unless the job has been delivered since. An older server ignores it.
    */
   mayRelock?: boolean | undefined;
+  /**
+   * With ACCEPT, from feature level 6: it takes effect once the earlier jobs of its run are finished. If one of
+   * those is delivered again, so is this job.
+   */
+  isInOrder?: boolean | undefined;
   _deliveryCount?: "deliveryCount" | undefined;
   _delayMs?: "delayMs" | undefined;
   _lockMs?: "lockMs" | undefined;
@@ -7045,6 +7050,11 @@ export interface Acknowledgement {
    * With RENEW: restores a lock that has expired, unless the job has been delivered since. An older server ignores it.
    */
   mayRelock: boolean;
+  /**
+   * With ACCEPT, from feature level 6: it takes effect once the earlier jobs of its run are finished. If one of
+   * those is delivered again, so is this job.
+   */
+  isInOrder: boolean;
   _deliveryCount?: "deliveryCount" | undefined;
   _delayMs?: "delayMs" | undefined;
   _lockMs?: "lockMs" | undefined;

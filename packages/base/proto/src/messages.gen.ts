@@ -27737,6 +27737,7 @@ Acknowledgement.prototype.progress = $util.newBuffer([]);
 Acknowledgement.prototype.result = null;
 Acknowledgement.prototype.isUnstarted = false;
 Acknowledgement.prototype.mayRelock = false;
+Acknowledgement.prototype.isInOrder = false;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(Acknowledgement.prototype, "_deliveryCount", {
@@ -27790,6 +27791,8 @@ if (m.isUnstarted != null && Object.hasOwnProperty.call(m, "isUnstarted"))
 w.uint32(112).bool(m.isUnstarted);
 if (m.mayRelock != null && Object.hasOwnProperty.call(m, "mayRelock"))
 w.uint32(120).bool(m.mayRelock);
+if (m.isInOrder != null && Object.hasOwnProperty.call(m, "isInOrder"))
+w.uint32(128).bool(m.isInOrder);
 return w;
 };
 Acknowledgement.decode = function decode(r, l, e, n) {
@@ -27865,6 +27868,10 @@ case 15: {
 m.mayRelock = r.bool();
 break;
 }
+case 16: {
+m.isInOrder = r.bool();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -27913,6 +27920,7 @@ d.progress = $util.newBuffer(d.progress);
 d.result = null;
 d.isUnstarted = false;
 d.mayRelock = false;
+d.isInOrder = false;
 }
 if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
 d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
@@ -27984,6 +27992,9 @@ d.isUnstarted = m.isUnstarted;
 }
 if (m.mayRelock != null && Object.hasOwnProperty.call(m, "mayRelock")) {
 d.mayRelock = m.mayRelock;
+}
+if (m.isInOrder != null && Object.hasOwnProperty.call(m, "isInOrder")) {
+d.isInOrder = m.isInOrder;
 }
 return d;
 };

@@ -87,6 +87,14 @@ function check(
   const invalid = (message: string): Failure => ({ code: "INVALID_REQUEST", message });
   if (!(firstOffset >= 0 && firstOffset <= lastOffset))
     return invalid(`offsets ${firstOffset} to ${lastOffset} are not a range`);
+  if (action.kind === "accept" && action.isInOrder) {
+    if (action.result !== undefined) return invalid("an accept in order cannot have a result");
+    if (featureLevel >= featureLevels.jobHandovers) return undefined;
+    return {
+      code: "UNSUPPORTED_VERSION",
+      message: `an accept in order needs feature level ${featureLevels.jobHandovers}`,
+    };
+  }
   if (action.kind === "renew" && action.lockMs !== undefined) return lockFailure(action.lockMs, featureLevel);
   if (action.kind !== "release" || action.delayMs === undefined) return undefined;
   const { delayMs } = action;

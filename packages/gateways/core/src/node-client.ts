@@ -22,6 +22,11 @@ export class NodeClient {
     return this.#cluster.featureLevel() >= featureLevels.protocolGateways;
   }
 
+  /** The cluster's, as far as this node knows. */
+  get featureLevel(): number {
+    return this.#cluster.featureLevel();
+  }
+
   /** Set once `client` has resolved, until `close`. */
   get connected(): Varve | undefined {
     return this.#connected;

@@ -21,7 +21,7 @@ export const start: StartProtocol = ({ gateway, catalog, config }) => {
     topicOf: gateway.topicOf,
     permissionsOf: gateway.permissionsOf,
     queues,
-    deduplication: new Deduplication(catalog, ports),
+    deduplication: new Deduplication(gateway.node, catalog, ports),
     attempts: new ReceiveAttempts(gateway, catalog, queues, ports),
     moves: new MoveTasks(named.table(movesTable), ports, logger),
   };

@@ -58,21 +58,22 @@ test("a cancelled job is not stored while older nodes would take it for a runnin
   expect([...queue.blocks.keys()]).toEqual([0]);
 });
 
-const run = { runs: { jobsPerKey: 10 } };
-const fifo = { ...run, ignoresLaterLocks: true };
+/** Each acquire needs its own. */
+const run = () => ({ runs: { jobsPerKey: 10 } });
+const fifo = () => ({ ...run(), ignoresLaterLocks: true });
 const lateRenewal = { kind: "renew", lockMs: 5_000, mayRelock: true };
 
 test.each([0, 1, 2])("when job %d of a run stays locked, only the jobs after it wait", (extended) => {
   const queue = orderedQueue(4);
-  queue.acquire("a", 3, fifo);
+  queue.acquire("a", 3, fifo());
   queue.acknowledge("a", extended, { kind: "renew", lockMs: 5_000 });
   queue.nowMs += lockMs;
   const earlier = [0, 1, 2].slice(0, extended);
-  expect(queue.acquire("b", 10, fifo)).toEqual(earlier);
+  expect(queue.acquire("b", 10, fifo())).toEqual(earlier);
   for (const offset of earlier) queue.acknowledge("b", offset, { kind: "accept" });
-  expect(queue.acquire("b", 10, fifo)).toEqual([]);
+  expect(queue.acquire("b", 10, fifo())).toEqual([]);
   queue.acknowledge("a", extended, { kind: "accept" });
-  expect(queue.acquire("b", 10, fifo)).toEqual([0, 1, 2, 3].slice(extended + 1));
+  expect(queue.acquire("b", 10, fifo())).toEqual([0, 1, 2, 3].slice(extended + 1));
 });
 
 test("a late renewal restores the lock only if it asks to, and only until the next delivery", () => {
@@ -109,9 +110,50 @@ test("with expiries and late renewals, an acquire gets exactly the jobs before t
       else {
         const firstLocked = jobs.findIndex(({ state }) => state === "locked");
         const visible = jobs.slice(0, firstLocked < 0 ? 4 : Math.min(4, firstLocked)).map(({ offset }) => offset);
-        expect(queue.acquire(`m${step}`, 4, fifo), `seed ${seed}, step ${step}`).toEqual(visible);
+        expect(queue.acquire(`m${step}`, 4, fifo()), `seed ${seed}, step ${step}`).toEqual(visible);
         for (const each of visible) owners.set(each, `m${step}`);
       }
     }
+  }
+});
+
+const inOrder = { kind: "accept", isInOrder: true };
+
+test("an early accept survives a failover, and takes effect when the earlier job is dead-lettered", () => {
+  const queue = orderedQueue(3);
+  queue.acquire("a", 2, run());
+  queue.acknowledge("a", 1, inOrder);
+  failOver(queue);
+  queue.acknowledge("a", 0, { kind: "reject", cause: "" });
+  queue.nowMs += 10 * lockMs;
+  expect(queue.acquire("b", 10, run())).toEqual([]);
+  queue.jobs.finishDead(0, "deadLettered");
+  expect(queue.jobs.idleMs(queue.now)).toBe(0);
+  expect(queue.acquire("b", 10, run())).toEqual([2]);
+  expect(queue.jobs.history.accepted).toBe(1);
+});
+
+test("with accepts in any order, each job's last delivery follows that of the job before it", () => {
+  for (let seed = 1; seed <= 30; seed += 1) {
+    const random = new Random(seed);
+    const queue = orderedQueue(12, { "share.delivery.count.limit": -1 });
+    const delivered: number[] = [];
+    const receipts: { member: string; offset: number; deliveryCount: number }[] = [];
+    for (let step = 0; step < 2_000 && queue.offsets().length > 0; step += 1) {
+      queue.nowMs += random.pick([0, 0, 0, 300]);
+      for (const offset of queue.acquire(`m${step}`, random.integer(1, 5), run())) {
+        delivered.push(offset);
+        receipts.push({ member: `m${step}`, offset, deliveryCount: queue.jobs.peek(offset, 1)[0]!.deliveryCount });
+      }
+      const { member, offset, deliveryCount } = random.pick(receipts.slice(-6));
+      const action = random.chance(0.9) ? inOrder : { kind: "release", delayMs: random.pick([0, 400]), cause: "" };
+      queue.acknowledge(member, offset, action, { deliveryCount });
+      const unfinished = queue.offsets();
+      expect(unfinished, `seed ${seed}`).toEqual(unfinished.map((_, at) => 12 - unfinished.length + at));
+      if (random.chance(0.05)) failOver(queue);
+    }
+    expect(queue.offsets(), `seed ${seed}`).toEqual([]);
+    const lastDeliveries = Array.from({ length: 12 }, (_, offset) => delivered.lastIndexOf(offset));
+    expect(lastDeliveries, `seed ${seed}`).toEqual(lastDeliveries.toSorted((one, other) => one - other));
   }
 });

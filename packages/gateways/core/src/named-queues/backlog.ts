@@ -36,10 +36,11 @@ export class Backlog {
     return counts;
   }
 
-  async purge(): Promise<void> {
+  async purge(): Promise<readonly number[]> {
     const ends = await this.#offsetsAt("latest");
     const { jobs } = this.#varve.raw;
     await this.#each((place) => jobs.purgeBefore(this.#groupId, place, ends[place.partition]!, this.#signal));
+    return ends as Offset[];
   }
 
   async reset(target: ResetTarget): Promise<void> {

@@ -200,7 +200,8 @@ export interface PulledJob {
 }
 
 export type Settlement =
-  | { readonly kind: "accept" }
+  /** With `isInOrder`, as in `JobAction`: the job returns to the queue if an earlier one of its run does. */
+  | { readonly kind: "accept"; readonly isInOrder?: boolean | undefined }
   /** Counts as a failed delivery. Without `delayMs`, the group's backoff applies. */
   | { readonly kind: "release"; readonly delayMs?: number | undefined }
   /** The lock ends `lockMs` from now. With `mayRelock` it may have expired, unless the job was delivered since. */
@@ -239,8 +240,8 @@ export interface NamedPulls {
     settlement: Settlement,
   ): Promise<readonly SettleResult[]>;
   counts(caller: BusCaller, queue: Named<unknown>, signal: AbortSignal): Promise<JobCounts>;
-  /** Drops every unfinished job, also locked and delayed ones. Job ids stay known. */
-  purge(caller: BusCaller, queue: Named<unknown>, signal: AbortSignal): Promise<void>;
+  /** Drops every unfinished job, also locked and delayed ones. Job ids stay known. @returns each partition's end. */
+  purge(caller: BusCaller, queue: Named<unknown>, signal: AbortSignal): Promise<readonly number[]>;
   /** Drops all locks and delivery counts. Every record from the target on is a job again. */
   reset(caller: BusCaller, queue: Named<unknown>, target: ResetTarget, signal: AbortSignal): Promise<void>;
   /** For each partition, the offset below which every job is finished. `reset` takes them. */

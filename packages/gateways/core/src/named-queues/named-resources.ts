@@ -40,15 +40,15 @@ function namedRegistry<Attributes>(
     return new Backlog(varve, queue, ownerOf(host, queue), partitionCount, signal);
   }
 
-  async function changeBacklog(
+  async function changeBacklog<Result>(
     caller: BusCaller,
     verb: "purge" | "reset",
     queue: Named<unknown>,
     signal: AbortSignal,
-    change: (backlog: Backlog) => Promise<void>,
-  ): Promise<void> {
+    change: (backlog: Backlog) => Promise<Result>,
+  ): Promise<Result> {
     const backlog = await backlogOf(caller, "read", queue, signal);
-    await audited(host, caller, { verb, name: queue.name, entry: storedOf(queue) }, change(backlog));
+    return audited(host, caller, { verb, name: queue.name, entry: storedOf(queue) }, change(backlog));
   }
 
   return {

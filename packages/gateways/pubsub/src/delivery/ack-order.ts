@@ -1,5 +1,6 @@
 // A subscriber gets several messages of an ordering key at once. If one is delivered again, so must be
 // those after it, even if they were acked. So an ack counts only once the key's previous message is finished.
+// The queue can keep an early ack until then. This looks up whose turn it is where the ack must wait instead.
 
 import type { Gateway } from "@varve/gateway";
 import { toOffset } from "@varve/model";

@@ -1,7 +1,7 @@
 // Applies acks and deadline changes, from unary calls and from streams.
 
 import type { SettleResult } from "@varve/gateway";
-import { ClusterError } from "@varve/model";
+import { ClusterError, featureLevels } from "@varve/model";
 import { sleep, statusNumbers } from "@varve/runtime";
 import { invalidArgument, quoted, StatusError, statusOf } from "../errors.ts";
 import { ackDeadlineSecondsMax, orderedAckWaitMs } from "../limits.ts";
@@ -40,9 +40,12 @@ export class Acknowledger {
   ): Promise<readonly SettleResult[]> {
     const ackIds = texts.map(parseAckId);
     this.#streams.notify(subscription.name, ackIds, 0);
-    if (ackIds.some(({ place }) => place?.previous !== undefined))
-      return this.#acknowledgeInOrder(call, subscription, ackIds);
-    return this.#registries.subscriptions.settle(call.caller, subscription, ackIds.map(receiptOf), { kind: "accept" });
+    const { gateway, subscriptions } = this.#registries;
+    const isInOrder = ackIds.some(({ place }) => place?.previous !== undefined);
+    // With exactly-once delivery, a message whose ack has succeeded must not return with an earlier one.
+    if (isInOrder && (subscription.attributes.isExactlyOnce || gateway.node.featureLevel < featureLevels.jobHandovers))
+      return this.#acknowledgeInTurn(call, subscription, ackIds);
+    return subscriptions.settle(call.caller, subscription, ackIds.map(receiptOf), { kind: "accept", isInOrder });
   }
 
   /** @param seconds 0 is a nack. */
@@ -60,7 +63,7 @@ export class Acknowledger {
   }
 
   /** Requests can overtake each other, so an ack that is early waits for a while. */
-  async #acknowledgeInOrder(call: Call, subscription: Subscription, ackIds: readonly AckId[]): Promise<SettleResult[]> {
+  async #acknowledgeInTurn(call: Call, subscription: Subscription, ackIds: readonly AckId[]): Promise<SettleResult[]> {
     const { gateway, subscriptions } = this.#registries;
     const { clock } = gateway.ports;
     const results = new Map<AckId, SettleResult>();
@@ -78,7 +81,8 @@ export class Acknowledger {
       waiting = wait;
       await sleep(clock, pollMs, call.signal);
     }
-    return ackIds.map((ackId) => results.get(ackId) ?? unordered);
+    const early = subscription.attributes.isExactlyOnce ? unordered : "stale";
+    return ackIds.map((ackId) => results.get(ackId) ?? early);
   }
 }
 
@@ -102,7 +106,9 @@ export function requireSettled(
     metadata.set(ackIds[at]!, typeof result === "string" ? "PERMANENT_FAILURE_INVALID_ACK_ID" : transient);
   }
   if (metadata.size === 0) return;
-  const status = cause === undefined ? "INVALID_ARGUMENT" : "UNAVAILABLE";
+  // Clients take UNAVAILABLE for an outage, and give up the subscriber if it lasts. They repeat an ack after ABORTED too.
+  const isOutage = results.some((result) => typeof result !== "string" && result !== unordered);
+  const status = isOutage ? "UNAVAILABLE" : cause === undefined ? "INVALID_ARGUMENT" : "ABORTED";
   const message = cause ?? `${metadata.size} of ${results.length} ack ids have expired or are invalid`;
   const value = encode(errorInfo, { reason: "EXACTLY_ONCE_ACKID_FAILURE", domain: "pubsub.googleapis.com", metadata });
   const details = [{ typeUrl: "type.googleapis.com/google.rpc.ErrorInfo", value }];

@@ -78,11 +78,33 @@ export function deliveryScenarios(scene: Scene): void {
     expect(await scene.take(subscription)).toEqual([]);
   });
 
-  test("an ack that overtakes that of an earlier message waits for it", async () => {
+  test("an ack ahead of an earlier message succeeds, and counts once that one is acked", async () => {
+    const { topic, subscription } = await ordered(["a", "b", "c"], { ackDeadlineSeconds: 2 });
+    const [a, b, c] = await scene.pull(subscription);
+    await scene.publish(topic, ["d"], { orderingKey: "k" });
+    await scene.modifyDeadline(subscription, [a!], 60);
+    await scene.ack(subscription, [c!]);
+    await scene.ack(subscription, [b!]);
+    await scene.pass(5_000);
+    expect(await scene.pull(subscription)).toEqual([]);
+    await scene.ack(subscription, [a!]);
+    expect(await scene.take(subscription)).toEqual(["d"]);
+  });
+
+  test("a message that was acked ahead of an earlier one returns when that one does", async () => {
+    const { subscription } = await ordered(["a", "b"], { ackDeadlineSeconds: 300 });
+    const [a, b] = await scene.pull(subscription);
+    await scene.ack(subscription, [b!]);
+    await scene.modifyDeadline(subscription, [a!], 1);
+    await scene.pass(1_500);
+    expect(await scene.take(subscription)).toEqual(["a", "b"]);
+  });
+
+  test("with exactly-once delivery, an ack that overtakes that of an earlier message waits for it", async () => {
     const { topic, subscription } = await ordered(["a", "b", "c"], { enableExactlyOnceDelivery: true });
     const [a, b, c] = await scene.pull(subscription);
     await scene.publish(topic, ["d"], { orderingKey: "k" });
-    await expect(scene.ack(subscription, [c!])).rejects.toThrow(/UNAVAILABLE.*earlier message/);
+    await expect(scene.ack(subscription, [c!])).rejects.toThrow(/ABORTED.*earlier message/);
     expect(await scene.pull(subscription)).toEqual([]);
     const early = scene.root(2).ack(subscription, [c!, b!]);
     await scene.pass(200);

@@ -98,7 +98,10 @@ export const setQueueAttributes: Action = async (call) => {
 };
 
 export const purgeQueue: Action = async (call) => {
-  await call.node.queues.purge(call.caller, await requireQueue(call, "read"), call.signal);
+  const { node, caller, signal } = call;
+  const queue = await requireQueue(call, "read");
+  const ends = await node.queues.purge(caller, queue, signal);
+  if (isFifoName(queue.name)) await node.deduplication.purged(queue, ends, signal);
   return undefined;
 };
 

@@ -1,9 +1,9 @@
 // SendMessage and SendMessageBatch. A response follows the replicated, fsynced write.
 
+import type { RecordPosition } from "@varve/gateway";
 import type { Action, Call } from "../call.ts";
 import { orError, SqsError, sqsErrorOf } from "../errors.ts";
 import { sqsMessageBytesMax } from "../limits.ts";
-import type { Claim } from "../messages/deduplication.ts";
 import { attributesDigest } from "../messages/message-attributes.ts";
 import { type NewMessage, parseMessage } from "../messages/new-message.ts";
 import { recordOf, sequenceNumberOf } from "../messages/records.ts";
@@ -19,6 +19,8 @@ interface Identified {
   readonly message: NewMessage;
   readonly messageId: string;
 }
+
+type Written = RecordPosition | SqsError;
 
 export const sendMessage: Action = async (call) => onlyResult(await send(call, [call.input]));
 
@@ -57,26 +59,27 @@ async function sendOnce(call: Call, queue: Queue, messages: readonly NewMessage[
   }));
   const unstored = sends.filter(({ claim }, at) => claim.value.offset === undefined && claims.indexOf(claim) === at);
   const results = await write(call, queue, unstored);
-  const written = new Map<Claim, number | SqsError | undefined>(unstored.map(({ claim }, at) => [claim, results[at]]));
+  const written = new Map(unstored.map(({ claim }, at) => [claim, results[at] as Written]));
   // SDKs repeat a failed request, in order, but leave a failed entry to the application.
   for (const result of results) if (result instanceof SqsError && result.fault === "Receiver") throw result;
   await Promise.all(
-    Array.from(written, ([claim, result]) => typeof result === "number" && deduplication.confirm(claim, result)),
+    Array.from(written, ([claim, result]) => result instanceof SqsError || deduplication.confirm(claim, result)),
   );
   return sends.map((one) => {
-    const result = one.claim.value.offset ?? (written.get(one.claim) as number | SqsError);
-    return result instanceof SqsError ? result : { ...outputOf(call, one), SequenceNumber: sequenceNumberOf(result) };
+    const result = written.get(one.claim) ?? one.claim.value;
+    if (result instanceof SqsError) return result;
+    return { ...outputOf(call, one), SequenceNumber: sequenceNumberOf(result.offset as number) };
   });
 }
 
-/** @returns the offset of each. @throws {SqsError} if all fail, other than for their contents. */
-async function write({ node, caller }: Call, queue: Queue, all: readonly Identified[]): Promise<(number | SqsError)[]> {
+/** @returns the position of each. @throws {SqsError} if all fail, other than for their contents. */
+async function write({ node, caller }: Call, queue: Queue, all: readonly Identified[]): Promise<Written[]> {
   if (all.length === 0) return [];
   const nowMs = node.ports.clock.wallMs();
   const { user } = caller.session.principal;
   const records = all.map(({ message, messageId }) => recordOf(message, messageId, user, nowMs));
   const results = (await node.queues.send(caller, queue, records)).map((result) =>
-    result instanceof Error ? sqsErrorOf(result) : result.offset,
+    result instanceof Error ? sqsErrorOf(result) : result,
   );
   if (results.every((result) => result instanceof SqsError && result.type !== "InvalidParameterValue"))
     throw results[0];

@@ -4,10 +4,11 @@
 // message id. The record has that message id as its job id. A later send cannot tell whether the claimant
 // died before its write, so unless the claim says that the record is stored, it writes under the same
 // message id again, and the queue skips whichever record comes second. After the five minutes a send gets
-// a new message id, so an old message that is still in the queue cannot swallow it.
+// a new message id, so an old message that is still in the queue cannot swallow it. A purge voids the earlier claims.
 
 import type { CatalogApi } from "@varve/api";
-import { ClusterError } from "@varve/model";
+import type { Gateway, RecordPosition } from "@varve/gateway";
+import { ClusterError, featureLevels } from "@varve/model";
 import { SqsError } from "../errors.ts";
 import { sqsDeduplicationMs } from "../limits.ts";
 import type { SqsPorts } from "../ports.ts";
@@ -15,20 +16,27 @@ import type { Queue } from "../queues/definition.ts";
 import { uuidOf } from "../wire/bytes.ts";
 import { type Expiring, ExpiringTable } from "./expiring-table.ts";
 import type { NewMessage } from "./new-message.ts";
+import { type Purge, Purges } from "./purges.ts";
 
 interface Sent {
   readonly messageId: string;
   /** Set once the record is known to be stored. */
   readonly offset?: number;
+  /** Absent for 0. */
+  readonly partition?: number;
 }
 
 export type Claim = Expiring<Sent>;
 
 export class Deduplication {
   readonly #ports: SqsPorts;
+  readonly #node: Gateway["node"];
   readonly #claims: ExpiringTable<Sent>;
+  readonly #purges: Purges;
 
-  constructor(catalog: CatalogApi, ports: SqsPorts) {
+  constructor(node: Gateway["node"], catalog: CatalogApi, ports: SqsPorts) {
+    this.#node = node;
+    this.#purges = new Purges(catalog, ports);
     this.#ports = ports;
     this.#claims = new ExpiringTable(catalog, ports, "sqs.deduplication-ids");
   }
@@ -40,10 +48,14 @@ export class Deduplication {
   claim(queue: Queue, messages: readonly NewMessage[], signal: AbortSignal): Promise<Claim[]> {
     const isPerGroup = queue.attributes.attributes.DeduplicationScope === "messageGroup";
     const claims = new Map<string, Promise<Claim>>();
+    let purge: Promise<Purge | undefined> | undefined;
+    // Only a duplicate needs it.
+    const lastPurge = () =>
+      (purge ??= this.#storesPurges ? this.#purges.last(queue, signal) : Promise.resolve(undefined));
     return Promise.all(
       messages.map(({ groupId = "", deduplicationId = "" }) => {
         const key = this.#claims.keyOf(queue.id, isPerGroup ? groupId : "", deduplicationId);
-        const claim = claims.get(key) ?? this.#claim(key, signal).catch(throttleIfFull);
+        const claim = claims.get(key) ?? this.#claim(key, lastPurge, signal).catch(throttleIfFull);
         claims.set(key, claim);
         return claim;
       }),
@@ -51,20 +63,38 @@ export class Deduplication {
   }
 
   /** Saves later duplicates their write, and lets them report the original's sequence number. */
-  confirm(claim: Claim, offset: number): Promise<void> {
-    return this.#claims.tryPut({ ...claim, value: { ...claim.value, offset } });
+  confirm(claim: Claim, { partition, offset }: RecordPosition): Promise<void> {
+    const position = partition > 0 && this.#storesPurges ? { partition, offset } : { offset };
+    return this.#claims.tryPut({ ...claim, value: { ...claim.value, ...position } });
   }
 
-  async #claim(key: string, signal: AbortSignal): Promise<Claim> {
+  /** Voids the queue's claims. @param ends each partition's end at the time of the purge. */
+  async purged(queue: Queue, ends: readonly number[], signal: AbortSignal): Promise<void> {
+    if (this.#storesPurges) await this.#purges.record(queue, ends, signal);
+  }
+
+  get #storesPurges(): boolean {
+    return this.#node.featureLevel >= featureLevels.fifoPurges;
+  }
+
+  async #claim(key: string, lastPurge: () => Promise<Purge | undefined>, signal: AbortSignal): Promise<Claim> {
     const { clock, entropy } = this.#ports;
     const value = { messageId: uuidOf(entropy.bytes(16)) };
     for (let version = 0; ; ) {
       const expiresAtMs = Math.ceil(clock.wallMs()) + sqsDeduplicationMs;
       const current = await this.#claims.put({ key, value, expiresAtMs, version }, signal);
-      if (current !== undefined && this.#claims.isLive(current)) return current;
+      if (current?.value === value) return current;
+      if (current !== undefined && this.#claims.isLive(current) && !isPurged(current, await lastPurge()))
+        return current;
       version = current?.version ?? 0;
     }
   }
+}
+
+/** Clocks decide only for a claim whose record has no known position. Both kinds of entry last equally long. */
+function isPurged({ value: { partition = 0, offset }, expiresAtMs }: Claim, purge: Purge | undefined): boolean {
+  if (purge === undefined) return false;
+  return offset === undefined ? expiresAtMs < purge.expiresAtMs : offset < (purge.value[partition] ?? 0);
 }
 
 function throttleIfFull(error: unknown): never {

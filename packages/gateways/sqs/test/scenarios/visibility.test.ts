@@ -59,3 +59,19 @@ test("a FIFO message that is given back is received at once, and those after an 
   await queue.remove(second);
   expect(bodiesOf(await queue.receive())).toEqual(["m3"]);
 });
+
+test.each(["waiting", "in flight", "deleted"])(
+  "a purge clears the deduplication id of a message that is %s",
+  async (state) => {
+    const queue = await newQueue(true, "60");
+    for (const _purge of [1, 2]) {
+      await queue.send("x");
+      const [message] = state === "waiting" ? [] : await queue.receive();
+      if (state === "deleted") await queue.remove(message);
+      await queue.call(3, "PurgeQueue");
+    }
+    const { MessageId } = await queue.send("x");
+    expect(await queue.send("x")).toMatchObject({ MessageId });
+    expect(await queue.receive()).toMatchObject([{ MessageId }]);
+  },
+);

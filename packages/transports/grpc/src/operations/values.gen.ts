@@ -3738,6 +3738,7 @@ export type Acknowledgement = {
   readonly result: JobResult | undefined;
   readonly isUnstarted: boolean;
   readonly mayRelock: boolean;
+  readonly isInOrder: boolean;
 };
 export type AcknowledgementInput = {
   readonly id: PartitionId;
@@ -3754,6 +3755,7 @@ export type AcknowledgementInput = {
   readonly result?: JobResultInput | undefined;
   readonly isUnstarted?: boolean | undefined;
   readonly mayRelock?: boolean | undefined;
+  readonly isInOrder?: boolean | undefined;
 };
 export function toAcknowledgement(message: contract.Acknowledgement, bounds: Bounds): Acknowledgement {
 return {
@@ -3771,6 +3773,7 @@ return {
   result: message.result != null ? toJobResult(message.result, bounds) : undefined,
   isUnstarted: message.isUnstarted,
   mayRelock: message.mayRelock,
+  isInOrder: message.isInOrder,
 };
 }
 export function fromAcknowledgement(value: AcknowledgementInput): contract.AcknowledgementInput {
@@ -3789,6 +3792,7 @@ return {
   result: value.result === undefined ? undefined : fromJobResult(value.result),
   isUnstarted: value.isUnstarted,
   mayRelock: value.mayRelock,
+  isInOrder: value.isInOrder,
 };
 }
 

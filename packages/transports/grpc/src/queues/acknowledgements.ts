@@ -37,10 +37,11 @@ function toAction({
   isUnstarted,
   lockMs,
   mayRelock,
+  isInOrder,
 }: values.Acknowledgement): JobAction {
   switch (action) {
     case jobActions.JOB_ACTION_ACCEPT:
-      return { kind: "accept" };
+      return { kind: "accept", ...(isInOrder && { isInOrder }) };
     case jobActions.JOB_ACTION_RELEASE:
       return {
         kind: "release",
@@ -94,6 +95,7 @@ export function fromAcknowledgement({
     isUnstarted: (action.kind === "return" && action.isUnstarted) || undefined,
     lockMs: action.kind === "renew" ? action.lockMs : undefined,
     mayRelock: (action.kind === "renew" && action.mayRelock) || undefined,
+    isInOrder: (action.kind === "accept" && action.isInOrder) || undefined,
     progress: action.progress,
     result: action.result,
   };

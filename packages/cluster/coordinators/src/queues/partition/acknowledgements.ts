@@ -3,6 +3,7 @@
 import type { Acknowledgement, JobAction } from "@varve/api";
 import { type Failure, type QueueSettings, type Revocation, revocationText } from "@varve/model";
 import { backoffMsOf, excusedAfterExpiry, isExhausted } from "./attempts.ts";
+import { isAwaited } from "./early-accepts.ts";
 import type { Instant } from "./instant.ts";
 import type { JobFailure } from "./job-index.ts";
 import type { JobStore } from "./job-store.ts";
@@ -43,7 +44,7 @@ export class Acknowledgements {
     this.#options = options;
   }
 
-  /** Applies the action to the whole range. @returns the number of jobs that it changed, or why it changed none. */
+  /** Applies the action to the whole range. @returns the number of jobs on which it took effect, or why it changed none. */
   apply(owner: number, acknowledgement: Omit<Acknowledgement, "id">, now: Instant): number | Failure {
     const { firstOffset, lastOffset, action } = acknowledgement;
     const { store } = this.#options;
@@ -62,14 +63,30 @@ export class Acknowledgements {
         return { code: "INVALID_RECORD_STATE", message };
       }
     }
+    let early = 0;
     for (const found of jobs) {
       // An earlier job's ending can unblock a later one, so each is read again.
       const job = found.state === "locked" ? found : store.index.table.get(found.offset)!;
       if (action.kind === "renew" && job.state !== "locked") this.#relock(owner, job, now);
-      this.#applyTo(job, action, now);
+      if (action.kind === "accept" && action.isInOrder && this.#acceptEarly(owner, job, now)) early += 1;
+      else this.#applyTo(job, action, now);
     }
     if (action.kind === "release" || action.kind === "reject") this.#countFailedDeliveries(jobs.length);
-    return jobs.length;
+    return jobs.length - early;
+  }
+
+  /** Finishes or returns the jobs whose early accepts wait no longer. @returns how many it finished. */
+  settleEarlyAccepts(now: Instant): number {
+    const { index } = this.#options.store;
+    let accepted = 0;
+    index.earlyAccepts.settle(index, {
+      finish: (job) => {
+        accepted += 1;
+        this.#applyTo(job, { kind: "accept" }, now);
+      },
+      giveBack: (job) => this.#applyTo(job, { kind: "return" }, now),
+    });
+    return accepted;
   }
 
   /** Ends deliveries whose worker has vanished. @param delayMs undefined for the group's backoff. */
@@ -157,6 +174,21 @@ export class Acknowledgements {
     return (
       action.kind === "return" || (action.kind === "renew" && action.mayRelock === true && this.#options.canLock())
     );
+  }
+
+  /** @returns false if no earlier job of its run is unfinished. */
+  #acceptEarly(owner: number, job: Job, now: Instant): boolean {
+    const { store } = this.#options;
+    const first = job.isInRun ? store.index.firstOfKey(job.keyHash) : undefined;
+    if (first === undefined || first.offset === job.offset) return false;
+    store.touch(job.offset);
+    if (job.state !== "locked") {
+      // It is in the queue again, where it belongs if the earlier job is too.
+      if (!isAwaited(store.index, first, owner)) return true;
+      this.#relock(owner, job, now);
+    }
+    store.index.acceptEarly(job, owner);
+    return true;
   }
 
   /** Takes back the expiry of the job's last lock. */

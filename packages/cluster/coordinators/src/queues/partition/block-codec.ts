@@ -68,6 +68,8 @@ export interface StoredJob {
   readonly cause: string;
   /** Set if the job is finished, and only its lock remains. */
   readonly revocation: Revocation | undefined;
+  /** As in `Lock`. */
+  readonly isAccepted: boolean;
 }
 
 /** What an entry holds besides its `Job`, by offset. */
@@ -104,6 +106,7 @@ const inRun = 16;
 /** The last three bits need `featureLevels.jobHandovers`, and their meaning depends on the state. */
 const markMask = 224;
 const revocationMarks: Readonly<Record<Revocation, number>> = { cancelled: 32, purged: 64 };
+const acceptedMark = 96;
 const entryBytesMax = 43 + 3 * deadLetterCauseLengthMax;
 
 const encoder = new TextEncoder();
@@ -186,6 +189,7 @@ export function encodeJobs(block: number, jobs: readonly Job[], details: JobDeta
 }
 
 function lockTraitsOf(offset: number, { lockOf, revocationOf }: JobDetails): number {
+  if (lockOf(offset).isAccepted) return acceptedMark;
   const revocation = revocationOf(offset);
   const mark = revocation === undefined ? 0 : revocationMarks[revocation];
   return mark | (lockOf(offset).wallDeadlineMs === undefined ? 0 : hasChosenLock);
@@ -263,6 +267,7 @@ export function decodeJobs(block: QueueStateBlock): StoredJob[] {
         chosenLock,
         cause,
         revocation: state === "locked" ? revocationOfMark(traits & markMask) : undefined,
+        isAccepted: state === "locked" && (traits & markMask) === acceptedMark,
       });
     }
     return jobs;

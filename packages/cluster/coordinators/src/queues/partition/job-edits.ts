@@ -85,7 +85,10 @@ export class JobEdits {
     const { index } = this.#store;
     const lock = index.locks.get(job.offset);
     // A lock with a deadline of its own may last for hours, and its holder expects a purge to free every key.
-    if (lock !== undefined && (ending === "cancelled" || (ending === "purged" && lock.wallDeadlineMs === undefined)))
+    if (
+      lock?.isAccepted === false &&
+      (ending === "cancelled" || (ending === "purged" && lock.wallDeadlineMs === undefined))
+    )
       index.addRevoked({ job, ending }, lock);
     if (job.deliveryCount > 0) this.#acks.noteFailed(job, ending === "expired" ? undefined : ending);
     this.#endings.finish(job, ending);

@@ -9,9 +9,10 @@ import {
   hotKeysMax,
   trackedJobsMax,
 } from "../limits.ts";
+import { EarlyAccepts } from "./early-accepts.ts";
 import { type Job, JobTable, rankOf } from "./job-table.ts";
 import { KeyOrder, type KeyRuns } from "./key-order.ts";
-import { type Lock, Locks } from "./locks.ts";
+import { acceptedLock, type Lock, Locks } from "./locks.ts";
 import type { ReadyView } from "./ready-view.ts";
 import { type RevokedJob, RevokedJobs } from "./revoked-jobs.ts";
 import { SweptHeap } from "./swept-heap.ts";
@@ -42,6 +43,7 @@ export class JobIndex {
   readonly locks: Locks = new Locks();
   /** They are in no other index. Change them with `addRevoked` and `endRevoked`. */
   readonly revoked: RevokedJobs = new RevokedJobs();
+  readonly earlyAccepts: EarlyAccepts = new EarlyAccepts();
   /** The causes of dead jobs, in the order in which their dead letters are to be written. */
   readonly dead: Map<number, JobFailure> = new Map();
   /** Each is told of the jobs that become ready. */
@@ -91,9 +93,21 @@ export class JobIndex {
     for (const job of this.table.from(0)) {
       if (job.state === "blocked") this.#makeReady(job);
       this.#order?.adopt(job);
+      this.earlyAccepts.changed(job);
     }
     for (const block of this.revoked.blockNumbers())
       for (const { job } of this.revoked.inBlock(block)) this.#order?.revoked(job);
+  }
+
+  /** The delivered job that holds the key. Undefined without order per key. */
+  firstOfKey(keyHash: number): Job | undefined {
+    return this.#order?.holderOf(keyHash);
+  }
+
+  /** Replaces the lock of a locked job. */
+  acceptEarly(job: Job, owner: number): void {
+    this.locks.add(job.offset, acceptedLock(owner));
+    this.earlyAccepts.add(job);
   }
 
   /** Adds a job above all others. The caller adds the lock of a locked job. */
@@ -132,7 +146,7 @@ export class JobIndex {
     if (job.state === "delayed") this.#delayedCount -= 1;
     if (job.state === "blocked") this.#blockedCount -= 1;
     this.#place({ ...job, state: "dead" }, failure);
-    this.#order?.changed(job, false);
+    this.#changed(job, false);
   }
 
   /** The first job that may be locked. Undefined also after a step's worth of work without a result. */
@@ -185,7 +199,7 @@ export class JobIndex {
     this.locks.delete(job.offset);
     this.#place(job, failure);
     this.#watchExpiry(job);
-    this.#order?.changed(job, true);
+    this.#changed(job, true);
   }
 
   /**
@@ -195,7 +209,7 @@ export class JobIndex {
   takeBack(job: Job, nowMs: number): void {
     if (job.state === "delayed") this.makeDue(job, nowMs);
     else this.table.put(job);
-    this.#order?.changed(job, false);
+    this.#changed(job, false);
   }
 
   /** Moves the due time of each job in backoff `byMs` earlier. @returns their offsets. */
@@ -227,7 +241,7 @@ export class JobIndex {
       this.dead.delete(offset);
     }
     this.locks.delete(offset);
-    this.#order?.changed(job, job.state === "locked");
+    this.#changed(job, job.state === "locked");
   }
 
   /** Call before the job is removed, or its key would be free in between. */
@@ -247,6 +261,11 @@ export class JobIndex {
     this.#ready.trim(this.table.size);
     this.#expiries.trim(this.table.size);
     this.#delayed.trim(this.#delayedCount);
+  }
+
+  #changed(job: Job, wasLocked: boolean): void {
+    this.#order?.changed(job, wasLocked);
+    this.earlyAccepts.changed(job);
   }
 
   #watchExpiry({ offset, expiresMs }: Job): void {

@@ -100,7 +100,8 @@ export class JobQueue {
 
   /** Milliseconds until `advance` has something to do; Infinity if nothing is pending. */
   idleMs(now: Instant): number {
-    const { nextDueMs, nextExpiryMs, locks, revoked } = this.#index;
+    const { nextDueMs, nextExpiryMs, locks, revoked, earlyAccepts } = this.#index;
+    if (earlyAccepts.hasChanges) return 0;
     const nextScanMs = Math.min(locks.nextScanMs, revoked.locks.nextScanMs);
     return Math.max(0, Math.min(Math.min(nextDueMs, nextExpiryMs) - now.wallMs, nextScanMs - now.monotonicMs));
   }
@@ -197,6 +198,7 @@ export class JobQueue {
     this.#acks.endRevoked(this.#index.revoked.locks.expired(now.monotonicMs));
     if (this.#index.nextExpiryMs <= now.wallMs)
       this.edits.expire(now.wallMs, this.#settings["share.expired.dead.letter"]);
+    this.#settleEarlyAccepts(now);
     this.#index.promote(now.wallMs);
     this.#index.trim();
   }
@@ -231,6 +233,7 @@ export class JobQueue {
     if (typeof jobs !== "number") return jobs;
     if (acknowledgement.action.kind === "accept") this.#endings.count("accepted", jobs);
     if (acknowledgement.action.kind === "release") this.#observer.count("released", jobs);
+    this.#settleEarlyAccepts(now);
     return undefined;
   }
 
@@ -344,6 +347,10 @@ export class JobQueue {
       jobs.push(summaryOf(job));
     }
     return jobs;
+  }
+
+  #settleEarlyAccepts(now: Instant): void {
+    if (this.#index.earlyAccepts.hasChanges) this.#endings.count("accepted", this.#acks.settleEarlyAccepts(now));
   }
 
   get #index(): JobIndex {

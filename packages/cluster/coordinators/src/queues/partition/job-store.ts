@@ -75,7 +75,8 @@ export class JobStore {
         continue;
       }
       this.index.add(job, { cause });
-      if (job.state === "locked") this.index.locks.add(job.offset, restoredLock(stored, lockMs, now));
+      if (stored.isAccepted) this.index.acceptEarly(job, stored.owner);
+      else if (job.state === "locked") this.index.locks.add(job.offset, restoredLock(stored, lockMs, now));
     }
     return voided;
   }

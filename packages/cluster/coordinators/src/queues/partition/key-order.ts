@@ -46,6 +46,12 @@ export class KeyOrder {
     return this.#waiting.size;
   }
 
+  /** The first unfinished job of the key, if it has been delivered. */
+  holderOf(keyHash: number): Job | undefined {
+    const offset = this.#holders.get(keyHash);
+    return offset === undefined ? undefined : this.#jobs.get(offset);
+  }
+
   /** Registers a job that was loaded, or that predates the order. Call in offset order. */
   adopt(job: Job): void {
     if (job.keyHash === 0 || !hasPlace(job)) return;

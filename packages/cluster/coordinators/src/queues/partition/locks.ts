@@ -15,6 +15,8 @@ export interface Lock {
   readonly isAlone: boolean;
   /** The last renewal said that the worker is shutting down. */
   readonly isLeaving: boolean;
+  /** The job is accepted, but an earlier one of its run is not. The lock does not expire. */
+  readonly isAccepted: boolean;
 }
 
 /** Expiry scans all locks, so it runs at most this often, and less often for very many. */
@@ -26,7 +28,12 @@ export function newLock(owner: number, groupMs: number, chosenMs: number | undef
   const durationMs = chosenMs ?? groupMs;
   const wallDeadlineMs = chosenMs === undefined ? undefined : now.wallMs + chosenMs;
   const deadlineMs = now.monotonicMs + durationMs;
-  return { owner, durationMs, deadlineMs, wallDeadlineMs, isAlone: false, isLeaving: false };
+  return { owner, durationMs, deadlineMs, wallDeadlineMs, isAlone: false, isLeaving: false, isAccepted: false };
+}
+
+export function acceptedLock(owner: number): Lock {
+  const times = { durationMs: 0, deadlineMs: Number.POSITIVE_INFINITY, wallDeadlineMs: undefined };
+  return { owner, ...times, isAlone: false, isLeaving: false, isAccepted: true };
 }
 
 export class Locks {
@@ -65,7 +72,8 @@ export class Locks {
 
   /** Without `chosenMs`, keeps the duration that the worker was told, even if the group's setting has changed. */
   renew(offset: number, now: Instant, isLeaving: boolean, chosenMs: number | undefined): void {
-    const { owner, durationMs, wallDeadlineMs, isAlone } = this.#locks.get(offset)!;
+    const { owner, durationMs, wallDeadlineMs, isAlone, isAccepted } = this.#locks.get(offset)!;
+    if (isAccepted) return;
     const ownMs = chosenMs ?? (wallDeadlineMs === undefined ? undefined : durationMs);
     this.add(offset, { ...newLock(owner, durationMs, ownMs, now), isAlone, isLeaving });
   }
