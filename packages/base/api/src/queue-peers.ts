@@ -72,6 +72,21 @@ export interface UnusedPermits {
   readonly atMs: number;
 }
 
+export interface LetterBatch {
+  readonly id: PartitionId;
+  /** The dead letters of one queue partition. Empty to ask for `searchedTo`, and whether letters can be stored. */
+  readonly batch: Uint8Array;
+  /** None of them is in the partition below this offset. */
+  readonly searchFrom: number;
+}
+
+export interface StoredLetters {
+  /** The offsets of the jobs whose letters are committed now. The other letters were not appended. */
+  readonly jobOffsets: readonly number[];
+  /** No other letter of the batch is, or will be, below this offset. */
+  readonly searchedTo: number;
+}
+
 /** Calls go to the group's coordinator, unless they say otherwise. */
 export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
   loadQueueState(query: QueueStateQuery, signal: AbortSignal): Promise<QueueStatePage>;
@@ -108,6 +123,11 @@ export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
    * @throws {ClusterError} the errors of a produce request
    */
   appendDeadLetters(id: PartitionId, batch: Uint8Array, signal: AbortSignal): Promise<void>;
+  /**
+   * As `appendDeadLetters`, unless the partition has one of the letters already. So it may be repeated, also
+   * by the queue's next leader. It needs `featureLevels.jobHandovers`.
+   */
+  storeDeadLetters(letters: LetterBatch, signal: AbortSignal): Promise<StoredLetters>;
   /**
    * Appends the records of schedules with acks=all, unless the partition has them, and returns their
    * offset. A failed outcome means that it lacks and rejects them. Goes to the partition's leader.

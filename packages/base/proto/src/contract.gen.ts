@@ -3937,6 +3937,60 @@ export interface QueueStatusResponse {
   results: readonly QueuePartitionStatus[];
 }
 
+/**
+ * From feature level 6. The leader appends the batch unless the partition has one of its letters.
+ */
+export interface StoreDeadLettersRequestInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  /**
+   * One record batch without a producer id. Empty to ask for `searched_to`.
+   */
+  batch?: Uint8Array | undefined;
+  /**
+   * None of its letters is in the partition below this offset.
+   */
+  searchFrom?: number | undefined;
+}
+
+/**
+ * From feature level 6. The leader appends the batch unless the partition has one of its letters.
+ */
+export interface StoreDeadLettersRequest {
+  topicId: Uint8Array;
+  partition: number;
+  /**
+   * One record batch without a producer id. Empty to ask for `searched_to`.
+   */
+  batch: Uint8Array;
+  /**
+   * None of its letters is in the partition below this offset.
+   */
+  searchFrom: number;
+}
+
+export interface StoreDeadLettersResponseInput {
+  /**
+   * The offsets of the jobs whose letters are committed now. The other letters were not appended.
+   */
+  jobOffsets?: readonly number[] | undefined;
+  /**
+   * No other letter of the batch is, or will be, below this offset.
+   */
+  searchedTo?: number | undefined;
+}
+
+export interface StoreDeadLettersResponse {
+  /**
+   * The offsets of the jobs whose letters are committed now. The other letters were not appended.
+   */
+  jobOffsets: readonly number[];
+  /**
+   * No other letter of the batch is, or will be, below this offset.
+   */
+  searchedTo: number;
+}
+
 export interface TakeQueuePermitsRequestInput {
   groupId?: string | undefined;
   wanted?: number | undefined;

@@ -26781,6 +26781,224 @@ return {};
 };
 return AppendDeadLettersResponse;
 })();
+v1.StoreDeadLettersRequest = (function() {
+function StoreDeadLettersRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+StoreDeadLettersRequest.prototype.topicId = $util.newBuffer([]);
+StoreDeadLettersRequest.prototype.partition = 0;
+StoreDeadLettersRequest.prototype.batch = $util.newBuffer([]);
+StoreDeadLettersRequest.prototype.searchFrom = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+StoreDeadLettersRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.batch != null && Object.hasOwnProperty.call(m, "batch"))
+w.uint32(26).bytes(m.batch);
+if (m.searchFrom != null && Object.hasOwnProperty.call(m, "searchFrom"))
+w.uint32(32).int64(m.searchFrom);
+return w;
+};
+StoreDeadLettersRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.StoreDeadLettersRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.batch = r.bytes();
+break;
+}
+case 4: {
+m.searchFrom = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+StoreDeadLettersRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+if (o.bytes === String)
+d.batch = "";
+else {
+d.batch = [];
+if (o.bytes !== Array)
+d.batch = $util.newBuffer(d.batch);
+}
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.searchFrom = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.searchFrom = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.batch != null && Object.hasOwnProperty.call(m, "batch")) {
+d.batch = o.bytes === String ? $util.base64.encode(m.batch, 0, m.batch.length) : o.bytes === Array ? Array.prototype.slice.call(m.batch) : m.batch;
+}
+if (m.searchFrom != null && Object.hasOwnProperty.call(m, "searchFrom")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.searchFrom = typeof m.searchFrom === "number" ? BigInt(m.searchFrom) : $util.Long.fromBits(m.searchFrom.low >>> 0, m.searchFrom.high >>> 0, false).toBigInt();
+else if (typeof m.searchFrom === "number")
+d.searchFrom = o.longs === String ? String(m.searchFrom) : m.searchFrom;
+else
+d.searchFrom = o.longs === String ? $util.Long.prototype.toString.call(m.searchFrom) : o.longs === Number ? new $util.LongBits(m.searchFrom.low >>> 0, m.searchFrom.high >>> 0).toNumber() : m.searchFrom;
+}
+return d;
+};
+return StoreDeadLettersRequest;
+})();
+v1.StoreDeadLettersResponse = (function() {
+function StoreDeadLettersResponse(p) {
+this.jobOffsets = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+StoreDeadLettersResponse.prototype.jobOffsets = $util.emptyArray;
+StoreDeadLettersResponse.prototype.searchedTo = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+StoreDeadLettersResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.jobOffsets != null && m.jobOffsets.length) {
+w.uint32(10).fork();
+for (var i = 0; i < m.jobOffsets.length; ++i)
+w.int64(m.jobOffsets[i]);
+w.ldelim();
+}
+if (m.searchedTo != null && Object.hasOwnProperty.call(m, "searchedTo"))
+w.uint32(16).int64(m.searchedTo);
+return w;
+};
+StoreDeadLettersResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.StoreDeadLettersResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.jobOffsets && m.jobOffsets.length))
+m.jobOffsets = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.jobOffsets.push(r.int64());
+} else
+m.jobOffsets.push(r.int64());
+break;
+}
+case 2: {
+m.searchedTo = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+StoreDeadLettersResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.jobOffsets = [];
+}
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.searchedTo = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.searchedTo = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.jobOffsets && m.jobOffsets.length) {
+d.jobOffsets = [];
+for (var j = 0; j < m.jobOffsets.length; ++j) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.jobOffsets[j] = typeof m.jobOffsets[j] === "number" ? BigInt(m.jobOffsets[j]) : $util.Long.fromBits(m.jobOffsets[j].low >>> 0, m.jobOffsets[j].high >>> 0, false).toBigInt();
+else if (typeof m.jobOffsets[j] === "number")
+d.jobOffsets[j] = o.longs === String ? String(m.jobOffsets[j]) : m.jobOffsets[j];
+else
+d.jobOffsets[j] = o.longs === String ? $util.Long.prototype.toString.call(m.jobOffsets[j]) : o.longs === Number ? new $util.LongBits(m.jobOffsets[j].low >>> 0, m.jobOffsets[j].high >>> 0).toNumber() : m.jobOffsets[j];
+}
+}
+if (m.searchedTo != null && Object.hasOwnProperty.call(m, "searchedTo")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.searchedTo = typeof m.searchedTo === "number" ? BigInt(m.searchedTo) : $util.Long.fromBits(m.searchedTo.low >>> 0, m.searchedTo.high >>> 0, false).toBigInt();
+else if (typeof m.searchedTo === "number")
+d.searchedTo = o.longs === String ? String(m.searchedTo) : m.searchedTo;
+else
+d.searchedTo = o.longs === String ? $util.Long.prototype.toString.call(m.searchedTo) : o.longs === Number ? new $util.LongBits(m.searchedTo.low >>> 0, m.searchedTo.high >>> 0).toNumber() : m.searchedTo;
+}
+return d;
+};
+return StoreDeadLettersResponse;
+})();
 v1.AppendTicksRequest = (function() {
 function AppendTicksRequest(p) {
 if (p)

@@ -339,6 +339,7 @@ export const coordinationMethods: {
   readonly QueueStatus: MethodCodec<contract.QueueStatusRequestInput, contract.QueueStatusRequest, contract.QueueStatusResponseInput, contract.QueueStatusResponse>;
   readonly ResetQueue: MethodCodec<contract.ResetQueueRequestInput, contract.ResetQueueRequest, contract.ResetQueueResponseInput, contract.ResetQueueResponse>;
   readonly AppendDeadLetters: MethodCodec<contract.AppendDeadLettersRequestInput, contract.AppendDeadLettersRequest, contract.AppendDeadLettersResponseInput, contract.AppendDeadLettersResponse>;
+  readonly StoreDeadLetters: MethodCodec<contract.StoreDeadLettersRequestInput, contract.StoreDeadLettersRequest, contract.StoreDeadLettersResponseInput, contract.StoreDeadLettersResponse>;
   readonly AppendTicks: MethodCodec<contract.AppendTicksRequestInput, contract.AppendTicksRequest, contract.AppendTicksResponseInput, contract.AppendTicksResponse>;
 } = /* @__PURE__ */ methodCodecs("varve.v1.Coordination", varveMessages, {
   VerifyTransactions: ["VerifyTransactionsRequest", "VerifyTransactionsResponse"],
@@ -357,6 +358,7 @@ export const coordinationMethods: {
   QueueStatus: ["QueueStatusRequest", "QueueStatusResponse"],
   ResetQueue: ["ResetQueueRequest", "ResetQueueResponse"],
   AppendDeadLetters: ["AppendDeadLettersRequest", "AppendDeadLettersResponse"],
+  StoreDeadLetters: ["StoreDeadLettersRequest", "StoreDeadLettersResponse"],
   AppendTicks: ["AppendTicksRequest", "AppendTicksResponse"],
 });
 

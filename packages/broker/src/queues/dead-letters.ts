@@ -1,9 +1,10 @@
-// Copies a partition's dead jobs to the group's dead-letter topic, and only then finishes them. A
-// crash in between writes the dead letter again.
+// Copies a partition's dead jobs to the group's dead-letter topic, and only then finishes them.
+// Each job's target is stored before its letter is sent, so an attempt after a crash or a timeout
+// finds the letter there instead of writing a second one.
 
-import { type DeadJob, deadLetterHeaders, type JobQueue } from "@varve/coordinators";
+import { type DeadJob, deadLetterHeaders, hashText, type JobQueue, type LetterTarget } from "@varve/coordinators";
 import { topicByName } from "@varve/metadata";
-import { ClusterError, failureOf, featureLevels } from "@varve/model";
+import { ClusterError, failureOf, featureLevels, type PartitionId } from "@varve/model";
 import { BatchBuilder, decompressedBytesMax, type LogRecord } from "@varve/record";
 import { sleep, ThrottledLogger } from "@varve/runtime";
 import type { QueueContext, QueuePlace } from "./queue-context.ts";
@@ -30,6 +31,8 @@ export class DeadLetters {
   #isRunning = false;
   /** Since the last success. */
   #failures = 0;
+  /** The partitions that new letters have tried since the last success. */
+  #triedPartitions = 0;
   readonly #warnings: ThrottledLogger;
 
   /** @param commit stores the queue's state and refreshes its settings. */
@@ -67,19 +70,29 @@ export class DeadLetters {
       try {
         await this.#write(dead);
         this.#failures = 0;
+        this.#triedPartitions = 0;
         this.failure = undefined;
       } catch (error) {
         this.#place.signal.throwIfAborted();
         this.#reportFailure(failureOf(error).message);
-        this.#jobs.postponeDead(dead[0]!.offset);
+        this.#postpone(dead[0]!);
         await sleep(this.#context.broker.clock, retryBackoffMs, this.#place.signal);
       }
     }
   }
 
-  /** Finishes a prefix of `dead`. */
+  /** Moves the job behind the others, and with it those that wait for the same partition. */
+  #postpone({ offset, target }: DeadJob): void {
+    if (target !== undefined) {
+      for (const other of this.#jobs.deadJobs(batchJobsMax))
+        if (other.target?.partition === target.partition) this.#jobs.postponeDead(other.offset);
+    }
+    this.#jobs.postponeDead(offset);
+  }
+
+  /** Finishes some of `dead`, or continues the search for their letters. */
   async #write(dead: readonly DeadJob[]): Promise<void> {
-    const { broker, router, metrics } = this.#context;
+    const { broker, router } = this.#context;
     const { partition, signal } = this.#place;
     const name = this.#jobs.settings["errors.deadletterqueue.topic.name"];
     if (name === "") return this.#drop(dead, "the group has no dead-letter topic");
@@ -88,14 +101,42 @@ export class DeadLetters {
     if (topic === undefined)
       throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `the dead-letter topic ${name} does not exist; create it`);
     const bytesMax = topic.config["max.message.bytes"];
-    const { builder, offsets } = await this.#build(dead, bytesMax);
+    const topicHash = hashText(topic.topicId);
+    const sentTo = ({ target }: DeadJob) => (target?.topicHash === topicHash ? target.partition : undefined);
+    const earlierPartition = sentTo(dead[0]!);
+    const alike = dead.filter((job) => sentTo(job) === earlierPartition);
+    const { builder, offsets } = await this.#build(alike, bytesMax);
     if (offsets.length === 0) return;
     const batch = builder.sizeBytes <= bytesMax ? builder.finish() : this.#compress(builder, offsets[0]!, bytesMax);
-    // A retry tries the next partition, in case this one is offline.
-    const id = { topicId: topic.topicId, partition: (partition.id.partition + this.#failures) % topic.partitions.size };
-    await router.toLeader(id, signal, (peer, within) => peer.appendDeadLetters(id, batch, within));
-    for (const offset of offsets) this.#jobs.finishDead(offset, "deadLettered");
-    metrics.jobs.add(offsets.length, { event: "dead-lettered" });
+    // A letter that was never sent tries the next partition after a failure, in case this one is offline.
+    const index = earlierPartition ?? (partition.id.partition + this.#triedPartitions++) % topic.partitions.size;
+    const id = { topicId: topic.topicId, partition: index };
+    if (broker.metadata.image.featureLevel < featureLevels.jobHandovers) {
+      await router.toLeader(id, signal, (peer, within) => peer.appendDeadLetters(id, batch, within));
+      return this.#finish(offsets);
+    }
+    const earlier = alike.filter(({ offset }) => offsets.includes(offset)).map(({ target }) => target?.searchFrom ?? 0);
+    const searchFrom = earlierPartition === undefined ? await this.#chooseTarget(id, offsets) : Math.min(...earlier);
+    const letters = { id, batch, searchFrom };
+    const stored = await router.toLeader(id, signal, (peer, within) => peer.storeDeadLetters(letters, within));
+    this.#finish(stored.jobOffsets);
+    if (stored.searchedTo > searchFrom) this.#jobs.setLetterTarget(offsets, targetOf(id, stored.searchedTo));
+  }
+
+  /** Stores the partition as the jobs' target. @returns an offset below which it cannot have their letters. */
+  async #chooseTarget(id: PartitionId, offsets: readonly number[]): Promise<number> {
+    const query = { id, batch: new Uint8Array(0), searchFrom: 0 };
+    const { searchedTo } = await this.#context.router.toLeader(id, this.#place.signal, (peer, within) =>
+      peer.storeDeadLetters(query, within),
+    );
+    this.#jobs.setLetterTarget(offsets, targetOf(id, searchedTo));
+    await this.#commit();
+    return searchedTo;
+  }
+
+  #finish(offsets: readonly number[]): void {
+    const jobs = offsets.filter((offset) => this.#jobs.finishDead(offset, "deadLettered")).length;
+    this.#context.metrics.jobs.add(jobs, { event: "dead-lettered" });
   }
 
   async #build(dead: readonly DeadJob[], bytesMax: number): Promise<{ builder: BatchBuilder; offsets: number[] }> {
@@ -174,4 +215,8 @@ export class DeadLetters {
     this.#context.metrics.deadLetterFailures.add(1);
     this.#warnings.warn("cannot store dead letters; their jobs wait", { jobs: this.#jobs.counts.dead, reason });
   }
+}
+
+function targetOf({ topicId, partition }: PartitionId, searchFrom: number): LetterTarget {
+  return { topicHash: hashText(topicId), partition, searchFrom };
 }

@@ -12,11 +12,11 @@ import {
 } from "@varve/model";
 import { attempt } from "../attempt.ts";
 import type { ShardHost } from "../coordinators/shard-host.ts";
-import { produce } from "../handlers/produce.ts";
 import { jobPeerApi } from "../jobs/job-api.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import { appendTicks } from "../schedules/append-ticks.ts";
 import { withInherited } from "./inherited-config.ts";
+import { LetterStore } from "./letter-store.ts";
 import { outcomeOf } from "./outcomes.ts";
 import type { QueueContext } from "./queue-context.ts";
 import type { QueueMonitor } from "./queue-monitor.ts";
@@ -26,7 +26,6 @@ import { unavailable } from "./queue-router.ts";
 import { queueStatuses } from "./queue-statuses.ts";
 import { noUnusedPermits } from "./throttle.ts";
 
-const deadLetterTimeoutMs = 15_000;
 const pushTimeoutMs = 2_000;
 /** A waiting worker makes no write, so these would not reach its leader. */
 const pushedSettings: readonly string[] = [
@@ -45,6 +44,7 @@ export function queuePeerApi(
   monitor: QueueMonitor,
 ): QueuePeerApi {
   const { broker, router } = context;
+  const letters = new LetterStore(broker);
   const shardOf = (groupId: string) => host.shard(router.shardOf(groupId));
 
   /** For requests that may respond without writing, which a deposed coordinator would still do. */
@@ -113,13 +113,7 @@ export function queuePeerApi(
       Promise.all(partitions.map((id) => outcomeOf(registry.use(groupId, id, undefined, (queue) => queue.status())))),
     resetQueue: (groupId, id, to, ifOwner) => registry.use(groupId, id, "latest", (queue) => queue.reset(to), ifOwner),
     appendTicks: (ticks, signal) => appendTicks(broker, ticks, signal),
-    async appendDeadLetters(id, batch) {
-      const [result] = await produce(broker, {
-        acks: "all",
-        timeoutMs: deadLetterTimeoutMs,
-        entries: [{ id, leaderEpoch: undefined, batch }],
-      });
-      if (result!.kind === "failed") throw new ClusterError(result!.failure.code, result!.failure.message);
-    },
+    appendDeadLetters: (id, batch) => letters.append(id, batch),
+    storeDeadLetters: (request, signal) => letters.store(request, signal),
   };
 }

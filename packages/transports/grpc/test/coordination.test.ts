@@ -222,6 +222,12 @@ const peerRows: readonly Row[] = [
   ["queues", "appendDeadLetters", [id, Uint8Array.of(1, 2, 3)], undefined],
   [
     "queues",
+    "storeDeadLetters",
+    [{ id, batch: Uint8Array.of(1, 2), searchFrom: 7 }],
+    { jobOffsets: [0, 2 ** 40], searchedTo: 9 },
+  ],
+  [
+    "queues",
     "queueHeartbeat",
     [{ groupId: "g", ...member, isLeaving: true }],
     { heartbeatIntervalMs: 5_000, assignment: [{ topicId, partitions: [0, 1] }], problems, missingTopic: "mail.dead" },

@@ -7,7 +7,13 @@ export { ledgerBlockOf } from "./ledger/entries.ts";
 export * from "./ledger/limits.ts";
 export * from "./limits.ts";
 export { concurrencyMaxOf } from "./partition/attempts.ts";
-export { deadLetterHeaders } from "./partition/dead-letter.ts";
+export {
+  deadLetterHeaders,
+  type LetterIdentity,
+  type LetterTarget,
+  letterIdentityOf,
+} from "./partition/dead-letter.ts";
+export { hashText } from "./partition/hash.ts";
 export type { Instant } from "./partition/instant.ts";
 export type { JobEvent, JobQueueObserver, LastDelivery } from "./partition/job-endings.ts";
 export type { Selection } from "./partition/job-index.ts";

@@ -97,6 +97,12 @@ export const queuePeerOperations: Operations<QueuePeerApi> = {
       send: (call, groupId, partitions) => inBatches((batch) => call(groupId, batch), partitions),
     },
     appendDeadLetters: { route: "leader", request: ["id", "batch"], result: "nothing", large: "request" },
+    storeDeadLetters: {
+      route: "leader",
+      request: ["*"],
+      result: "*",
+      large: "request",
+    },
     appendTicks: {
       route: "leader",
       request: ["*"],

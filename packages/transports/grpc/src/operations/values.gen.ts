@@ -374,6 +374,7 @@ export interface CoordinationService {
   readonly queueStatus: Rpc<ValueCodec<QueueStatusRequestInput, QueueStatusRequest, "partitions">, ValueCodec<QueueStatusResponseInput, QueueStatusResponse, "results" | "problems">>;
   readonly resetQueue: Rpc<ValueCodec<ResetQueueRequestInput, ResetQueueRequest, never>, ValueCodec<ResetQueueResponseInput, ResetQueueResponse, never>>;
   readonly appendDeadLetters: Rpc<ValueCodec<AppendDeadLettersRequestInput, AppendDeadLettersRequest, never>, ValueCodec<AppendDeadLettersResponseInput, AppendDeadLettersResponse, never>>;
+  readonly storeDeadLetters: Rpc<ValueCodec<StoreDeadLettersRequestInput, StoreDeadLettersRequest, never>, ValueCodec<StoreDeadLettersResponseInput, StoreDeadLettersResponse, "jobOffsets">>;
   readonly appendTicks: Rpc<ValueCodec<AppendTicksRequestInput, AppendTicksRequest, never>, ValueCodec<AppendTicksResponseInput, AppendTicksResponse, never>>;
 }
 export function coordinationService(): CoordinationService {
@@ -394,6 +395,7 @@ return {
   queueStatus: rpc(proto.coordinationMethods.QueueStatus, toQueueStatusRequest, fromQueueStatusRequest, toQueueStatusResponse, fromQueueStatusResponse),
   resetQueue: rpc(proto.coordinationMethods.ResetQueue, toResetQueueRequest, fromResetQueueRequest, toResetQueueResponse, fromResetQueueResponse),
   appendDeadLetters: rpc(proto.coordinationMethods.AppendDeadLetters, toAppendDeadLettersRequest, fromAppendDeadLettersRequest, toAppendDeadLettersResponse, fromAppendDeadLettersResponse),
+  storeDeadLetters: rpc(proto.coordinationMethods.StoreDeadLetters, toStoreDeadLettersRequest, fromStoreDeadLettersRequest, toStoreDeadLettersResponse, fromStoreDeadLettersResponse),
   appendTicks: rpc(proto.coordinationMethods.AppendTicks, toAppendTicksRequest, fromAppendTicksRequest, toAppendTicksResponse, fromAppendTicksResponse),
 };
 }
@@ -9603,6 +9605,52 @@ export function fromAppendDeadLettersRequest(value: AppendDeadLettersRequestInpu
 return {
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
   batch: value.batch,
+};
+}
+
+export type StoreDeadLettersResponse = {
+  readonly jobOffsets: readonly number[];
+  readonly searchedTo: number;
+};
+export type StoreDeadLettersResponseInput = {
+  readonly jobOffsets?: readonly number[] | undefined;
+  readonly searchedTo?: number | undefined;
+};
+export function toStoreDeadLettersResponse(message: contract.StoreDeadLettersResponse, bounds: Bounds): StoreDeadLettersResponse {
+return {
+  jobOffsets: withinBound(message.jobOffsets, "job_offsets", bounds.jobOffsets).map((item) => toSafeInteger(item, "job_offsets")),
+  searchedTo: toSafeInteger(message.searchedTo, "searched_to"),
+};
+}
+export function fromStoreDeadLettersResponse(value: StoreDeadLettersResponseInput): contract.StoreDeadLettersResponseInput {
+return {
+  jobOffsets: value.jobOffsets,
+  searchedTo: value.searchedTo,
+};
+}
+
+export type StoreDeadLettersRequest = {
+  readonly id: PartitionId;
+  readonly batch: Uint8Array;
+  readonly searchFrom: number;
+};
+export type StoreDeadLettersRequestInput = {
+  readonly id: PartitionId;
+  readonly batch?: Uint8Array | undefined;
+  readonly searchFrom?: number | undefined;
+};
+export function toStoreDeadLettersRequest(message: contract.StoreDeadLettersRequest, _bounds: Bounds): StoreDeadLettersRequest {
+return {
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  batch: toBytes(message.batch),
+  searchFrom: toSafeInteger(message.searchFrom, "search_from"),
+};
+}
+export function fromStoreDeadLettersRequest(value: StoreDeadLettersRequestInput): contract.StoreDeadLettersRequestInput {
+return {
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  batch: value.batch,
+  searchFrom: value.searchFrom,
 };
 }
 

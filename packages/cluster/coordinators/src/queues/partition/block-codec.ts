@@ -3,6 +3,7 @@
 
 import type { JobState, QueueStateBlock } from "@varve/api";
 import { ClusterError, deadLetterCauseLengthMax, type Revocation } from "@varve/model";
+import type { LetterTarget } from "./dead-letter.ts";
 import type { JobFailure } from "./job-index.ts";
 import { blockOffsets, type Job } from "./job-table.ts";
 import type { Lock } from "./locks.ts";
@@ -66,6 +67,7 @@ export interface StoredJob {
   readonly chosenLock: { readonly durationMs: number; readonly wallDeadlineMs: number } | undefined;
   /** Of a dead job. */
   readonly cause: string;
+  readonly target: LetterTarget | undefined;
   /** Set if the job is finished, and only its lock remains. */
   readonly revocation: Revocation | undefined;
   /** As in `Lock`. */
@@ -107,7 +109,8 @@ const inRun = 16;
 const markMask = 224;
 const revocationMarks: Readonly<Record<Revocation, number>> = { cancelled: 32, purged: 64 };
 const acceptedMark = 96;
-const entryBytesMax = 43 + 3 * deadLetterCauseLengthMax;
+const targetMark = 32;
+const entryBytesMax = 45 + 3 * deadLetterCauseLengthMax;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -150,7 +153,8 @@ export function encodeJobs(block: number, jobs: readonly Job[], details: JobDeta
     (expiresMs > 0 ? hasExpiry : 0) |
     (isTracked ? tracked : 0) |
     (isInRun ? inRun : 0) |
-    (state === "locked" ? lockTraitsOf(offset, details) : 0);
+    (state === "locked" ? lockTraitsOf(offset, details) : 0) |
+    (state === "dead" && failureOf(offset).target !== undefined ? targetMark : 0);
   const version = Number(jobs.some((job) => traitsOf(job) !== 0));
   view.setUint8(0, version);
   let at = 1;
@@ -179,13 +183,23 @@ export function encodeJobs(block: number, jobs: readonly Job[], details: JobDeta
       view.setInt32(at, lockOf(offset).owner);
       at += 4;
     } else if (state === "dead") {
-      const { written } = encoder.encodeInto(failureOf(offset).cause, scratch.subarray(at + 2));
+      const { cause, target } = failureOf(offset);
+      if (target !== undefined) at = encodeTarget(view, at, target);
+      const { written } = encoder.encodeInto(cause, scratch.subarray(at + 2));
       view.setUint16(at, written);
       at += 2 + written;
     }
     previousDueMs = dueMs;
   }
   return { index: block + 1, bytes: scratch.slice(0, jobs.length === 0 ? 0 : at) };
+}
+
+/** @returns the position after it. */
+function encodeTarget(view: DataView, at: number, { topicHash, partition, searchFrom }: LetterTarget): number {
+  view.setInt32(at, topicHash);
+  view.setInt32(at + 4, partition);
+  view.setFloat64(at + 8, searchFrom);
+  return at + 16;
 }
 
 function lockTraitsOf(offset: number, { lockOf, revocationOf }: JobDetails): number {
@@ -249,6 +263,14 @@ export function decodeJobs(block: QueueStateBlock): StoredJob[] {
       if (flags & hasDueTime) dueMs = view.getFloat64(advance(8));
       const keyHash = flags & hasKey ? view.getInt32(advance(4)) : 0;
       const owner = state === "locked" ? view.getInt32(advance(4)) : 0;
+      const target =
+        state === "dead" && (traits & markMask) === targetMark
+          ? {
+              topicHash: view.getInt32(advance(4)),
+              partition: view.getInt32(advance(4)),
+              searchFrom: view.getFloat64(advance(8)),
+            }
+          : undefined;
       const cause =
         state === "dead" ? decoder.decode(block.bytes.subarray(advance(view.getUint16(advance(2))), at)) : "";
       jobs.push({
@@ -266,6 +288,7 @@ export function decodeJobs(block: QueueStateBlock): StoredJob[] {
         owner,
         chosenLock,
         cause,
+        target,
         revocation: state === "locked" ? revocationOfMark(traits & markMask) : undefined,
         isAccepted: state === "locked" && (traits & markMask) === acceptedMark,
       });

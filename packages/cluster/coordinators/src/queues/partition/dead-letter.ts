@@ -1,7 +1,7 @@
 // The headers of a dead letter: the job's own, and where and why it failed.
 
 import { deadLetterHeaderPrefix, deadLetterHopsMax, isQueueHeader } from "@varve/model";
-import type { HeaderField, LogRecord } from "@varve/record";
+import type { HeaderField, LogRecord, RecordHeader } from "@varve/record";
 
 export interface DeadLetterOrigin {
   readonly topic: string;
@@ -10,6 +10,24 @@ export interface DeadLetterOrigin {
   readonly attempts: number;
   readonly error: string;
   readonly stack: string | undefined;
+}
+
+/** Where a dead job's letter is sent. It is stored first, so that any later attempt can find the letter. */
+export interface LetterTarget {
+  /** Of the dead-letter topic's id. */
+  readonly topicHash: number;
+  readonly partition: number;
+  /** The letter is not below this offset. */
+  readonly searchFrom: number;
+}
+
+/** Tells the letters of different jobs apart. */
+export interface LetterIdentity {
+  /** Names the group, the topic and the partition. */
+  readonly queue: string;
+  readonly offset: number;
+  /** The job's, since a truncated log can reuse an offset. */
+  readonly timestamp: string;
 }
 
 const decoder = new TextDecoder();
@@ -44,4 +62,16 @@ export function deadLetterHeaders(
     ...headers.filter(({ key }) => !isQueueHeader(key)),
     ...Object.entries(fields).map(([name, value]) => ({ key: deadLetterHeaderPrefix + name, value: String(value) })),
   ];
+}
+
+/** Undefined if the record is no dead letter. */
+export function letterIdentityOf(headers: readonly RecordHeader[]): LetterIdentity | undefined {
+  const [group, topic, partition, offset, timestamp] = ["group", "topic", "partition", "offset", "timestamp"].map(
+    (name) => {
+      const value = headers.findLast(({ key }) => key === deadLetterHeaderPrefix + name)?.value;
+      return value ? decoder.decode(value) : undefined;
+    },
+  );
+  if (group === undefined || offset === undefined || timestamp === undefined) return undefined;
+  return { queue: `${topic} ${partition} ${group}`, offset: Number(offset), timestamp };
 }

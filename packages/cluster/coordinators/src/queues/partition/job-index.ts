@@ -9,6 +9,7 @@ import {
   hotKeysMax,
   trackedJobsMax,
 } from "../limits.ts";
+import type { LetterTarget } from "./dead-letter.ts";
 import { EarlyAccepts } from "./early-accepts.ts";
 import { type Job, JobTable, rankOf } from "./job-table.ts";
 import { KeyOrder, type KeyRuns } from "./key-order.ts";
@@ -28,6 +29,8 @@ export interface JobFailure {
   readonly cause: string;
   /** Not stored: a new leader writes the dead letter without it. */
   readonly stack?: string | undefined;
+  /** Set once its letter may have been sent. */
+  readonly target?: LetterTarget | undefined;
 }
 
 /** How a worker narrows or widens the jobs that it may get. */
@@ -292,7 +295,7 @@ export class JobIndex {
         this.#stackCharacters < deadStackCharactersMax ? failure.stack?.slice(0, deadLetterStackLengthMax) : undefined;
       this.#causeCharacters += cause.length;
       this.#stackCharacters += stack?.length ?? 0;
-      this.dead.set(job.offset, { cause, stack });
+      this.dead.set(job.offset, { cause, stack, ...(failure.target && { target: failure.target }) });
     }
   }
 

@@ -5,6 +5,7 @@ import type { Acknowledgement, JobSummary, QueuePartitionStatus, QueueStateBlock
 import type { Failure, Offset, QueueSettings } from "@varve/model";
 import { Acknowledgements, type FailureRun } from "./acknowledgements.ts";
 import type { Head, History } from "./block-codec.ts";
+import type { LetterTarget } from "./dead-letter.ts";
 import { hashText } from "./hash.ts";
 import type { Instant } from "./instant.ts";
 import { JobEdits } from "./job-edits.ts";
@@ -278,6 +279,16 @@ export class JobQueue {
         break;
     }
     return jobs;
+  }
+
+  /** Needs `featureLevels.jobHandovers`. Jobs that are no longer dead are skipped. */
+  setLetterTarget(offsets: readonly number[], target: LetterTarget): void {
+    const { dead } = this.#index;
+    for (const offset of offsets) {
+      if (!dead.has(offset)) continue;
+      dead.set(offset, { ...dead.get(offset)!, target });
+      this.#store.touch(offset);
+    }
   }
 
   /** Moves a dead job behind the others, so that a dead letter that cannot be stored blocks none. */

@@ -64,7 +64,7 @@ export class JobStore {
     }
     let voided = 0;
     for (const stored of decodeJobs(block)) {
-      const { job, cause, revocation } = stored;
+      const { job, cause, target, revocation } = stored;
       if (job.offset < this.head.floor || job.offset >= this.head.readOffset) {
         this.touch(job.offset);
         if (revocation === undefined) voided += 1;
@@ -74,7 +74,7 @@ export class JobStore {
         this.index.addRevoked({ job, ending: revocation }, restoredLock(stored, lockMs, now));
         continue;
       }
-      this.index.add(job, { cause });
+      this.index.add(job, { cause, target });
       if (stored.isAccepted) this.index.acceptEarly(job, stored.owner);
       else if (job.state === "locked") this.index.locks.add(job.offset, restoredLock(stored, lockMs, now));
     }
