@@ -25,6 +25,9 @@ interface Queue {
 }
 
 const mainGroup = "workers";
+const leaderKillsMax = 3;
+/** A job that starts this soon after its send has probably had no write of its own. */
+const freshJobMs = 200;
 
 export class QueueWorkload {
   readonly bystanders: readonly Queue[];
@@ -37,6 +40,7 @@ export class QueueWorkload {
   /** Jobs that workers have seen. A writer forwards them, so that none arrives after the queues have drained. */
   readonly #toForward: ConsumerRecord[] = [];
   #redriven = 0;
+  #leaderKills = 0;
 
   constructor(sim: WorkloadHost, plan: DeliveryPlan) {
     this.#sim = sim;
@@ -80,6 +84,7 @@ export class QueueWorkload {
     const run = this.#run(this.#main, varve, options, async (job, delivery) => {
       const { sent, isCopy } = delivery.job;
       if (hasRedrives && (isCopy || random.chance(0.05))) this.#toForward.push(job);
+      if (!shared.isOver() && world.nowMs < sent.sentMs + freshJobMs && random.chance(0.2)) this.#killLeaderOf(job);
       // A copy stands for a job whose bug was fixed before the redrive.
       if (sent.isPoison && !isCopy) {
         this.#count("worker killed by a job");
@@ -204,6 +209,16 @@ export class QueueWorkload {
       report: (violation) => sim.report(violation),
     });
     return { group, topic, orderByKey, checker, isReady: false };
+  }
+
+  /** Random faults seldom fall between a delivery and the write of its lock. */
+  #killLeaderOf({ topic, partition }: Job): void {
+    const { observer, world } = this.#sim;
+    const leader = observer.topic(topic)?.partitions.get(partition)?.leader;
+    if (leader === undefined || this.#leaderKills === leaderKillsMax) return;
+    this.#leaderKills += 1;
+    this.#count("leader killed as a job starts");
+    world.after(0, () => observer.server(leader)?.kill("process"));
   }
 
   #hasPermittedLoss(name: string): boolean {

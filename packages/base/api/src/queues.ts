@@ -1,6 +1,6 @@
 // Queues: share groups (KIP-932) with delays, backoff, order per key and dead letters.
 //
-// A partition's leader hands out its records as jobs. It stores their state with the group's queue
+// A partition's leader hands out its records as jobs. It stores or reserves them with the group's queue
 // coordinator before it responds, so locks and delivery counts survive a change of leader.
 
 import type { Codec, Offset, PartitionId, TopicId } from "@varve/model";

@@ -72,6 +72,8 @@ export const featureLevels = {
   jobHandovers: 6,
   /** A bucket's manifest says where the catalog's began. */
   manifestOrigins: 6,
+  /** A queue's state reserves offsets, whose first deliveries wait for no write. */
+  queueReservations: 6,
   /** The default delivery limit in the declaration of an AMQP quorum queue. */
   quorumDeliveryLimits: 6,
   /** Every broker honours `ifOwner` in acquires, and the claims on the topics of deleted queues. */

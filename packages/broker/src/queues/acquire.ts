@@ -1,5 +1,5 @@
 // Handles Acquire: locks jobs from the requested partitions, waits if there are none, applies the rate
-// limit, and responds once the locks are durable.
+// limit, and responds once the locks are durable or reserved.
 
 import type { AcquiredJobs, AcquireRequest, Outcome } from "@varve/api";
 import { acquireRecordsMax, ClusterError, failureOf, type PartitionId } from "@varve/model";
@@ -94,7 +94,7 @@ export class Acquirer {
         for (const claim of claims) claim.close();
       });
       const isDenied = jobs > 0 && rateLimitOf(claims) >= 0 && !(await this.#applyRateLimit(claims, jobs, signal));
-      await Promise.all(claims.map((claim) => claim.commit()));
+      if (jobs === 0 || !deliversUnstored(request, claims)) await Promise.all(claims.map((claim) => claim.commit()));
       if (poll.isSuperseded()) throw new ClusterError("INVALID_REQUEST", "the member has sent a later retry");
       // Settings arrive with a write. Jobs chosen under older ones could violate a new order, pause or limit.
       const isOutdated = claims.some(
@@ -198,6 +198,16 @@ export class Acquirer {
       return true;
     }
   }
+}
+
+/**
+ * Only an SDK worker, which states its concurrency, may have reserved jobs. After a crash, later jobs overtake those
+ * that were reserved and never delivered, and other callers rely on their order.
+ */
+function deliversUnstored({ concurrency, lockMs }: AcquireRequest, claims: readonly Claim[]): boolean {
+  if (concurrency === undefined || lockMs !== undefined) return false;
+  const covered = claims.map(({ queue, taken }) => taken.length === 0 || queue.deliversUnstored(taken));
+  return !covered.includes(false);
 }
 
 /** -1 for none. The partitions differ only while a change reaches them. */

@@ -4,18 +4,10 @@ import type { AcquiredRange, AcquireRequest } from "@varve/api";
 import { concurrencyMaxOf, type Selection } from "@varve/coordinators";
 import { failureOf, type Offset, type QueueSettings } from "@varve/model";
 import { type Clock, turn } from "@varve/runtime";
-import type { JobRecord } from "./job-record.ts";
+import type { JobRecord, TakenRun } from "./job-record.ts";
 import type { LoadedQueue } from "./loaded-queue.ts";
 import { instant } from "./queue-context.ts";
 import type { SlowRead } from "./slow-read.ts";
-
-/** Consecutive jobs with one delivery count. */
-export interface TakenRun {
-  readonly records: JobRecord[];
-  readonly deliveryCount: number;
-  /** How many jobs the request had taken before. */
-  readonly place: number;
-}
 
 /** What an acquire request may still take. `take` deducts from it. */
 export interface Allowance {

@@ -52,3 +52,11 @@ export class JobRecord implements LogRecord {
     return this.#valueLength < 0 ? null : new Uint8Array(this.#buffer, this.#valueAt, this.#valueLength);
   }
 }
+
+/** Consecutive jobs with one delivery count. */
+export interface TakenRun {
+  readonly records: JobRecord[];
+  readonly deliveryCount: number;
+  /** How many jobs the request had taken before. */
+  readonly place: number;
+}

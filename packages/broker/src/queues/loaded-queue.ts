@@ -1,5 +1,5 @@
 // A queue partition that this broker serves, for one state epoch. Changes apply in memory at once;
-// a caller must await `commit` before it responds. A failed write unloads the partition.
+// a caller must await `commit` before it responds, unless `deliversUnstored`. A failed write unloads the partition.
 
 import type { QueueConfig, QueuePartitionStatus } from "@varve/api";
 import { type Instant, JobQueue, type ReadyView, takeBlocks, trackedJobsMax } from "@varve/coordinators";
@@ -13,12 +13,13 @@ import { FilterReader } from "./filter-reader.ts";
 import { FilterViews } from "./filter-views.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { withInherited } from "./inherited-config.ts";
-import type { JobRecord } from "./job-record.ts";
+import type { TakenRun } from "./job-record.ts";
 import { queueIdleMsMax } from "./limits.ts";
 import { instant, type QueueContext, type QueuePlace } from "./queue-context.ts";
 import { queueProblems } from "./queue-problems.ts";
 import { QueueSource } from "./queue-source.ts";
 import { RecordCache } from "./record-cache.ts";
+import { Reservation } from "./reservation.ts";
 import { SlowRead } from "./slow-read.ts";
 import { writeBytesMax } from "./state-writes.ts";
 import { Throttle } from "./throttle.ts";
@@ -38,6 +39,8 @@ const readAheadStepsMax = 256;
 const unstoredRecordsMax = 16_384;
 /** Also bounds how late a jump of the wall clock or of the log start is noticed. */
 const tickMsMax = 5_000;
+/** How long a reserved job may go without a write, be it delivered or not. A short job's ack comes first. */
+const reservedStoreMs = 25;
 
 export class LoadedQueue {
   readonly place: QueuePlace;
@@ -53,6 +56,7 @@ export class LoadedQueue {
   readonly #options: LoadedQueueOptions;
   readonly #cache: RecordCache;
   readonly #commits: GroupCommit;
+  readonly #reservation: Reservation;
   readonly #deadLetters: DeadLetters;
   readonly #expiries: ExpiryReader;
   readonly #filterReader: FilterReader;
@@ -65,6 +69,10 @@ export class LoadedQueue {
   #config: QueueConfig;
   #timer: { readonly handle: Timer; readonly atMs: number } | undefined;
   #lastUseMs = 0;
+  /** When a write is due although no request waits for one (monotonic). */
+  #storeByMs = Number.POSITIVE_INFINITY;
+  /** False during a write, and after one has failed. */
+  #isStoreKnown = true;
   /** The read position as of the last write. */
   #storedReadOffset = 0;
   /** Since when a status has found records held back at this offset (monotonic). */
@@ -87,7 +95,8 @@ export class LoadedQueue {
     this.tracker = new JobTracker(context, place, { ...options, commit: () => this.commit() });
     this.slowRead = new SlowRead(context.broker.clock, () => this.wakeNext());
     this.slowScouting = new SlowRead(context.broker.clock, () => this.wakeNext());
-    this.source = new QueueSource(context, place, this.jobs, this.#cache, this.tracker);
+    this.#reservation = new Reservation(this.jobs, place);
+    this.source = new QueueSource(context, place, this.jobs, this.#cache, this.tracker, this.#reservation);
     this.filters = new FilterViews(this.jobs, this.#cache);
     this.#commits = new GroupCommit(context.broker.clock, () => this.#store());
     this.#deadLetters = new DeadLetters(context, place, this.jobs, this.source, () => this.commit());
@@ -100,6 +109,7 @@ export class LoadedQueue {
     const { partition, signal } = this.place;
     signal.throwIfAborted();
     const stopListening = partition.onChange(() => {
+      if (this.#reservation.isOpen) this.#storeSoon();
       this.wakeNext();
       this.#expiries.schedule();
     });
@@ -109,9 +119,29 @@ export class LoadedQueue {
       this.#expiries.stop();
       this.#cache.clear();
       for (const wake of this.waiters.keys()) wake();
+      this.#releaseReservation().catch(failureOf);
     });
     this.#storedReadOffset = this.jobs.head.readOffset;
     this.markUsed();
+  }
+
+  /** Locks the jobs that the stored reservation covers, so that their workers can acknowledge them. */
+  async lockReserved(): Promise<void> {
+    const end = this.#reservation.inherit();
+    this.jobs.lockReserved(end, instant(this.#context.broker.clock));
+    this.jobs.reserve(end > this.jobs.head.readOffset ? end : 0);
+    // A later read locks them too.
+    if (end > this.jobs.head.readOffset) await this.readAhead(end).catch(failureOf);
+  }
+
+  /** @returns whether a response may carry these new locks without a commit. */
+  deliversUnstored(runs: readonly TakenRun[]): boolean {
+    const { clock, metadata } = this.#context.broker;
+    if (metadata.image.featureLevel < featureLevels.queueReservations || this.place.signal.aborted) return false;
+    if (!this.#reservation.covers(runs, clock.monotonicMs())) return false;
+    this.#storeSoon();
+    this.changed();
+    return true;
   }
 
   markUsed(): void {
@@ -129,6 +159,7 @@ export class LoadedQueue {
 
   /** Resolves when all changes so far are durable and the state epoch has proved current. */
   commit(): Promise<void> {
+    this.#reservation.excludeRead();
     const committed = this.#commits.commit();
     this.changed();
     return committed;
@@ -211,7 +242,7 @@ export class LoadedQueue {
   }
 
   /** The runs are in a response. */
-  delivered(runs: readonly { readonly records: readonly JobRecord[]; readonly deliveryCount: number }[]): void {
+  delivered(runs: readonly TakenRun[]): void {
     for (const { records, deliveryCount } of runs) if (deliveryCount === 1) this.#cache.delivered(records);
   }
 
@@ -267,6 +298,7 @@ export class LoadedQueue {
     this.source.scout.restart();
     this.tracker.reset();
     this.throttle.reset();
+    this.#reservation.reset();
     this.#cache.clear();
     return offset as Offset;
   }
@@ -287,7 +319,13 @@ export class LoadedQueue {
     if (this.#context.broker.metadata.image.featureLevel >= featureLevels.jobs) this.jobs.storeAllCounters();
     if (this.#context.broker.metadata.image.featureLevel >= featureLevels.jobHandovers) this.jobs.storeRevokedJobs();
     this.#storedReadOffset = this.jobs.head.readOffset;
+    const now = instant(this.#context.broker.clock);
+    const isDrained = !this.source.hasUnread && !this.jobs.hasCandidates(now);
+    const reserving = this.#reservation.prepare(isDrained, now.monotonicMs);
     const changes = this.jobs.takeChanges();
+    const isReal = changes.length > 0;
+    this.#storeByMs = Number.POSITIVE_INFINITY;
+    this.#isStoreKnown = false;
     const jobChanges = this.tracker.takeChanges();
     try {
       do {
@@ -305,6 +343,25 @@ export class LoadedQueue {
       this.#options.unload(error);
       throw signal.reason;
     }
+    this.#isStoreKnown = true;
+    if (isReal) this.#reservation.stored(reserving);
+  }
+
+  #storeSoon(): void {
+    if (this.#storeByMs < Number.POSITIVE_INFINITY) return;
+    this.#storeByMs = this.#context.broker.clock.monotonicMs() + reservedStoreMs;
+    this.#schedule();
+  }
+
+  /** The last write. If it comes before the next leader's load, no undelivered job waits there. */
+  async #releaseReservation(): Promise<void> {
+    const { writes, signal } = this.#context;
+    if (!this.#reservation.isOpen) return;
+    await this.#commits.commit().catch(failureOf);
+    if (!this.#isStoreKnown || !this.#reservation.isOpen || signal.aborted) return;
+    const blocks = [this.jobs.takenHead(this.#reservation.neededEnd)];
+    const { groupId, partition } = this.place;
+    await writes.write({ groupId, id: partition.id, stateEpoch: this.#options.stateEpoch, blocks }, signal);
   }
 
   #configure(own: QueueConfig): void {
@@ -331,7 +388,8 @@ export class LoadedQueue {
   #schedule(): void {
     const { clock } = this.#context.broker;
     const now = instant(clock);
-    const delayMs = Math.min(Math.ceil(this.idleMs(now)), tickMsMax);
+    const storeInMs = Math.max(0, this.#storeByMs - now.monotonicMs);
+    const delayMs = Math.ceil(Math.min(this.idleMs(now), storeInMs, tickMsMax));
     if (this.#timer !== undefined && this.#timer.atMs <= now.monotonicMs + delayMs) return;
     this.#timer?.handle.cancel();
     this.#timer = { handle: clock.setTimer(delayMs, () => this.#tick()), atMs: now.monotonicMs + delayMs };
@@ -343,8 +401,10 @@ export class LoadedQueue {
     const { locked, dead } = this.jobs.counts;
     this.filters.dropIdle(monotonicMs);
     if (this.throttle.hasUnused) this.#handBackPermits().catch(failureOf);
-    if (this.jobs.hasChanges) this.commit().catch(failureOf);
-    else if (locked + dead + this.waiters.size > 0 || monotonicMs < this.#lastUseMs + queueIdleMsMax) this.changed();
+    if (this.jobs.hasChanges || monotonicMs >= this.#storeByMs || this.#reservation.hasLapsed(monotonicMs)) {
+      this.#storeByMs = Number.POSITIVE_INFINITY;
+      this.commit().catch(failureOf);
+    } else if (locked + dead + this.waiters.size > 0 || monotonicMs < this.#lastUseMs + queueIdleMsMax) this.changed();
     // Only a loaded queue notices a new record that expires. The write tells if the group was deleted.
     else if (this.#expiries.isEnabled) {
       this.markUsed();

@@ -2,15 +2,7 @@
 
 import type { QueuePeerApi } from "@varve/api";
 import type { QueueShard } from "@varve/coordinators";
-import {
-  ClusterError,
-  failureOf,
-  featureLevels,
-  jobsLevelSetting,
-  type QueueConfigKey,
-  requireFeature,
-} from "@varve/model";
-import { attempt } from "../attempt.ts";
+import { ClusterError, featureLevels, jobsLevelSetting, type QueueConfigKey, requireFeature } from "@varve/model";
 import type { ShardHost } from "../coordinators/shard-host.ts";
 import { jobPeerApi } from "../jobs/job-api.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
@@ -24,9 +16,9 @@ import { missingDeadLetterTopic } from "./queue-problems.ts";
 import type { QueueRegistry } from "./queue-registry.ts";
 import { unavailable } from "./queue-router.ts";
 import { queueStatuses } from "./queue-statuses.ts";
+import { pushChange } from "./settings-push.ts";
 import { noUnusedPermits } from "./throttle.ts";
 
-const pushTimeoutMs = 2_000;
 /** A waiting worker makes no write, so these would not reach its leader. */
 const pushedSettings: readonly string[] = [
   "share.paused",
@@ -76,12 +68,11 @@ export function queuePeerApi(
       for (const key of gatewayLevelSettings)
         if (set.has(key)) requireFeature(key, featureLevels.protocolGateways, featureLevel);
       const before = shard.configOf(groupId);
+      const isReserved = shard.isReserved(groupId);
       await shard.alterConfig(change);
-      const isChanged = (key: string) => before.get(key) !== shard.configOf(groupId).get(key);
-      if (![...set.keys(), ...unset].some((key) => pushedSettings.includes(key) && isChanged(key))) return;
-      // A status makes each leader write, and so learn the settings. One that is missed learns from the monitor's.
-      const push = async (within: AbortSignal) => queueStatuses(context, await shard.describe(groupId), within);
-      await attempt(broker.clock, pushTimeoutMs, signal, push).catch(failureOf);
+      const changed = [...set.keys(), ...unset].filter((key) => before.get(key) !== shard.configOf(groupId).get(key));
+      if (changed.some((key) => isReserved || pushedSettings.includes(key)))
+        await pushChange(context, { groupId, topicIds: shard.topicIdsOf(groupId) }, isReserved, signal);
     },
     takeQueuePermits: async (groupId, wanted, unused = noUnusedPermits) =>
       shardOf(groupId).takePermits(groupId, wanted, unused),
@@ -90,8 +81,12 @@ export function queuePeerApi(
       const partitions = await queueStatuses(context, { groupId, topicIds }, signal);
       return { groupId, config: withInherited(broker, config), members, partitions };
     },
-    deleteQueue: async (groupId, topicIds, ifOwner, signal) =>
-      (await confirmed(shardOf(groupId), signal)).delete(groupId, topicIds, ifOwner),
+    async deleteQueue(groupId, topicIds, ifOwner, signal) {
+      const shard = await confirmed(shardOf(groupId), signal);
+      const reserved = shard.isReserved(groupId) && { groupId, topicIds: topicIds ?? shard.topicIdsOf(groupId) };
+      await shard.delete(groupId, topicIds, ifOwner);
+      if (reserved) await pushChange(context, reserved, true, signal);
+    },
     listShardQueues: async (partition, after) => host.shard(partition).list(after),
     queueReaders: async (shard, id, includesStrict, signal) =>
       (await confirmed(host.shard(shard), signal)).readers(id, includesStrict),

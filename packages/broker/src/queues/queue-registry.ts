@@ -199,6 +199,7 @@ export class QueueRegistry {
       await this.#join(place);
       queue.reset(startsAtEarliest(queue, first, from) ? 0 : "latest");
     }
+    await queue.lockReserved();
     queue.activate();
     // Pins a new group's start before any request can observe it.
     if (queue.jobs.hasChanges) await queue.commit();

@@ -13,6 +13,7 @@ import { jobBytesMax, jobHeadersMax } from "./limits.ts";
 import type { QueueContext, QueuePlace } from "./queue-context.ts";
 import type { LossCause } from "./queue-metrics.ts";
 import type { RecordCache } from "./record-cache.ts";
+import type { Reservation } from "./reservation.ts";
 import { Scout } from "./scout.ts";
 
 export class QueueSource {
@@ -22,11 +23,20 @@ export class QueueSource {
   readonly #jobs: JobQueue;
   readonly #cache: RecordCache;
   readonly #tracker: JobTracker;
+  readonly #reservation: Reservation;
   #reading: Promise<void> | undefined;
   #failedRead: { readonly from: number; readonly message: string } | undefined;
   #filter: { readonly text: string; readonly matches: JobPredicate | undefined } = { text: "", matches: undefined };
 
-  constructor(context: QueueContext, place: QueuePlace, jobs: JobQueue, cache: RecordCache, tracker: JobTracker) {
+  constructor(
+    context: QueueContext,
+    place: QueuePlace,
+    jobs: JobQueue,
+    cache: RecordCache,
+    tracker: JobTracker,
+    reservation: Reservation,
+  ) {
+    this.#reservation = reservation;
     this.#context = context;
     this.#place = place;
     this.#jobs = jobs;
@@ -90,6 +100,7 @@ export class QueueSource {
       const isSoon = ({ isDelayed, ending, priority = 0 }: NewJob) =>
         !isDelayed && !ending && (!isAhead || priority > 0);
       const soon = records.filter((_, at) => isSoon(jobs[at]!));
+      this.#reservation.exclude(jobs);
       this.#jobs.append(jobs, nextOffset, leaderEpoch);
       this.#cache.add(soon, bytes);
       if (corruption !== undefined) this.reportLoss(nextOffset - from, "corrupt", corruption);

@@ -18,6 +18,6 @@ export type { Instant } from "./partition/instant.ts";
 export type { JobEvent, JobQueueObserver, LastDelivery } from "./partition/job-endings.ts";
 export type { Selection } from "./partition/job-index.ts";
 export { type DeadJob, JobQueue, summaryOf } from "./partition/job-queue.ts";
-export { type NewJob, toJob, traitsOf } from "./partition/new-job.ts";
+export { isReservable, type NewJob, toJob, traitsOf } from "./partition/new-job.ts";
 export { OffsetMap } from "./partition/offset-map.ts";
 export { ReadyView } from "./partition/ready-view.ts";

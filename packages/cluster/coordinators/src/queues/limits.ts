@@ -14,6 +14,9 @@ export const queueMemberIdLengthMax = 255;
 /** A member is listed for this long after its last heartbeat. */
 export const queueSessionTimeoutMs = 15_000;
 
+/** A leader uses a reservation for this long after it sent the write that stored it. */
+export const reservationLeaseMs = 2_000;
+
 /** Unfinished jobs that a leader tracks per group and partition. At the limit it stops reading ahead. */
 export const trackedJobsMax = 2_000_000;
 /**

@@ -20,3 +20,14 @@ export function storedStartOf(partition: StoredPartition | undefined): number {
     return 0;
   }
 }
+
+/** Whether the partition's leader may be delivering without a write. */
+export function hasReservation({ blocks }: StoredPartition): boolean {
+  const bytes = blocks.get(headIndex);
+  try {
+    return bytes !== undefined && decodeHead({ index: headIndex, bytes }).history.reservedEnd > 0;
+  } catch (error) {
+    failureOf(error);
+    return false;
+  }
+}

@@ -41,7 +41,7 @@ import {
 } from "./decisions.ts";
 import { Members } from "./members.ts";
 import { takePermits } from "./permits.ts";
-import { storedStartOf } from "./progress.ts";
+import { hasReservation, storedStartOf } from "./progress.ts";
 import type { QueueRecord } from "./records.ts";
 import { queueMachine, type ShardState } from "./state.ts";
 
@@ -96,6 +96,12 @@ export class QueueShard {
   /** Includes uncommitted changes. */
   topicIdsOf(groupId: string): TopicId[] {
     return [...(this.#replicated.state.groups.get(groupId)?.topics.keys() ?? [])];
+  }
+
+  /** Whether a leader may be delivering the group's jobs without a write. Includes uncommitted changes. */
+  isReserved(groupId: string): boolean {
+    const topics = this.#replicated.state.groups.get(groupId)?.topics.values() ?? [];
+    return [...topics].some(({ partitions }) => [...partitions.values()].some(hasReservation));
   }
 
   hasMembers(groupId: string): boolean {

@@ -8,7 +8,7 @@ import type { Instant } from "./instant.ts";
 import type { JobFailure } from "./job-index.ts";
 import type { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";
-import { newLock } from "./locks.ts";
+import { newLock, unknownOwner } from "./locks.ts";
 import type { Timekeeper } from "./timekeeper.ts";
 
 /** Deliveries that failed since the last accept. */
@@ -68,6 +68,8 @@ export class Acknowledgements {
       // An earlier job's ending can unblock a later one, so each is read again.
       const job = found.state === "locked" ? found : store.index.table.get(found.offset)!;
       if (action.kind === "renew" && job.state !== "locked") this.#relock(owner, job, now);
+      const lock = action.kind === "renew" ? store.index.locks.get(job.offset) : undefined;
+      if (lock?.owner === unknownOwner) store.index.locks.add(job.offset, { ...lock, owner });
       if (action.kind === "accept" && action.isInOrder && this.#acceptEarly(owner, job, now)) early += 1;
       else this.#applyTo(job, action, now);
     }
@@ -125,7 +127,7 @@ export class Acknowledgements {
 
   clear(): void {
     const { store } = this.#options;
-    store.record({ lapsed: [] });
+    store.record({ reservedEnd: 0, lapsed: [] });
     this.#failed.clear();
     this.failures = undefined;
   }
@@ -145,7 +147,7 @@ export class Acknowledgements {
       if (found === undefined) continue;
       this.#remember(offset, found.ending);
       const isCurrent = deliveryCount === undefined || deliveryCount === found.job.deliveryCount;
-      if (!isCurrent || revoked.locks.ownerOf(offset) !== owner) continue;
+      if (!isCurrent || ![owner, unknownOwner].includes(revoked.locks.ownerOf(offset)!)) continue;
       store.touch(offset);
       if (action.kind === "renew") revoked.locks.renew(offset, now, false, action.lockMs);
       else store.index.endRevoked(offset);
@@ -165,7 +167,7 @@ export class Acknowledgements {
     { action, deliveryCount = job.deliveryCount }: Omit<Acknowledgement, "id">,
   ): boolean {
     const holder = this.#options.store.index.locks.ownerOf(job.offset);
-    if (holder === owner && deliveryCount === job.deliveryCount) return true;
+    if ((holder === owner || holder === unknownOwner) && deliveryCount === job.deliveryCount) return true;
     // Otherwise the acknowledgement is late: a lock has expired, and no other worker has the job.
     // A dead job's letter may be stored already, by this leader or an earlier one.
     if (job.excused === 0 || job.state === "dead" || (holder !== undefined && holder !== owner)) return false;

@@ -17,7 +17,7 @@ export interface Head {
   readonly readEpoch: number;
 }
 
-/** A group's past. A reset keeps all but `lapsed`. */
+/** A group's past. A reset keeps all but the last two. */
 export interface History {
   readonly deadLettered: number;
   /** Failed jobs that had no dead-letter topic to go to. */
@@ -38,6 +38,8 @@ export interface History {
   readonly deduplicated: number;
   readonly filtered: number;
   readonly failedDeliveries: number;
+  /** Jobs from the read position up to here may have been delivered. Unless it is 0, the head has version 2. */
+  readonly reservedEnd: number;
   /** The offsets of the latest jobs that ended without an accept while a worker may have been running them. */
   readonly lapsed: readonly number[];
 }
@@ -56,6 +58,7 @@ export const noHistory: History = {
   deduplicated: 0,
   filtered: 0,
   failedDeliveries: 0,
+  reservedEnd: 0,
   lapsed: [],
 };
 
@@ -83,15 +86,26 @@ export interface JobDetails {
 
 export const headIndex = 0;
 
-/** Version 1 needs `featureLevels.jobs`. */
-const versionMax = 1;
+/** Version 1 needs `featureLevels.jobs`. Only a head has version 2, which needs `featureLevels.queueReservations`. */
+const jobsVersionMax = 1;
+const headVersionMax = 2;
 /** Release 0.2 writes no history, and ignores one. */
 const historyAt = 21;
 const firstFields = ["deadLettered", "dropped", "removed", "removedAtMs", "idleSinceMs", "backoffAtMs"] as const;
+const counters = [
+  "accepted",
+  "cancelled",
+  "purged",
+  "expired",
+  "deduplicated",
+  "filtered",
+  "failedDeliveries",
+] as const;
 /** By version. */
 const historyFields = [
   firstFields,
-  [...firstFields, "accepted", "cancelled", "purged", "expired", "deduplicated", "filtered", "failedDeliveries"],
+  [...firstFields, ...counters],
+  [...firstFields, ...counters, "reservedEnd"],
 ] as const;
 const states: readonly JobState[] = ["ready", "locked", "delayed", "dead"];
 const stateMask = 3;
@@ -116,7 +130,12 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 let scratch: Uint8Array | undefined;
 
-export function encodeHead({ floor, readOffset, readEpoch }: Head, history: History, version: 0 | 1): QueueStateBlock {
+export function encodeHead(
+  { floor, readOffset, readEpoch }: Head,
+  history: History,
+  versionMin: 0 | 1,
+): QueueStateBlock {
+  const version = history.reservedEnd > 0 ? 2 : versionMin;
   const fields = historyFields[version];
   const lapsedAt = historyAt + 8 * fields.length;
   const view = new DataView(new ArrayBuffer(lapsedAt + 8 * history.lapsed.length));
@@ -304,7 +323,7 @@ function revocationOfMark(mark: number): Revocation | undefined {
 
 function decoding<T>({ index, bytes }: QueueStateBlock, decode: (view: DataView) => T): T {
   try {
-    if (!(bytes[0]! <= versionMax))
+    if (!(bytes[0]! <= (index === headIndex ? headVersionMax : jobsVersionMax)))
       throw new RangeError(`its version is ${bytes[0]}; was it written by a newer release?`);
     return decode(new DataView(bytes.buffer, bytes.byteOffset, bytes.length));
   } catch (error) {

@@ -13,8 +13,8 @@ import { JobEndings, type JobQueueObserver } from "./job-endings.ts";
 import type { JobFailure, JobIndex, Selection } from "./job-index.ts";
 import { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";
-import { type Lock, newLock } from "./locks.ts";
-import type { NewJob } from "./new-job.ts";
+import { type Lock, newLock, unclaimedLock } from "./locks.ts";
+import { isReservable, type NewJob } from "./new-job.ts";
 import type { ReadyView } from "./ready-view.ts";
 import { Timekeeper } from "./timekeeper.ts";
 
@@ -41,6 +41,8 @@ export class JobQueue {
     countFailed: (deliveries) => this.#observer.count("failed", deliveries),
   });
   #settings: QueueSettings;
+  /** New jobs below `end` get this lock. */
+  #inherited: { readonly end: number; readonly lock: Lock } | undefined;
 
   constructor(settings: QueueSettings, observer: JobQueueObserver) {
     this.#settings = settings;
@@ -144,8 +146,24 @@ export class JobQueue {
     return this.#store.takeChanges();
   }
 
+  /** Sets the mark that is stored with the head; 0 for none. */
+  reserve(reservedEnd: number): void {
+    if (reservedEnd !== this.history.reservedEnd) this.#store.record({ reservedEnd });
+  }
+
+  /** The head of the last changes, with another mark. */
+  takenHead(reservedEnd: number): QueueStateBlock {
+    return this.#store.takenHead(reservedEnd);
+  }
+
+  /** Unread jobs below `end` may have been delivered. They stay locked for any worker that has one. */
+  lockReserved(end: number, now: Instant): void {
+    this.#inherited = { end, lock: unclaimedLock(this.#lockMs, now) };
+  }
+
   /** Forgets all jobs and continues at `offset`. */
   reset(offset: number, readEpoch: number): void {
+    this.#inherited = undefined;
     this.#acks.clear();
     this.#store.reset(offset, readEpoch);
     this.configure(this.#settings);
@@ -154,22 +172,16 @@ export class JobQueue {
   /** Adds the jobs among the records from the read position up to `readOffset`. */
   append(jobs: readonly NewJob[], readOffset: number, readEpoch: number): void {
     const skipped = { deduplicated: [] as Job[], filtered: [] as Job[] };
-    for (const {
-      offset,
-      keyHash,
-      dueMs,
-      isDelayed,
-      cause,
-      priority = 0,
-      expiresMs = 0,
-      isTracked = false,
-      ending,
-    } of jobs) {
-      const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
+    const { end: inheritedEnd = 0, lock } = this.#inherited ?? {};
+    for (const added of jobs) {
+      const { offset, keyHash, dueMs, isDelayed, cause, ending } = added;
+      const { priority = 0, expiresMs = 0, isTracked = false } = added;
+      const isLocked = offset < inheritedEnd && isReservable(added);
+      const state = isLocked ? "locked" : cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
       const job: Job = {
         offset,
         state,
-        deliveryCount: 0,
+        deliveryCount: isLocked ? 1 : 0,
         excused: 0,
         dueMs,
         keyHash,
@@ -183,6 +195,7 @@ export class JobQueue {
         continue;
       }
       this.#index.add(job, cause === undefined ? undefined : { cause });
+      if (isLocked) this.#index.locks.add(offset, lock!);
       this.#store.touch(offset);
     }
     this.#endings.skip(skipped.deduplicated, "deduplicated");
@@ -336,7 +349,7 @@ export class JobQueue {
 
   /** @param end the offset after the last acknowledged record. */
   status(end: number, now: Instant): Omit<QueuePartitionStatus, "heldBack" | "problems" | "lastError"> {
-    const { idleSinceMs, backoffAtMs, lapsed, ...counters } = this.history;
+    const { idleSinceMs, backoffAtMs, reservedEnd, lapsed, ...counters } = this.history;
     const { table, locks, delayedCount } = this.#index;
     const [first] = table.from(0);
     return {

@@ -16,7 +16,7 @@ import {
 import type { Instant } from "./instant.ts";
 import { JobIndex } from "./job-index.ts";
 import { blockOf, type Job } from "./job-table.ts";
-import { type Lock, newLock } from "./locks.ts";
+import { type Lock, newLock, unclaimedLock, unknownOwner } from "./locks.ts";
 
 const unstarted: Head = { floor: 0, readOffset: 0, readEpoch: -1 };
 
@@ -94,6 +94,11 @@ export class JobStore {
     this.#resetHead = this.head;
   }
 
+  /** The head that was last taken, with another reservation. */
+  takenHead(reservedEnd: number): QueueStateBlock {
+    return encodeHead(this.#storedHead, { ...this.#storedHistory, reservedEnd }, this.headVersion);
+  }
+
   /** The head of a reset comes first and voids the old blocks. The current head comes last. */
   takeChanges(): QueueStateBlock[] {
     const { locks, dead, revoked } = this.index;
@@ -124,6 +129,7 @@ export class JobStore {
 
 /** A lock restarts. A chosen one keeps its deadline, but its worker gets as long to renew it as any other. */
 function restoredLock({ owner, chosenLock }: StoredJob, groupMs: number, now: Instant): Lock {
+  if (owner === unknownOwner) return unclaimedLock(groupMs, now);
   if (chosenLock === undefined) return newLock(owner, groupMs, undefined, now);
   const { durationMs, wallDeadlineMs } = chosenLock;
   const leftMs = Math.min(durationMs, Math.max(wallDeadlineMs - now.wallMs, groupMs));

@@ -1,5 +1,6 @@
 // The locks of one partition and their deadlines, in monotonic time.
 
+import { reservationLeaseMs } from "../limits.ts";
 import type { Instant } from "./instant.ts";
 import { OffsetMap } from "./offset-map.ts";
 
@@ -34,6 +35,15 @@ export function newLock(owner: number, groupMs: number, chosenMs: number | undef
 export function acceptedLock(owner: number): Lock {
   const times = { durationMs: 0, deadlineMs: Number.POSITIVE_INFINITY, wallDeadlineMs: undefined };
   return { owner, ...times, isAlone: false, isLeaving: false, isAccepted: true };
+}
+
+/** No member id has this hash. */
+export const unknownOwner = 0;
+
+/** For a job that was reserved. A deposed leader may deliver it until its lease ends. */
+export function unclaimedLock(groupMs: number, now: Instant): Lock {
+  const lock = newLock(unknownOwner, groupMs, undefined, now);
+  return { ...lock, deadlineMs: lock.deadlineMs + reservationLeaseMs };
 }
 
 export class Locks {

@@ -15,6 +15,8 @@ export interface NewJob {
   readonly priority?: number;
   readonly expiresMs?: number;
   readonly isTracked?: boolean;
+  /** Set if the record names a time of delivery, even a past one. */
+  readonly isTimed?: boolean;
   /** Set if the record ends without becoming a job. */
   readonly ending?: "deduplicated" | "filtered";
 }
@@ -50,12 +52,20 @@ export function toJob(record: LogRecord, delayMsMax: number, nowMs: number, hasT
   if (text === undefined || job.cause !== undefined) return job;
   if (!unixTime.test(text)) return { ...job, cause: malformed(queueHeaders.deliverAt, text, "a Unix time in ms") };
   const dueMs = Number(text);
-  if (dueMs <= nowMs) return { ...job, dueMs: Math.max(dueMs, job.dueMs) };
+  if (dueMs <= nowMs) return { ...job, dueMs: Math.max(dueMs, job.dueMs), isTimed: true };
   if (dueMs - writtenMs <= delayMsMax) return { ...job, dueMs, isDelayed: true };
   return {
     ...job,
     cause: `the delay of ${dueMs - writtenMs} ms exceeds the ${delayMsMax} ms for which the topic's retention keeps a job`,
   };
+}
+
+/**
+ * Whether a reservation covers the job. Every leader must agree, so nothing that depends on a clock or the
+ * ledger is covered.
+ */
+export function isReservable({ isDelayed, isTimed, expiresMs, isTracked, cause, ending }: NewJob): boolean {
+  return !isDelayed && !isTimed && !expiresMs && !isTracked && cause === undefined && ending === undefined;
 }
 
 export function traitsOf(headers: readonly RecordHeader[]): JobTraits {

@@ -1,0 +1,134 @@
+// Lets a leader deliver new jobs before their locks are stored. A state write marks the next offsets as
+// reserved, and whoever loads the state next treats the jobs below that mark as locked.
+// Why this is safe: docs/internals/queue-message.md.
+
+import { isReservable, type JobQueue, type NewJob, reservationLeaseMs } from "@varve/coordinators";
+import type { QueueSettings } from "@varve/model";
+import type { Leadership } from "@varve/partition";
+import type { TakenRun } from "./job-record.ts";
+import type { QueuePlace } from "./queue-context.ts";
+
+/** Also bounds the undelivered jobs that wait for a lock to expire after a crash. */
+const reservedOffsets = 1_024;
+
+/** By group, the end of the jobs whose locks may not be stored. It outlasts a reload of the queue. */
+const unstoredEnds = new WeakMap<Leadership, Map<string, number>>();
+
+/** What a write, once durable, has stored. */
+export interface ReservingWrite {
+  readonly readOffset: number;
+  readonly end: number;
+  readonly history: JobQueue["history"];
+  /** Monotonic. */
+  readonly sentMs: number;
+}
+
+export class Reservation {
+  readonly #jobs: JobQueue;
+  readonly #groupId: string;
+  readonly #unstoredEnds: Map<string, number>;
+  /** No predecessor has delivered a record at or above it. */
+  readonly #epochStart: number;
+  /** Both the durable state and any write in flight reserve [from, end). */
+  #from = 0;
+  #end = 0;
+  #leaseEndMs = 0;
+  /** It counts every ending, so it tells whether one is not stored yet. */
+  #storedHistory: JobQueue["history"] | undefined;
+  #wantedUntilMs = 0;
+  /** The end of the jobs that an earlier load may have delivered. */
+  #inheritedEnd = 0;
+
+  constructor(jobs: JobQueue, { groupId, leadership }: QueuePlace) {
+    this.#jobs = jobs;
+    this.#groupId = groupId;
+    this.#epochStart = leadership.epochStart;
+    this.#unstoredEnds = unstoredEnds.get(leadership) ?? new Map();
+    unstoredEnds.set(leadership, this.#unstoredEnds);
+  }
+
+  /** Whether the mark lies beyond all that may have been delivered. */
+  get isOpen(): boolean {
+    return this.#jobs.history.reservedEnd > this.neededEnd;
+  }
+
+  /** The lowest mark that covers every delivery whose lock may not be stored. */
+  get neededEnd(): number {
+    return Math.max(this.#inheritedEnd, this.#unstoredEnds.get(this.#groupId) ?? 0);
+  }
+
+  /** Call once the state is restored. @returns the end of the jobs to treat as locked. */
+  inherit(): number {
+    this.#inheritedEnd = Math.min(this.#jobs.history.reservedEnd, Math.max(this.#epochStart, this.neededEnd));
+    return this.#inheritedEnd;
+  }
+
+  reset(): void {
+    this.#unstoredEnds.delete(this.#groupId);
+    this.#inheritedEnd = 0;
+    this.#from = Number.POSITIVE_INFINITY;
+  }
+
+  /** The next load would not treat some of these new jobs as locked. */
+  exclude(jobs: readonly NewJob[]): void {
+    this.#from = Math.max(this.#from, (jobs.findLast((job) => !isReservable(job))?.offset ?? -1) + 1);
+  }
+
+  /** The jobs read so far may be stored as ready, or may have had another holder. */
+  excludeRead(): void {
+    this.#from = Math.max(this.#from, this.#jobs.head.readOffset);
+  }
+
+  /**
+   * Notes that a worker which can use a reservation has locked the runs.
+   * @returns whether it may have them before the next write.
+   */
+  covers(runs: readonly TakenRun[], nowMs: number): boolean {
+    if (!allowsReservation(this.#jobs.settings)) return false;
+    this.#wantedUntilMs = nowMs + reservationLeaseMs;
+    if (nowMs >= this.#leaseEndMs) return false;
+    // A job whose ending is lost would run again, after the next job of its key.
+    if (this.#jobs.settings["share.order"] === "key" && this.#jobs.history !== this.#storedHistory) return false;
+    let end = this.#unstoredEnds.get(this.#groupId) ?? 0;
+    for (const { records, deliveryCount } of runs) {
+      end = Math.max(end, records.at(-1)!.offset + 1);
+      if (deliveryCount > 1 || records[0]!.offset < this.#from || end > this.#end) return false;
+    }
+    this.#unstoredEnds.set(this.#groupId, end);
+    return true;
+  }
+
+  /** Whether an open reservation is of no more use. */
+  hasLapsed(nowMs: number): boolean {
+    return this.isOpen && nowMs >= this.#wantedUntilMs;
+  }
+
+  /**
+   * Sets the mark for the changes that are taken next.
+   * @param isDrained whether no job waits. A reservation over a backlog would only delay it after a crash.
+   */
+  prepare(isDrained: boolean, nowMs: number): ReservingWrite {
+    const { readOffset } = this.#jobs.head;
+    const isWanted = isDrained && nowMs < this.#wantedUntilMs && allowsReservation(this.#jobs.settings);
+    const end = isWanted ? readOffset + reservedOffsets : 0;
+    this.#jobs.reserve(Math.max(end, this.#inheritedEnd > readOffset ? this.#inheritedEnd : 0));
+    // The mark that was stored before a reset covers other jobs.
+    this.#end = this.#from === Number.POSITIVE_INFINITY ? 0 : Math.min(this.#end, end);
+    this.#from = readOffset;
+    return { readOffset, end, history: this.#jobs.history, sentMs: nowMs };
+  }
+
+  /** @param write had changes, since only a real write proves that the coordinator is not deposed. */
+  stored({ readOffset, end, history, sentMs }: ReservingWrite): void {
+    this.#storedHistory = history;
+    this.#end = end;
+    this.#leaseEndMs = sentMs + reservationLeaseMs;
+    if (this.#inheritedEnd <= readOffset) this.#inheritedEnd = 0;
+    if (this.#unstoredEnds.get(this.#groupId)! <= readOffset) this.#unstoredEnds.delete(this.#groupId);
+  }
+}
+
+/** A job that was never delivered must lose no attempt, and permits are stored anyway. */
+function allowsReservation(settings: QueueSettings): boolean {
+  return settings["share.lock.expiry"] !== "count" && settings["share.rate.limit.jobs"] < 0;
+}

@@ -1,0 +1,67 @@
+// Jobs that were delivered before their locks were stored, when their leader or coordinator fails.
+
+import { expect, test } from "vitest";
+import { inJobWorld, type JobWorld } from "./job-world.ts";
+
+/** A partition that the coordinator does not lead. */
+async function placeOf({ varve, run, coordinator }: JobWorld) {
+  const node = await coordinator();
+  const { partitions } = await run(varve.admin.describeTopic("t"));
+  const { partition, leader } = partitions.find(({ leader }) => leader !== node)!;
+  return { partition, leader: leader!, coordinator: node };
+}
+
+test.each(["leader", "coordinator"] as const)("a job keeps its lock and its key if the %s dies as it starts", (role) =>
+  inJobWorld({ brokers: 3 }, async (world) => {
+    const { cluster, varve, run, work, ran } = world;
+    const place = await placeOf(world);
+    const send = (value: string) => run(varve.send("t", { key: "k", value, partition: place.partition }));
+    const done = Promise.withResolvers<void>();
+    const handler = (job) => {
+      if (job.text() !== "held") return;
+      cluster.kill(place[role]);
+      return done.promise;
+    };
+    const stops = [await work(handler, { orderBy: "key" }), await work(handler, { orderBy: "key" })];
+    await send("first");
+    await cluster.pass(100);
+    await send("held");
+    await cluster.pass(100);
+    await send("next");
+    await cluster.pass(90_000);
+    expect(ran).toEqual(["first", "held"]);
+    done.resolve();
+    await cluster.pass(2_000);
+    expect(ran).toEqual(["first", "held", "next"]);
+    for (const stop of stops) await stop();
+  }),
+);
+
+test("jobs that arrive while the coordinator fails over wait for no lock", () =>
+  inJobWorld({ brokers: 3 }, async (world) => {
+    const { cluster, varve, run, work, ran } = world;
+    const { partition, coordinator } = await placeOf(world);
+    const send = (value: string) => run(varve.send("t", { value, partition }));
+    const stop = await work();
+    await send("first");
+    await cluster.pass(100);
+    cluster.kill(coordinator);
+    for (const value of ["a", "b", "c"]) await send(value);
+    await cluster.pass(15_000);
+    expect(ran).toEqual(["first", "a", "b", "c"]);
+    await stop();
+  }));
+
+test("a pause that cannot reach a leader outlasts its reservation", () =>
+  inJobWorld({ brokers: 3 }, async (world) => {
+    const { cluster, varve, run, work } = world;
+    const { partition, leader } = await placeOf(world);
+    const stop = await work();
+    await run(varve.send("t", { value: "first", partition }));
+    await cluster.pass(100);
+    cluster.kill(leader);
+    const startMs = cluster.now();
+    await run(varve.admin.queues.configure("g", { set: { "share.paused": "true" } }));
+    expect(cluster.now() - startMs).toBeGreaterThanOrEqual(2_000);
+    await stop();
+  }));
