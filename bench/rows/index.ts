@@ -17,6 +17,7 @@ import { produce16k, produce128k } from "./produce.ts";
 import { protocolRows } from "./protocols.ts";
 import { pubsubPull } from "./pubsub.ts";
 import { versusPulsar } from "./pulsar.ts";
+import { queueCounts } from "./queue-counts.ts";
 import { queueDelayed, queueVersusKafka, queueVersusRabbitMq } from "./queues.ts";
 import { replay } from "./replay.ts";
 import { replicated, replicatedLatency } from "./replicated.ts";
@@ -70,6 +71,7 @@ export const rows: readonly Row[] = [
   queueVersusRabbitMq,
   queueVersusKafka,
   ...bullMqRows,
+  queueCounts,
   queueDelayed,
   schedules,
   schedulesSpread,

@@ -1,0 +1,42 @@
+// A broker that counts its fsyncs, promises, timers and allocations.
+
+import { readFile, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { retry, spawnBroker } from "../broker-process.ts";
+
+export type Counts = Readonly<Record<"fsyncs" | "promises" | "timers" | "bytes", number>>;
+
+export interface CountedBroker extends AsyncDisposable {
+  readonly address: string;
+  /** What the broker counts while `work` runs, divided by `units`. */
+  count(units: number, work: () => Promise<unknown>): Promise<Counts>;
+}
+
+export async function startCountedBroker(directory: string, flags: readonly string[] = []): Promise<CountedBroker> {
+  const file = join(directory || tmpdir(), `varve-counts-${process.pid}.json`);
+  const nodeFlags = ["--import", new URL("count-probe.ts", import.meta.url).href];
+  const broker = await spawnBroker({ directory, flags, nodeFlags, environment: { BENCH_COUNTS_FILE: file } });
+  const fsyncs = async () => {
+    const metrics = await (await fetch(`http://${broker.httpAddress}/metrics`)).text();
+    return Number(/^varve_journal_syncs_total\S* (\d+)/m.exec(metrics)![1]);
+  };
+  const probe = async (): Promise<Omit<Counts, "fsyncs">> => {
+    process.kill(broker.pid, "SIGUSR2");
+    const text = await retry(() => readFile(file, "utf8"));
+    await rm(file);
+    return JSON.parse(text);
+  };
+  return {
+    address: broker.address,
+    async count(units, work) {
+      // The metrics are read outside the probes, which would count that request too.
+      const before = { fsyncs: await fsyncs(), ...(await probe()) };
+      await work();
+      const after = { ...(await probe()), fsyncs: await fsyncs() };
+      const each = (name: keyof Counts) => (after[name] - before[name]) / units;
+      return { fsyncs: each("fsyncs"), promises: each("promises"), timers: each("timers"), bytes: each("bytes") };
+    },
+    [Symbol.asyncDispose]: () => broker.remove(),
+  };
+}
