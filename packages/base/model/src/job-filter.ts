@@ -57,6 +57,24 @@ export function compileJobFilter(text: string): JobPredicate {
   return compile(filter, 1);
 }
 
+/** A filter that tests only whether a header has one value. */
+export interface JobTag {
+  readonly header: string;
+  readonly value: string;
+}
+
+/** @param text a valid filter. @returns undefined if it is any other kind. */
+export function tagOfJobFilter(text: string): JobTag | undefined {
+  const { header, equals, ...others } = JSON.parse(text) as FieldFilter;
+  const isTag = header !== undefined && equals !== undefined && Object.keys(others).length === 0;
+  return isTag ? { header, value: equals } : undefined;
+}
+
+/** A key or a header's value as filters see it. */
+export function comparedTextOf(bytes: Uint8Array): string {
+  return decoder.decode(bytes.subarray(0, comparedBytesMax));
+}
+
 function compile(filter: unknown, depth: number): JobPredicate {
   if (depth > jobFilterDepthMax) throw invalid(`it is nested more than ${jobFilterDepthMax} deep`);
   if (typeof filter !== "object" || filter === null || Array.isArray(filter)) throw invalid("expected an object");
@@ -85,7 +103,7 @@ function selectorPredicate(selector: unknown): JobPredicate {
     return matches((name) => {
       if (!texts.has(name)) {
         const bytes = headers.findLast(({ key }) => key === name)?.value ?? null;
-        texts.set(name, bytes && decoder.decode(bytes.subarray(0, comparedBytesMax)));
+        texts.set(name, bytes && comparedTextOf(bytes));
       }
       return texts.get(name)!;
     });
@@ -101,7 +119,7 @@ function compileField({ header, exists, ...operands }: Partial<Record<keyof Fiel
     const bytes = header === undefined ? key : (headers.findLast((each) => each.key === header)?.value ?? null);
     if (bytes === null) return exists === false && tests.length === 0;
     if (exists === false) return false;
-    const text = tests.length === 0 ? "" : decoder.decode(bytes.subarray(0, comparedBytesMax));
+    const text = tests.length === 0 ? "" : comparedTextOf(bytes);
     return tests.every((test) => test(text));
   };
 }

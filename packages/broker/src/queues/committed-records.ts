@@ -39,8 +39,8 @@ const decodedBytesTarget = 1_048_576;
 const batchBytesMax = 16_777_216;
 /** A worker decodes a stored batch in one go, so a larger one is never sent whole. */
 const storedRecordsBytesMax = 4_194_304;
-const recordOverheadBytes = 400;
-const headerOverheadBytes = 200;
+export const recordOverheadBytes = 400;
+export const headerOverheadBytes = 200;
 
 /**
  * Makes no progress at the end of the log, or below its start.

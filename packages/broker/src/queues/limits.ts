@@ -2,6 +2,8 @@
 
 /** Decoded records of all queue partitions that a broker leads. */
 export const recordCacheBytesMax = 33_554_432;
+/** Decoded records that a broker shares among the groups that filter by one header. */
+export const taggedReadBytesMax = 33_554_432;
 /** Record bytes in one acquire response. The first record may exceed it. */
 export const acquireBytesMax = 4_194_304;
 /** A record that decompresses to more is dead-lettered, since no client could receive it. */

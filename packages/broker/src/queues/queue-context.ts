@@ -9,6 +9,7 @@ import type { QueueRouter } from "./queue-router.ts";
 import type { RecordCacheBudget } from "./record-cache.ts";
 import type { RetentionGates } from "./retention-gates.ts";
 import type { StateWrites } from "./state-writes.ts";
+import type { TaggedReads } from "./tagged-reads.ts";
 
 export interface QueueContext {
   readonly broker: BrokerContext;
@@ -18,6 +19,7 @@ export interface QueueContext {
   readonly retention: RetentionGates;
   readonly writes: StateWrites;
   readonly cacheBudget: RecordCacheBudget;
+  readonly taggedReads: TaggedReads;
   /** Aborts when the broker shuts down. */
   readonly signal: AbortSignal;
 }

@@ -3,9 +3,16 @@
 
 import type { JobSummary } from "@varve/api";
 import { type JobQueue, type NewJob, summaryOf, toJob } from "@varve/coordinators";
-import { compileJobFilter, failureOf, featureLevels, type JobPredicate } from "@varve/model";
+import {
+  compileJobFilter,
+  failureOf,
+  featureLevels,
+  type JobPredicate,
+  type JobTag,
+  tagOfJobFilter,
+} from "@varve/model";
 import type { JobTracker } from "../jobs/job-tracker.ts";
-import { type CommittedRecords, readCommittedRecords } from "./committed-records.ts";
+import { readCommittedRecords } from "./committed-records.ts";
 import { withoutForeignCopies } from "./foreign-copies.ts";
 import type { JobRecord } from "./job-record.ts";
 import { delayLimitsOf } from "./job-topic.ts";
@@ -15,6 +22,14 @@ import type { LossCause } from "./queue-metrics.ts";
 import type { RecordCache } from "./record-cache.ts";
 import type { Reservation } from "./reservation.ts";
 import { Scout } from "./scout.ts";
+import type { TaggedRecords } from "./tagged-reads.ts";
+
+/** The group's `share.filter`. */
+interface Filter {
+  readonly text: string;
+  readonly matches?: JobPredicate;
+  readonly tag?: JobTag | undefined;
+}
 
 export class QueueSource {
   readonly scout: Scout;
@@ -26,7 +41,7 @@ export class QueueSource {
   readonly #reservation: Reservation;
   #reading: Promise<void> | undefined;
   #failedRead: { readonly from: number; readonly message: string } | undefined;
-  #filter: { readonly text: string; readonly matches: JobPredicate | undefined } = { text: "", matches: undefined };
+  #compiled: Filter = { text: "" };
 
   constructor(
     context: QueueContext,
@@ -42,7 +57,12 @@ export class QueueSource {
     this.#jobs = jobs;
     this.#cache = cache;
     this.#tracker = tracker;
-    this.scout = new Scout(context, place, () => jobs.head.readOffset);
+    this.scout = new Scout(
+      context,
+      place,
+      () => jobs.head.readOffset,
+      () => this.#filter.tag,
+    );
   }
 
   get hasUnread(): boolean {
@@ -92,8 +112,11 @@ export class QueueSource {
    */
   scan({ isAhead = false }: { readonly isAhead?: boolean } = {}): Promise<void> {
     const from = this.#jobs.head.readOffset;
-    return this.#read(from, async ({ records, nextOffset, leaderEpoch, bytes, corruption }) => {
+    const { tag } = this.#filter;
+    const read = () => this.#readJobRecords(from, tag);
+    return this.#read(from, read, async ({ records, nextOffset, leaderEpoch, bytes, corruption, skipped }) => {
       if (this.#jobs.head.readOffset !== from || nextOffset <= from) return;
+      if (tag !== undefined && tag !== this.#filter.tag) return;
       const claimed = this.#tracker.claim(records, this.#toJobs(records));
       const jobs = claimed instanceof Promise ? await claimed : claimed;
       if (jobs === undefined || this.#jobs.head.readOffset !== from) return;
@@ -102,6 +125,7 @@ export class QueueSource {
       const soon = records.filter((_, at) => isSoon(jobs[at]!));
       this.#reservation.exclude(jobs);
       this.#jobs.append(jobs, nextOffset, leaderEpoch);
+      this.#jobs.countFiltered(skipped);
       this.#cache.add(soon, bytes);
       if (corruption !== undefined) this.reportLoss(nextOffset - from, "corrupt", corruption);
     });
@@ -112,7 +136,13 @@ export class QueueSource {
    * @throws {ClusterError}
    */
   fetch(offset: number): Promise<void> {
-    return this.#read(offset, ({ records, nextOffset, bytes, corruption }) => {
+    const read = async () => {
+      const { tag } = this.#filter;
+      const found = await this.#readJobRecords(offset, tag);
+      // The job may date from an earlier filter.
+      return tag === undefined || found.records[0]?.offset === offset ? found : this.#readJobRecords(offset, undefined);
+    };
+    return this.#read(offset, read, ({ records, nextOffset, bytes, corruption }) => {
       this.#cache.add(
         records.filter((record) => this.#jobs.has(record.offset)),
         bytes,
@@ -129,7 +159,7 @@ export class QueueSource {
 
   /** What one read's records, at or above the read position, would become. */
   async peekUnread(from: number): Promise<{ readonly jobs: JobSummary[]; readonly nextOffset: number }> {
-    const { records, nextOffset } = await this.#readJobRecords(from);
+    const { records, nextOffset } = await this.#readJobRecords(from, this.#filter.tag);
     this.#place.signal.throwIfAborted();
     const nowMs = this.#context.broker.clock.wallMs();
     const jobs = this.#toJobs(records).flatMap(({ isDelayed, cause, ending, priority = 0, expiresMs = 0, ...job }) => {
@@ -140,13 +170,21 @@ export class QueueSource {
     return { jobs, nextOffset: Math.max(nextOffset, this.#place.partition.history.logStart) };
   }
 
+  get #filter(): Filter {
+    const text = this.#jobs.settings["share.filter"];
+    if (text !== this.#compiled.text) {
+      // It has passed over the records of other tags.
+      if (this.#compiled.tag !== undefined) this.scout.restart();
+      this.#compiled = text === "" ? { text } : { text, matches: compileJobFilter(text), tag: tagOfJobFilter(text) };
+    }
+    return this.#compiled;
+  }
+
   #toJobs(records: readonly JobRecord[]): NewJob[] {
     const { clock, metadata } = this.#context.broker;
     const { delayMsMax } = this;
     const nowMs = clock.wallMs();
     const hasTraits = metadata.image.featureLevel >= featureLevels.jobs;
-    const text = this.#jobs.settings["share.filter"];
-    if (text !== this.#filter.text) this.#filter = { text, matches: text === "" ? undefined : compileJobFilter(text) };
     const { matches } = this.#filter;
     return records.map((record) => {
       const job = checked(record, toJob(record, delayMsMax, nowMs, hasTraits));
@@ -155,16 +193,22 @@ export class QueueSource {
     });
   }
 
-  async #readJobRecords(from: number): Promise<CommittedRecords> {
+  async #readJobRecords(from: number, tag: JobTag | undefined): Promise<TaggedRecords> {
     const { partition, leadership } = this.#place;
     const { clock, compression } = this.#context.broker;
-    const read = await readCommittedRecords(partition, leadership, from, compression, clock);
-    return { ...read, records: await withoutForeignCopies(this.#context, this.#place, read.records) };
+    const read = await (tag === undefined
+      ? readCommittedRecords(partition, leadership, from, compression, clock)
+      : this.#context.taggedReads.read(this.#place, from, tag));
+    return { skipped: 0, ...read, records: await withoutForeignCopies(this.#context, this.#place, read.records) };
   }
 
-  #read(from: number, use: (read: CommittedRecords) => void | Promise<void>): Promise<void> {
+  #read(
+    from: number,
+    start: () => Promise<TaggedRecords>,
+    use: (read: TaggedRecords) => void | Promise<void>,
+  ): Promise<void> {
     const { signal } = this.#place;
-    this.#reading ??= this.#readJobRecords(from)
+    this.#reading ??= start()
       .then(
         (read) => {
           signal.throwIfAborted();

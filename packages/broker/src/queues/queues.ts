@@ -23,6 +23,7 @@ import { groupsOn, QueueRouter } from "./queue-router.ts";
 import { RecordCacheBudget } from "./record-cache.ts";
 import { RetentionGates } from "./retention-gates.ts";
 import { StateWrites } from "./state-writes.ts";
+import { TaggedReads } from "./tagged-reads.ts";
 
 export interface Queues {
   readonly api: BrokerQueueApi;
@@ -73,6 +74,7 @@ export function createQueues(
     retention: new RetentionGates(broker, router, catalog, signal),
     writes,
     cacheBudget: new RecordCacheBudget(),
+    taggedReads: new TaggedReads(broker, signal),
     signal,
   };
   const registry = new QueueRegistry(context, catalog);

@@ -2,8 +2,8 @@
 // and so tracks more jobs, only as far as it finds some.
 
 import { trackedJobsMax, traitsOf } from "@varve/coordinators";
-import { ClusterError, failureOf, featureLevels, type Offset, type Steps } from "@varve/model";
-import { batchSize, lastOffsetOf, RecordReader } from "@varve/record";
+import { ClusterError, failureOf, featureLevels, type JobTag, type Offset, type Steps } from "@varve/model";
+import { batchSize, lastOffsetOf, type RecordHeader, RecordReader } from "@varve/record";
 import { runInSteps } from "@varve/runtime";
 import { unreadable } from "../handlers/unreadable.ts";
 import { jobHeadersMax } from "./limits.ts";
@@ -17,12 +17,15 @@ export class Scout {
   readonly #context: QueueContext;
   readonly #place: QueuePlace;
   readonly #readOffset: () => number;
+  readonly #tag: () => JobTag | undefined;
   #position = 0;
   /** After the last record with an expiry, and the earliest of those that were unread. */
   #expiries = { end: 0, firstMs: Number.POSITIVE_INFINITY };
   #reading: Promise<void> | undefined;
 
-  constructor(context: QueueContext, place: QueuePlace, readOffset: () => number) {
+  /** @param tag the group's filter, if it is one. */
+  constructor(context: QueueContext, place: QueuePlace, readOffset: () => number, tag: () => JobTag | undefined) {
+    this.#tag = tag;
     this.#context = context;
     this.#place = place;
     this.#readOffset = readOffset;
@@ -64,6 +67,8 @@ export class Scout {
     const from = Math.max(this.#position, this.#readOffset());
     this.#position = from;
     if (this.#expiries.end <= this.#readOffset()) this.#expiries = { end: 0, firstMs: Number.POSITIVE_INFINITY };
+    const tag = this.#tag();
+    if (tag !== undefined && (await this.#stepByTag(from, tag))) return;
     const read = await Promise.resolve(partition.readCommitted(leadership, from as Offset, readBytes)).catch(
       unreadable,
     );
@@ -78,15 +83,27 @@ export class Scout {
     if (this.#position === from) this.#position = next;
   }
 
+  /** @returns false if the shared read has made no progress. */
+  async #stepByTag(from: number, tag: JobTag): Promise<boolean> {
+    const read = await this.#context.taggedReads.read(this.#place, from, tag).catch((error) => void failureOf(error));
+    if (read === undefined || read.nextOffset <= from) return false;
+    for (const { offset, headers } of read.records) this.#note(offset, headers);
+    if (this.#position === from) this.#position = read.nextOffset;
+    return true;
+  }
+
+  #note(offset: number, headers: readonly RecordHeader[]): void {
+    const { priority, expiresMs } = traitsOf(headers);
+    if (priority > 0) this.priorityEnd = Math.max(this.priorityEnd, offset + 1);
+    if (expiresMs > 0) this.#expiries = { end: offset + 1, firstMs: Math.min(this.#expiries.firstMs, expiresMs) };
+  }
+
   /** @returns the offset after the last batch. */
   *#search(chunks: readonly Uint8Array[]): Steps<number> {
     const reader = new RecordReader(this.#context.broker.compression);
     const visit = () => {
       if (reader.headerCount === 0 || reader.headerCount > jobHeadersMax) return;
-      const { priority, expiresMs } = traitsOf(reader.headers());
-      if (priority > 0) this.priorityEnd = Math.max(this.priorityEnd, reader.offset + 1);
-      if (expiresMs > 0)
-        this.#expiries = { end: reader.offset + 1, firstMs: Math.min(this.#expiries.firstMs, expiresMs) };
+      this.#note(reader.offset, reader.headers());
     };
     let next = 0;
     for (const chunk of chunks) {

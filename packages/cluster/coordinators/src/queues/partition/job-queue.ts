@@ -203,6 +203,11 @@ export class JobQueue {
     this.#store.head = { floor: this.#store.head.floor, readOffset, readEpoch };
   }
 
+  /** Counts records that the group's filter has excluded, and that `append` was not given. */
+  countFiltered(records: number): void {
+    this.#endings.count("filtered", records);
+  }
+
   /** Expires locks and jobs, and makes due jobs ready. */
   advance(now: Instant): void {
     this.times.advance(now);
