@@ -59,8 +59,9 @@ export interface Delivery {
   /**
    * "release" and "return" put it back ahead of later messages. A second call is ignored.
    * @param stored called once the verdict is durable, or has failed.
+   * @param isFinal the client will not hear of a failure, so the verdict may be repeated. By default, without `stored`.
    */
-  settle(verdict: Verdict, stored?: (failure: ExchangeError | undefined) => void): void;
+  settle(verdict: Verdict, stored?: (failure: ExchangeError | undefined) => void, isFinal?: boolean): void;
 }
 
 export interface Subscriber {

@@ -91,7 +91,8 @@ export class Consumer implements QueueConsumer, LoopConsumer {
    * closes the consumer.
    * @internal
    */
-  deliver({ record, location, lockMs }: TakenJob, nowMs: number): boolean {
+  deliver(job: TakenJob, nowMs: number): boolean {
+    const { record, location } = job;
     const { protocol, session, clientId } = this.#caller;
     const message = new RecordMessage(protocol, location.topicId, record);
     const denial = session.permissions.checkKey("read", record.topic, message.key, clientId);
@@ -106,7 +107,7 @@ export class Consumer implements QueueConsumer, LoopConsumer {
     const tag = ++this.#lastTag;
     this.#jobs ??= new Map();
     this.#jobs.set(tag, location);
-    this.#host.held.hold(location, lockMs, nowMs);
+    this.#host.held.hold(job, nowMs);
     this.#quota.charge(consumedBytes(record));
     try {
       this.#subscriber.deliver({ tag, deliveryCount: location.deliveryCount, message });

@@ -1,10 +1,11 @@
 // The locks that a node holds in one queue: renews them, and sends their verdicts in batches.
 
 import type { JobAction } from "@varve/api";
-import type { JobLocation, RawJobs } from "@varve/client";
+import type { JobLocation, RawJobs, TakenJob } from "@varve/client";
 import { ClusterError } from "@varve/model";
 import { type Clock, type Timer, turn } from "@varve/runtime";
 import type { Verdict } from "./contract.ts";
+import { type UnsettledJob, UnsettledJobs } from "./unsettled-jobs.ts";
 
 /** What a dead letter gives as its cause. */
 export const rejectedJobCause = "rejected by a gateway's client";
@@ -18,6 +19,8 @@ interface Settlement {
   readonly location: JobLocation;
   readonly verdict: Ending;
   readonly stored: Stored | undefined;
+  /** Set if the verdict also applies to a later lock on the job. */
+  readonly finished: UnsettledJob | undefined;
 }
 
 const actions: Readonly<Record<Verdict, JobAction>> = {
@@ -48,6 +51,7 @@ export class HeldJobs {
   readonly #signal: AbortSignal;
   /** Each with the monotonic time from which it is renewed. */
   readonly #held = new Map<JobLocation, number>();
+  readonly #unsettled = new UnsettledJobs();
   #lockMs = 0;
   #renewal: Timer | undefined;
   #waiting: Settlement[] = [];
@@ -85,14 +89,38 @@ export class HeldJobs {
     if (this.#stranded.length > 0) throw new ClusterError("LEADER_NOT_AVAILABLE", "cannot return jobs to the queue");
   }
 
-  hold(location: JobLocation, lockMs: number, nowMs: number): void {
+  hold(job: TakenJob, nowMs: number): void {
+    this.#unsettled.add(job);
+    this.#keepLocked(job, nowMs);
+  }
+
+  /** Leaves out the jobs that this node has delivered under a lock that expired, and takes their new locks over. */
+  withoutRepeats(taken: readonly TakenJob[]): readonly TakenJob[] {
+    return taken.filter((job) => {
+      const earlier = job.location.deliveryCount > 1 ? this.#unsettled.earlierOf(job) : undefined;
+      if (earlier === undefined) return true;
+      this.#held.delete(earlier.location);
+      this.#unsettled.relock(earlier, job.location);
+      if (earlier.verdict === undefined) this.#keepLocked(job, this.#clock.monotonicMs());
+      else this.settle(job.location, earlier.verdict);
+      return false;
+    });
+  }
+
+  #keepLocked({ location, lockMs }: TakenJob, nowMs: number): void {
     if (lockMs < this.#lockMs) this.#stopRenewing();
     this.#lockMs = lockMs;
     this.#held.set(location, nowMs + lockMs / 4);
     this.#scheduleRenewal();
   }
 
-  settle(location: JobLocation, verdict: Ending, stored?: Stored): void {
+  /** @param isFinal no client is told if the verdict fails, so none expects the job again. */
+  settle(delivered: JobLocation, verdict: Ending, stored?: Stored, isFinal: boolean = stored === undefined): void {
+    const job = this.#unsettled.find(delivered);
+    const location = job?.location ?? delivered;
+    const isFinished = isFinal && (verdict === "accept" || verdict === "reject");
+    if (job !== undefined && isFinished) job.verdict = verdict;
+    else if (job !== undefined) this.#unsettled.delete(job);
     this.#held.delete(location);
     if (this.#held.size === 0) this.#stopRenewing();
     if (verdict === "accept") this.accepted += 1;
@@ -100,7 +128,7 @@ export class HeldJobs {
       this.requeues += 1;
       this.#requeueing += 1;
     }
-    if (this.#waiting.push({ location, verdict, stored }) === 1)
+    if (this.#waiting.push({ location, verdict, stored, finished: isFinished ? job : undefined }) === 1)
       this.#lastRound = this.#lastRound.then(() => this.#send());
   }
 
@@ -122,6 +150,11 @@ export class HeldJobs {
     for (const [at, settlement] of settlements.entries()) {
       const error = failures[at] && new ClusterError(failures[at].code, failures[at].message);
       if (requeues && error !== undefined && isOutage(error)) this.#stranded.push(settlement);
+      const { finished, location } = settlement;
+      if (finished?.location === location) {
+        if (error === undefined) this.#unsettled.delete(finished);
+        else this.#unsettled.keep(finished);
+      }
       settlement.stored?.(error);
     }
   }
@@ -146,7 +179,7 @@ export class HeldJobs {
     for (const location of due) this.#held.set(location, Number.POSITIVE_INFINITY);
     const failures = await this.#jobs.acknowledge(this.#groupId, due, { kind: "renew" }, { signal: this.#signal });
     for (const [at, location] of due.entries()) {
-      // A lost lock stays lost. Its job is delivered again, and the verdict on this delivery fails.
+      // The lock is lost. Unless this node takes the job again, the verdict on this delivery fails.
       if (failures[at]?.code === "INVALID_RECORD_STATE") this.#held.delete(location);
       else if (this.#held.has(location)) this.#held.set(location, nowMs);
     }

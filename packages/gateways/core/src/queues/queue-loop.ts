@@ -181,7 +181,7 @@ export class QueueLoop {
         const waiting = { waitMs: mayWait ? pollMs : 0, stopWaiting: this.#polling.signal };
         const wanted = { limit, maxBytes, filter: this.#scope, ifOwner: this.#owner };
         const taken = limit === 0 ? [] : await jobs.take(groupId, topic, { ...fixed, ...waiting, ...wanted });
-        this.#ahead.add(taken, limit);
+        this.#ahead.add(this.held.withoutRepeats(taken), limit);
         // They would overtake the jobs that went back meanwhile.
         if (isAhead && this.held.requeues !== requeues) this.#ahead.giveBack();
         this.#deal();

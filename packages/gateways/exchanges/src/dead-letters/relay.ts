@@ -78,7 +78,7 @@ export class Relay implements LoopConsumer {
 
   deliver(job: TakenJob, nowMs: number): boolean {
     const loop = this.#loop!;
-    loop.held.hold(job.location, job.lockMs, nowMs);
+    loop.held.hold(job, nowMs);
     void this.#relay(loop, job);
     return true;
   }

@@ -61,11 +61,12 @@ export class Deliveries {
     if (!this.#unsettled.delete(delivery)) return;
     const generation = this.#generation;
     generation.pending += 1;
-    delivery.settle(verdict, (failure) => {
+    const ended: Stored = (failure) => {
       generation.pending -= 1;
       if (generation.pending === 0) generation.done?.();
       stored?.(failure);
-    });
+    };
+    delivery.settle(verdict, ended, stored === undefined);
   }
 }
 

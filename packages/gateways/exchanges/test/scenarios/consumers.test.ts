@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { numbered } from "../../../../../test/sim/scenarios/steps.ts";
 import { depthOf, getAll, leaderOf, sendAll, single, textOf, toDead } from "./steps.ts";
 import { type ExchangesWorld, inExchangesWorld, messageOf, type TestClient, TestConsumer } from "./world.ts";
@@ -277,4 +277,30 @@ test("x-consumer-timeout cancels only a consumer whose ack is late", () =>
     expect(consumer.cancels).toEqual([]);
     await pass(1_500);
     expect(consumer.cancels).toMatchObject([{ kind: "precondition" }]);
+  }));
+
+test("a node whose locks expire delivers no message again that its consumer holds or has acked", () =>
+  inExchangesWorld(single, async ({ open, run, pass, gateway, varve }) => {
+    const client = await open(1);
+    await run(client.queue("q"));
+    const consumer = await run(client.consume("q", { accepts: false }));
+    await run(sendAll(client, "q", ["held", "acked", "confirmed", "requeued"]));
+    await pass(100);
+    const [held, acked, confirmed, requeued] = consumer.received.map(({ delivery }) => delivery);
+    const timedOut = { code: "REQUEST_TIMED_OUT", message: "overloaded", outcome: "unknown" } as const;
+    const acks = vi.spyOn(gateway(1).node.connected!.raw.jobs, "acknowledge");
+    acks.mockImplementation(async (_, jobs) => jobs.map(() => timedOut));
+    acked!.settle("accept");
+    // Its client learns that the ack has failed, and expects the message again.
+    confirmed!.settle("accept", () => {});
+    await pass(20_000);
+    acks.mockRestore();
+    await pass(20_000);
+    expect(consumer.texts.slice(4)).toEqual(["confirmed"]);
+
+    held!.settle("accept");
+    requeued!.settle("release");
+    await pass(100);
+    expect(consumer.texts.slice(4)).toEqual(["confirmed", "requeued"]);
+    expect((await run(varve.admin.queues.describe("q"))).counts).toMatchObject({ accepted: 2, depth: 2 });
   }));

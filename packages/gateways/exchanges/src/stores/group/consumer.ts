@@ -20,20 +20,21 @@ export class JobDelivery implements Delivery {
   readonly #held: HeldJobs;
   #location: JobLocation | undefined;
 
-  constructor({ rules }: Queue, held: HeldJobs, { location, lockMs }: TakenJob, nowMs: number) {
+  constructor({ rules }: Queue, held: HeldJobs, job: TakenJob, nowMs: number) {
+    const { location } = job;
     this.count = location.deliveryCount;
     this.isRedelivered = this.count > 1;
     this.isLast = this.isRedelivered && this.count > (rules.deliveryLimit ?? Infinity);
     this.#held = held;
     this.#location = location;
-    held.hold(location, lockMs, nowMs);
+    held.hold(job, nowMs);
   }
 
-  settle(verdict: Verdict, stored?: (failure: ExchangeError | undefined) => void): void {
+  settle(verdict: Verdict, stored?: (failure: ExchangeError | undefined) => void, isFinal?: boolean): void {
     const location = this.#location;
     if (location === undefined) return;
     this.#location = undefined;
-    this.#held.settle(location, verdict, stored && ((failure) => stored(failure && errorOfFailure(failure))));
+    this.#held.settle(location, verdict, stored && ((failure) => stored(failure && errorOfFailure(failure))), isFinal);
   }
 }
 
