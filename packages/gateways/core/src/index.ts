@@ -42,6 +42,7 @@ export * from "./queues/limits.ts";
 export { type LoopConsumer, QueueLoop } from "./queues/queue-loop.ts";
 export { decodeReceipt, encodeReceipt } from "./queues/receipts.ts";
 export { isAdoptable, type QueueTopics } from "./queues/storage/queue-topics.ts";
+export { otherRegistriesOn } from "./queues/storage/topic-claims.ts";
 export { acknowledgeJobs, takeJobs } from "./queues/takes.ts";
 export { compileBoundedFilter } from "./reading/bounded-filter.ts";
 export { type Cursor, decodeCursor, encodeCursor } from "./reading/cursor.ts";

@@ -1,6 +1,7 @@
 // The finished messages of AMQP's and STOMP's queues on a small disk.
 
 import { expect, test } from "vitest";
+import { callerOf } from "../../../../../test/sim/scenarios/gateway-world.ts";
 import { getAll, sendAll, single, smallDisk } from "./steps.ts";
 import { type ExchangesWorld, inExchangesWorld } from "./world.ts";
 
@@ -41,7 +42,7 @@ test("a follower's full disk frees only records that every group has finished an
     const { open, run, pass, varve } = fixture;
     const client = await open(1);
     await run(varve.admin.createTopic({ name: "adopted", partitions: 1 }));
-    const queues = ["plain", "unacked", "adopted", "history", "worked", "consumed"];
+    const queues = ["plain", "unacked", "adopted", "history", "worked", "consumed", "published"];
     for (const queue of queues) {
       await run(client.queue(queue));
       await run(sendAll(client, queue, ["a", "b", "c"]));
@@ -50,6 +51,10 @@ test("a follower's full disk frees only records that every group has finished an
     await run(varve.admin.queues.create("audit", { topics: ["worked"], from: "earliest" }));
     await run(varve.admin.queues.configure("audit", { set: { "share.retention.strict": true } }));
     await run(varve.admin.groups.seek("reader", { offset: 2 }, { topics: ["consumed"] }));
+    const table = { name: "pubsub.topics", shardBy: "table", entriesMax: 10, bytesMax: 65_536 } as const;
+    const pubsub = fixture.gateway(1).named(fixture.catalog(1)).registry<string>("pubsub", table);
+    const spec = { topic: { name: "published", config: {} }, attributes: "" };
+    await run(pubsub.create(callerOf({ protocol: "pubsub" }), "published", spec, new AbortController().signal));
     (await run(client.session.get("unacked")))!.delivery.settle("accept");
     await run(client.session.get("unacked"));
     for (const queue of queues) await run(getAll(client, queue));
@@ -64,7 +69,15 @@ test("a follower's full disk frees only records that every group has finished an
     const { leader } = (await run(varve.admin.describeTopic("plain"))).partitions[0]!;
     leaveFree(fixture, (leader! % 3) + 1, 7_000_000);
     await pass(10_000);
-    expect(await logStarts()).toEqual({ plain: 3, unacked: 1, adopted: 0, history: 0, worked: 0, consumed: 2 });
+    expect(await logStarts()).toEqual({
+      plain: 3,
+      unacked: 1,
+      adopted: 0,
+      history: 0,
+      worked: 0,
+      consumed: 2,
+      published: 0,
+    });
   }));
 
 test("a purge unblocks the publishers of a node whose disk is full", () =>

@@ -33,6 +33,19 @@ const registryTables = [exchangesTable.name, "sqs.queues", "pubsub.topics"];
 /** A deleted topic's claim stays this long, for nodes whose metadata still has the topic. */
 const deletedClaimMs = 600_000;
 
+/** The other registries that have an entry on the topic. It may have no group, as a Pub/Sub topic. */
+export async function otherRegistriesOn(
+  { catalog }: GatewayOptions["cluster"],
+  { topic, table }: Pick<Departure, "topic" | "table">,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const others = registryTables.filter((name) => name !== table);
+  // A read ignores a table's limits.
+  const read = (name: string) => catalog.get({ ...topicClaimsTable, name }, topicClaimKey(topic), signal);
+  const rows = await Promise.all(others.map(read));
+  return others.filter((_, at) => rows[at] !== undefined);
+}
+
 export class TopicClaims {
   readonly #options: TopicClaimsOptions;
 
@@ -54,7 +67,7 @@ export class TopicClaims {
       const version = await this.#store(topicId, { state: "shared", left }, entry?.version ?? 0, signal);
       if (version === undefined) continue;
       const [tables, groups] = await Promise.all([
-        this.#tablesOn(departure, signal),
+        otherRegistriesOn(cluster, departure, signal),
         this.#groupsOn(departure, signal),
       ]);
       await confirm();
@@ -73,16 +86,6 @@ export class TopicClaims {
   async deleted(topicId: TopicId, signal: AbortSignal): Promise<void> {
     const expiresAtMs = Math.ceil(this.#options.ports.clock.wallMs()) + deletedClaimMs;
     await this.#store(topicId, { state: "deleting", left: [] }, undefined, signal, expiresAtMs);
-  }
-
-  /** The other registries that have an entry on the topic. It may have no group, as a Pub/Sub topic. */
-  async #tablesOn({ topic, table }: Departure, signal: AbortSignal): Promise<string[]> {
-    const others = registryTables.filter((name) => name !== table);
-    // A read ignores a table's limits.
-    const read = (name: string) =>
-      this.#options.cluster.catalog.get({ ...topicClaimsTable, name }, topicClaimKey(topic), signal);
-    const rows = await Promise.all(others.map(read));
-    return others.filter((_, at) => rows[at] !== undefined);
   }
 
   async #groupsOn({ topicId, groupId }: Departure, signal: AbortSignal): Promise<string[]> {

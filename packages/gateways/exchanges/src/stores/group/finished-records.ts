@@ -1,8 +1,9 @@
 // Deletes the finished records of the gateway's own queue topics while this node's disk is short of space, so
 // that they never block a publisher. docs/formats/amqp-queues.md has the rules.
 
+import { exchangesTable } from "@varve/api";
 import type { TopicId, Varve } from "@varve/client";
-import { type LocalReplica, transientTopicConfig } from "@varve/gateway";
+import { type LocalReplica, otherRegistriesOn, transientTopicConfig } from "@varve/gateway";
 import { failureOf } from "@varve/model";
 import { sleep, ThrottledLogger } from "@varve/runtime";
 import { gatewayNodePrincipal } from "@varve/security";
@@ -137,7 +138,11 @@ export class FinishedRecords {
         return value === "-1" || (isSet && !(isCommon && Number(value) === transientTopicConfig[key]));
       return key === "retention.bytes" ? isSet : key === "remote.storage.enable" && value === "true";
     });
-    return isHistoryWanted ? undefined : { ...candidate, before };
+    if (isHistoryWanted) return undefined;
+    // A Pub/Sub snapshot or seek needs records that no group holds.
+    const { cluster } = this.#model.context.gateway;
+    const others = await otherRegistriesOn(cluster, { topic, table: exchangesTable.name }, signal);
+    return others.length > 0 ? undefined : { ...candidate, before };
   }
 
   /** Lowers each deletion to the first record that any share group or consumer group needs. */
