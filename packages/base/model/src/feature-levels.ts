@@ -76,6 +76,8 @@ export const featureLevels = {
   queueReservations: 6,
   /** The default delivery limit in the declaration of an AMQP quorum queue. */
   quorumDeliveryLimits: 6,
+  /** Priorities in the claims of a queue's AMQP consumers. */
+  consumerPriorities: 6,
   /** Every broker honours `ifOwner` in acquires, and the claims on the topics of deleted queues. */
   queueOwners: 6,
 } as const;

@@ -83,6 +83,8 @@ export interface ConsumerOptions {
   readonly isExclusive?: boolean | undefined;
   /** A JMS message selector. Other messages stay in the queue. */
   readonly selector?: string | undefined;
+  /** It gets messages before the consumers with a lower one. By default 0. */
+  readonly priority?: number | undefined;
   /** Reads the ready messages, and later ones, without taking them. `settle` does nothing. */
   readonly isBrowser?: boolean | undefined;
 }

@@ -1,6 +1,6 @@
 // A channel's consumers with their prefetch limits, and `basic.get`.
 
-import type { Consumer, Delivery, ExchangeError, Message, Subscriber } from "@varve/gateway-exchanges";
+import type { Consumer, ConsumerOptions, Delivery, ExchangeError, Message, Subscriber } from "@varve/gateway-exchanges";
 import { endpointBytes } from "../limits.ts";
 import type { ConnectionContext, FailChannel } from "./context.ts";
 import type { Deliveries, Window } from "./deliveries.ts";
@@ -94,7 +94,7 @@ export class Consuming {
       failure: undefined,
     };
     account.take(endpointBytes);
-    consumer.source = await this.#openSource(queue, consumer, method.exclusive).catch((error) => {
+    consumer.source = await this.#openSource(queue, consumer, optionsOf(method)).catch((error) => {
       account.release(endpointBytes);
       throw error;
     });
@@ -145,10 +145,10 @@ export class Consuming {
     output.content(this.#channel, properties, message.body);
   }
 
-  async #openSource(queue: string, consumer: ChannelConsumer, isExclusive: boolean): Promise<Consumer> {
+  async #openSource(queue: string, consumer: ChannelConsumer, options: ConsumerOptions): Promise<Consumer> {
     const { host } = this.#context;
     const subscriber = this.#subscriberOf(consumer);
-    if (queue !== replyQueueName) return host.consume(queue, subscriber, { isExclusive });
+    if (queue !== replyQueueName) return host.consume(queue, subscriber, options);
     if (this.#replies !== undefined) throw preconditionFailed("reply consumer already set");
     if (consumer.needsAcks) throw preconditionFailed("reply consumer cannot acknowledge");
     const replies = await host.consumeReplies(subscriber);
@@ -209,4 +209,9 @@ export class Consuming {
     this.#context.account.release(endpointBytes);
     if (this.#replies?.consumer === consumer) this.#replies = undefined;
   }
+}
+
+function optionsOf({ exclusive, arguments: table }: Fields<"basic.consume">): ConsumerOptions {
+  const priority = Number(table.find(([name]) => name === "x-priority")?.[1]);
+  return { isExclusive: exclusive, priority: Number.isFinite(priority) ? priority : undefined };
 }

@@ -39,13 +39,16 @@ export interface Routed {
 export interface CopierOptions {
   readonly gateway: Gateway;
   readonly topology: Topology;
+  readonly consumers: { reserve(queue: Queue, nowMs: number, untilMs: number): boolean };
   readonly store: Pick<GroupStore, "measure" | "trim">;
   /** Called when this node first writes to a queue with a dead-letter exchange. */
   expectLetters(): void;
 }
 
 /** A TTL of 0 means "only if a consumer is waiting", which takes a write and a read here. */
-export const zeroTtlMs = 100;
+const zeroTtlMs = 100;
+/** The same if a consumer on this node has credit for the message, so that a slow write does not expire it. */
+const reservedTtlMs = 10_000;
 /** How long a declared queue's topic may be missing from this node's metadata. */
 const unknownTopicMs = 30_000;
 const pollMs = 20;
@@ -96,7 +99,7 @@ export class Copier implements LengthLimitHost {
       const { maxPriority, defaultPriority = 0 } = queue.rules;
       // The usual priority becomes a job's 0, for which a leader need not read ahead.
       const priority = Math.min(message.properties.priority ?? defaultPriority, maxPriority) - defaultPriority;
-      const expiresAtMs = expiryOf(message, queue.rules.messageTtlMs, dueMs);
+      const expiresAtMs = expiryOf(message, dueMs, this.#ttlMsOf(message, queue, deliverAtMs !== undefined));
       const header = queue.storage.kind === "shared" ? ([sharedQueueHeader, queue.id] as const) : undefined;
       const record = copyOf(plain, { expiresAtMs, priority, deliverAtMs }, header);
       copies.push({ target: this.#queues.of(queue), record });
@@ -111,13 +114,23 @@ export class Copier implements LengthLimitHost {
     }
     if (message.exchange === "amq.topic" && virtualHost === "/" && !isDeadLetter) {
       const { topic, key } = this.#options.gateway.routes.route("amqp", subjectOfText(message.routingKey));
-      const record = copyOf(plain, { expiresAtMs: expiryOf(message, undefined, nowMs) });
+      const ttlMs = (message.properties.ttlMs ?? Infinity) || zeroTtlMs;
+      const record = copyOf(plain, { expiresAtMs: expiryOf(message, nowMs, ttlMs) });
       copies.push({
         target: this.#commonTarget(topic, topic === "amqp" ? queueTopicConfig : undefined),
         record: { ...record, key: fieldOfSubject(key) },
       });
     }
     return { copies, queues: route.queues };
+  }
+
+  #ttlMsOf({ properties }: Message, queue: Queue, isDelayed: boolean): number {
+    const ttlMs = Math.min(properties.ttlMs ?? Infinity, queue.rules.messageTtlMs ?? Infinity);
+    if (ttlMs !== 0) return ttlMs;
+    const nowMs = this.clock.monotonicMs();
+    return !isDelayed && this.#options.consumers.reserve(queue, nowMs, nowMs + reservedTtlMs)
+      ? reservedTtlMs
+      : zeroTtlMs;
   }
 
   #commonTarget(topic: string, config: typeof commonTopicConfig | undefined): Target {
@@ -167,8 +180,7 @@ export class Copier implements LengthLimitHost {
 }
 
 /** @param arrivalMs when the message is due in the queue. */
-function expiryOf({ properties }: Message, queueTtlMs: number | undefined, arrivalMs: number): number | undefined {
-  const ttlMs = Math.min(properties.ttlMs ?? Infinity, queueTtlMs ?? Infinity);
-  const expiresAtMs = Math.min(arrivalMs + (ttlMs || zeroTtlMs), properties.expiresAtMs ?? Infinity);
+function expiryOf({ properties }: Message, arrivalMs: number, ttlMs: number): number | undefined {
+  const expiresAtMs = Math.min(arrivalMs + ttlMs, properties.expiresAtMs ?? Infinity);
   return expiresAtMs === Infinity ? undefined : expiresAtMs;
 }

@@ -11,13 +11,14 @@ import type { DeadLetter } from "../stores/contract.ts";
 import { PerQueue } from "../stores/group/per-queue.ts";
 import type { GroupStore } from "../stores/group-store.ts";
 import type { Queue, Topology } from "../topology/contract.ts";
-import { Copier } from "./copies.ts";
+import { Copier, type CopierOptions } from "./copies.ts";
 import { QueueFullError } from "./length-limit.ts";
 import { OrderedSender, type SenderHost, type SenderOptions } from "./sender.ts";
 
 export interface SendersOptions {
   readonly context: Pick<ProtocolContext, "gateway" | "config">;
   readonly topology: Topology;
+  readonly consumers: CopierOptions["consumers"];
   readonly stores: { readonly group: GroupStore };
 }
 
@@ -38,10 +39,16 @@ export class Senders {
   /** For each queue's dead letters, which keep their order. */
   readonly #letters: PerQueue<{ readonly sender: OrderedSender; readonly warnings: ThrottledLogger }>;
 
-  constructor({ context: { gateway, config }, topology, stores }: SendersOptions) {
+  constructor({ context: { gateway, config }, topology, consumers, stores }: SendersOptions) {
     const { deadLetter } = this;
     const relay = new Relay(gateway, topology, deadLetter, this.#offerLetter);
-    const copier = new Copier({ gateway, topology, store: stores.group, expectLetters: () => relay.expectLetters() });
+    const copier = new Copier({
+      gateway,
+      topology,
+      consumers,
+      store: stores.group,
+      expectLetters: () => relay.expectLetters(),
+    });
     this.#host = { gateway, topology, copier, deadLetter, checksUserIds: config["access.control"] !== "off" };
     this.#letters = new PerQueue(topology, ({ virtualHost }) => ({
       // Those who dead-letter bound what they have in flight.

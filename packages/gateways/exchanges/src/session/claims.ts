@@ -1,9 +1,10 @@
 // This node's consumers of each queue. One claim per queue and node shows them to the other nodes.
 
 import type { CatalogOwner } from "@varve/api";
+import { featureLevels } from "@varve/model";
 import { ExchangeError } from "../errors.ts";
 import type { Queue } from "../topology/contract.ts";
-import { type Entry, keys, type QueueEntry } from "../topology/entries.ts";
+import { type ClaimEntry, type Entry, keys, type QueueEntry } from "../topology/entries.ts";
 import type { Model } from "../topology/model.ts";
 import { describe, notFound } from "../topology/names.ts";
 import { collect } from "../topology/removal.ts";
@@ -16,6 +17,11 @@ export interface Claimant {
   readonly isExclusive: boolean;
   /** It takes no message, so it is not counted. */
   readonly isBrowser: boolean;
+  readonly priority: number;
+  /** Of a queue with takeovers: whether the verdict on one of its deliveries is not stored yet. */
+  readonly hasUnsettled: boolean;
+  /** Replaces the callback for when `hasUnsettled` next becomes false. */
+  whenSettled(callback: () => void): void;
   /** Whether it may take messages. Of a queue with a single active consumer, one may. */
   setActive(isActive: boolean): void;
   /** Its queue was deleted. */
@@ -37,6 +43,10 @@ class QueueConsumers {
   /** The claim that counts the members. */
   claimKey: string | undefined;
   active: Claimant | undefined;
+  /** The last active one. Its successor waits until it has left or has settled its deliveries. */
+  previous: Claimant | undefined;
+  /** The claim is moving behind the others, so no member may become active. */
+  isSteppingBack = false;
   running: Promise<void> | undefined;
   next: Promise<void> | undefined;
 }
@@ -159,17 +169,21 @@ export class Claims {
       for (const { reject } of applicants) reject(exchangeErrorOf(error));
       throw error;
     }
+    if (!local.isSteppingBack) return;
+    local.isSteppingBack = false;
+    this.#elect(id);
   }
 
   #decide(
     draft: Draft,
     id: string,
     owner: CatalogOwner,
-    { members, claimKey }: QueueConsumers,
+    local: QueueConsumers,
     applicants: readonly Applicant[],
   ): Map<Applicant, ExchangeError> {
     const { state } = draft;
-    const key = claimKey!;
+    const { members } = local;
+    const key = local.claimKey!;
     const queue = state.queueById(id);
     const rejections = new Map<Applicant, ExchangeError>();
     if (queue === undefined) {
@@ -190,30 +204,52 @@ export class Claims {
         isExclusive = wantsAll;
       }
     }
+    const hasPriority =
+      queue.rules.hasTakeovers &&
+      this.#model.context.gateway.cluster.featureLevel() >= featureLevels.consumerPriorities;
+    const admitted = applicants.filter((applicant) => !rejections.has(applicant)).map(({ claimant }) => claimant);
+    const priority = (hasPriority && firstOfHighest([...members, ...admitted])?.priority) || undefined;
+    const stepsBack = local.active === undefined && !isHandingOver(local) && isOutranked(claims, key);
+    local.isSteppingBack ||= stepsBack;
     if (consumers === 0) draft.delete(key);
-    else if (own?.consumers !== consumers || own.isExclusive !== isExclusive) {
-      const rank = own?.rank ?? Math.max(0, ...others.map((claim) => claim.rank)) + 1;
-      draft.put(key, { queueId: id, consumers, isExclusive, rank }, { ...owner, onFenced: "delete" });
+    else if (
+      own?.consumers !== consumers ||
+      own.isExclusive !== isExclusive ||
+      own.priority !== priority ||
+      stepsBack
+    ) {
+      const rank = own === undefined || stepsBack ? Math.max(0, ...others.map((claim) => claim.rank)) + 1 : own.rank;
+      draft.put(key, { queueId: id, consumers, isExclusive, rank, priority }, { ...owner, onFenced: "delete" });
       draft.check(queue.key);
       // This serializes the decisions that depend on the absence of other claims.
-      if (own === undefined || isExclusive) draft.put(keys.use(id), { id, wasUsed: true });
+      if (own === undefined || isExclusive || stepsBack) draft.put(keys.use(id), { id, wasUsed: true });
     }
     return rejections;
   }
 
-  /** The single active consumer is the oldest one on the node with the oldest claim. */
+  /**
+   * The single active consumer is the oldest one on the node with the oldest claim. With takeovers it is the one there
+   * with the highest priority, and the node moves its claim behind the others if one of them has a higher one still.
+   */
   #elect(id: string): void {
     const { state } = this.#model;
     const local = this.#local.get(id);
     const queue = state.queueById(id);
     if (local === undefined || !queue?.rules.isSingleActiveConsumer) return;
-    const [oldest] = [...state.claimsOn(id)].sort((one, other) => one.rank - other.rank);
-    const isHere = queue.storage.kind === "exclusive" || (oldest !== undefined && oldest.key === local.claimKey);
-    const [active] = isHere ? local.members : [];
-    if (active === local.active) return;
+    const claims = [...state.claimsOn(id)];
+    const isHere = queue.storage.kind === "exclusive" || isOldest(claims, local.claimKey);
+    const mustYield = isOutranked(claims, local.claimKey);
+    const members = isHere && !mustYield && !local.isSteppingBack ? [...local.members] : [];
+    const wanted = queue.rules.hasTakeovers ? firstOfHighest(members) : members[0];
+    if (wanted !== undefined && wanted === local.active) return;
     local.active?.setActive(false);
-    local.active = active;
-    active?.setActive(true);
+    local.active = undefined;
+    if (wanted !== local.previous && isHandingOver(local)) local.previous!.whenSettled(() => this.#elect(id));
+    else if (wanted !== undefined) {
+      local.active = wanted;
+      local.previous = wanted;
+      wanted.setActive(true);
+    } else if (mustYield && !local.isSteppingBack) void this.#sync(id);
   }
 
   #lose(local: QueueConsumers): void {
@@ -244,6 +280,24 @@ export class Claims {
     else if (local !== undefined)
       void tasks.runWithRetries("read claims", (signal) => mirror.reach(0, signal).then(elect));
   }
+}
+
+function isHandingOver({ previous, members }: QueueConsumers): boolean {
+  return previous !== undefined && members.has(previous) && previous.hasUnsettled;
+}
+
+function isOldest(claims: readonly ClaimEntry[], key: string | undefined): boolean {
+  return key !== undefined && claims.toSorted((one, other) => one.rank - other.rank)[0]?.key === key;
+}
+
+/** Whether the claim is the oldest, and another has a higher priority. */
+function isOutranked(claims: readonly ClaimEntry[], key: string | undefined): boolean {
+  const own = claims.find((claim) => claim.key === key)?.priority ?? 0;
+  return isOldest(claims, key) && claims.some(({ priority = 0 }) => priority > own);
+}
+
+function firstOfHighest(claimants: readonly Claimant[]): Claimant | undefined {
+  return claimants.reduce((best, each) => (each.priority > best!.priority ? each : best), claimants[0]);
 }
 
 function inUseError({ virtualHost, name }: Queue): ExchangeError {

@@ -7,23 +7,30 @@ import type { Message } from "../message/message.ts";
 import type { Queue } from "../topology/contract.ts";
 import type { Claimant } from "./claims.ts";
 import type { Deliveries } from "./deliveries.ts";
+import type { LocalConsumer, LocalConsumers } from "./local-consumers.ts";
 import { closedError } from "./queues.ts";
 
 export interface ConsumerHost {
   readonly clock: Clock;
   readonly deliveries: Deliveries;
   readonly consumers: Set<SessionConsumer>;
+  readonly localConsumers: LocalConsumers;
   lose(): void;
 }
 
-export class SessionConsumer implements Consumer, Subscriber, Claimant {
+export class SessionConsumer implements Consumer, Subscriber, Claimant, LocalConsumer {
   readonly isExclusive: boolean;
   readonly isBrowser: boolean;
+  readonly priority: number;
+  readonly hasSelector: boolean;
   readonly #host: ConsumerHost;
   readonly #queue: Queue;
   readonly #subscriber: Subscriber;
   readonly #leave: (hasConsumed: boolean) => Promise<void>;
   #inner: Consumer | undefined;
+  /** Its deliveries whose verdict is not stored yet. Counted only for a queue that may need `whenSettled`. */
+  #unsettled = 0;
+  #onSettled: (() => void) | undefined;
   #isActive = false;
   #isWoken = false;
   #failure: ExchangeError | undefined;
@@ -39,6 +46,8 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant {
   ) {
     this.isExclusive = options.isExclusive === true;
     this.isBrowser = options.isBrowser === true;
+    this.priority = options.priority ?? 0;
+    this.hasSelector = options.selector !== undefined;
     this.#host = host;
     this.#queue = queue;
     this.#subscriber = subscriber;
@@ -54,6 +63,7 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant {
       signal.throwIfAborted();
       if (this.#cancelled !== undefined) throw closedError();
       this.#inner = inner;
+      if (!this.isBrowser) this.#host.localConsumers.add(this.#queue, this);
     } catch (error) {
       this.#host.consumers.delete(this);
       void Promise.resolve(inner?.cancel()).then(() => this.#leave(false));
@@ -73,19 +83,44 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant {
 
   cancel(): Promise<void> {
     this.#host.consumers.delete(this);
+    this.#host.localConsumers.delete(this.#queue, this);
     // One that is still starting cleans up when its start ends.
     this.#cancelled ??= this.#inner?.cancel().then(() => this.#leave(true)) ?? Promise.resolve();
     return this.#cancelled;
   }
 
   credit(): number {
-    return this.#isActive && this.#cancelled === undefined ? this.#subscriber.credit() : 0;
+    return this.isBrowser ? this.ownCredit() : this.#host.localConsumers.creditOf(this.#queue, this);
+  }
+
+  ownCredit(): number {
+    return this.#isActive && this.#isWoken && this.#cancelled === undefined ? this.#subscriber.credit() : 0;
   }
 
   deliver(message: Message, delivery: Delivery): void {
-    const tracked = this.isBrowser ? delivery : this.#host.deliveries.track(delivery, this.#queue, this.#timedOut);
-    this.#subscriber.deliver(message, tracked);
+    if (this.isBrowser) return this.#subscriber.deliver(message, delivery);
+    const { deliveries, localConsumers } = this.#host;
+    localConsumers.delivered(this.#queue);
+    const isCounted = this.#queue.rules.hasTakeovers === true;
+    if (isCounted) this.#unsettled += 1;
+    const ended = isCounted ? this.#ended : undefined;
+    this.#subscriber.deliver(message, deliveries.track(delivery, this.#queue, this.#timedOut, ended));
   }
+
+  get hasUnsettled(): boolean {
+    return this.#unsettled > 0;
+  }
+
+  whenSettled(callback: () => void): void {
+    this.#onSettled = callback;
+  }
+
+  readonly #ended = (): void => {
+    if (--this.#unsettled > 0) return;
+    const callback = this.#onSettled;
+    this.#onSettled = undefined;
+    callback?.();
+  };
 
   readonly #timedOut = (error: ExchangeError): void => {
     if (this.#subscriber.timedOut === undefined) this.cancelled(error);

@@ -16,10 +16,15 @@ interface Generation {
   done: (() => void) | undefined;
 }
 
+/** Most deliveries need neither. */
+interface Watch {
+  readonly timer: Timer | undefined;
+  readonly ended: (() => void) | undefined;
+}
+
 export class Deliveries {
   readonly #tasks: Tasks;
-  /** Each with its timeout, if it has one. */
-  readonly #unsettled = new Map<Delivery, Timer | undefined>();
+  readonly #unsettled = new Map<Delivery, Watch | undefined>();
   #generation: Generation = { pending: 0, done: undefined };
   #earlier: Promise<unknown> | undefined;
 
@@ -31,11 +36,12 @@ export class Deliveries {
     return this.#unsettled.size > 0;
   }
 
-  track(delivery: Delivery, queue: Queue, timedOut: (error: ExchangeError) => void): Delivery {
+  /** @param ended called once its verdict is durable or has failed. */
+  track(delivery: Delivery, queue: Queue, timedOut: (error: ExchangeError) => void, ended?: () => void): Delivery {
     const timeoutMs = queue.rules.consumerTimeoutMs;
     const timer =
       timeoutMs === undefined ? undefined : this.#tasks.after(timeoutMs, () => timedOut(timeoutError(queue)));
-    this.#unsettled.set(delivery, timer);
+    this.#unsettled.set(delivery, timer || ended ? { timer, ended } : undefined);
     const { count, isRedelivered, isLast } = delivery;
     return { count, isRedelivered, isLast, settle: (verdict, stored) => this.#settle(delivery, verdict, stored) };
   }
@@ -57,13 +63,15 @@ export class Deliveries {
   }
 
   #settle(delivery: Delivery, verdict: Verdict, stored: Stored | undefined): void {
-    this.#unsettled.get(delivery)?.cancel();
+    const watch = this.#unsettled.get(delivery);
+    watch?.timer?.cancel();
     if (!this.#unsettled.delete(delivery)) return;
     const generation = this.#generation;
     generation.pending += 1;
     const ended: Stored = (failure) => {
       generation.pending -= 1;
       if (generation.pending === 0) generation.done?.();
+      watch?.ended?.();
       stored?.(failure);
     };
     delivery.settle(verdict, ended, stored === undefined);

@@ -11,6 +11,7 @@ import { FinishedRecords } from "../stores/group/finished-records.ts";
 import { modelOf } from "../topology/model.ts";
 import { checkName, defaultVirtualHost } from "../topology/names.ts";
 import { Claims } from "./claims.ts";
+import { LocalConsumers } from "./local-consumers.ts";
 import { Queues } from "./queues.ts";
 import { Session, type SessionNode } from "./session.ts";
 
@@ -29,9 +30,15 @@ class NodeExchanges implements Exchanges {
 
   constructor(context: ProtocolContext) {
     const model = modelOf(context);
-    const senders = new Senders({ context, topology: model, stores: { group: model.groupStore } });
+    const localConsumers = new LocalConsumers();
+    const senders = new Senders({
+      context,
+      topology: model,
+      consumers: localConsumers,
+      stores: { group: model.groupStore },
+    });
     const queues = new Queues(model, new ExclusiveStore({ context, topology: model, deadLetter: senders.deadLetter }));
-    this.#node = { model, senders, queues, claims: new Claims(model, queues), closing: new Set() };
+    this.#node = { model, senders, queues, localConsumers, claims: new Claims(model, queues), closing: new Set() };
     void new FinishedRecords(model).run();
   }
 

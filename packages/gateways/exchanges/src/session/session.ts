@@ -29,6 +29,7 @@ import type { Claims } from "./claims.ts";
 import { type ConsumerHost, SessionConsumer } from "./consumer.ts";
 import { Deliveries } from "./deliveries.ts";
 import { bind, checkExchange, type Declarer, declareExchange, deleteExchange, unbind } from "./exchange-changes.ts";
+import type { LocalConsumers } from "./local-consumers.ts";
 import { closedError, type Queues } from "./queues.ts";
 
 /** What the sessions of a node share. */
@@ -36,6 +37,7 @@ export interface SessionNode {
   readonly model: Model;
   readonly queues: Queues;
   readonly claims: Claims;
+  readonly localConsumers: LocalConsumers;
   readonly senders: Senders;
   /** The work of closed sessions that has not finished. */
   readonly closing: Set<Promise<void>>;
@@ -62,6 +64,10 @@ export class Session implements HostSession, Declarer, ConsumerHost {
 
   get clock(): Clock {
     return this.#node.model.context.gateway.ports.clock;
+  }
+
+  get localConsumers(): LocalConsumers {
+    return this.#node.localConsumers;
   }
 
   get isClosed(): boolean {

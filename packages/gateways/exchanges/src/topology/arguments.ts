@@ -122,6 +122,7 @@ export function queueRulesOf(
     consumerTimeoutMs: timeoutOf(read.unchecked(consumerTimeoutArgument)),
     maxPriority: read.integer("x-max-priority", 0, 255) ?? 0,
     isSingleActiveConsumer: read.choice("x-single-active-consumer", [true, false]) ?? false,
+    hasTakeovers: read.unchecked("x-single-active-consumer") === true && read.unchecked("x-queue-type") === "quorum",
   };
   if (rules.deadLetterRoutingKey !== undefined && rules.deadLetterExchange === undefined)
     throw read.invalid("x-dead-letter-routing-key", "it needs x-dead-letter-exchange");

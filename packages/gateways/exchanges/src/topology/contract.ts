@@ -32,6 +32,8 @@ export interface QueueRules {
   /** Of a message that has none; by default 0. */
   readonly defaultPriority?: number | undefined;
   readonly isSingleActiveConsumer: boolean;
+  /** A consumer with a higher priority replaces the single active one. */
+  readonly hasTakeovers?: boolean | undefined;
   /** How long a delivery may await its ack. */
   readonly consumerTimeoutMs?: number | undefined;
   /** How long the queue may be unused. */

@@ -65,6 +65,8 @@ export interface ClaimValue {
   readonly isExclusive: boolean;
   /** Higher than that of the queue's earlier claims. The lowest has the single active consumer. */
   readonly rank: number;
+  /** The highest of its consumers, if the queue has takeovers. Absent means 0. */
+  readonly priority?: number | undefined;
 }
 
 /** While it exists, no node confirms a message for the queue, which is being deleted if it is empty. */

@@ -180,6 +180,15 @@ export function testConsuming(scenario: Scenario): void {
     expect(await scene.takeAll(queue)).toEqual(["m"]);
   });
 
+  scenario("the consumer with the highest x-priority gets every message", async (scene) => {
+    const queue = await scene.queue();
+    const low = await scene.collect(queue);
+    const high = await scene.collect(queue, { priority: 10 });
+    await scene.send(queue, ["a", "b", "c", "d"]);
+    await eventually(() => high.texts, ["a", "b", "c", "d"]);
+    expect(low.texts).toEqual([]);
+  });
+
   scenario("direct reply-to reaches the caller on another node", async (scene) => {
     const queue = await scene.queue();
     const replyTo = "amq.rabbitmq.reply-to";

@@ -1,0 +1,86 @@
+// The credit of one queue's consumers on this node: who goes first, and whether one is waiting for a message.
+
+import type { Queue } from "../topology/contract.ts";
+
+export interface LocalConsumer {
+  /** `x-priority`. */
+  readonly priority: number;
+  /** It takes only some messages, so no other consumer or message can rely on its credit. */
+  readonly hasSelector: boolean;
+  /** Its credit, whatever the others have. */
+  ownCredit(): number;
+  wake(): void;
+}
+
+class QueueCredit {
+  readonly consumers = new Set<LocalConsumer>();
+  /** Those that gave way to a higher priority, and must be woken. */
+  readonly yielded = new Set<LocalConsumer>();
+  /** No consumer has a higher priority. */
+  priorityMax: number = Number.NEGATIVE_INFINITY;
+  /** When each reservation ends, ascending. Monotonic. */
+  readonly reservations: number[] = [];
+}
+
+export class LocalConsumers {
+  /** By queue id. */
+  readonly #queues = new Map<string, QueueCredit>();
+
+  add({ id }: Queue, consumer: LocalConsumer): void {
+    const local = this.#queues.get(id) ?? new QueueCredit();
+    this.#queues.set(id, local);
+    local.consumers.add(consumer);
+    local.priorityMax = Math.max(local.priorityMax, consumer.priority);
+  }
+
+  delete({ id }: Queue, consumer: LocalConsumer): void {
+    const local = this.#queues.get(id);
+    if (!local?.consumers.delete(consumer)) return;
+    local.yielded.delete(consumer);
+    wakeBelow(local, consumer);
+    if (local.consumers.size === 0) this.#queues.delete(id);
+  }
+
+  /** The consumer's own credit, or 0 while one with a higher priority has some. */
+  creditOf({ id }: Queue, consumer: LocalConsumer): number {
+    const credit = consumer.ownCredit();
+    const local = this.#queues.get(id);
+    if (local === undefined) return credit;
+    if (credit === 0) wakeBelow(local, consumer);
+    if (credit === 0 || consumer.priority >= local.priorityMax) return credit;
+    for (const other of local.consumers) {
+      if (other.priority <= consumer.priority || other.hasSelector || other.ownCredit() === 0) continue;
+      local.yielded.add(consumer);
+      return 0;
+    }
+    return credit;
+  }
+
+  /**
+   * Sets one credit aside for a message that is being written, until the next delivery or `untilMs`.
+   * @returns false if the consumers have none left.
+   */
+  reserve({ id }: Queue, nowMs: number, untilMs: number): boolean {
+    const local = this.#queues.get(id);
+    if (local === undefined) return false;
+    const { consumers, reservations } = local;
+    while (reservations.length > 0 && reservations[0]! <= nowMs) reservations.shift();
+    let credit = 0;
+    for (const consumer of consumers) {
+      if (!consumer.hasSelector) credit += consumer.ownCredit();
+      if (credit <= reservations.length) continue;
+      reservations.push(untilMs);
+      return true;
+    }
+    return false;
+  }
+
+  delivered({ id }: Queue): void {
+    this.#queues.get(id)?.reservations.shift();
+  }
+}
+
+function wakeBelow({ yielded }: QueueCredit, { priority }: LocalConsumer): void {
+  if (yielded.size === 0) return;
+  for (const other of [...yielded]) if (other.priority < priority && yielded.delete(other)) other.wake();
+}
