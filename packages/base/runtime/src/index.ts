@@ -21,6 +21,7 @@ export * from "./semaphore.ts";
 export * from "./silence-detector.ts";
 export * from "./slab-pool.ts";
 export * from "./steps.ts";
+export * from "./task.ts";
 export * from "./tcp.ts";
 export * from "./throttled-logger.ts";
 export * from "./time-slicer.ts";

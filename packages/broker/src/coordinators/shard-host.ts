@@ -102,6 +102,12 @@ export class ShardHost<Shard extends HostedShard> {
     throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${name} cannot be loaded: ${reason}`);
   }
 
+  /** As `shard`, but undefined instead of an error. */
+  loadedShard(partition: number): Shard | undefined {
+    const slot = this.#ensureSlot(partition);
+    return slot?.kind === "loaded" ? slot.shard : undefined;
+  }
+
   /** Why the partition's loaded shard cannot write at present, if it cannot. */
   writeProblem(partition: number): string | undefined {
     const slot = this.#ensureSlot(partition);

@@ -11,6 +11,7 @@ import {
   jobLockMsMax,
   partitionKey,
 } from "@varve/model";
+import { awaited, runTask, type Task } from "@varve/runtime";
 import { reportFailure } from "../jobs/job-changes.ts";
 import { acknowledgedOffsetsMax } from "./limits.ts";
 import type { LoadedQueue } from "./loaded-queue.ts";
@@ -20,12 +21,12 @@ import type { QueueRegistry } from "./queue-registry.ts";
 const done: Outcome<void> = { kind: "ok", value: undefined };
 
 /** @throws {ClusterError} INVALID_REQUEST if the request is too large. */
-export async function acknowledge(
+export function* acknowledge(
   registry: QueueRegistry,
   request: AcknowledgeRequest,
   featureLevel: number,
-): Promise<Outcome<void>[]> {
-  const { groupId, memberId, acknowledgements } = request;
+): Task<Outcome<void>[]> {
+  const { acknowledgements } = request;
   const offsets = acknowledgements.reduce(
     (sum, { firstOffset, lastOffset }) => sum + Math.max(0, lastOffset - firstOffset) + 1,
     0,
@@ -40,32 +41,43 @@ export async function acknowledge(
     if (byPartition.get(key)?.push(at) === undefined) byPartition.set(key, [at]);
   }
   const outcomes = new Array<Outcome<void>>(acknowledgements.length);
-  const acknowledgeAll = async (positions: readonly number[]) => {
-    // Never retried here: after a failed write, a second attempt could wrongly report that nothing changed.
-    const apply = async () => {
-      const queue = await registry.get(groupId, acknowledgements[positions[0]!]!.id, undefined);
-      const now = queue.advance();
-      const ranges = positions.map((at) => acknowledgements[at]!);
-      const failures = ranges.map(
-        (range) =>
-          check(queue, range, featureLevel) ??
-          reportFailure(range, featureLevel) ??
-          applyOne(queue, memberId, range, now),
-      );
-      await queue.commit();
-      return failures;
-    };
-    const failures = await apply().catch((error) => {
-      const { code, message } = failureOf(error);
-      return positions.map(
-        (): Failure => ({ code: code === "GROUP_ID_NOT_FOUND" ? "INVALID_RECORD_STATE" : code, message }),
-      );
-    });
+  function* acknowledgeAll(positions: readonly number[]): Task<void> {
+    const ranges = positions.map((at) => acknowledgements[at]!);
+    const failures = yield* applyAll(registry, request, ranges, featureLevel);
     for (const [at, failure] of failures.entries())
       outcomes[positions[at]!] = failure === undefined ? done : failed(failure);
-  };
-  await Promise.all([...byPartition.values()].map(acknowledgeAll));
+  }
+  if (byPartition.size === 1) yield* acknowledgeAll(byPartition.values().next().value!);
+  else yield Promise.all([...byPartition.values()].map((positions) => runTask(acknowledgeAll(positions))));
   return outcomes;
+}
+
+/**
+ * Never retried here: after a failed write, a second attempt could wrongly report that nothing changed.
+ * @param ranges of one partition.
+ */
+function* applyAll(
+  registry: QueueRegistry,
+  { groupId, memberId }: AcknowledgeRequest,
+  ranges: readonly Acknowledgement[],
+  featureLevel: number,
+): Task<(Failure | undefined)[]> {
+  try {
+    const { id } = ranges[0]!;
+    const queue = registry.loaded(groupId, id) ?? (yield* awaited(registry.get(groupId, id, undefined)));
+    const now = queue.advance();
+    const failures = ranges.map(
+      (range) =>
+        check(queue, range, featureLevel) ??
+        reportFailure(range, featureLevel) ??
+        applyOne(queue, memberId, range, now),
+    );
+    yield queue.commit();
+    return failures;
+  } catch (error) {
+    const { code, message } = failureOf(error);
+    return ranges.map(() => ({ code: code === "GROUP_ID_NOT_FOUND" ? "INVALID_RECORD_STATE" : code, message }));
+  }
 }
 
 function applyOne({ jobs, tracker, throttle }: LoadedQueue, memberId: string, range: Acknowledgement, now: Instant) {

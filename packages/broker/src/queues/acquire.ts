@@ -3,10 +3,11 @@
 
 import type { AcquiredJobs, AcquireRequest, Outcome } from "@varve/api";
 import { acquireRecordsMax, ClusterError, failureOf, type PartitionId } from "@varve/model";
-import { type Clock, turn } from "@varve/runtime";
+import { awaited, type Clock, type Task, turn } from "@varve/runtime";
 import { type Allowance, Claim, type RemoteWait, rangeOf, takeShares } from "./claim.ts";
 import { JobBatches } from "./job-batches.ts";
 import { acquireBytesMax, acquireWaitMsMax } from "./limits.ts";
+import type { LoadedQueue } from "./loaded-queue.ts";
 import { failed } from "./outcomes.ts";
 import { instant, type QueueContext } from "./queue-context.ts";
 import { isStale, type QueueRegistry } from "./queue-registry.ts";
@@ -52,7 +53,7 @@ export class Acquirer {
     this.#registry = registry;
   }
 
-  async acquire(request: AcquireRequest, receivedMs: number, signal: AbortSignal): Promise<Outcome<AcquiredJobs>[]> {
+  *acquire(request: AcquireRequest, receivedMs: number, signal: AbortSignal): Task<Outcome<AcquiredJobs>[]> {
     const { groupId, memberId, partitions, maxRecords, maxWaitMs, retry = 0 } = request;
     const key = `${memberId.length} ${memberId}${groupId}`;
     if (partitions.length === 0 && maxRecords === 0) {
@@ -67,7 +68,7 @@ export class Acquirer {
     const poll: Poll = { deadlineMs, wake: undefined, isSuperseded };
     if (maxWaitMs > 0 && !isSuperseded()) this.#polls.set(key, poll);
     try {
-      return await this.#acquire(request, receivedMs, poll, signal);
+      return yield* this.#acquire(request, receivedMs, poll, signal);
     } finally {
       if (this.#polls.get(key) === poll) this.#polls.delete(key);
     }
@@ -80,21 +81,24 @@ export class Acquirer {
     this.#polls.get(key)?.wake?.();
   }
 
-  async #acquire(
+  *#acquire(
     request: AcquireRequest,
     receivedMs: number,
     poll: Poll,
     signal: AbortSignal,
-  ): Promise<Outcome<AcquiredJobs>[]> {
+  ): Task<Outcome<AcquiredJobs>[]> {
     const remoteWait: RemoteWait = {};
     for (let isRetry = false; ; isRetry = true) {
-      const parts = await Promise.all(request.partitions.map((id) => this.#claim(request, id, poll, remoteWait)));
+      const found = request.partitions.map((id) => this.#claim(request, id, poll, remoteWait));
+      const parts = found.some((part) => part instanceof Promise)
+        ? yield* awaited(Promise.all(found))
+        : (found as Part[]);
       const claims = parts.filter((part) => part instanceof Claim);
-      const { chosenMs, spareBytes, jobs } = await this.#choose(request, parts, claims, poll, signal).finally(() => {
-        for (const claim of claims) claim.close();
-      });
-      const isDenied = jobs > 0 && rateLimitOf(claims) >= 0 && !(await this.#applyRateLimit(claims, jobs, signal));
-      if (jobs === 0 || !deliversUnstored(request, claims)) await Promise.all(claims.map((claim) => claim.commit()));
+      const { chosenMs, spareBytes, jobs } = yield* this.#choose(request, parts, claims, poll, signal);
+      const isLimited = jobs > 0 && rateLimitOf(claims) >= 0;
+      const isDenied = isLimited && !(yield* awaited(this.#applyRateLimit(claims, jobs, signal)));
+      if (jobs === 0 || !deliversUnstored(request, claims))
+        for (const stored of claims.map((claim) => claim.commit())) yield stored;
       if (poll.isSuperseded()) throw new ClusterError("INVALID_REQUEST", "the member has sent a later retry");
       // Settings arrive with a write. Jobs chosen under older ones could violate a new order, pause or limit.
       const isOutdated = claims.some(
@@ -116,9 +120,18 @@ export class Acquirer {
     }
   }
 
-  async #claim(request: AcquireRequest, id: PartitionId, { isSuperseded }: Poll, wait: RemoteWait): Promise<Part> {
+  #claim(request: AcquireRequest, id: PartitionId, poll: Poll, wait: RemoteWait): Part | Promise<Part> {
+    const { groupId, from, ifOwner } = request;
+    const queue = this.#registry.loaded(groupId, id, ifOwner);
+    if (queue !== undefined) return this.#claimOf(queue, request, poll, wait);
+    return this.#registry.get(groupId, id, from, ifOwner).then(
+      (loaded) => this.#claimOf(loaded, request, poll, wait),
+      (error) => ({ error }),
+    );
+  }
+
+  #claimOf(queue: LoadedQueue, request: AcquireRequest, { isSuperseded }: Poll, wait: RemoteWait): Part {
     try {
-      const queue = await this.#registry.get(request.groupId, id, request.from, request.ifOwner);
       // Advancing first finds the locks that have expired since the queue's last tick.
       queue.jobs.times.noteUse(queue.advance());
       if (request.retry && !isSuperseded()) queue.jobs.returnAll(request.memberId, queue.advance());
@@ -128,28 +141,32 @@ export class Acquirer {
     }
   }
 
-  /** Returns once a partition has yielded a job, a suspect or an error. */
-  async #choose(
+  /** Returns once a partition has yielded a job, a suspect or an error, and closes the claims. */
+  *#choose(
     request: AcquireRequest,
     parts: readonly Part[],
     claims: readonly Claim[],
     poll: Poll,
     signal: AbortSignal,
-  ): Promise<Choice> {
-    for (;;) {
-      const startMs = this.#clock.monotonicMs();
-      if (signal.aborted || poll.isSuperseded()) return { chosenMs: startMs, spareBytes: 0, jobs: 0 };
-      const limit = rateLimitOf(claims);
-      const records = Math.min(request.maxRecords, acquireRecordsMax, limit < 0 ? acquireRecordsMax : limit);
-      const bytes = Math.min(request.maxBytes, request.bytesMaxNow?.() ?? acquireBytesMax, acquireBytesMax);
-      const allowance: Allowance = { records, bytes, taken: 0, reads: lookAheadReadsMax };
-      await takeShares(claims, allowance);
-      const isOver = claims.length === 0 || this.#clock.monotonicMs() >= poll.deadlineMs;
-      const hasNews = parts.some(({ error }) => error !== undefined) || claims.some(({ hasSuspects }) => hasSuspects);
-      if (allowance.taken > 0 || isOver || hasNews)
-        return { chosenMs: startMs, spareBytes: allowance.bytes, jobs: allowance.taken };
-      for (const { queue } of claims) queue.changed();
-      await (claims.some((claim) => claim.hasWork) ? turn(this.#clock) : this.#wait(claims, poll, signal));
+  ): Task<Choice> {
+    try {
+      for (;;) {
+        const startMs = this.#clock.monotonicMs();
+        if (signal.aborted || poll.isSuperseded()) return { chosenMs: startMs, spareBytes: 0, jobs: 0 };
+        const limit = rateLimitOf(claims);
+        const records = Math.min(request.maxRecords, acquireRecordsMax, limit < 0 ? acquireRecordsMax : limit);
+        const bytes = Math.min(request.maxBytes, request.bytesMaxNow?.() ?? acquireBytesMax, acquireBytesMax);
+        const allowance: Allowance = { records, bytes, taken: 0, reads: lookAheadReadsMax };
+        yield* takeShares(claims, allowance);
+        const isOver = claims.length === 0 || this.#clock.monotonicMs() >= poll.deadlineMs;
+        const hasNews = parts.some(({ error }) => error !== undefined) || claims.some(({ hasSuspects }) => hasSuspects);
+        if (allowance.taken > 0 || isOver || hasNews)
+          return { chosenMs: startMs, spareBytes: allowance.bytes, jobs: allowance.taken };
+        for (const { queue } of claims) queue.changed();
+        yield claims.some((claim) => claim.hasWork) ? turn(this.#clock) : this.#wait(claims, poll, signal);
+      }
+    } finally {
+      for (const claim of claims) claim.close();
     }
   }
 

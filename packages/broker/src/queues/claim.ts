@@ -3,10 +3,11 @@
 import type { AcquiredRange, AcquireRequest } from "@varve/api";
 import { concurrencyMaxOf, type Selection } from "@varve/coordinators";
 import { failureOf, type Offset, type QueueSettings } from "@varve/model";
-import { type Clock, turn } from "@varve/runtime";
+import { type Clock, type Task, turn } from "@varve/runtime";
 import type { JobRecord, TakenRun } from "./job-record.ts";
 import type { LoadedQueue } from "./loaded-queue.ts";
 import { instant } from "./queue-context.ts";
+import type { Reading } from "./queue-source.ts";
 import type { SlowRead } from "./slow-read.ts";
 
 /** What an acquire request may still take. `take` deducts from it. */
@@ -82,24 +83,24 @@ export class Claim {
   }
 
   /** Reads on while an unread job may outrank the next one. @throws {ClusterError} */
-  async lookAhead(allowance: Allowance): Promise<void> {
+  *lookAhead(allowance: Allowance): Task<void> {
     const { queue } = this;
     const { jobs, source } = queue;
     for (let step = 0; allowance.reads > 0 && source.hasUnread; step += 1, allowance.reads -= 1) {
-      if (step > 1) await turn(this.#clock);
+      if (step > 1) yield turn(this.#clock);
       const isEmpty = !jobs.hasCandidates(queue.advance(), this.selection.view);
-      if (queue.canScan && (isEmpty || this.priority < 0)) await this.#read(queue.slowRead, () => queue.scan());
+      if (queue.canScan && (isEmpty || this.priority < 0)) yield* this.#read(queue.slowRead, () => queue.scan());
       else if (!queue.canReadAhead) return;
       else if (jobs.head.readOffset < source.scout.priorityEnd)
-        await this.#read(queue.slowRead, () => queue.scan({ isAhead: true }));
-      else if (source.scout.hasUnread) await this.#read(queue.slowScouting, () => source.scout.step());
+        yield* this.#read(queue.slowRead, () => queue.scan({ isAhead: true }));
+      else if (source.scout.hasUnread) yield* this.#read(queue.slowScouting, () => source.scout.step());
       else return;
       if (queue.slowRead.isPending || queue.slowScouting.isPending) return;
     }
   }
 
   /** Locks up to `count` jobs of at least `priorityMin`, and keeps them also if it then throws. @throws {ClusterError} */
-  async take(count: number, priorityMin: number, allowance: Allowance): Promise<void> {
+  *take(count: number, priorityMin: number, allowance: Allowance): Task<void> {
     const { queue, selection } = this;
     const { jobs, source } = queue;
     const { memberId, lockMs, concurrency } = this.#request;
@@ -128,20 +129,18 @@ export class Claim {
       }
       const offset = job?.offset;
       if (offset === undefined && !this.hasWork) return;
-      if (step > 1) await turn(this.#clock);
-      if (offset !== undefined) await this.#read(queue.slowRead, () => source.fetch(offset));
+      if (step > 1) yield turn(this.#clock);
+      if (offset !== undefined) yield* this.#read(queue.slowRead, () => source.fetch(offset));
       else if (!jobs.hasCandidates(queue.advance(), selection.view) && queue.canScan)
-        await this.#read(queue.slowRead, () => queue.scan());
+        yield* this.#read(queue.slowRead, () => queue.scan());
       if (queue.slowRead.isPending) return;
     }
   }
 
-  async commit(): Promise<void> {
-    try {
-      await this.queue.commit();
-    } catch (error) {
+  commit(): Promise<void> {
+    return this.queue.commit().catch((error) => {
       this.error = error;
-    }
+    });
   }
 
   /** No response will carry the jobs. Returns them, and their permits. */
@@ -165,12 +164,16 @@ export class Claim {
   }
 
   /** Waits for a read, but only briefly while the queue has jobs in the object store. */
-  #read(slow: SlowRead, start: () => Promise<void>): Promise<void> {
+  *#read(slow: SlowRead, start: () => Reading): Task<void> {
     const { config, log } = this.queue.place.partition;
-    if (!config["remote.storage.enable"] || this.queue.jobs.head.floor >= log.logStart) return start();
+    if (!config["remote.storage.enable"] || this.queue.jobs.head.floor >= log.logStart) {
+      const reading = start();
+      if (reading !== undefined) yield reading;
+      return;
+    }
     const nowMs = this.#clock.monotonicMs();
     this.#remoteWait.untilMs ??= nowMs + remoteWaitMsMax;
-    return slow.run(start, Math.max(0, this.#remoteWait.untilMs - nowMs));
+    yield slow.run(async () => start(), Math.max(0, this.#remoteWait.untilMs - nowMs));
   }
 
   #add(record: JobRecord, deliveryCount: number, place: number): void {
@@ -202,38 +205,51 @@ export function rangeOf({ records, deliveryCount }: TakenRun): AcquiredRange {
  * Takes the jobs of the highest priority first. Within one priority, each partition gets an equal share,
  * beginning with the one that was served longest ago, and a second pass spends what is left.
  */
-export async function takeShares(claims: readonly Claim[], allowance: Allowance): Promise<void> {
-  const attempt = async <T>(claim: Claim, work: () => Promise<T>) =>
-    work().catch((error) => {
-      // Jobs that were locked before a failed read are delivered; the next request meets the error.
-      if (claim.taken.length === 0) claim.error = error;
-      return undefined;
-    });
+export function* takeShares(claims: readonly Claim[], allowance: Allowance): Task<void> {
   let level = { priority: Number.POSITIVE_INFINITY, passes: 0, taken: 0 };
   while (allowance.records > 0) {
-    const open = claims.filter(
-      (claim) => claim.error === undefined && (claim.queue.place.signal.aborted || claim.hasWork),
-    );
+    const open = claims.filter(isOpen);
+    if (open.length === 0) return;
     open.sort((one, other) => one.queue.lastServedMs - other.queue.lastServedMs);
     const priorities: number[] = [];
-    for (const claim of open) {
-      claim.settings ??= claim.queue.jobs.settings;
-      const found = await attempt(claim, () =>
-        claim
-          .lookAhead(allowance)
-          .catch(failureOf)
-          .then(() => claim.priority),
-      );
-      priorities.push(found ?? Number.NEGATIVE_INFINITY);
-    }
+    for (const claim of open) priorities.push(yield* priorityOf(claim, allowance));
     const priority = Math.max(...priorities);
     if (priority < level.priority) level = { priority, passes: 0, taken: -1 };
     if (priority === Number.NEGATIVE_INFINITY || level.passes === 2 || level.taken === allowance.taken) return;
-    level = { ...level, passes: level.passes + 1, taken: allowance.taken };
+    level = { priority: level.priority, passes: level.passes + 1, taken: allowance.taken };
     const best = open.filter((_, at) => priorities[at] === priority);
-    for (const [at, claim] of best.entries()) {
-      if (allowance.records <= 0) return;
-      await attempt(claim, () => claim.take(Math.ceil(allowance.records / (best.length - at)), priority, allowance));
+    for (let at = 0; at < best.length && allowance.records > 0; at += 1) {
+      try {
+        yield* best[at]!.take(Math.ceil(allowance.records / (best.length - at)), priority, allowance);
+      } catch (error) {
+        fail(best[at]!, error);
+      }
     }
   }
+}
+
+function isOpen(claim: Claim): boolean {
+  return claim.error === undefined && (claim.queue.place.signal.aborted || claim.hasWork);
+}
+
+/** -Infinity if the claim has failed. */
+function* priorityOf(claim: Claim, allowance: Allowance): Task<number> {
+  claim.settings ??= claim.queue.jobs.settings;
+  try {
+    try {
+      yield* claim.lookAhead(allowance);
+    } catch (error) {
+      // The jobs before an unreadable record are still delivered.
+      failureOf(error);
+    }
+    return claim.priority;
+  } catch (error) {
+    fail(claim, error);
+    return Number.NEGATIVE_INFINITY;
+  }
+}
+
+/** Jobs that were locked before a failed read are delivered; the next request meets the error. */
+function fail(claim: Claim, error: unknown): void {
+  if (claim.taken.length === 0) claim.error = error;
 }

@@ -1,6 +1,14 @@
 // Reads and decodes one step's worth of a partition's committed records.
 
-import { ClusterError, type Compression, failureOf, type Offset, runAtOnce, type Steps } from "@varve/model";
+import {
+  ClusterError,
+  type Compression,
+  type Failure,
+  failureOf,
+  type Offset,
+  runAtOnce,
+  type Steps,
+} from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import {
   attributesOf,
@@ -43,19 +51,31 @@ export const recordOverheadBytes = 400;
 export const headerOverheadBytes = 200;
 
 /**
- * Makes no progress at the end of the log, or below its start.
+ * Makes no progress at the end of the log, or below its start. Returns or throws at once if the records are in memory.
  * @param clock lets a large batch be decompressed in steps.
  * @throws {ClusterError} KAFKA_STORAGE_ERROR, also for corruption that another replica can repair.
  */
-export async function readCommittedRecords(
+export function readCommittedRecords(
   partition: Partition,
   leadership: Leadership,
   from: number,
   compression: Compression,
   clock?: Clock,
-): Promise<CommittedRecords> {
+): CommittedRecords | Promise<CommittedRecords> {
+  const read = partition.readCommitted(leadership, from as Offset, readBytes);
+  return read instanceof Promise
+    ? read.catch(unreadable).then((loaded) => recordsOf(loaded, leadership, from, compression, clock))
+    : recordsOf(read, leadership, from, compression, clock);
+}
+
+function recordsOf(
+  read: Awaited<ReturnType<Partition["readCommitted"]>> | Failure,
+  leadership: Leadership,
+  from: number,
+  compression: Compression,
+  clock: Clock | undefined,
+): CommittedRecords | Promise<CommittedRecords> {
   const nothing: CommittedRecords = { records: [], nextOffset: from, leaderEpoch: leadership.leaderEpoch, bytes: 0 };
-  const read = await Promise.resolve(partition.readCommitted(leadership, from as Offset, readBytes)).catch(unreadable);
   if ("code" in read) throw new ClusterError(read.code, read.message);
   if (read.kind === "out-of-range") return nothing;
   if (read.kind === "damaged") {

@@ -5,7 +5,7 @@ import type { Instant, JobQueue } from "@varve/coordinators";
 import { failureOf } from "@varve/model";
 import { type Clock, type Timer, turn } from "@varve/runtime";
 import type { QueuePlace } from "./queue-context.ts";
-import type { QueueSource } from "./queue-source.ts";
+import type { QueueSource, Reading } from "./queue-source.ts";
 
 /** The members of `LoadedQueue` that it uses. */
 export interface ExpiringQueue {
@@ -14,7 +14,7 @@ export interface ExpiringQueue {
   readonly source: QueueSource;
   readonly canReadAhead: boolean;
   advance(): Instant;
-  scan(options: { readonly isAhead: boolean }): Promise<void>;
+  scan(options: { readonly isAhead: boolean }): Reading;
   changed(): void;
 }
 

@@ -2,17 +2,18 @@
 
 import { featureLevels } from "@varve/model";
 import { type LogRecord, redriveMarkOf } from "@varve/record";
+import { awaited, type Task } from "@varve/runtime";
 import type { QueueContext, QueuePlace } from "./queue-context.ts";
 
 /** Per read. Marks that name further groups are ignored. */
 const lookUpsMax = 16;
 
 /** @throws {ClusterError} COORDINATOR_NOT_AVAILABLE */
-export async function withoutForeignCopies<Record extends LogRecord>(
+export function* withoutForeignCopies<Record extends LogRecord>(
   { broker, router }: QueueContext,
   { groupId, partition: { id }, signal }: QueuePlace,
   records: readonly Record[],
-): Promise<readonly Record[]> {
+): Task<readonly Record[]> {
   const copies = new Set<Record>();
   const readers = new Map<string, boolean>();
   for (const record of records) {
@@ -21,7 +22,7 @@ export async function withoutForeignCopies<Record extends LogRecord>(
     // A mark without a scope has been forwarded from another topic if its group does not read this one.
     const isCertain = mark.isScoped || broker.metadata.image.featureLevel < featureLevels.queueRetention;
     if (!isCertain && !readers.has(mark.groupId) && readers.size < lookUpsMax) {
-      const found = await router.readers(router.shardOf(mark.groupId), id, signal);
+      const found = yield* awaited(router.readers(router.shardOf(mark.groupId), id, signal));
       readers.set(
         mark.groupId,
         found.some((reader) => reader.groupId === mark.groupId),

@@ -17,7 +17,7 @@ import type { TakenRun } from "./job-record.ts";
 import { queueIdleMsMax } from "./limits.ts";
 import { instant, type QueueContext, type QueuePlace } from "./queue-context.ts";
 import { queueProblems } from "./queue-problems.ts";
-import { QueueSource } from "./queue-source.ts";
+import { QueueSource, type Reading } from "./queue-source.ts";
 import { RecordCache } from "./record-cache.ts";
 import { Reservation } from "./reservation.ts";
 import { SlowRead } from "./slow-read.ts";
@@ -216,9 +216,8 @@ export class LoadedQueue {
   }
 
   /** As `QueueSource.scan`, and stores the jobs once there are many. */
-  async scan(options?: { readonly isAhead: boolean }): Promise<void> {
-    await this.source.scan(options);
-    if (this.jobs.head.readOffset - this.#storedReadOffset >= unstoredRecordsMax) await this.commit();
+  scan(options?: { readonly isAhead: boolean }): Reading {
+    return this.source.scan(options)?.then(() => this.#storeMany()) ?? this.#storeMany();
   }
 
   /**
@@ -249,10 +248,10 @@ export class LoadedQueue {
   /** Reads ahead until a job is due, and through those that have expired, because only a record tells its age. */
   async status(): Promise<QueuePartitionStatus> {
     for (let step = 0; step < statusStepsMax; step += 1) {
-      const reading = this.#readForStatus();
-      if (reading === undefined) break;
+      const read = this.#readForStatus();
+      if (read === undefined) break;
       // The rest of the status is most needed when the log is unreadable.
-      await reading.catch(failureOf);
+      await read().catch(failureOf);
       await turn(this.#context.broker.clock);
     }
     const now = this.advance();
@@ -304,13 +303,17 @@ export class LoadedQueue {
   }
 
   /** The read that a status needs next, if any. */
-  #readForStatus(): Promise<void> | undefined {
+  #readForStatus(): (() => Promise<void>) | undefined {
     const { jobs, source } = this;
     const now = this.advance();
-    if (!jobs.hasCandidates(now) && this.canScan) return this.scan();
+    if (!jobs.hasCandidates(now) && this.canScan) return async () => this.scan();
     if (!this.canReadAhead) return undefined;
-    if (jobs.head.readOffset < source.scout.expiredEnd(now.wallMs)) return this.scan({ isAhead: true });
-    return source.scout.hasUnread ? source.scout.step() : undefined;
+    if (jobs.head.readOffset < source.scout.expiredEnd(now.wallMs)) return async () => this.scan({ isAhead: true });
+    return source.scout.hasUnread ? () => source.scout.step() : undefined;
+  }
+
+  #storeMany(): Reading {
+    return this.jobs.head.readOffset - this.#storedReadOffset >= unstoredRecordsMax ? this.commit() : undefined;
   }
 
   async #store(): Promise<void> {

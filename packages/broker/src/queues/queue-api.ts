@@ -1,10 +1,13 @@
 // Serves the queue calls of clients: checks them, and runs them here or at the group's coordinator.
 
 import type {
+  AcknowledgeRequest,
+  AcquiredJobs,
   AcquireRequest,
   BrokerQueueApi,
   JobPage,
   JobQuery,
+  Outcome,
   QueuePage,
   QueuePeerApi,
   QueueSummary,
@@ -21,6 +24,7 @@ import {
   requireFeature,
   validateGroupId,
 } from "@varve/model";
+import { promiseOf, type Task } from "@varve/runtime";
 import type { ShardHost } from "../coordinators/shard-host.ts";
 import { jobApi } from "../jobs/job-api.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
@@ -89,30 +93,31 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
     };
   }
 
+  function* acquireChecked(request: AcquireRequest, signal: AbortSignal): Task<Outcome<AcquiredJobs>[]> {
+    const receivedMs = broker.clock.monotonicMs();
+    validateMember(request);
+    const { maxRecords, maxBytes, maxWaitMs, partitions } = request;
+    if (!(Number.isInteger(maxRecords) && maxRecords >= 0 && maxBytes >= 0 && maxWaitMs >= 0)) {
+      throw new ClusterError("INVALID_REQUEST", "maxRecords, maxBytes and maxWaitMs must be whole numbers, 0 or more");
+    }
+    if (new Set(partitions.map(partitionKey)).size < partitions.length) {
+      throw new ClusterError("INVALID_REQUEST", "the request lists a partition twice");
+    }
+    validateSelection(request, broker.metadata.image.featureLevel);
+    if (host.topic === undefined) yield ensureTopic(signal);
+    return yield* acquirer.acquire(maxRecords === 0 ? { ...request, maxWaitMs: 0 } : request, receivedMs, signal);
+  }
+
+  function* acknowledgeChecked(request: AcknowledgeRequest, signal: AbortSignal): Task<Outcome<void>[]> {
+    validateMember(request);
+    if (host.topic === undefined) yield ensureTopic(signal);
+    return yield* acknowledge(registry, request, broker.metadata.image.featureLevel);
+  }
+
   return {
     ...jobApi(context, host, ensureTopic),
-    async acquire(request, signal) {
-      const receivedMs = broker.clock.monotonicMs();
-      validateMember(request);
-      const { maxRecords, maxBytes, maxWaitMs, partitions } = request;
-      if (!(Number.isInteger(maxRecords) && maxRecords >= 0 && maxBytes >= 0 && maxWaitMs >= 0)) {
-        throw new ClusterError(
-          "INVALID_REQUEST",
-          "maxRecords, maxBytes and maxWaitMs must be whole numbers, 0 or more",
-        );
-      }
-      if (new Set(partitions.map(partitionKey)).size < partitions.length) {
-        throw new ClusterError("INVALID_REQUEST", "the request lists a partition twice");
-      }
-      validateSelection(request, broker.metadata.image.featureLevel);
-      await ensureTopic(signal);
-      return acquirer.acquire(maxRecords === 0 ? { ...request, maxWaitMs: 0 } : request, receivedMs, signal);
-    },
-    async acknowledge(request, signal) {
-      validateMember(request);
-      await ensureTopic(signal);
-      return acknowledge(registry, request, broker.metadata.image.featureLevel);
-    },
+    acquire: (request, signal) => promiseOf(acquireChecked(request, signal)),
+    acknowledge: (request, signal) => promiseOf(acknowledgeChecked(request, signal)),
     async awaitRevocation(request, signal) {
       validateMember(request);
       return revocations.wait(request, signal);

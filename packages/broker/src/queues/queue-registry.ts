@@ -63,6 +63,14 @@ export class QueueRegistry {
     return [...(this.#byGroup.get(groupId) ?? [])].flatMap(({ queue }) => queue ?? []);
   }
 
+  /** As `get`, if that would not have to wait. */
+  loaded(groupId: string, id: PartitionId, ifOwner?: string): LoadedQueue | undefined {
+    const queue = this.#entries.get(`${partitionKey(id)} ${groupId}`)?.queue;
+    if (ifOwner !== undefined && queue?.jobs.settings["share.owner"] !== ifOwner) return undefined;
+    queue?.markUsed();
+    return queue;
+  }
+
   /**
    * @param from where a new group starts; undefined if the group must have read the partition before.
    * @param ifOwner as in `AcquireRequest`.

@@ -11,6 +11,7 @@ import {
   type JobTag,
   tagOfJobFilter,
 } from "@varve/model";
+import { awaited, runTask, type Task } from "@varve/runtime";
 import type { JobTracker } from "../jobs/job-tracker.ts";
 import { readCommittedRecords } from "./committed-records.ts";
 import { withoutForeignCopies } from "./foreign-copies.ts";
@@ -31,6 +32,9 @@ interface Filter {
   readonly tag?: JobTag | undefined;
 }
 
+/** A promise only if the read has to wait. Otherwise it has ended, and its error was thrown at once. */
+export type Reading = Promise<void> | undefined;
+
 export class QueueSource {
   readonly scout: Scout;
   readonly #context: QueueContext;
@@ -39,7 +43,7 @@ export class QueueSource {
   readonly #cache: RecordCache;
   readonly #tracker: JobTracker;
   readonly #reservation: Reservation;
-  #reading: Promise<void> | undefined;
+  #reading: Reading;
   #failedRead: { readonly from: number; readonly message: string } | undefined;
   #compiled: Filter = { text: "" };
 
@@ -110,56 +114,21 @@ export class QueueSource {
    * @param options.isAhead earlier jobs are still waiting, so only urgent records are worth caching.
    * @throws {ClusterError}
    */
-  scan({ isAhead = false }: { readonly isAhead?: boolean } = {}): Promise<void> {
-    const from = this.#jobs.head.readOffset;
-    const { tag } = this.#filter;
-    const read = () => this.#readJobRecords(from, tag);
-    return this.#read(from, read, async ({ records, nextOffset, leaderEpoch, bytes, corruption, skipped }) => {
-      if (this.#jobs.head.readOffset !== from || nextOffset <= from) return;
-      if (tag !== undefined && tag !== this.#filter.tag) return;
-      const claimed = this.#tracker.claim(records, this.#toJobs(records));
-      const jobs = claimed instanceof Promise ? await claimed : claimed;
-      if (jobs === undefined || this.#jobs.head.readOffset !== from) return;
-      const isSoon = ({ isDelayed, ending, priority = 0 }: NewJob) =>
-        !isDelayed && !ending && (!isAhead || priority > 0);
-      const soon = records.filter((_, at) => isSoon(jobs[at]!));
-      this.#reservation.exclude(jobs);
-      this.#jobs.append(jobs, nextOffset, leaderEpoch);
-      this.#jobs.countFiltered(skipped);
-      this.#cache.add(soon, bytes);
-      if (corruption !== undefined) this.reportLoss(nextOffset - from, "corrupt", corruption);
-    });
+  scan({ isAhead = false }: { readonly isAhead?: boolean } = {}): Reading {
+    return this.#reading ?? this.#start(this.#scan(this.#jobs.head.readOffset, isAhead));
   }
 
   /**
    * Caches a job's record or finishes the job if it has none, or else waits for the read in progress.
    * @throws {ClusterError}
    */
-  fetch(offset: number): Promise<void> {
-    const read = async () => {
-      const { tag } = this.#filter;
-      const found = await this.#readJobRecords(offset, tag);
-      // The job may date from an earlier filter.
-      return tag === undefined || found.records[0]?.offset === offset ? found : this.#readJobRecords(offset, undefined);
-    };
-    return this.#read(offset, read, ({ records, nextOffset, bytes, corruption }) => {
-      this.#cache.add(
-        records.filter((record) => this.#jobs.has(record.offset)),
-        bytes,
-      );
-      if (nextOffset <= offset || records[0]?.offset === offset) return;
-      const gone = this.#jobs.finishRange(offset, records[0]?.offset ?? nextOffset);
-      this.reportLoss(
-        gone,
-        corruption === undefined ? "compacted" : "corrupt",
-        corruption ?? `offset ${offset} has no record`,
-      );
-    });
+  fetch(offset: number): Reading {
+    return this.#reading ?? this.#start(this.#fetch(offset));
   }
 
   /** What one read's records, at or above the read position, would become. */
   async peekUnread(from: number): Promise<{ readonly jobs: JobSummary[]; readonly nextOffset: number }> {
-    const { records, nextOffset } = await this.#readJobRecords(from, this.#filter.tag);
+    const { records, nextOffset } = await runTask(this.#readJobRecords(from, this.#filter.tag));
     this.#place.signal.throwIfAborted();
     const nowMs = this.#context.broker.clock.wallMs();
     const jobs = this.#toJobs(records).flatMap(({ isDelayed, cause, ending, priority = 0, expiresMs = 0, ...job }) => {
@@ -193,38 +162,73 @@ export class QueueSource {
     });
   }
 
-  async #readJobRecords(from: number, tag: JobTag | undefined): Promise<TaggedRecords> {
-    const { partition, leadership } = this.#place;
-    const { clock, compression } = this.#context.broker;
-    const read = await (tag === undefined
-      ? readCommittedRecords(partition, leadership, from, compression, clock)
-      : this.#context.taggedReads.read(this.#place, from, tag));
-    return { skipped: 0, ...read, records: await withoutForeignCopies(this.#context, this.#place, read.records) };
+  #start(task: Task<void>): Reading {
+    const reading = runTask(task);
+    if (!(reading instanceof Promise)) return undefined;
+    this.#reading = reading.finally(() => {
+      this.#reading = undefined;
+    });
+    return this.#reading;
   }
 
-  #read(
-    from: number,
-    start: () => Promise<TaggedRecords>,
-    use: (read: TaggedRecords) => void | Promise<void>,
-  ): Promise<void> {
-    const { signal } = this.#place;
-    this.#reading ??= start()
-      .then(
-        (read) => {
-          signal.throwIfAborted();
-          if (this.#failedRead?.from === from) this.#failedRead = undefined;
-          this.followLogStart();
-          return use(read);
-        },
-        (error: unknown) => {
-          this.#failedRead = { from, message: failureOf(error).message };
-          throw error;
-        },
-      )
-      .finally(() => {
-        this.#reading = undefined;
-      });
-    return this.#reading;
+  *#scan(from: number, isAhead: boolean): Task<void> {
+    const { tag } = this.#filter;
+    const { records, nextOffset, leaderEpoch, bytes, corruption, skipped } = yield* this.#read(from, tag);
+    if (this.#jobs.head.readOffset !== from || nextOffset <= from) return;
+    if (tag !== undefined && tag !== this.#filter.tag) return;
+    const claimed = this.#tracker.claim(records, this.#toJobs(records));
+    const jobs = claimed instanceof Promise ? yield* awaited(claimed) : claimed;
+    if (jobs === undefined || this.#jobs.head.readOffset !== from) return;
+    const isSoon = ({ isDelayed, ending, priority = 0 }: NewJob) => !isDelayed && !ending && (!isAhead || priority > 0);
+    const soon = records.filter((_, at) => isSoon(jobs[at]!));
+    this.#reservation.exclude(jobs);
+    this.#jobs.append(jobs, nextOffset, leaderEpoch);
+    this.#jobs.countFiltered(skipped);
+    this.#cache.add(soon, bytes);
+    if (corruption !== undefined) this.reportLoss(nextOffset - from, "corrupt", corruption);
+  }
+
+  *#fetch(offset: number): Task<void> {
+    const { tag } = this.#filter;
+    const found = yield* this.#read(offset, tag);
+    // The job may date from an earlier filter.
+    const isComplete = tag === undefined || found.records[0]?.offset === offset;
+    const { records, nextOffset, bytes, corruption } = isComplete ? found : yield* this.#read(offset, undefined);
+    this.#cache.add(
+      records.filter((record) => this.#jobs.has(record.offset)),
+      bytes,
+    );
+    if (nextOffset <= offset || records[0]?.offset === offset) return;
+    const gone = this.#jobs.finishRange(offset, records[0]?.offset ?? nextOffset);
+    const cause = corruption === undefined ? "compacted" : "corrupt";
+    this.reportLoss(gone, cause, corruption ?? `offset ${offset} has no record`);
+  }
+
+  /** Remembers a failure for the queue's status. */
+  *#read(from: number, tag: JobTag | undefined): Task<TaggedRecords> {
+    let read: TaggedRecords;
+    try {
+      read = yield* this.#readJobRecords(from, tag);
+    } catch (error) {
+      this.#failedRead = { from, message: failureOf(error).message };
+      throw error;
+    }
+    this.#place.signal.throwIfAborted();
+    if (this.#failedRead?.from === from) this.#failedRead = undefined;
+    this.followLogStart();
+    return read;
+  }
+
+  *#readJobRecords(from: number, tag: JobTag | undefined): Task<TaggedRecords> {
+    const { partition, leadership } = this.#place;
+    const { clock, compression } = this.#context.broker;
+    const reading =
+      tag === undefined
+        ? readCommittedRecords(partition, leadership, from, compression, clock)
+        : this.#context.taggedReads.read(this.#place, from, tag);
+    const read = reading instanceof Promise ? yield* awaited(reading) : reading;
+    const records = yield* withoutForeignCopies(this.#context, this.#place, read.records);
+    return { skipped: 0, ...read, records };
   }
 }
 

@@ -65,7 +65,7 @@ export function createQueues(
       }),
   });
   const router = new QueueRouter(broker, () => peerApi);
-  const writes = new StateWrites(clock, router);
+  const writes = new StateWrites(clock, router, (shard) => host.loadedShard(shard));
   const context: QueueContext = {
     broker,
     logger,

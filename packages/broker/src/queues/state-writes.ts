@@ -1,7 +1,7 @@
-// Stores queue state. The writes of one event loop turn share a call to each coordinator.
+// Stores queue state. The writes of one event loop turn share a call to each other coordinator.
 
 import type { Outcome, QueueConfig, QueueStateWrite } from "@varve/api";
-import { blockCost } from "@varve/coordinators";
+import { blockCost, type QueueShard } from "@varve/coordinators";
 import { ClusterError, failureOf, type NodeId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { changeCost } from "../jobs/job-changes.ts";
@@ -22,9 +22,12 @@ interface OpenCall {
 export class StateWrites {
   readonly #clock: Clock;
   readonly #router: QueueRouter;
+  readonly #localShard: (shard: number) => QueueShard | undefined;
   readonly #open = new Map<NodeId, OpenCall>();
 
-  constructor(clock: Clock, router: QueueRouter) {
+  /** @param localShard the shard, if this broker has loaded it. */
+  constructor(clock: Clock, router: QueueRouter, localShard: (shard: number) => QueueShard | undefined) {
+    this.#localShard = localShard;
     this.#clock = clock;
     this.#router = router;
   }
@@ -35,6 +38,17 @@ export class StateWrites {
    * @throws {ClusterError} the write may or may not be stored.
    */
   write(write: QueueStateWrite, signal: AbortSignal): Promise<QueueConfig> {
+    // The shard has a timeout and a group commit of its own.
+    const local = this.#localShard(this.#router.shardOf(write.groupId))?.writeState(write);
+    if (local === undefined) return this.#send(write, signal);
+    return local.catch((error) => {
+      if (!isCoordinatorMoving(failureOf(error))) throw error;
+      signal.throwIfAborted();
+      return this.#send(write, signal);
+    });
+  }
+
+  #send(write: QueueStateWrite, signal: AbortSignal): Promise<QueueConfig> {
     return this.#router.retrying(isCoordinatorMoving, signal, async () => {
       const call = this.#callTo(this.#router.coordinatorOf(this.#router.shardOf(write.groupId)));
       const at = call.writes.push(write) - 1;

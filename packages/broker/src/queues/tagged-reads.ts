@@ -94,9 +94,10 @@ export class TaggedReads {
 
   #load(place: Place, { pages, reading }: PartitionPages, from: number): Promise<Page> {
     const { clock, compression } = this.#broker;
+    const start = async () => readCommittedRecords(place.partition, place.leadership, from, compression, clock);
     const loading =
       reading.get(from) ??
-      readCommittedRecords(place.partition, place.leadership, from, compression, clock)
+      start()
         .then((read) => {
           const page: Page = { ...read, from, indexes: new Map() };
           if (isReusable(page) && !place.signal.aborted) this.#add(page, pages);

@@ -15,6 +15,9 @@ export type UnaryHandler = (
 
 export type CallContext = Pick<ServedContext, "clock" | "metrics" | "callBytesMax">;
 
+/** The default reason, built once: its stack trace costs more than a short call. */
+const callEnded = new DOMException("This operation was aborted", "AbortError");
+
 export class UnaryCall implements ServedStream {
   readonly #stream: IncomingStream;
   readonly #context: CallContext;
@@ -118,6 +121,6 @@ export class UnaryCall implements ServedStream {
   #end(): void {
     this.#state = "finished";
     this.#deadline.cancel();
-    this.#abort.abort();
+    this.#abort.abort(callEnded);
   }
 }
