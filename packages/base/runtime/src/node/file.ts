@@ -8,7 +8,6 @@ import { type DiskError, type DiskFile, syncWriteBytesMax } from "../disk.ts";
 import { diskError, readError, syncError } from "./disk-error.ts";
 
 const closeDescriptor = promisify(close);
-const syncData = promisify(fdatasync);
 const setLength = promisify(ftruncate);
 const readAt = promisify(read);
 const writeAt = promisify(write);
@@ -37,10 +36,9 @@ export class NodeFile implements DiskFile {
   // descriptor.
   #running = 0;
   #whenIdle: (() => void) | undefined;
-  /** Resolves when the latest started fsync succeeds or fails. */
-  #synced: Promise<void> = Promise.resolve();
+  #isSyncing = false;
   /** The queued fsync, shared by all callers since the running one started. */
-  #nextSync: Promise<void> | undefined;
+  #nextSync: PromiseWithResolvers<void> | undefined;
   #syncFailure: DiskError | undefined;
 
   /** Takes ownership of `descriptor`. */
@@ -120,15 +118,13 @@ export class NodeFile implements DiskFile {
    * concurrent fsync could report success before the failing one returns.
    */
   sync(): Promise<void> {
-    return this.#run("sync", () => {
-      this.#nextSync ??= this.#synced.then(() => {
-        this.#nextSync = undefined;
-        const sync = this.#syncOnce();
-        this.#synced = sync.catch(() => {});
-        return sync;
-      });
-      return this.#nextSync;
-    });
+    if (this.#state !== "open") return Promise.reject(this.#closedError());
+    if (this.#nextSync === undefined) {
+      this.#nextSync = Promise.withResolvers();
+      this.#running += 1;
+      if (!this.#isSyncing) queueMicrotask(() => this.#startSync());
+    }
+    return this.#nextSync.promise;
   }
 
   async close(): Promise<void> {
@@ -142,14 +138,20 @@ export class NodeFile implements DiskFile {
     }
   }
 
-  async #syncOnce(): Promise<void> {
-    if (this.#syncFailure !== undefined) throw this.#syncFailure;
-    try {
-      await syncData(this.#descriptor);
-    } catch (error) {
-      this.#syncFailure = syncError(error, this.path);
-      throw this.#syncFailure;
-    }
+  #startSync(): void {
+    const { resolve, reject } = this.#nextSync!;
+    this.#nextSync = undefined;
+    this.#isSyncing = true;
+    const ended = (error: Error | null) => {
+      if (error !== null) this.#syncFailure ??= syncError(error, this.path);
+      this.#isSyncing = false;
+      if (this.#syncFailure === undefined) resolve();
+      else reject(this.#syncFailure);
+      this.#callEnded();
+      if (this.#nextSync !== undefined) this.#startSync();
+    };
+    if (this.#syncFailure === undefined) fdatasync(this.#descriptor, ended);
+    else ended(null);
   }
 
   async #run<Value>(action: string, call: () => Promise<Value>): Promise<Value> {
@@ -160,9 +162,13 @@ export class NodeFile implements DiskFile {
     } catch (error) {
       throw diskError(error, this.path, action);
     } finally {
-      this.#running -= 1;
-      if (this.#running === 0) this.#whenIdle?.();
+      this.#callEnded();
     }
+  }
+
+  #callEnded(): void {
+    this.#running -= 1;
+    if (this.#running === 0) this.#whenIdle?.();
   }
 
   #grow(end: number): void {
@@ -170,6 +176,10 @@ export class NodeFile implements DiskFile {
   }
 
   #requireOpen(): void {
-    if (this.#state !== "open") throw new InvariantError(`${this.path}: used after it was closed`);
+    if (this.#state !== "open") throw this.#closedError();
+  }
+
+  #closedError(): InvariantError {
+    return new InvariantError(`${this.path}: used after it was closed`);
   }
 }

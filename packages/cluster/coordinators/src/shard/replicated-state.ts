@@ -4,7 +4,7 @@
 // until everything it could have observed is committed. There is no rollback: if a write fails,
 // the state is closed and its owner loads it again from the log.
 
-import { ClusterError, type Failure, invariant } from "@varve/model";
+import { ClusterError, failureOf, invariant } from "@varve/model";
 import { BatchBuilder, batchHeaderBytes, batchSize, RecordReader, recordBytesBound } from "@varve/record";
 import { type Ports, type Timer, TimeSlicer } from "@varve/runtime";
 import type { CoordinatorLog, Decision, StateMachine, StoredRecord } from "./state-machine.ts";
@@ -22,7 +22,7 @@ export const commitTimeoutMs = 30_000;
 const recordsPerClockCheck = 128;
 
 interface PendingBatch {
-  readonly outcome: PromiseWithResolvers<Failure | undefined>;
+  readonly outcome: PromiseWithResolvers<void>;
   readonly timeout: Timer;
 }
 
@@ -126,10 +126,9 @@ export class ReplicatedState<State, Record> {
   }
 
   /** Resolves when all records accepted so far are committed. @throws {ClusterError} NOT_COORDINATOR */
-  async committed(): Promise<void> {
-    this.signal.throwIfAborted();
-    const failure = await this.#pending.at(-1)?.outcome.promise;
-    if (failure !== undefined) throw failure;
+  committed(): Promise<void> {
+    if (this.signal.aborted) return Promise.reject(this.signal.reason);
+    return this.#pending.at(-1)?.outcome.promise ?? Promise.resolve();
   }
 
   /** Rejects all held responses. Their writes may still commit. */
@@ -138,7 +137,9 @@ export class ReplicatedState<State, Record> {
     const error = new ClusterError("NOT_COORDINATOR", reason);
     for (const { outcome, timeout } of this.#pending.splice(0)) {
       timeout.cancel();
-      outcome.resolve(error);
+      // A batch may have no waiter.
+      outcome.promise.catch(failureOf);
+      outcome.reject(error);
     }
     this.#lifetime.abort(error);
   }
@@ -169,7 +170,7 @@ export class ReplicatedState<State, Record> {
       const committed = this.#pending.shift();
       invariant(committed !== undefined || this.signal.aborted, "a batch committed that no response waits for");
       committed?.timeout.cancel();
-      committed?.outcome.resolve(undefined);
+      committed?.outcome.resolve();
     });
   }
 }
