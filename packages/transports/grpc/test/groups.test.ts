@@ -204,6 +204,16 @@ test("an idle stream is closed, and the next heartbeat opens another", () =>
     }
   }));
 
+test("a failed heartbeat keeps its reason", () =>
+  withGroups(async ({ caller, held, pass }) => {
+    const response = caller.groups.heartbeat(idle, signal).catch((error: unknown) => error);
+    await pass();
+    const details = { reason: "holder-unconfirmed" } as const;
+    held[0]!.reject(new ClusterError("UNRELEASED_INSTANCE_ID", "in use", { details }));
+    await pass();
+    expect(await response).toMatchObject({ code: "UNRELEASED_INSTANCE_ID", details });
+  }));
+
 test("draining does not wait for held heartbeats", () =>
   withGroups(async ({ world, caller, listener, pass }) => {
     const response = caller.groups.heartbeat(idle, signal).catch((error: unknown) => error);
