@@ -77,6 +77,11 @@ export class LetterStore {
       const read = await history.read(from, searchStepBytes, end);
       // The log is truncated only under another leader.
       this.#led(id, leadership.leaderEpoch);
+      // A second letter is better than a queue that waits for a repair.
+      if (read.kind === "damaged") {
+        from = read.resumeAt;
+        continue;
+      }
       if (read.kind !== "batches" || read.nextOffset <= from)
         throw new ClusterError("OFFSET_NOT_AVAILABLE", `cannot search ${topicName}-${id.partition} for dead letters`);
       const found = read.chunks.flatMap((chunk) => this.#lettersInChunk(chunk)).filter(isWanted);

@@ -4,7 +4,15 @@
 import { type CatalogApi, joinTopic, type QueueStart, type QueueStatePage, type QueueStateQuery } from "@varve/api";
 import { guaranteedBlocks } from "@varve/coordinators";
 import { stateTopicOf } from "@varve/metadata";
-import { ClusterError, catalogTopicName, type Failure, failureOf, type PartitionId, partitionKey } from "@varve/model";
+import {
+  ClusterError,
+  catalogTopicName,
+  type Failure,
+  failureOf,
+  featureLevels,
+  type PartitionId,
+  partitionKey,
+} from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
 import { attempt } from "../attempt.ts";
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
@@ -217,8 +225,9 @@ export class QueueRegistry {
 
   /** Keeps a gateway from deleting the topic under a group that it has not seen. */
   async #join({ partition: { id, topicName }, signal }: QueuePlace): Promise<void> {
+    const { image } = this.#context.broker.metadata;
     // A gateway stores a queue in the catalog before it creates the topic.
-    if (stateTopicOf(this.#context.broker.metadata.image, catalogTopicName) === undefined) return;
+    if (image.featureLevel < featureLevels.queueOwners || stateTopicOf(image, catalogTopicName) === undefined) return;
     if ((await joinTopic(this.#catalog, id.topicId, signal)) === "deleting")
       throw new ClusterError("UNKNOWN_TOPIC_ID", `topic ${topicName} is being deleted with its queue`);
     signal.throwIfAborted();
