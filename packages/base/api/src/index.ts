@@ -14,6 +14,7 @@ export * from "./data.ts";
 export * from "./exchanges.ts";
 export * from "./groups.ts";
 export * from "./inspection-api.ts";
+export * from "./job-delivery.ts";
 export * from "./job-peers.ts";
 export * from "./job-reports.ts";
 export * from "./jobs.ts";

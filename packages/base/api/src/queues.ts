@@ -3,13 +3,11 @@
 // A partition's leader hands out its records as jobs. It stores or reserves them with the group's queue
 // coordinator before it responds, so locks and delivery counts survive a change of leader.
 
-import type { Codec, Offset, PartitionId, TopicId } from "@varve/model";
+import type { Offset, PartitionId, TopicId } from "@varve/model";
 import type { ClientIdentity } from "./coordinator-api.ts";
 import type { TopicPartitions } from "./groups.ts";
-import type { JobReport } from "./job-reports.ts";
+import type { AcknowledgeRequest, AcquiredJobs, AcquireRequest, QueueStart, RevocationWait } from "./job-delivery.ts";
 import type { Outcome } from "./outcome.ts";
-
-export type QueueStart = "earliest" | "latest";
 
 /** A share group's settings, by the keys of `queueConfigTable`. Only those that were set. */
 export type QueueConfig = ReadonlyMap<string, string>;
@@ -21,141 +19,6 @@ export interface QueueConfigChange {
   readonly validateOnly: boolean;
   /** Fails with GROUP_ID_NOT_FOUND unless the group exists with this `share.owner`. */
   readonly ifOwner?: string | undefined;
-}
-
-export interface AcquireRequest {
-  readonly groupId: string;
-  readonly memberId: string;
-  /** Partitions that the broker leads. It shares `maxRecords` and `maxBytes` fairly among them. */
-  readonly partitions: readonly PartitionId[];
-  /** Where the group starts in a topic that is new to it, unless its settings say so. */
-  readonly from: QueueStart;
-  /** 0 without partitions ends the wait of the member's other requests at this broker, unless it is a released one. */
-  readonly maxRecords: number;
-  /** The first record may exceed it. */
-  readonly maxBytes: number;
-  /** Lowers `maxBytes` to what the transport has memory for when the jobs are chosen. */
-  readonly bytesMaxNow?: () => number;
-  /** How long to wait if no job is available. */
-  readonly maxWaitMs: number;
-  /**
-   * How many jobs the worker may run together with these. A suspect, which is a job whose lock has expired
-   * repeatedly, is withheld unless it may have that many neighbours. 1 if the worker has made way
-   * for suspects, and undefined if it cannot. In both cases a suspect limits the size of the response.
-   */
-  readonly concurrency?: number | undefined;
-  /**
-   * The worker accepts batches as they are stored if they have one of these codecs. It then skips the
-   * records outside the acquired ranges. Default: it accepts no stored batch.
-   */
-  readonly storedCodecs?: readonly Codec[] | undefined;
-  /** The duration of these locks, from 0 to `jobLockMsMax`. It is stored with them. Default: the group's. */
-  readonly lockMs?: number | undefined;
-  /** A `JobFilter` as JSON. Jobs that it rejects stay for other workers. */
-  readonly filter?: string | undefined;
-  /**
-   * With order per key, up to this many consecutive jobs of a key. The worker must run them in order, and
-   * return the rest if one fails. Default 1.
-   */
-  readonly jobsPerKey?: number | undefined;
-  /** A key's first unfinished job is delivered again although later jobs of its run are still locked. */
-  readonly ignoresLaterLocks?: boolean | undefined;
-  /**
-   * From 1 on, it numbers the repeats of a request that failed or got no response. The leader first returns every job
-   * that the member holds in these partitions, and ends its requests with a lower number. A released broker ignores it.
-   */
-  readonly retry?: number | undefined;
-  /**
-   * Fails with GROUP_ID_NOT_FOUND unless the group exists with this `share.owner`, so that the request cannot
-   * create it. A broker without `featureLevels.queueOwners` ignores it.
-   */
-  readonly ifOwner?: string | undefined;
-}
-
-/** Both bounds are inclusive. */
-export interface OffsetRange {
-  readonly firstOffset: Offset;
-  readonly lastOffset: Offset;
-}
-
-export interface AcquiredRange extends OffsetRange {
-  /** 1 for the first delivery. */
-  readonly deliveryCount: number;
-}
-
-export interface AcquiredJobs {
-  /** Ascending. Each offset in a range is a record in `chunks`. */
-  readonly ranges: readonly AcquiredRange[];
-  /**
-   * Each holds whole batches, and must not be modified. Without `storedCodecs` they are uncompressed, not
-   * transactional, and have exactly these records, with their original offsets.
-   */
-  readonly chunks: readonly Uint8Array[];
-  /** How long the locks last, at least, counted from when the broker chose the jobs. */
-  readonly lockMs: number;
-  /** From receiving the request to choosing the jobs. With it a client can bound the locks' end. */
-  readonly waitedMs: number;
-  /** A suspect was withheld, or is among the jobs of a worker that has made way. */
-  readonly hasSuspects: boolean;
-  /** The broker's Unix time when it had chosen the jobs. Absent from a broker that knows no expiry. */
-  readonly timeMs?: number | undefined;
-}
-
-export type JobAction = JobVerb & JobReport;
-
-type JobVerb =
-  /**
-   * The job is done. With `isInOrder`, which needs `featureLevels.jobHandovers`, it stays locked until the earlier
-   * jobs of its run are finished, and returns to the queue if one of them does.
-   */
-  | { readonly kind: "accept"; readonly isInOrder?: boolean | undefined }
-  /**
-   * The attempt failed. The job returns after `delayMs`, by default the group's backoff, or is
-   * dead-lettered if this was its last delivery.
-   */
-  | {
-      readonly kind: "release";
-      readonly delayMs: number | undefined;
-      readonly cause: string;
-      readonly stack?: string | undefined;
-    }
-  /** Dead-letters the job. */
-  | { readonly kind: "reject"; readonly cause: string; readonly stack?: string | undefined }
-  /**
-   * Restarts the lock, with a new duration if `lockMs` is set. With `isLeaving`, the worker is shutting
-   * down, and an expiry has the effect of "return". With `mayRelock`, it restores a lock that has expired,
-   * unless the job has been delivered since.
-   */
-  | {
-      readonly kind: "renew";
-      readonly isLeaving?: boolean | undefined;
-      readonly lockMs?: number | undefined;
-      readonly mayRelock?: boolean | undefined;
-    }
-  /**
-   * The worker never started the job, or its shutdown interrupted it. It returns at once, and the
-   * delivery is not counted. With `isUnstarted`, it does not count against the rate limit either, however late it returns.
-   */
-  | { readonly kind: "return"; readonly isUnstarted?: boolean | undefined };
-
-export interface Acknowledgement extends OffsetRange {
-  readonly id: PartitionId;
-  readonly action: JobAction;
-  /** Identifies the lock together with the member id. Kafka clients do not send it. */
-  readonly deliveryCount: number | undefined;
-}
-
-export interface AcknowledgeRequest {
-  readonly groupId: string;
-  readonly memberId: string;
-  readonly acknowledgements: readonly Acknowledgement[];
-}
-
-export interface RevocationWait {
-  readonly groupId: string;
-  readonly memberId: string;
-  /** The broker lowers it to `revocationWaitMsMax`. */
-  readonly maxWaitMs: number;
 }
 
 /** "blocked" waits for an earlier job with its key. "dead" waits for its dead letter to be stored. */

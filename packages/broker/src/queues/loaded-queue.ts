@@ -16,12 +16,12 @@ import { withInherited } from "./inherited-config.ts";
 import type { TakenRun } from "./job-record.ts";
 import { queueIdleMsMax } from "./limits.ts";
 import { instant, type QueueContext, type QueuePlace } from "./queue-context.ts";
-import { queueProblems } from "./queue-problems.ts";
 import { QueueSource, type Reading } from "./queue-source.ts";
 import { RecordCache } from "./record-cache.ts";
 import { Reservation } from "./reservation.ts";
 import { SlowRead } from "./slow-read.ts";
 import { writeBytesMax } from "./state-writes.ts";
+import { StatusReader } from "./status-reader.ts";
 import { Throttle } from "./throttle.ts";
 
 export interface LoadedQueueOptions {
@@ -33,7 +33,6 @@ export interface LoadedQueueOptions {
 }
 
 /** Reads in one call, so that a long search does not hold back a response. */
-const statusStepsMax = 16;
 const readAheadStepsMax = 256;
 /** A long search stores its jobs after this many records, since a write encodes all of them in one step. */
 const unstoredRecordsMax = 16_384;
@@ -59,7 +58,7 @@ export class LoadedQueue {
   readonly #reservation: Reservation;
   readonly #deadLetters: DeadLetters;
   readonly #expiries: ExpiryReader;
-  readonly #filterReader: FilterReader;
+  readonly #statuses: StatusReader;
   /** Long polls, oldest first, with their filters. Each removes itself when called. */
   readonly waiters: Map<() => void, ReadyView | undefined> = new Map();
   /** When a job was last locked, in monotonic time. */
@@ -75,8 +74,6 @@ export class LoadedQueue {
   #isStoreKnown = true;
   /** The read position as of the last write. */
   #storedReadOffset = 0;
-  /** Since when a status has found records held back at this offset (monotonic). */
-  #heldAt: { readonly offset: number; readonly sinceMs: number } | undefined;
 
   constructor(context: QueueContext, place: QueuePlace, options: LoadedQueueOptions) {
     this.place = place;
@@ -101,7 +98,8 @@ export class LoadedQueue {
     this.#commits = new GroupCommit(context.broker.clock, () => this.#store());
     this.#deadLetters = new DeadLetters(context, place, this.jobs, this.source, () => this.commit());
     this.#expiries = new ExpiryReader(this, context.broker.clock);
-    this.#filterReader = new FilterReader(this, context.broker.clock);
+    const filterReader = new FilterReader(this, context.broker.clock);
+    this.#statuses = new StatusReader(context, this, this.#deadLetters, filterReader);
   }
 
   /** Starts timers and listeners, once the state is restored. */
@@ -245,40 +243,8 @@ export class LoadedQueue {
     for (const { records, deliveryCount } of runs) if (deliveryCount === 1) this.#cache.delivered(records);
   }
 
-  /** Reads ahead until a job is due, and through those that have expired, because only a record tells its age. */
-  async status(): Promise<QueuePartitionStatus> {
-    for (let step = 0; step < statusStepsMax; step += 1) {
-      const read = this.#readForStatus();
-      if (read === undefined) break;
-      // The rest of the status is most needed when the log is unreadable.
-      await read().catch(failureOf);
-      await turn(this.#context.broker.clock);
-    }
-    const now = this.advance();
-    // The monitor asks for the status of every queue that has unread records.
-    this.#filterReader.start();
-    const { place, jobs } = this;
-    const { highWatermark, lastStableOffset } = place.leadership;
-    const heldBack = Math.max(0, highWatermark - Math.max(lastStableOffset, jobs.head.readOffset));
-    if (heldBack === 0) this.#heldAt = undefined;
-    else if (this.#heldAt?.offset !== lastStableOffset)
-      this.#heldAt = { offset: lastStableOffset, sinceMs: now.monotonicMs };
-    const heldBackMs = Math.floor(now.monotonicMs - (this.#heldAt?.sinceMs ?? now.monotonicMs));
-    const counted = jobs.status(highWatermark, now);
-    const status = { ...counted, heldBack, oldestAgeMs: Math.max(counted.oldestAgeMs, heldBackMs) };
-    const problems = queueProblems(this.#context, {
-      place,
-      jobs,
-      status,
-      deadLetterFailure: this.#deadLetters.failure,
-      readFailure: this.source.readFailure,
-      heldBackMs,
-      throttledMs: this.throttle.waitMs(now),
-      sinceSuspectMs: now.monotonicMs - this.suspectMs,
-      sinceServedMs: now.monotonicMs - this.lastServedMs,
-      now,
-    });
-    return { ...status, problems: [...problems, ...this.tracker.problems], lastError: jobs.failures?.lastCause ?? "" };
+  status(): Promise<QueuePartitionStatus> {
+    return this.#statuses.read();
   }
 
   /** An offset below the log start means the log start. @throws {ClusterError} OFFSET_OUT_OF_RANGE */
@@ -300,16 +266,6 @@ export class LoadedQueue {
     this.#reservation.reset();
     this.#cache.clear();
     return offset as Offset;
-  }
-
-  /** The read that a status needs next, if any. */
-  #readForStatus(): (() => Promise<void>) | undefined {
-    const { jobs, source } = this;
-    const now = this.advance();
-    if (!jobs.hasCandidates(now) && this.canScan) return async () => this.scan();
-    if (!this.canReadAhead) return undefined;
-    if (jobs.head.readOffset < source.scout.expiredEnd(now.wallMs)) return async () => this.scan({ isAhead: true });
-    return source.scout.hasUnread ? () => source.scout.step() : undefined;
   }
 
   #storeMany(): Reading {

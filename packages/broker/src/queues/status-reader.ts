@@ -1,0 +1,93 @@
+// Builds a loaded queue partition's status, and reads as much of the log as that needs.
+
+import type { QueuePartitionStatus } from "@varve/api";
+import type { Instant, JobQueue } from "@varve/coordinators";
+import { failureOf } from "@varve/model";
+import { turn } from "@varve/runtime";
+import type { JobTracker } from "../jobs/job-tracker.ts";
+import type { DeadLetters } from "./dead-letters.ts";
+import type { FilterReader } from "./filter-reader.ts";
+import type { QueueContext, QueuePlace } from "./queue-context.ts";
+import { queueProblems } from "./queue-problems.ts";
+import type { QueueSource, Reading } from "./queue-source.ts";
+import type { Throttle } from "./throttle.ts";
+
+/** The members of `LoadedQueue` that it uses. */
+export interface DescribedQueue {
+  readonly place: QueuePlace;
+  readonly jobs: JobQueue;
+  readonly source: QueueSource;
+  readonly tracker: JobTracker;
+  readonly throttle: Throttle;
+  readonly canScan: boolean;
+  readonly canReadAhead: boolean;
+  readonly lastServedMs: number;
+  readonly suspectMs: number;
+  advance(): Instant;
+  scan(options?: { readonly isAhead: boolean }): Reading;
+}
+
+/** Reads in one call, so that a long search does not hold back a response. */
+const stepsMax = 16;
+
+export class StatusReader {
+  readonly #context: QueueContext;
+  readonly #queue: DescribedQueue;
+  readonly #deadLetters: DeadLetters;
+  readonly #filterReader: FilterReader;
+  /** Since when a status has found records held back at this offset (monotonic). */
+  #heldAt: { readonly offset: number; readonly sinceMs: number } | undefined;
+
+  constructor(context: QueueContext, queue: DescribedQueue, deadLetters: DeadLetters, filterReader: FilterReader) {
+    this.#context = context;
+    this.#queue = queue;
+    this.#deadLetters = deadLetters;
+    this.#filterReader = filterReader;
+  }
+
+  /** Reads ahead until a job is due, and through those that have expired, because only a record tells its age. */
+  async read(): Promise<QueuePartitionStatus> {
+    for (let step = 0; step < stepsMax; step += 1) {
+      const read = this.#nextRead();
+      if (read === undefined) break;
+      // The rest of the status is most needed when the log is unreadable.
+      await read().catch(failureOf);
+      await turn(this.#context.broker.clock);
+    }
+    const now = this.#queue.advance();
+    // The monitor asks for the status of every queue that has unread records.
+    this.#filterReader.start();
+    const { place, jobs, source, tracker, throttle, suspectMs, lastServedMs } = this.#queue;
+    const { highWatermark, lastStableOffset } = place.leadership;
+    const heldBack = Math.max(0, highWatermark - Math.max(lastStableOffset, jobs.head.readOffset));
+    if (heldBack === 0) this.#heldAt = undefined;
+    else if (this.#heldAt?.offset !== lastStableOffset)
+      this.#heldAt = { offset: lastStableOffset, sinceMs: now.monotonicMs };
+    const heldBackMs = Math.floor(now.monotonicMs - (this.#heldAt?.sinceMs ?? now.monotonicMs));
+    const counted = jobs.status(highWatermark, now);
+    const status = { ...counted, heldBack, oldestAgeMs: Math.max(counted.oldestAgeMs, heldBackMs) };
+    const problems = queueProblems(this.#context, {
+      place,
+      jobs,
+      status,
+      deadLetterFailure: this.#deadLetters.failure,
+      readFailure: source.readFailure,
+      heldBackMs,
+      throttledMs: throttle.waitMs(now),
+      sinceSuspectMs: now.monotonicMs - suspectMs,
+      sinceServedMs: now.monotonicMs - lastServedMs,
+      now,
+    });
+    return { ...status, problems: [...problems, ...tracker.problems], lastError: jobs.failures?.lastCause ?? "" };
+  }
+
+  #nextRead(): (() => Promise<void>) | undefined {
+    const queue = this.#queue;
+    const { jobs, source } = queue;
+    const now = queue.advance();
+    if (!jobs.hasCandidates(now) && queue.canScan) return async () => queue.scan();
+    if (!queue.canReadAhead) return undefined;
+    if (jobs.head.readOffset < source.scout.expiredEnd(now.wallMs)) return async () => queue.scan({ isAhead: true });
+    return source.scout.hasUnread ? () => source.scout.step() : undefined;
+  }
+}
