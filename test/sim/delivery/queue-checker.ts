@@ -152,6 +152,8 @@ export class QueueChecker {
       for (const letter of [first!, ...others])
         this.#checkDeadLetter(this.#track({ ...letter, id, isCopy: isCopy(letter) }), letter);
     }
+    for (const [place, same] of Map.groupBy(letters, ({ id, partition, offset }) => `${id} at ${partition}:${offset}`))
+      if (same.length > 1) this.#failUnlessLost("Q8", `job ${place} has ${same.length} dead letters`);
     for (const { id } of sent) this.#job(id, false, `job ${id}`);
     const jobs = [...this.#jobs.values()];
     let gone = 0;

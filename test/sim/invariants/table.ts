@@ -221,6 +221,11 @@ export const invariantTable = {
     checkedBy: [queues],
     provenBy: ["146-redrive-mark-ignores-scope"],
   },
+  Q8: {
+    statement: "A dead job has one dead letter.",
+    checkedBy: [queues],
+    provenBy: ["148-dead-letter-target-not-stored"],
+  },
   R1: {
     statement: "A schedule writes each tick once and in order, or counts it as missed.",
     checkedBy: ["test/sim/delivery/schedule-workload.ts"],

@@ -7,8 +7,8 @@ const set = { "share.expired.dead.letter": "true", "errors.deadletterqueue.topic
 /** A network hop or a disk operation takes about 0.01 ms. */
 const faultDelaysMs = Array.from({ length: 14 }, (_, step) => (step + 1) / 20);
 
-async function createLetterTopic({ varve, run }: JobWorld): Promise<void> {
-  await run(varve.admin.createTopic({ name: "dead", partitions: 2, replicationFactor: 3 }));
+async function createLetterTopic({ varve, run }: JobWorld, replicationFactor = 3): Promise<void> {
+  await run(varve.admin.createTopic({ name: "dead", partitions: 2, replicationFactor }));
   await run(varve.admin.queues.configure("g", { set }));
 }
 
@@ -71,3 +71,16 @@ test.each([
     expect(await lettersOf(world)).toEqual(faultDelaysMs.map(String).sort());
   }),
 );
+
+test("a new letter goes to another partition while its own is offline", () =>
+  inJobWorld({ brokers: 3 }, async (world) => {
+    const { cluster, varve, run, work } = world;
+    await createLetterTopic(world, 1);
+    const leader = (await run(varve.admin.describeTopic("dead"))).partitions[0]!.leader!;
+    await cluster.stop(leader);
+    await work((job) => job.reject("no"));
+    await run(varve.send("t", { partition: 0, value: "x" }));
+    await cluster.drained("g");
+    await cluster.restart(leader);
+    expect(await lettersOf(world)).toEqual(["x"]);
+  }));
