@@ -20,7 +20,7 @@ import { discard, redrive } from "./redrive.ts";
 export type JobTarget = JobPosition | { readonly jobId: string; readonly origin?: JobPosition | undefined };
 
 export interface CancelOptions extends DeadLetterOptions {
-  /** Also cancels a running job. Its worker loses the lock, and `job.signal` aborts at the next renewal. */
+  /** Also cancels a running job. Its `job.signal` aborts, and its key stays held until its handler has stopped. */
   readonly force?: boolean | undefined;
 }
 
