@@ -53,7 +53,8 @@ export class LetterStore {
   #writableEnd(id: PartitionId): Offset {
     const broker = this.#broker;
     const { partition, leadership } = this.#led(id, undefined);
-    const failure = leadership.tooFewInSync ?? broker.logs.rejectionOf("user") ?? broker.backlogRejection(partition);
+    const failure =
+      leadership.tooFewInSync ?? broker.logs.rejectionOf("overflow") ?? broker.backlogRejection(partition);
     if (failure !== undefined) throw errorOf(failure);
     return leadership.highWatermark;
   }
