@@ -40,6 +40,7 @@ const steps: Readonly<Record<string, Step>> = {
   ),
   mqtt: seeded(100, (count, first) => `test/sim/main.ts --cluster --mqtt --seeds ${count} --first-seed ${first}`),
   amqp: seeded(100, (count, first) => `test/sim/main.ts --cluster --amqp --seeds ${count} --first-seed ${first}`),
+  queues: seeded(100, (count, first) => `test/sim/main.ts --cluster --queues --seeds ${count} --first-seed ${first}`),
   tiered: seeded(100, (count, first) => `test/sim/main.ts --cluster --tiered --seeds ${count} --first-seed ${first}`),
   secure: seeded(50, (count, first) => `test/sim/main.ts --cluster --secure --seeds ${count} --first-seed ${first}`),
   brokers: seeded(200, (count, first) => `test/sim/main.ts --seeds ${count} --first-seed ${first}`),

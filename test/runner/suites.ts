@@ -49,6 +49,7 @@ export const suites: readonly Suite[] = [
       seeds("sim delivery", 10, "--cluster", "--delivery"),
       seeds("sim mqtt", 3, "--cluster", "--mqtt"),
       seeds("sim amqp", 2, "--cluster", "--amqp"),
+      seeds("sim queues", 2, "--cluster", "--queues"),
       seeds("sim tiered", 2, "--cluster", "--tiered"),
       seeds("sim kafka", 3, "--cluster", "--kafka"),
       seeds("sim secure", 2, "--cluster", "--secure"),

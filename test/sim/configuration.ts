@@ -71,7 +71,7 @@ export interface Configuration {
   readonly security?: SecurityPlan;
   /** Delivery seeds only. */
   readonly delivery?: DeliveryPlan;
-  /** MQTT and AMQP seeds only. */
+  /** MQTT, AMQP and queues seeds only. */
   readonly fleet?: FleetPlan;
   /** Overrides the minimum number of client operations. */
   readonly operationsMin?: number;

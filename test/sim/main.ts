@@ -13,7 +13,7 @@ import { runSeeds } from "./workers.ts";
 /** One seed in this many runs twice, to check determinism. */
 const seedsPerRepeat = 100;
 const usage =
-  "npm run sim -- [--seeds N] [--cluster [--kafka | --secure | --delivery | --mqtt | --amqp | --tiered]] [--first-seed N] [--jobs N] [--trace], or --bugs [part of a name …]";
+  "npm run sim -- [--seeds N] [--cluster [--kafka | --secure | --delivery | --mqtt | --amqp | --queues | --tiered]] [--first-seed N] [--jobs N] [--trace], or --bugs [part of a name …]";
 const traceDirectory = "node_modules/.cache/varve-sim";
 
 async function main(): Promise<number> {
@@ -29,6 +29,7 @@ async function main(): Promise<number> {
       delivery: { type: "boolean", default: false },
       mqtt: { type: "boolean", default: false },
       amqp: { type: "boolean", default: false },
+      queues: { type: "boolean", default: false },
       tiered: { type: "boolean", default: false },
       trace: { type: "boolean", default: false },
       bugs: { type: "boolean", default: false },
@@ -38,7 +39,9 @@ async function main(): Promise<number> {
   const count = countOf("seeds", values.seeds);
   const first = countOf("first-seed", values["first-seed"]);
   const seeds = Array.from({ length: count }, (_, at) => first + at);
-  const variants = (["kafka", "secure", "delivery", "mqtt", "amqp", "tiered"] as const).filter((name) => values[name]);
+  const variants = (["kafka", "secure", "delivery", "mqtt", "amqp", "queues", "tiered"] as const).filter(
+    (name) => values[name],
+  );
   if (variants.length > 1) {
     process.stderr.write(`--${variants.join(" and --")} cannot be combined\nusage: ${usage}\n`);
     return 2;

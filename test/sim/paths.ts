@@ -17,6 +17,7 @@ const faultKinds: Readonly<Record<SeedKind, readonly (FaultKind | GroupFaultKind
   mqtt: [...serverFaultKinds, ...clusterFaultKinds],
   tiered: [...serverFaultKinds, ...clusterFaultKinds, ...lostDataFaultKinds],
   amqp: [...serverFaultKinds, ...clusterFaultKinds],
+  queues: [...serverFaultKinds, ...clusterFaultKinds],
 };
 
 /** Counters of the simulated disks, network and clocks. */

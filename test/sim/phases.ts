@@ -120,7 +120,8 @@ async function shutDown(sim: Simulation): Promise<void> {
       ? (["varve_grpc_streams"] as const)
       : (["varve_protocol_connections", "varve_protocol_output_bytes", "varve_bus_unacknowledged_bytes"] as const);
   const held = ["varve_waiting_writes", "varve_grpc_produce_held_bytes", ...ofClients] as const;
-  const labelsOf = (name: string) => (name === "varve_protocol_connections" ? { protocol: protocol! } : undefined);
+  const labelsOf = (name: string) =>
+    name === "varve_protocol_connections" ? { protocol: protocol === "queues" ? "amqp" : protocol! } : undefined;
   const atRest = () =>
     servers.every(
       ({ ports }) => ports !== undefined && held.every((name) => ports.metrics.value(name, labelsOf(name)) === 0),
@@ -145,7 +146,7 @@ function checkDirectories(sim: Simulation): void {
   for (const name of [...groupTopics, ledgerTopic, ...deliveryTopics, "mqtt", ...internalTopicNames])
     topicIds.add(sim.observer.topic(name)?.topicId);
   // The gateway creates a topic for each lasting queue.
-  if (sim.configuration.fleet?.protocol === "amqp")
+  if (["amqp", "queues"].includes(sim.configuration.fleet?.protocol ?? ""))
     for (const topicId of sim.observer.committed?.image.topics.keys() ?? []) topicIds.add(topicId);
   for (const { name, node } of sim.servers) {
     for (const directory of node.disk.root.names()) {

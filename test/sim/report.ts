@@ -80,7 +80,8 @@ export class Report {
   get #mustBeComplete(): boolean {
     // These seeds lack some of the clients, so they cannot take every path.
     return (
-      !["kafka", "delivery", "mqtt", "amqp", "tiered"].includes(this.#kind) && this.#outcomes.size >= completeSeedsMin
+      !["kafka", "delivery", "mqtt", "amqp", "queues", "tiered"].includes(this.#kind) &&
+      this.#outcomes.size >= completeSeedsMin
     );
   }
 

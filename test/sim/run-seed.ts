@@ -7,7 +7,7 @@ import type { HistoryEvent } from "../support/workload/history.ts";
 import { drawPlainClusterConfiguration } from "./cluster-configuration.ts";
 import { type Configuration, drawConfiguration } from "./configuration.ts";
 import { drawDeliveryConfiguration } from "./delivery/configuration.ts";
-import { drawAmqpConfiguration, drawMqttConfiguration } from "./gateways/configuration.ts";
+import { drawAmqpConfiguration, drawMqttConfiguration, drawQueuesConfiguration } from "./gateways/configuration.ts";
 import { drawKafkaConfiguration } from "./kafka/configuration.ts";
 import { runDeliveryPhases, runPhases } from "./phases.ts";
 import { drawSecureConfiguration } from "./security/configuration.ts";
@@ -18,7 +18,7 @@ import { corruptBucket } from "./tiered/corrupt-bucket.ts";
 import { restoreOldBackup } from "./tiered/old-backup.ts";
 
 /** All but the first are clusters: plain, or with the feature that they name. */
-export type SeedKind = "broker" | "cluster" | "kafka" | "secure" | "delivery" | "mqtt" | "amqp" | "tiered";
+export type SeedKind = "broker" | "cluster" | "kafka" | "secure" | "delivery" | "mqtt" | "amqp" | "queues" | "tiered";
 
 const drawers = {
   broker: drawConfiguration,
@@ -29,6 +29,7 @@ const drawers = {
   mqtt: drawMqttConfiguration,
   tiered: drawTieredConfiguration,
   amqp: drawAmqpConfiguration,
+  queues: drawQueuesConfiguration,
 } as const;
 
 export interface SeedOutcome {

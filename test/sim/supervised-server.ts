@@ -39,7 +39,7 @@ export interface SupervisedServerOptions {
   readonly report: (what: string) => void;
 }
 
-const protocols = await loadProtocolModules(["mqtt", "nats", "amqp"]);
+const protocols = await loadProtocolModules(["mqtt", "nats", "amqp", "stomp", "sqs", "pubsub", "pulsar"]);
 /** Metrics that count towards path coverage. */
 const countedMetrics = [
   "varve_journal_rounds_total",
@@ -207,10 +207,12 @@ export class SupervisedServer {
       proof === undefined
         ? ports
         : { ...ports, disk: proof.disk(ports.disk, node.name), network: proof.network(ports.network) };
+    const isOpen = config["access.control"] === "off";
+    // SQS computes digests also without logins.
     const security =
-      config["access.control"] === "off"
+      isOpen && config["sqs.listener"] === ""
         ? undefined
-        : { hashing: simulatedHashing, superUserPassword: superUser.password };
+        : { hashing: simulatedHashing, superUserPassword: isOpen ? undefined : superUser.password };
     startServer(
       config,
       {

@@ -1,5 +1,5 @@
 // Runs simulator seeds in a patched tree until one fails, and prints the count and the violation as JSON.
-// Usage: node test/sim/bugs/hunt.ts COUNT FIRST_SEED broker|cluster|secure|delivery|mqtt|amqp|tiered
+// Usage: node test/sim/bugs/hunt.ts COUNT FIRST_SEED broker|cluster|secure|delivery|mqtt|amqp|queues|tiered
 
 import { runSeed, type SeedKind } from "../run-seed.ts";
 

@@ -34,9 +34,11 @@ const firstDeliveryPatch = 130;
 const firstMqttPatch = 200;
 const firstAmqpPatch = 210;
 const firstTieredPatch = 220;
+const firstQueuesPatch = 230;
 
 function seedKindOf(name: string): SeedKind {
   const number = Number.parseInt(name, 10);
+  if (number >= firstQueuesPatch) return "queues";
   if (number >= firstTieredPatch) return "tiered";
   if (number >= firstAmqpPatch) return "amqp";
   if (number >= firstMqttPatch) return "mqtt";

@@ -1,4 +1,4 @@
-// Draws an MQTT or AMQP seed: the cluster and faults of a delivery seed, with a fleet as its only clients.
+// Draws an MQTT, AMQP or queues seed: the cluster and faults of a delivery seed, with a fleet as its only clients.
 
 import type { ServerConfig } from "@varve/model";
 import type { Random } from "@varve/sim";
@@ -37,6 +37,23 @@ export function drawAmqpConfiguration(seedRandom: Random): Configuration {
     { ...base, timing: amqpTiming, faults: { ...base.faults, pauseMs: random.pick([700, 1_500]) } },
     { protocol: "amqp", parts, hasTrueClocks, publishMs: 1_000, roamMs: random.pick([3_000, 10_000]) },
     (name) => ({ ...segments, "amqp.listener": `${name}:5672` }),
+  );
+}
+
+export function drawQueuesConfiguration(seedRandom: Random): Configuration {
+  const base = drawDeliveryConfiguration(seedRandom);
+  const pauseMs = seedRandom.stream("queues").pick([700, 1_500]);
+  return withFleet(
+    { ...base, timing: amqpTiming, faults: { ...base.faults, pauseMs } },
+    { protocol: "queues", hasTrueClocks: base.delivery!.hasTrueClocks },
+    (name) => ({
+      ...largeSegments,
+      "amqp.listener": `${name}:5672`,
+      "stomp.listener": `${name}:61613`,
+      "sqs.listener": `${name}:9324`,
+      "pubsub.listener": `${name}:8085`,
+      "pulsar.listener": `${name}:6650`,
+    }),
   );
 }
 

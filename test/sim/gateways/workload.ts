@@ -1,4 +1,4 @@
-// Runs a fleet of MQTT or AMQP clients in a seed, waits for it to settle after the faults, and audits the result.
+// Runs a fleet of the gateways' clients in a seed, waits for it to settle after the faults, and audits the result.
 
 import { AmqpFleet } from "../../../packages/gateways/amqp/test/fleet/fleet.ts";
 import { MqttFleet } from "../../../packages/gateways/mqtt/test/fleet/fleet.ts";
@@ -6,13 +6,17 @@ import type { Fleet, FleetPorts, Role } from "../../support/protocols/fleet.ts";
 import { SimClient } from "../clients/client.ts";
 import { skippedMs } from "../delivery/workload.ts";
 import { describeViolation, type InvariantId } from "../invariants/table.ts";
+import { bootstrapOf } from "../server-plans.ts";
+import { SharedNamesFleet } from "../shared-names/fleet.ts";
 import type { WorkloadHost } from "../workload-host.ts";
 import type { FleetPlan } from "./plan.ts";
 
 /** Longer than a job's lock, and than a keep-alive. */
 const settleMsMax = 120_000;
 /** Acknowledged messages without which a seed proves nothing. */
-const progressMin = { mqtt: 40, amqp: 25 };
+const progressMin = { mqtt: 40, amqp: 25, queues: 12 };
+/** What a fleet that does not settle violates. */
+const deliveryInvariants = { mqtt: "M1", amqp: "E1", queues: "E7" } as const;
 
 export class FleetWorkload {
   readonly clients: readonly SimClient[];
@@ -26,11 +30,10 @@ export class FleetWorkload {
     const nowMs = () => sim.world.nowMs;
     this.#sim = sim;
     this.#protocol = plan.protocol;
-    this.#hasFalseExpiries = plan.protocol === "amqp" && !plan.hasTrueClocks;
-    this.#fleet =
-      plan.protocol === "mqtt"
-        ? new MqttFleet({ ...plan, report })
-        : new AmqpFleet({ ...plan, trueMs: plan.hasTrueClocks ? nowMs : undefined, report });
+    this.#hasFalseExpiries = plan.protocol !== "mqtt" && !plan.hasTrueClocks;
+    if (plan.protocol === "mqtt") this.#fleet = new MqttFleet({ ...plan, report });
+    else if (plan.protocol === "queues") this.#fleet = new SharedNamesFleet((what) => report("E7", what));
+    else this.#fleet = new AmqpFleet({ ...plan, trueMs: plan.hasTrueClocks ? nowMs : undefined, report });
     this.clients = [...this.#fleet.roles].map(([name, role]) => this.#client(name, role));
   }
 
@@ -68,19 +71,21 @@ export class FleetWorkload {
   #settle(): Promise<void> {
     const problem = () => {
       const what = this.#fleet.whyNotSettled();
-      return what && describeViolation(this.#protocol === "mqtt" ? "M1" : "E1", what);
+      return what && describeViolation(deliveryInvariants[this.#protocol], what);
     };
     return this.#sim.pollUntil("settled", problem, settleMsMax);
   }
 
   #client(name: string, role: Role): SimClient {
     const { world, shared, servers } = this.#sim;
-    return new SimClient(`${this.#protocol}-${name}`, world, shared, async ({ ports: { clock, tcp }, random }) => {
+    return new SimClient(`${this.#protocol}-${name}`, world, shared, async ({ ports: sdk, random }) => {
       const ports: FleetPorts = {
-        clock,
-        tcp,
+        clock: sdk.clock,
+        tcp: sdk.tcp,
+        sdk,
         random: () => random.below(2 ** 30) / 2 ** 30,
-        addresses: (protocol) => servers.map(({ config }) => config[`${protocol}.listener`]),
+        addresses: (protocol) =>
+          protocol === "sdk" ? bootstrapOf(servers) : servers.map(({ config }) => config[`${protocol}.listener`]),
       };
       await role(ports);
     });

@@ -343,6 +343,12 @@ export const invariantTable = {
     checkedBy: [amqp, "packages/gateways/amqp/test/fleet/consumers.ts"],
     provenBy: [],
   },
+  E7: {
+    statement:
+      "A queue delivers the messages that were confirmed to it, whatever queues of that name other protocols create and delete.",
+    checkedBy: ["test/sim/shared-names/fleet.ts"],
+    provenBy: ["230-share-groups-keep-no-topic", "231-new-queue-ignores-topic-claim"],
+  },
   O1: {
     statement: "Every acknowledged record of a tiered topic can be read within retention, by offset and by time.",
     checkedBy: [histories, "test/sim/tiered/ledger.ts", transactions],

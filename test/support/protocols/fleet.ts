@@ -1,13 +1,16 @@
 // A fleet is the clients of one gateway with their checker. It runs on the runtime's ports, so the
 // simulator and the kill tests share it.
 
+import type { ClientPorts } from "@varve/client";
 import { type Clock, sleep, type TcpEvents, type TcpNetwork, type TcpSocket } from "@varve/runtime";
 
-export type FleetProtocol = "mqtt" | "amqp" | "stomp";
+export type FleetProtocol = "mqtt" | "amqp" | "stomp" | "sqs" | "pubsub" | "pulsar" | "sdk";
 
 export interface FleetPorts {
   readonly clock: Clock;
   readonly tcp: TcpNetwork;
+  /** In the simulator. */
+  readonly sdk?: ClientPorts;
   /** From 0 up to but excluding 1. */
   random(): number;
   addresses(protocol: FleetProtocol): readonly string[];
