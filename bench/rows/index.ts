@@ -2,6 +2,7 @@
 
 import type { Row } from "../row.ts";
 import { amqpRows } from "./amqp.ts";
+import { amqpCounts } from "./amqp-counts.ts";
 import { balancePlan } from "./balance-plan.ts";
 import { bullMqRows } from "./bullmq.ts";
 import { clusterStart } from "./cluster-start.ts";
@@ -79,6 +80,7 @@ export const rows: readonly Row[] = [
   subscribers,
   ...protocolRows,
   ...amqpRows,
+  amqpCounts,
   ...sqsRows,
   pubsubPull,
   versusPulsar,
