@@ -255,7 +255,7 @@ test("a consumer that closes uses up the last delivery of only one message of a 
     client.send("DISCONNECT\n\n\0");
     await stage.until(() => client.isClosed);
   }
-  expect(rounds).toEqual([["a", "b", "c"], ["a", "b", "c"], ["b", "c"], ["c"]]);
+  expect(rounds).toEqual([["a", "b", "c"], ["a"], ["b"], ["c"]]);
 });
 
 test.each([

@@ -1,7 +1,7 @@
 // Virtual hosts, exchanges and queues as a protocol sees them. Promises reject with an `ExchangeError`,
 // within 30 s. No callback runs from inside a call to these objects.
 
-import type { BusCaller, Verdict } from "@varve/gateway";
+import type { BusCaller, DeliveryEnd } from "@varve/gateway";
 import type { ExchangeError } from "./errors.ts";
 import type { HeaderTable, Message } from "./message/message.ts";
 import type { Policy } from "./topology/values.ts";
@@ -54,14 +54,13 @@ export interface Delivery {
   readonly count: number;
   /** It was delivered before, or may have been. */
   readonly isRedelivered: boolean;
-  /** It is the last redelivery that the queue's limit allows. For `closingVerdicts`. */
-  readonly isLast?: boolean | undefined;
   /**
-   * "release" and "return" put it back ahead of later messages. A second call is ignored.
+   * "release" and "return" put it back ahead of later messages. So does "abandon", for a consumer that has closed,
+   * which counts as a last delivery only if the consumer held nothing else. A second call is ignored.
    * @param stored called once the verdict is durable, or has failed.
    * @param isFinal the client will not hear of a failure, so the verdict may be repeated. By default, without `stored`.
    */
-  settle(verdict: Verdict, stored?: (failure: ExchangeError | undefined) => void, isFinal?: boolean): void;
+  settle(verdict: DeliveryEnd, stored?: (failure: ExchangeError | undefined) => void, isFinal?: boolean): void;
 }
 
 export interface Subscriber {

@@ -1,6 +1,6 @@
 // One subscription: sends its MESSAGE frames within its prefetch, and keeps those that await an ack.
 
-import { closingVerdicts, type Verdict } from "@varve/gateway";
+import type { Verdict } from "@varve/gateway";
 import type { Consumer, Delivery, ExchangeError, Message, Subscriber } from "@varve/gateway-exchanges";
 import type { Client } from "./client.ts";
 import { encodeFrame, expressible, type Headers } from "./codec.ts";
@@ -68,8 +68,7 @@ export class Subscription implements Subscriber {
   async stop(): Promise<void> {
     const cancelled = this.#consumer?.cancel();
     this.#consumer = undefined;
-    const verdictOf = closingVerdicts();
-    for (const delivery of this.#unsettled?.values() ?? []) delivery.settle(verdictOf(delivery.isLast));
+    for (const delivery of this.#unsettled?.values() ?? []) delivery.settle("abandon");
     this.#unsettled?.clear();
     await cancelled;
   }

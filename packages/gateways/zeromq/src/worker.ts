@@ -16,7 +16,6 @@ const probe = "probe";
 const writePollMsMax = 100;
 
 export class Worker implements Role, QueueSubscriber {
-  readonly isBatched: boolean = true;
   readonly #peer: Peer;
   #consumer: QueueConsumer | undefined;
   #joining: AbortController | undefined;

@@ -1,6 +1,6 @@
 // A channel's delivery tags: the messages that await their acks, and the acks of its transaction.
 
-import { closingVerdicts, type Verdict } from "@varve/gateway";
+import type { DeliveryEnd } from "@varve/gateway";
 import type { Delivery, ExchangeError, HostSession } from "@varve/gateway-exchanges";
 import { preconditionFailed } from "./errors.ts";
 
@@ -22,7 +22,7 @@ export class Deliveries {
   readonly #host: HostSession;
   /** In the order of their tags. */
   #unacked = new Map<number, Unacked>();
-  #uncommitted: (readonly [Unacked, Verdict])[] = [];
+  #uncommitted: (readonly [Unacked, DeliveryEnd])[] = [];
   #lastTag = 0;
   #hasUnstoredVerdicts = false;
 
@@ -53,7 +53,7 @@ export class Deliveries {
   }
 
   /** With `multiple`, the tag 0 means all. @throws {AmqpError} */
-  settle(tag: number, multiple: boolean, verdict: Verdict, isTransactional: boolean): void {
+  settle(tag: number, multiple: boolean, verdict: DeliveryEnd, isTransactional: boolean): void {
     const named = this.#unacked.get(tag);
     if (named === undefined && !(multiple && tag === 0)) throw preconditionFailed(`unknown delivery tag ${tag}`);
     if (named !== undefined && !multiple) return this.#take(named, verdict, isTransactional);
@@ -83,8 +83,7 @@ export class Deliveries {
 
   /** The channel has closed. */
   abandon(): void {
-    const verdictOf = closingVerdicts();
-    for (const entry of this.#unacked.values()) this.#take(entry, verdictOf(entry.delivery.isLast), false);
+    this.settle(0, true, "abandon", false);
   }
 
   /** Resolves once the verdicts so far are durable or have failed. Undefined if there were none since the last call. */
@@ -94,13 +93,13 @@ export class Deliveries {
     return this.#host.settled();
   }
 
-  #take(entry: Unacked, verdict: Verdict, isTransactional: boolean): void {
+  #take(entry: Unacked, verdict: DeliveryEnd, isTransactional: boolean): void {
     this.#unacked.delete(entry.tag);
     if (isTransactional) this.#uncommitted.push([entry, verdict]);
     else this.#apply(entry, verdict);
   }
 
-  #apply({ delivery, window }: Unacked, verdict: Verdict, stored?: Parameters<Delivery["settle"]>[1]): void {
+  #apply({ delivery, window }: Unacked, verdict: DeliveryEnd, stored?: Parameters<Delivery["settle"]>[1]): void {
     this.#hasUnstoredVerdicts = true;
     delivery.settle(verdict, stored);
     if (window === undefined) return;

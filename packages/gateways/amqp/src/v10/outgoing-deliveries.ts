@@ -1,6 +1,6 @@
 // A session's deliveries to the client: splits them into frames within its window, and applies their outcomes.
 
-import { closingVerdicts, type Verdict } from "@varve/gateway";
+import type { Verdict } from "@varve/gateway";
 import type { Delivery } from "@varve/gateway-exchanges";
 import { codes } from "./codec/descriptors.ts";
 import { composite, type Field, writeUint32 } from "./codec/encoder.ts";
@@ -151,11 +151,11 @@ export class OutgoingDeliveries {
    * what it tried, so the rest was only prefetched and does not count as a failed delivery.
    */
   abandon(link: DeliveringLink | undefined, cause: StopCause): void {
-    const verdictFor = cause === "lost" || cause === "failed" ? closingVerdicts() : undefined;
+    const verdict = cause === "lost" || cause === "failed" ? "abandon" : "return";
     for (const [id, unsettled] of this.#unsettled) {
       if (link !== undefined && unsettled.link !== link) continue;
       this.#unsettled.delete(id);
-      unsettled.delivery.settle(verdictFor?.(unsettled.delivery.isLast) ?? "return");
+      unsettled.delivery.settle(verdict);
     }
     if (link === undefined || this.#partial?.link === link) this.#endPartial();
     if (link === undefined) this.#waiting.clear();

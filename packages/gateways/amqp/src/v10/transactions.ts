@@ -91,10 +91,10 @@ export class Transaction {
   }
 
   /** The received messages are delivered again, and count as having failed once. */
-  async rollBack(): Promise<void> {
+  async rollBack(end: "release" | "abandon" = "release"): Promise<void> {
     this.#messages = [];
     this.#memory.release(this.#bytes);
-    await apply(this.#retirements, "release");
+    await apply(this.#retirements, end);
   }
 
   #take(bytes: number): void {
@@ -113,7 +113,7 @@ function countValues(value: HeaderValue): number {
 }
 
 /** @returns the first failure, once every verdict is durable or has failed. */
-function apply(retirements: readonly Retirement[], override?: Verdict): Promise<Error | undefined> {
+function apply(retirements: readonly Retirement[], override?: "release" | "abandon"): Promise<Error | undefined> {
   return new Promise((resolve) => {
     let left = retirements.length;
     let firstFailure: Error | undefined;
@@ -121,7 +121,7 @@ function apply(retirements: readonly Retirement[], override?: Verdict): Promise<
     for (const { delivery, verdict, confirm } of retirements) {
       delivery.settle(override ?? verdict, (failure) => {
         firstFailure ??= failure;
-        confirm?.(failure === undefined ? (override ?? verdict) : "release");
+        confirm?.(failure === undefined && override === undefined ? verdict : "release");
         if (--left === 0) resolve(firstFailure);
       });
     }

@@ -9,38 +9,41 @@ import { RecordMessage } from "../bus/message.ts";
 import { quotaRecheckMs } from "../fairness/quota-wait.ts";
 import { consumedBytes } from "../records/record-size.ts";
 import type { QueueConsumer, QueueSubscriber, Verdict } from "./contract.ts";
-import { closingVerdicts, type DeliveryLimit } from "./delivery-limit.ts";
+import type { DeliveryLimit } from "./delivery-limit.ts";
 import type { Stored } from "./held-jobs.ts";
+import type { IsolatedConsumer, Isolation } from "./isolation.ts";
 import type { LoopConsumer, QueueLoop } from "./queue-loop.ts";
 
 /** Most consumers close for another reason than a job, so one redelivery slows nothing down. */
 const suspectDeliveryCount = 3;
 
-export class Consumer implements QueueConsumer, LoopConsumer {
-  readonly #host: QueueLoop;
+export class Consumer implements QueueConsumer, LoopConsumer, IsolatedConsumer {
+  /** @internal */
+  readonly loop: QueueLoop;
   readonly #caller: BusCaller;
   readonly #subscriber: QueueSubscriber;
   readonly #quota: RateQuota;
   readonly #limit: DeliveryLimit;
+  readonly #isolation: Isolation;
   readonly #endClaim: ((keepMs: number | undefined) => Promise<void>) | undefined;
   /** By tag. Undefined while there are none. */
   #jobs: Map<number, JobLocation> | undefined;
   #lastTag = 0;
-  /** The last job that it was offered must be a batch of its own. */
-  #isSingle = false;
   /** Runs while the quota is used up. */
   #delay: Timer | undefined;
   #closed: Promise<void> | undefined;
   #isClosedByOwner = false;
 
   constructor(
-    host: QueueLoop,
+    loop: QueueLoop,
     limit: DeliveryLimit,
+    isolation: Isolation,
     caller: BusCaller,
     subscriber: QueueSubscriber,
     endClaim: ((keepMs: number | undefined) => Promise<void>) | undefined,
   ) {
-    this.#host = host;
+    this.loop = loop;
+    this.#isolation = isolation;
     this.#limit = limit;
     this.#caller = caller;
     this.#subscriber = subscriber;
@@ -49,15 +52,25 @@ export class Consumer implements QueueConsumer, LoopConsumer {
   }
 
   get groupId(): string {
-    return this.#host.groupId;
+    return this.loop.groupId;
   }
 
   get unsettled(): number {
     return this.#jobs?.size ?? 0;
   }
 
+  /** @internal */
+  get deliveryLimit(): number {
+    return this.#limit.count;
+  }
+
+  /** @internal */
+  get suspectFrom(): number {
+    return Math.min(this.#limit.count, suspectDeliveryCount);
+  }
+
   wake(): void {
-    if (this.#closed === undefined) this.#host.wake(this);
+    if (this.#closed === undefined) this.loop.wake(this);
   }
 
   settle(tag: number, verdict: Verdict, stored?: Stored): void {
@@ -65,7 +78,7 @@ export class Consumer implements QueueConsumer, LoopConsumer {
     if (location === undefined) return;
     this.#jobs!.delete(tag);
     if (this.#jobs!.size === 0) this.#jobs = undefined;
-    this.#host.held.settle(location, verdict, stored);
+    this.loop.held.settle(location, this.#isolation.settle(this, location, verdict), stored);
   }
 
   close(keepMs?: number): Promise<void> {
@@ -77,9 +90,8 @@ export class Consumer implements QueueConsumer, LoopConsumer {
   credit(): number {
     if (this.#closed !== undefined || this.#delay !== undefined) return 0;
     const delayMs = this.#quota.delayMs();
-    if (delayMs === 0)
-      return Math.max(0, Math.min(this.#subscriber.credit(), this.#isSingle ? 1 - this.unsettled : Infinity));
-    this.#delay = this.#host.ports.clock.setTimer(Math.min(delayMs, quotaRecheckMs), () => {
+    if (delayMs === 0) return this.#isolation.limit(this, Math.max(0, this.#subscriber.credit()));
+    this.#delay = this.loop.ports.clock.setTimer(Math.min(delayMs, quotaRecheckMs), () => {
       this.#delay = undefined;
       this.wake();
     });
@@ -87,7 +99,7 @@ export class Consumer implements QueueConsumer, LoopConsumer {
   }
 
   /**
-   * @returns false for a job that must start another batch, or if the caller has lost the permission, which
+   * @returns false for a job that must wait, or if the caller has lost the permission, which
    * closes the consumer.
    * @internal
    */
@@ -100,20 +112,18 @@ export class Consumer implements QueueConsumer, LoopConsumer {
       this.fail(new ClusterError(denial.code, denial.message));
       return false;
     }
-    this.#isSingle =
-      this.#subscriber.isBatched === true &&
-      location.deliveryCount >= Math.min(this.#limit.count, suspectDeliveryCount);
-    if (this.#isSingle && this.unsettled > 0) return false;
+    const admission = this.#isolation.admit(this, job, nowMs);
+    if (admission !== "deliver") return admission === "set-aside";
     const tag = ++this.#lastTag;
     this.#jobs ??= new Map();
     this.#jobs.set(tag, location);
-    this.#host.held.hold(job, nowMs);
+    this.loop.held.hold(job, nowMs);
     this.#quota.charge(consumedBytes(record));
     try {
       this.#subscriber.deliver({ tag, deliveryCount: location.deliveryCount, message });
     } catch (error) {
       if (error instanceof InvariantError) throw error;
-      this.#host.ports.logger.error("a consumer failed to take a job", { protocol, error: error as Error });
+      this.loop.ports.logger.error("a consumer failed to take a job", { protocol, error: error as Error });
       this.fail(new ClusterError("UNKNOWN_SERVER_ERROR", "the gateway failed to deliver a job"));
     }
     return true;
@@ -124,19 +134,19 @@ export class Consumer implements QueueConsumer, LoopConsumer {
     if (this.#closed !== undefined) return;
     // A keeper keeps the queue even without the permission, which may return.
     void this.#close(undefined);
-    this.#host.ports.clock.defer(() => {
+    this.loop.ports.clock.defer(() => {
       if (!this.#isClosedByOwner) this.#subscriber.failed(error);
     });
   }
 
   #close(keepMs: number | undefined): Promise<void> {
     if (this.#closed !== undefined) return this.#closed;
-    const { held } = this.#host;
+    const { held } = this.loop;
     this.#delay?.cancel();
-    const verdictOf = closingVerdicts();
+    this.#isolation.leave(this);
     for (const location of this.#jobs?.values() ?? [])
-      held.settle(location, verdictOf(location.deliveryCount >= this.#limit.count));
-    this.#host.remove(this);
+      held.settle(location, this.#isolation.settle(this, location, "abandon"));
+    this.loop.remove(this);
     this.#jobs = undefined;
     this.#closed = held.stored().then(() => this.#endClaim?.(keepMs));
     return this.#closed;

@@ -37,11 +37,6 @@ export interface QueueJob {
 
 /** No method is called before `consume` has resolved, after `close`, or from inside a call to the consumer. */
 export interface QueueSubscriber {
-  /**
-   * It accepts each batch as a whole, without waiting for more jobs, and then calls `wake`. A closed connection
-   * then hides which job it was running, so a job that has failed repeatedly becomes a batch of its own.
-   */
-  readonly isBatched?: boolean;
   /** How many more jobs it takes now. It is asked before each one. After returning 0, call `wake`. */
   credit(): number;
   /** The node renews the job's lock until it is settled. */
@@ -68,7 +63,7 @@ export interface QueueConsumer {
    */
   settle(tag: number, verdict: Verdict, stored?: (failure: ClusterError | undefined) => void): void;
   /**
-   * Releases the unsettled jobs. Idempotent.
+   * Releases the unsettled jobs. A last delivery counts only if the connection held no other job. Idempotent.
    * @param keepMs replaces the keeper's; 0 when it unsubscribes.
    * @returns a promise for when that is stored or has failed. It never rejects.
    */

@@ -1,20 +1,9 @@
-// Keeps a job that kills its consumer from using up its neighbours' last deliveries.
-//
-// A closed connection fails every job that it holds, and the node cannot tell which one was the cause.
+// Reads a queue's delivery limit from its settings, and keeps it up to date.
 
 import { failureOf } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
 const limitAgeMsMax = 5_000;
-
-/**
- * Returns a function that gives the verdict on each job of a closed consumer, called in the order of delivery.
- * Of the jobs on their last delivery, only the oldest is charged, since the consumer may not have started the others.
- */
-export function closingVerdicts(): (isLastDelivery: boolean | undefined) => "release" | "return" {
-  let lastDeliveries = 0;
-  return (isLastDelivery) => (isLastDelivery && ++lastDeliveries > 1 ? "return" : "release");
-}
 
 /** A queue's `share.delivery.count.limit`, which an operator may change at any time. */
 export class DeliveryLimit {

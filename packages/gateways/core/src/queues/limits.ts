@@ -25,3 +25,11 @@ export const readAheadJobsMax = 4_000;
 export const readAheadBytesMax = 4_194_304;
 /** A job that no consumer has had credit for after this long goes back to the queue. */
 export const readAheadMsMax = 500;
+
+/** Suspects that a node remembers for MQTT and ZeroMQ, and again for AMQP and STOMP. */
+export const suspectsMax = 100_000;
+/** How long a new suspect runs alone. */
+export const isolationMsMin = 1_000;
+/** Suspects that still cause crashes at this isolation time take turns. No suspect waits longer for other jobs. */
+export const rotationMs = 8_000;
+export const isolationMsMax = 3_600_000;

@@ -11,10 +11,12 @@ import type { BusTopics } from "../publishing/bus-topics.ts";
 import { Consumer } from "./consumer.ts";
 import type { ConsumeOptions, GatewayQueues, QueueConsumer, QueueSpec, QueueSubscriber } from "./contract.ts";
 import { DeliveryLimit } from "./delivery-limit.ts";
+import { Isolation } from "./isolation.ts";
 import { groupFilterOf, scopeOf } from "./job-filters.ts";
 import { QueueLoop } from "./queue-loop.ts";
 import { QueueReaper } from "./reaper.ts";
 import { type Claim, QueueRegistry } from "./registry.ts";
+import { Suspects } from "./suspects.ts";
 
 export interface QueuesOptions extends Pick<GatewayOptions, "ports" | "nodeId" | "cluster"> {
   readonly node: NodeClient;
@@ -35,6 +37,9 @@ const defaultSettings = {
 export class Queues implements GatewayQueues {
   readonly #options: QueuesOptions;
   readonly #loops = new Map<string, RunningQueue>();
+  readonly #suspects = new Suspects();
+  /** By connection, since a job of one queue crashes the consumers of all. */
+  readonly #isolations = new WeakMap<BusCaller, Isolation>();
   #registry: QueueRegistry | undefined;
 
   constructor(options: QueuesOptions) {
@@ -68,7 +73,9 @@ export class Queues implements GatewayQueues {
     node.signal.throwIfAborted();
     const { loop, limit } = this.#loopOf(caller, queue, settings, scope, claim);
     const endClaim = claim && ((keepMs = keeper?.keepMs ?? 0) => claim.end(keepMs));
-    const consumer = new Consumer(loop, limit, caller, subscriber, endClaim);
+    const isolation = this.#isolations.get(caller) ?? new Isolation(ports.clock, this.#suspects);
+    this.#isolations.set(caller, isolation);
+    const consumer = new Consumer(loop, limit, isolation, caller, subscriber, endClaim);
     loop.add(consumer);
     try {
       await untilAborted(loop.started, signal);

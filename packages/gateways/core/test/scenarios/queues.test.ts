@@ -27,13 +27,11 @@ interface WorkerOptions extends CallerOptions {
   readonly keeper?: QueueKeeper;
   /** Without it, each job is accepted at once. */
   readonly window?: number;
-  readonly isBatched?: boolean;
 }
 
 class Worker implements QueueSubscriber {
   readonly jobs: QueueJob[] = [];
   consumer!: QueueConsumer;
-  isBatched = false;
   failure: ClusterError | undefined;
   readonly #window: number | undefined;
 
@@ -44,7 +42,6 @@ class Worker implements QueueSubscriber {
   static async open(gateway: Gateway, options: WorkerOptions = {}): Promise<Worker> {
     const { queue = shared, keeper, window } = options;
     const worker = new Worker(window);
-    worker.isBatched = options.isBatched ?? false;
     worker.consumer = await gateway.queues.consume(callerOf(options), queue, worker, { keeper, signal });
     return worker;
   }
@@ -253,10 +250,7 @@ test("a queue whose consumers are away keeps the first jobs of a topic that is c
     expect(worker.values).toEqual(numbered("j", 5));
   }));
 
-test.each([
-  { isBatched: false, last: ["a", "b", "c"] },
-  { isBatched: true, last: ["a"] },
-])("repeated failures withhold jobs only from a batch: %o", ({ isBatched, last }) =>
+test("a job that two consumers have abandoned runs alone, but only for a while", () =>
   inGatewayWorld(single, async ({ gateway, run, pass }) => {
     const options = { queue: { ...shared, isTemporary: false }, window: 10 };
     let worker = await run(Worker.open(gateway(1), options));
@@ -264,10 +258,12 @@ test.each([
     for (const value of "abc") await run(publisher.send("jobs/a", value));
     for (let round = 0; round < 2; round += 1) {
       await pass(200);
+      expect(worker.values).toEqual(["a", "b", "c"]);
       await run(worker.consumer.close());
-      worker = await run(Worker.open(gateway(1), { ...options, isBatched }));
+      worker = await run(Worker.open(gateway(1), options));
     }
     await pass(200);
-    expect(worker.values).toEqual(last);
-  }),
-);
+    expect(worker.values).toEqual(["a"]);
+    await pass(1_000);
+    expect(worker.values).toEqual(["a", "b", "c"]);
+  }));

@@ -1,6 +1,6 @@
 // Tracks a session's deliveries until their verdicts are durable, and applies `x-consumer-timeout`.
 
-import { closingVerdicts, type Verdict } from "@varve/gateway";
+import type { DeliveryEnd } from "@varve/gateway";
 import type { Timer } from "@varve/runtime";
 import type { Delivery } from "../contract.ts";
 import { ExchangeError } from "../errors.ts";
@@ -42,14 +42,13 @@ export class Deliveries {
     const timer =
       timeoutMs === undefined ? undefined : this.#tasks.after(timeoutMs, () => timedOut(timeoutError(queue)));
     this.#unsettled.set(delivery, timer || ended ? { timer, ended } : undefined);
-    const { count, isRedelivered, isLast } = delivery;
-    return { count, isRedelivered, isLast, settle: (verdict, stored) => this.#settle(delivery, verdict, stored) };
+    const { count, isRedelivered } = delivery;
+    return { count, isRedelivered, settle: (verdict, stored) => this.#settle(delivery, verdict, stored) };
   }
 
   /** In the order of their delivery. */
-  releaseAll(): void {
-    const verdictOf = closingVerdicts();
-    for (const delivery of this.#unsettled.keys()) this.#settle(delivery, verdictOf(delivery.isLast), undefined);
+  abandonAll(): void {
+    for (const delivery of this.#unsettled.keys()) this.#settle(delivery, "abandon", undefined);
   }
 
   async settled(): Promise<void> {
@@ -62,7 +61,7 @@ export class Deliveries {
     await this.#earlier;
   }
 
-  #settle(delivery: Delivery, verdict: Verdict, stored: Stored | undefined): void {
+  #settle(delivery: Delivery, verdict: DeliveryEnd, stored: Stored | undefined): void {
     const watch = this.#unsettled.get(delivery);
     watch?.timer?.cancel();
     if (!this.#unsettled.delete(delivery)) return;

@@ -223,7 +223,7 @@ export class Session implements HostSession, Declarer, ConsumerHost {
     const { queues, closing } = this.#node;
     const cancels = [...this.consumers].map((consumer) => consumer.cancel());
     const discards = [...this.exclusiveIds].map((id) => queues.discard(id));
-    this.deliveries.releaseAll();
+    this.deliveries.abandonAll();
     const closed = this.#finish(Promise.all([...cancels, ...discards, this.deliveries.settled()]));
     closing.add(closed);
     void closed.then(() => closing.delete(closed));

@@ -9,6 +9,7 @@ import {
   HeldJobs,
   type ProtocolContext,
   QueueLoop,
+  Suspects,
 } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
@@ -60,6 +61,7 @@ export class GroupStore {
   readonly #gateway: Gateway;
   readonly #topology: Topology;
   readonly #open: PerQueue<OpenQueue>;
+  readonly #suspects = new Suspects();
   /** The `share.owner` of each group that was found to be a worker's or an operator's. */
   readonly #foreignOwners = new WeakMap<Queue, string>();
 
@@ -148,7 +150,7 @@ export class GroupStore {
     }
     if (node.signal.aborted) throw translated(node.signal.reason);
     const loop = this.#loopOf(queue, filter);
-    const consumer = new GroupConsumer(link, loop);
+    const consumer = new GroupConsumer(link, loop, this.#suspects);
     try {
       await untilAborted(loop.started, signal);
     } catch (error) {
@@ -178,7 +180,7 @@ export class GroupStore {
         job = await take(searchMs);
       if (job === undefined) return undefined;
       node.signal.throwIfAborted();
-      const delivery = new JobDelivery(queue, this.#open.of(queue).held, job, ports.clock.monotonicMs());
+      const delivery = new JobDelivery(this.#open.of(queue).held, job, ports.clock.monotonicMs());
       const message = readMessage(this.#topology, caller, queue, job.record);
       if (message instanceof ExchangeError || signal.aborted) {
         delivery.settle("return");

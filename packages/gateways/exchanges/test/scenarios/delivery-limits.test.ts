@@ -22,23 +22,76 @@ test("a message on its last delivery holds up no other while its consumer runs a
     expect(consumer.texts).toEqual(["long", ...Array(4).fill("failing"), ...numbered("m", 20)]);
   }));
 
-test("last deliveries fill a consumer's prefetch, and its crash uses up only the oldest", () =>
+test("a consumer that acks in batches gets its whole prefetch of last deliveries after a short wait", () =>
   inExchangesWorld(single, async ({ open, run, pass }) => {
     const client = await open(1);
-    await run(Promise.all([client.queue("dead"), client.queue("q", {}, { "x-delivery-limit": 1n, ...toDead })]));
+    await run(client.queue("q", {}, { ...quorum, "x-delivery-limit": 1n }));
     const all = numbered("m", 30);
     await run(sendAll(client, "q", all));
-    for (let round = 0; round < 2; round += 1) {
-      const worker = await open(1);
-      const consumer = await run(worker.consume("q", { accepts: false }));
+    const first = await open(1);
+    await run(first.consume("q", { accepts: false }));
+    await pass(200);
+    await run(first.session.close());
+    const consumer = await run(client.consume("q", { accepts: false }));
+    let acked = 0;
+    consumer.credit = () => 10 - (consumer.received.length - acked);
+    await pass(1_000);
+    for (; acked < all.length; consumer.handle.wake()) {
       await pass(200);
-      expect(consumer.texts).toEqual(all);
+      expect(consumer.texts).toEqual(all.slice(0, acked + 10));
+      for (const { delivery } of consumer.received.slice(acked)) delivery.settle("accept");
+      acked += 10;
+    }
+  }));
+
+interface Crashes {
+  readonly nodes: number;
+  /** How long an innocent message takes. Infinity for a worker that acks only once it has all of them. */
+  readonly workMs: number;
+  /** How long after the poison message the worker dies. */
+  readonly crashMs: number;
+}
+
+test.each<Crashes>([
+  { nodes: 1, workMs: 3_000, crashMs: 100 },
+  { nodes: 1, workMs: 30_000, crashMs: 20_000 },
+  { nodes: 3, workMs: 6_000, crashMs: 4_000 },
+  { nodes: 1, workMs: Infinity, crashMs: 100 },
+])("a message that kills a concurrent worker is the only dead letter: %o", ({ nodes, workMs, crashMs }) =>
+  inExchangesWorld(nodes === 1 ? single : {}, async ({ open, run, pass }) => {
+    const client = await open(1);
+    await run(Promise.all([client.queue("dead"), client.queue("q", {}, { "x-delivery-limit": 2n, ...toDead })]));
+    const innocent = numbered("m", 6);
+    await run(sendAll(client, "q", innocent.toSpliced(3, 0, "poison")));
+    const finished: string[] = [];
+    const stepMs = 100;
+    for (let crashes = 0, hasCrashed = true; hasCrashed; crashes += 1) {
+      expect(crashes).toBeLessThan(25);
+      const worker = await open(1 + (crashes % nodes));
+      const consumer = await run(worker.consume("q", { accepts: false }));
+      const startedMs: number[] = [];
+      hasCrashed = false;
+      for (let nowMs = 0; nowMs < 70_000 && !hasCrashed; nowMs += stepMs) {
+        await pass(stepMs);
+        const { texts, received } = consumer;
+        const isBatchFull = workMs === Infinity && texts.length === innocent.length && !texts.includes("poison");
+        for (const [at, text] of texts.entries()) {
+          startedMs[at] ??= nowMs;
+          const ageMs = nowMs - startedMs[at];
+          if (text === "poison") hasCrashed = ageMs === crashMs;
+          else if (ageMs === workMs || (isBatchFull && !finished.includes(text))) {
+            finished.push(text);
+            received[at]!.delivery.settle("accept");
+          }
+        }
+      }
       await run(worker.session.close());
     }
-    await pass(1_500);
-    expect(await run(getAll(client, "dead"))).toEqual(all.slice(0, 1));
-    expect(await run(getAll(client, "q"))).toEqual(all.slice(1));
-  }));
+    expect(await run(getAll(client, "dead"))).toEqual(["poison"]);
+    expect(finished.toSorted()).toEqual(innocent);
+    expect(await run(getAll(client, "q"))).toEqual([]);
+  }),
+);
 
 /** Requeues one message until it is gone, or 30 times. @returns its deliveries. */
 async function deliveriesOfPoison({ run }: ExchangesWorld, client: TestClient, queue: string): Promise<number> {

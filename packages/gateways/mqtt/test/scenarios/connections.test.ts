@@ -115,6 +115,46 @@ describe("a connection", () => {
     }),
   );
 
+  test.each([1, 2])("that runs shared messages concurrently loses only the one that kills it, in %i groups", (groups) =>
+    onOneNode(async ({ connect, world, varve }, node) => {
+      const options = { clean: false, protocolVersion: 4 } as const;
+      let worker = await connect(node, "worker", options);
+      for (const group of numbers(0, groups)) await worker.subscribe(`$share/workers/jobs/${group}`, 1);
+      const set = { "share.delivery.count.limit": 2, "errors.deadletterqueue.topic.name": "dlq.workers" };
+      for (const { groupId } of await world.run(varve.admin.queues.list()))
+        await world.run(varve.admin.queues.configure(groupId, { set }));
+      await world.runFor(10_000);
+      const writer = await connect(node, "writer");
+      const topicOf = (payload: string) => `jobs/${payload === "3" ? groups - 1 : 0}`;
+      writer.send(...numbers(0, 7).map((payload, at) => publishOf(topicOf(payload), payload, 1, at + 1)));
+      const finished: string[] = [];
+      let running: { payload: string; messageId: number; endMs: number }[] = [];
+      for (let nowMs = 0; nowMs < 120_000; nowMs += 100) {
+        await world.runFor(100);
+        while (worker.packets.length > 0) {
+          const { payload, messageId } = await worker.next("publish");
+          const endMs = nowMs + (String(payload) === "3" ? 2_000 : 3_000);
+          running.push({ payload: String(payload), messageId: messageId!, endMs });
+        }
+        for (const { payload, messageId } of running.filter(({ endMs }) => endMs === nowMs)) {
+          if (payload === "3") {
+            await worker.disconnect();
+            worker = await connect(node, "worker", options);
+            running = [];
+            break;
+          }
+          finished.push(payload);
+          worker.send({ cmd: "puback", messageId });
+        }
+      }
+      expect(finished.toSorted()).toEqual(numbers(0, 7).toSpliced(3, 1));
+      const letters = await world.run(
+        Array.fromAsync(varve.consume("dlq.workers", { from: "earliest", until: "end" })),
+      );
+      expect(letters.map(({ value }) => Buffer.from(value!).toString())).toEqual(["3"]);
+    }),
+  );
+
   test("can get one copy for overlapping filters, with their options, aliases and its own limits", () =>
     inMqttCluster({ nodes: 1, config: { "mqtt.copy.per.identifier": false } }, async ({ connect, world, servers }) => {
       const node = servers[0]!;

@@ -62,7 +62,7 @@ export class Coordinator implements Target {
 
   async close(): Promise<void> {
     for (const transaction of this.#declared) this.#transactions.remove(transaction);
-    await Promise.all(Array.from(this.#declared, (transaction) => transaction.rollBack()));
+    await Promise.all(Array.from(this.#declared, (transaction) => transaction.rollBack("abandon")));
   }
 }
 

@@ -151,7 +151,7 @@ export function testConsuming(scenario: Scenario): void {
     expect(reasons).toEqual(["expired", "delivery_limit"]);
   });
 
-  scenario("last deliveries fill a prefetch, and a closed channel dead-letters only the oldest", async (scene) => {
+  scenario("last deliveries fill a prefetch, and a closed channel dead-letters none of them", async (scene) => {
     const queue = await scene.queue("q", { "x-queue-type": "quorum", "x-delivery-limit": 1 });
     await scene.send(queue, ["a", "b", "c"]);
     for (let round = 0; round < 2; round += 1) {
@@ -160,7 +160,7 @@ export function testConsuming(scenario: Scenario): void {
       await eventually(() => texts, ["a", "b", "c"]);
       await channel.close();
     }
-    expect(await scene.takeAll(queue)).toEqual(scene.isVarve ? ["b", "c"] : []);
+    expect(await scene.takeAll(queue)).toEqual(scene.isVarve ? ["a", "b", "c"] : []);
   });
 
   scenario("x-consumer-timeout closes a channel that keeps a message, and frees the message", async (scene) => {

@@ -1,7 +1,7 @@
 // One exclusive queue on its owner's node. It keeps the positions of its first messages, and of the
 // rest only where they start in the log.
 
-import type { SharedRecord, Verdict } from "@varve/gateway";
+import type { DeliveryEnd, SharedRecord, Verdict } from "@varve/gateway";
 import { InvariantError, queueHeaders, subjectOfBytes } from "@varve/model";
 import { stepBudgetMs, type Timer } from "@varve/runtime";
 import type { Delivery } from "../../contract.ts";
@@ -379,11 +379,11 @@ class ExclusiveDelivery implements Delivery {
     this.#entry = entry;
   }
 
-  settle(verdict: Verdict, stored?: Stored): void {
+  settle(end: DeliveryEnd, stored?: Stored): void {
     const queue = this.#queue;
     this.#queue = undefined;
     if (queue === undefined) report(stored);
-    else queue.settle(this.#entry, verdict, stored);
+    else queue.settle(this.#entry, end === "abandon" ? "release" : end, stored);
   }
 }
 

@@ -1,11 +1,18 @@
 // A subscriber's share of the jobs that its node takes from a queue.
 
 import type { ConsumerRecord, JobLocation, TakenJob } from "@varve/client";
-import type { HeldJobs, LoopConsumer, QueueLoop, Verdict } from "@varve/gateway";
+import {
+  type DeliveryEnd,
+  type HeldJobs,
+  type IsolatedConsumer,
+  Isolation,
+  type LoopConsumer,
+  type QueueLoop,
+  type Suspects,
+} from "@varve/gateway";
 import { type ClusterError, queueHeaders } from "@varve/model";
 import type { Consumer, Delivery } from "../../contract.ts";
 import type { ExchangeError } from "../../errors.ts";
-import type { Queue } from "../../topology/contract.ts";
 import { errorOfFailure } from "./failures.ts";
 import { type LinkOptions, SubscriberLink } from "./subscriber-link.ts";
 
@@ -16,51 +23,72 @@ const leaveMsMax = 2_000;
 export class JobDelivery implements Delivery {
   readonly count: number;
   isRedelivered: boolean;
-  readonly isLast: boolean;
   readonly #held: HeldJobs;
+  /** Undefined for a get. */
+  readonly #consumer: GroupConsumer | undefined;
   #location: JobLocation | undefined;
 
-  constructor({ rules }: Queue, held: HeldJobs, job: TakenJob, nowMs: number) {
+  constructor(held: HeldJobs, job: TakenJob, nowMs: number, consumer?: GroupConsumer) {
     const { location } = job;
     this.count = location.deliveryCount;
     this.isRedelivered = this.count > 1;
-    this.isLast = this.isRedelivered && this.count > (rules.deliveryLimit ?? Infinity);
+    this.#consumer = consumer;
     this.#held = held;
     this.#location = location;
     held.hold(job, nowMs);
   }
 
-  settle(verdict: Verdict, stored?: (failure: ExchangeError | undefined) => void, isFinal?: boolean): void {
+  settle(end: DeliveryEnd, stored?: (failure: ExchangeError | undefined) => void, isFinal?: boolean): void {
     const location = this.#location;
     if (location === undefined) return;
     this.#location = undefined;
+    const consumer = this.#consumer;
+    const verdict = consumer?.isolation?.settle(consumer, location, end) ?? (end === "abandon" ? "release" : end);
     this.#held.settle(location, verdict, stored && ((failure) => stored(failure && errorOfFailure(failure))), isFinal);
   }
 }
 
-export class GroupConsumer extends SubscriberLink implements Consumer, LoopConsumer {
-  readonly #loop: QueueLoop;
+export class GroupConsumer extends SubscriberLink implements Consumer, LoopConsumer, IsolatedConsumer {
+  readonly loop: QueueLoop;
+  readonly deliveryLimit: number;
+  readonly suspectFrom: number;
+  /**
+   * Only for a queue that redelivers up to a limit. A client may wait for one consumer's message before it acks
+   * another's, so the consumers of a connection do not share it.
+   */
+  readonly isolation: Isolation | undefined;
   /** By partition, the highest offset of the jobs without a priority that it has got. */
   readonly #highest: number[] = [];
 
-  constructor(options: LinkOptions, loop: QueueLoop) {
+  constructor(options: LinkOptions, loop: QueueLoop, suspects: Suspects) {
     super(options);
-    this.#loop = loop;
+    this.loop = loop;
+    const redeliveries = options.queue.rules.deliveryLimit;
+    this.deliveryLimit = (redeliveries ?? Infinity) + 1;
+    this.suspectFrom = this.deliveryLimit;
+    this.isolation = redeliveries ? new Isolation(options.ports.clock, suspects) : undefined;
     loop.add(this);
   }
 
+  override credit(): number {
+    const credit = super.credit();
+    return this.isolation?.limit(this, credit) ?? credit;
+  }
+
   wake(): void {
-    this.#loop.wake(this);
+    this.loop.wake(this);
   }
 
   drain(): Promise<void> {
-    return this.#loop.drain(this);
+    return this.loop.drain(this);
   }
 
   deliver(job: TakenJob, nowMs: number): boolean {
     const message = this.read(job.record);
     if (message === undefined) return false;
-    const delivery = new JobDelivery(this.options.queue, this.#loop.held, job, nowMs);
+    const admission = this.isolation?.admit(this, job, nowMs) ?? "deliver";
+    if (admission !== "deliver") return admission === "set-aside";
+    const delivery = new JobDelivery(this.loop.held, job, nowMs, this);
     if (this.#wasOvertaken(job.record)) delivery.isRedelivered = true;
     this.send(job.record, message, delivery);
     return true;
@@ -71,11 +99,12 @@ export class GroupConsumer extends SubscriberLink implements Consumer, LoopConsu
   }
 
   protected async leave(): Promise<void> {
-    if (!this.#loop.remove(this)) return;
+    this.isolation?.leave(this);
+    if (!this.loop.remove(this)) return;
     // Until then the loop may lock a message, which a get or a count would miss.
     await new Promise<void>((resolve) => {
       const timer = this.options.ports.clock.setTimer(leaveMsMax, resolve);
-      void this.#loop.ended.then(() => {
+      void this.loop.ended.then(() => {
         timer.cancel();
         resolve();
       });

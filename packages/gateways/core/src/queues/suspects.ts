@@ -1,0 +1,53 @@
+// The jobs that this node's consumers held when they closed, each of which may have been the cause.
+//
+// The memory is only a hint. A node that does not know a suspect delivers it with other jobs, and learns of it
+// when that consumer closes.
+
+import type { JobLocation } from "@varve/client";
+import { isolationMsMax, isolationMsMin, rotationMs, suspectsMax } from "./limits.ts";
+
+export class Suspect {
+  /** How long its consumer gets no other job. */
+  isolationMs: number = isolationMsMin;
+  /** It has run alone for long without a crash, so the other suspects go first. */
+  hasHadTurn = false;
+
+  /** Another consumer has closed while it held the job. */
+  abandoned(): void {
+    if (this.isolationMs < rotationMs) this.isolationMs *= 2;
+  }
+
+  /** Its consumer has neither settled it nor closed within `isolationMs`. */
+  outlastedIsolation(): void {
+    if (this.isolationMs < rotationMs) return;
+    this.hasHadTurn = true;
+    this.isolationMs = Math.min(2 * this.isolationMs, isolationMsMax);
+  }
+}
+
+export class Suspects {
+  /** The least recently abandoned first. Jobs that another node has finished stay until they are evicted. */
+  readonly #suspects = new Map<string, Suspect>();
+
+  find(groupId: string, location: JobLocation): Suspect | undefined {
+    return this.#suspects.get(keyOf(groupId, location));
+  }
+
+  /** Records that the job's consumer has closed. */
+  add(groupId: string, location: JobLocation): void {
+    const key = keyOf(groupId, location);
+    const known = this.#suspects.get(key);
+    known?.abandoned();
+    this.#suspects.delete(key);
+    this.#suspects.set(key, known ?? new Suspect());
+    if (this.#suspects.size > suspectsMax) this.#suspects.delete(this.#suspects.keys().next().value!);
+  }
+
+  delete(groupId: string, location: JobLocation): void {
+    if (this.#suspects.size > 0) this.#suspects.delete(keyOf(groupId, location));
+  }
+}
+
+function keyOf(groupId: string, { topicId, partition, offset }: JobLocation): string {
+  return `${topicId} ${partition} ${offset} ${groupId}`;
+}
