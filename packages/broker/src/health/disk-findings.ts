@@ -36,7 +36,9 @@ function segmentAdvice({ partitions }: Pick<BrokerContext, "partitions">): reado
   const offsets = largest.map(({ topicName, id, log: { oldestSegment } }) => {
     return `below offset ${oldestSegment.end} of ${topicName}-${id.partition} frees ${oldestSegment.bytes} bytes`;
   });
-  return [`only whole segments are freed: deleting the records ${offsets.join(", ")}`];
+  return [
+    `only whole segments are freed: deleting the records ${offsets.join(", ")}, but includes any that a group or queue has not finished`,
+  ];
 }
 
 /** DeleteRecords and retention also delete a tiered partition's remote history, which uses no disk. */
