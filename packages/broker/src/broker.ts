@@ -345,7 +345,7 @@ export function createBroker(
     verifyLog: (query) => verifyLog(context, query),
     logPositions: (queries) => logPositions(logs, clock, incarnation, queries),
     async drain(graceMs) {
-      await drain(draining, graceMs);
+      await Promise.all([queues.drain(graceMs), drain(draining, graceMs)]);
       // The listener closes connections next, which must not count as members disconnecting.
       for (const coordinator of coordinators) coordinator.close();
     },

@@ -14,7 +14,7 @@ export const deliveryPaths = [
   "forwarded redrive mark delivered",
   "worker killed by a job",
   "crash beside another job",
-  "leader killed as a job starts",
+  "leader killed right after a job's send or start",
   "suspect delivered alone",
   "poison job dead-lettered",
   "job dead-lettered by a fault while alone",

@@ -59,6 +59,10 @@ export class QueueWorkload {
   async send(context: ClientContext, varve: Varve): Promise<void> {
     if (this.#plan.retention !== "none" && !this.#queues.every(({ isReady }) => isReady)) throw new Rollback();
     await sendJobs(context, varve, this.#plan, this.#sent);
+    const { random, shared } = context;
+    if (shared.isOver() || !random.chance(0.05)) return;
+    const partition = random.below(this.#sim.observer.topic(jobsTopic)?.partitions.size ?? 1);
+    this.#killLeaderOf({ topic: jobsTopic, partition });
   }
 
   /** Forwards the waiting jobs, and now and then redrives the main queue. */
@@ -211,13 +215,13 @@ export class QueueWorkload {
     return { group, topic, orderByKey, checker, isReady: false };
   }
 
-  /** Random faults seldom fall between a delivery and the write of its lock. */
-  #killLeaderOf({ topic, partition }: Job): void {
+  /** Random faults seldom fall between a send or delivery and the next write of the queue's state. */
+  #killLeaderOf({ topic, partition }: Pick<Job, "topic" | "partition">): void {
     const { observer, world } = this.#sim;
     const leader = observer.topic(topic)?.partitions.get(partition)?.leader;
     if (leader === undefined || this.#leaderKills === leaderKillsMax) return;
     this.#leaderKills += 1;
-    this.#count("leader killed as a job starts");
+    this.#count("leader killed right after a job's send or start");
     world.after(0, () => observer.server(leader)?.kill("process"));
   }
 

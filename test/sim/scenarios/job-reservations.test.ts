@@ -65,3 +65,37 @@ test("a pause that cannot reach a leader outlasts its reservation", () =>
     expect(cluster.now() - startMs).toBeGreaterThanOrEqual(2_000);
     await stop();
   }));
+
+test.each(["kill", "stop"] as const)("a key's jobs stay in order after a %s right behind their sends", (end) =>
+  inJobWorld({}, async ({ cluster, varve, run, work, ran }) => {
+    const done = Promise.withResolvers<void>();
+    const stop = await work(() => done.promise, { orderBy: "key" });
+    const values = ["1", "2", "3", "4"];
+    for (const value of values) {
+      if (value === "4") await cluster.pass(100);
+      await run(varve.send("t", { key: "k", value }));
+    }
+    await cluster[end](1);
+    await cluster.restart(1);
+    await cluster.pass(2_000);
+    done.resolve();
+    await cluster.pass(5_000);
+    expect(ran).toEqual(values);
+    await stop();
+  }),
+);
+
+test("after a clean stop, a reserved job that nobody has does not wait", () =>
+  inJobWorld({}, async ({ cluster, varve, run, work, ran }) => {
+    const stop = await work();
+    await run(varve.send("t", { value: "first", partition: 0 }));
+    await cluster.pass(100);
+    await stop();
+    await run(varve.send("t", { value: "second", partition: 0 }));
+    await cluster.stop(1);
+    await cluster.restart(1);
+    const stopNext = await work();
+    await cluster.pass(2_000);
+    expect(ran).toEqual(["first", "second"]);
+    await stopNext();
+  }));

@@ -221,8 +221,9 @@ export class Acquirer {
  * Only an SDK worker, which states its concurrency, may have reserved jobs. After a crash, later jobs overtake those
  * that were reserved and never delivered, and other callers rely on their order.
  */
-function deliversUnstored({ concurrency, lockMs }: AcquireRequest, claims: readonly Claim[]): boolean {
-  if (concurrency === undefined || lockMs !== undefined) return false;
+function deliversUnstored(request: AcquireRequest, claims: readonly Claim[]): boolean {
+  const { concurrency, lockMs, filter, jobsPerKey = 1 } = request;
+  if (concurrency === undefined || (lockMs ?? filter) !== undefined || jobsPerKey > 1) return false;
   const covered = claims.map(({ queue, taken }) => taken.length === 0 || queue.deliversUnstored(taken));
   return !covered.includes(false);
 }

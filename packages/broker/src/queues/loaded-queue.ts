@@ -136,10 +136,16 @@ export class LoadedQueue {
   deliversUnstored(runs: readonly TakenRun[]): boolean {
     const { clock, metadata } = this.#context.broker;
     if (metadata.image.featureLevel < featureLevels.queueReservations || this.place.signal.aborted) return false;
-    if (!this.#reservation.covers(runs, clock.monotonicMs())) return false;
+    if (this.#context.isDraining || !this.#reservation.covers(runs, clock.monotonicMs())) return false;
     this.#storeSoon();
     this.changed();
     return true;
+  }
+
+  /** Stores the state without a reservation, so that no job waits after a restart. */
+  async endReservation(): Promise<void> {
+    this.#reservation.withdraw();
+    if (this.jobs.history.reservedEnd > 0 || !this.#isStoreKnown) await this.commit();
   }
 
   markUsed(): void {

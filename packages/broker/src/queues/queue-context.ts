@@ -20,6 +20,8 @@ export interface QueueContext {
   readonly writes: StateWrites;
   readonly cacheBudget: RecordCacheBudget;
   readonly taggedReads: TaggedReads;
+  /** The broker has begun to shut down. */
+  isDraining: boolean;
   /** Aborts when the broker shuts down. */
   readonly signal: AbortSignal;
 }

@@ -67,6 +67,10 @@ export class QueueRegistry {
     return Number.isFinite(idleMs) ? now.wallMs + idleMs : undefined;
   }
 
+  all(): LoadedQueue[] {
+    return [...this.#entries.values()].flatMap(({ queue }) => queue ?? []);
+  }
+
   ofGroup(groupId: string): LoadedQueue[] {
     return [...(this.#byGroup.get(groupId) ?? [])].flatMap(({ queue }) => queue ?? []);
   }

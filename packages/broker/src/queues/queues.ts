@@ -6,6 +6,7 @@ import { QueueShard } from "@varve/coordinators";
 import type { ExpiryGate } from "@varve/log";
 import { ClusterError, failureOf, type PartitionId, queueTopicName, type TopicId } from "@varve/model";
 import type { Logger, Metrics } from "@varve/runtime";
+import { attempt } from "../attempt.ts";
 import type { BrokerContext } from "../context.ts";
 import { ShardHost } from "../coordinators/shard-host.ts";
 import type { BoundsCache } from "../group-lag/bounds-cache.ts";
@@ -25,6 +26,8 @@ import { RetentionGates } from "./retention-gates.ts";
 import { StateWrites } from "./state-writes.ts";
 import { TaggedReads } from "./tagged-reads.ts";
 
+const drainMsMax = 1_000;
+
 export interface Queues {
   readonly api: BrokerQueueApi;
   readonly backlogs: BacklogGuard;
@@ -33,6 +36,8 @@ export interface Queues {
   readonly expiryGateOf: (id: PartitionId) => ExpiryGate | undefined;
   groupsOn(topicId: TopicId, signal: AbortSignal): Promise<string[]>;
   start(metadata: AppliedMetadata): void;
+  /** Ends the reservations, and makes no more. Never rejects. */
+  drain(graceMs: number): Promise<void>;
   close(): void;
 }
 
@@ -75,6 +80,7 @@ export function createQueues(
     writes,
     cacheBudget: new RecordCacheBudget(),
     taggedReads: new TaggedReads(broker, signal),
+    isDraining: false,
     signal,
   };
   const registry = new QueueRegistry(context, catalog);
@@ -102,6 +108,11 @@ export function createQueues(
       monitorLedgers(context, host, metrics);
       host.start(metadata);
       monitor.run(metrics).catch(failureOf);
+    },
+    async drain(graceMs) {
+      context.isDraining = true;
+      const end = () => Promise.all(registry.all().map((queue) => queue.endReservation().catch(failureOf)));
+      await attempt(clock, Math.min(graceMs, drainMsMax), signal, end).catch(failureOf);
     },
     close() {
       lifetime.abort(new ClusterError("NOT_LEADER_OR_FOLLOWER", "the broker is shutting down"));

@@ -98,6 +98,11 @@ export class Reservation {
     return true;
   }
 
+  /** The next write reserves nothing new, unless `covers` is called first. */
+  withdraw(): void {
+    this.#wantedUntilMs = 0;
+  }
+
   /** Whether an open reservation is of no more use. */
   hasLapsed(nowMs: number): boolean {
     return this.isOpen && nowMs >= this.#wantedUntilMs;

@@ -14,8 +14,9 @@ import type { JobFailure, JobIndex, Selection } from "./job-index.ts";
 import { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";
 import { type Lock, newLock, unclaimedLock } from "./locks.ts";
-import { isReservable, type NewJob } from "./new-job.ts";
+import type { NewJob } from "./new-job.ts";
 import type { ReadyView } from "./ready-view.ts";
+import { ReservedJobs } from "./reserved-jobs.ts";
 import { Timekeeper } from "./timekeeper.ts";
 
 export interface DeadJob extends JobFailure {
@@ -41,8 +42,7 @@ export class JobQueue {
     countFailed: (deliveries) => this.#observer.count("failed", deliveries),
   });
   #settings: QueueSettings;
-  /** New jobs below `end` get this lock. */
-  #inherited: { readonly end: number; readonly lock: Lock } | undefined;
+  #reserved: ReservedJobs | undefined;
 
   constructor(settings: QueueSettings, observer: JobQueueObserver) {
     this.#settings = settings;
@@ -158,12 +158,14 @@ export class JobQueue {
 
   /** Unread jobs below `end` may have been delivered. They stay locked for any worker that has one. */
   lockReserved(end: number, now: Instant): void {
-    this.#inherited = { end, lock: unclaimedLock(this.#lockMs, now) };
+    if (end <= this.head.readOffset) return;
+    const ordered = this.#settings["share.order"] === "key" ? this.#index.table.from(0) : undefined;
+    this.#reserved = new ReservedJobs(end, unclaimedLock(this.#lockMs, now), ordered);
   }
 
   /** Forgets all jobs and continues at `offset`. */
   reset(offset: number, readEpoch: number): void {
-    this.#inherited = undefined;
+    this.#reserved = undefined;
     this.#acks.clear();
     this.#store.reset(offset, readEpoch);
     this.configure(this.#settings);
@@ -172,16 +174,15 @@ export class JobQueue {
   /** Adds the jobs among the records from the read position up to `readOffset`. */
   append(jobs: readonly NewJob[], readOffset: number, readEpoch: number): void {
     const skipped = { deduplicated: [] as Job[], filtered: [] as Job[] };
-    const { end: inheritedEnd = 0, lock } = this.#inherited ?? {};
     for (const added of jobs) {
       const { offset, keyHash, dueMs, isDelayed, cause, ending } = added;
       const { priority = 0, expiresMs = 0, isTracked = false } = added;
-      const isLocked = offset < inheritedEnd && isReservable(added);
-      const state = isLocked ? "locked" : cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
+      const lock = this.#reserved?.lockOf(added);
+      const state = lock ? "locked" : cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
       const job: Job = {
         offset,
         state,
-        deliveryCount: isLocked ? 1 : 0,
+        deliveryCount: lock ? 1 : 0,
         excused: 0,
         dueMs,
         keyHash,
@@ -195,7 +196,7 @@ export class JobQueue {
         continue;
       }
       this.#index.add(job, cause === undefined ? undefined : { cause });
-      if (isLocked) this.#index.locks.add(offset, lock!);
+      if (lock !== undefined) this.#index.locks.add(offset, lock);
       this.#store.touch(offset);
     }
     this.#endings.skip(skipped.deduplicated, "deduplicated");

@@ -62,10 +62,10 @@ export function toJob(record: LogRecord, delayMsMax: number, nowMs: number, hasT
 
 /**
  * Whether a reservation covers the job. Every leader must agree, so nothing that depends on a clock or the
- * ledger is covered.
+ * ledger is covered. Nor is a priority, which changes the order of a key's jobs.
  */
-export function isReservable({ isDelayed, isTimed, expiresMs, isTracked, cause, ending }: NewJob): boolean {
-  return !isDelayed && !isTimed && !expiresMs && !isTracked && cause === undefined && ending === undefined;
+export function isReservable({ isDelayed, isTimed, expiresMs, isTracked, priority, cause, ending }: NewJob): boolean {
+  return !isDelayed && !isTimed && !expiresMs && !isTracked && !priority && (cause ?? ending) === undefined;
 }
 
 export function traitsOf(headers: readonly RecordHeader[]): JobTraits {
