@@ -27,7 +27,7 @@ export async function stallOneDirectory(sim: Simulation): Promise<void> {
   if (victim === undefined) return;
   const { server, key } = victim;
   const deadlineMs = world.nowMs + othersMsMax;
-  world.trace.count(`stalled-directory.${isLost ? await recoverDeletedLog(world, server) : scope}`);
+  world.trace.count(`stalled-directory.${isLost ? await recoverDeletedLog(world, server, key) : scope}`);
   server.node.disk.stallDirectory(key, stallMs, scope);
   const endMs = world.nowMs + stallMs;
   const isStalled = (id: PartitionId) => partitionKey(id) === key;
@@ -42,8 +42,15 @@ export async function stallOneDirectory(sim: Simulation): Promise<void> {
  * recovers. Any other log is lost, and startup must not wait for its replacement.
  * @throws {SimulationError} if the server does neither in time.
  */
-export async function recoverDeletedLog(world: World, server: SupervisedServer): Promise<"lost" | "restored"> {
-  const isLost = () => server.node.disk.root.get(lostLogsFile) !== undefined;
+export async function recoverDeletedLog(
+  world: World,
+  server: SupervisedServer,
+  key: string,
+): Promise<"lost" | "restored"> {
+  const { disk } = server.node;
+  // The file may date from the loss of another log.
+  const isLost = () =>
+    disk.root.get(lostLogsFile) !== undefined && Buffer.from(disk.contents(lostLogsFile)).includes(key);
   await world.runUntil(() => isLost() || server.isUp, othersMsMax);
   return isLost() ? "lost" : "restored";
 }

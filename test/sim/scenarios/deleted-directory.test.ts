@@ -41,7 +41,7 @@ test.each([
   await inSmallCluster(1, 3, async (cluster) => {
     const { world, serverErrors } = cluster;
     const { server, disk, key, problemElsewhere } = await deleteDirectory(cluster, ageMs);
-    expect(await recoverDeletedLog(world, server)).toBe(outcome);
+    expect(await recoverDeletedLog(world, server, key)).toBe(outcome);
     disk.stallDirectory(key, stallMs, "all");
     await world.runUntil(() => problemElsewhere() === undefined, 20_000);
     expect(disk.root.get(key) !== undefined).toBe(outcome === "restored");
