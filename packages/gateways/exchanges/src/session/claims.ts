@@ -157,8 +157,9 @@ export class Claims {
       local.claimKey = key;
       const rejections = await writer.store((draft) => this.#decide(draft, id, owner, local, applicants), signal);
       for (const applicant of applicants) {
-        const isGone = state.queueById(id) === undefined || state.versionOf(key) === 0;
-        const rejection = rejections.get(applicant) ?? (isGone ? goneError() : undefined);
+        const isDeleted = state.queueById(id) === undefined;
+        const isGone = isDeleted || state.versionOf(key) === 0;
+        const rejection = rejections.get(applicant) ?? (isGone ? goneError(isDeleted) : undefined);
         if (rejection !== undefined) applicant.reject(rejection);
         else {
           local.members.add(applicant.claimant);
@@ -304,6 +305,9 @@ function inUseError({ virtualHost, name }: Queue): ExchangeError {
   return new ExchangeError("in-use", `${describe("queue", virtualHost, name)} in exclusive use`);
 }
 
-function goneError(): ExchangeError {
-  return new ExchangeError("not-found", "the queue was deleted, or this node lost its place in the cluster");
+/** A client gives up on a queue that is not found, but reconnects after an outage. */
+function goneError(isDeleted: boolean): ExchangeError {
+  return isDeleted
+    ? new ExchangeError("not-found", "the queue was deleted")
+    : new ExchangeError("unavailable", "this node lost its place in the cluster");
 }
