@@ -13,7 +13,7 @@ import { JobEndings, type JobQueueObserver } from "./job-endings.ts";
 import type { JobFailure, JobIndex, Selection } from "./job-index.ts";
 import { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";
-import { type Lock, newLock, unclaimedLock } from "./locks.ts";
+import { type Lock, type Locks, newLock, unclaimedLock } from "./locks.ts";
 import type { NewJob } from "./new-job.ts";
 import type { ReadyView } from "./ready-view.ts";
 import { ReservedJobs } from "./reserved-jobs.ts";
@@ -41,6 +41,8 @@ export class JobQueue {
     finish: (job) => this.#endings.finish(job, "accepted"),
     countFailed: (deliveries) => this.#observer.count("failed", deliveries),
   });
+  /** The owners with a connection hold. */
+  readonly #holders = new Set<number>();
   #settings: QueueSettings;
   #reserved: ReservedJobs | undefined;
 
@@ -212,7 +214,7 @@ export class JobQueue {
   /** Expires locks and jobs, and makes due jobs ready. */
   advance(now: Instant): void {
     this.times.advance(now);
-    const expired = this.#index.locks.expired(now.monotonicMs);
+    const expired = this.#index.locks.expired(now.monotonicMs, this.#holders);
     this.#acks.expire(expired, undefined, "the job's lock expired", now);
     if (expired.length > 0) this.#observer.count("expired", expired.length);
     this.#acks.endRevoked(this.#index.revoked.locks.expired(now.monotonicMs));
@@ -257,13 +259,26 @@ export class JobQueue {
     return undefined;
   }
 
+  /** The member's locks do not expire until `restartLocks`. */
+  hold(memberId: string): void {
+    this.#holders.add(hashText(memberId));
+  }
+
+  /** The member's locks expire after their whole duration and `extraMs`. */
+  restartLocks(memberId: string, now: Instant, extraMs = 0): void {
+    const owner = hashText(memberId);
+    this.#holders.delete(owner);
+    this.#index.locks.restart(owner, now.monotonicMs, extraMs);
+  }
+
   /** Takes back the jobs of a member that never received them, so their deliveries do not count. */
-  returnAll(memberId: string, now: Instant): void {
+  returnAll(memberId: string, now: Instant, wasReceived?: (offset: number) => boolean): void {
     const owner = hashText(memberId);
     const action = { kind: "return" } as const;
-    for (const offset of this.#index.locks.ownedBy(owner) as Offset[])
+    const lostOf = (locks: Locks) => locks.ownedBy(owner).filter((offset) => !wasReceived?.(offset)) as Offset[];
+    for (const offset of lostOf(this.#index.locks))
       this.#acks.apply(owner, { firstOffset: offset, lastOffset: offset, deliveryCount: undefined, action }, now);
-    this.#acks.endRevoked(this.#index.revoked.locks.ownedBy(owner));
+    this.#acks.endRevoked(lostOf(this.#index.revoked.locks));
   }
 
   releaseMember(memberId: string, now: Instant): void {

@@ -92,12 +92,24 @@ export class Locks {
     this.#locks.delete(offset);
   }
 
-  /** The caller must delete these locks. */
-  expired(nowMs: number): number[] {
+  /** Gives the owner's locks their whole duration again, and `extraMs` more. */
+  restart(owner: number, nowMs: number, extraMs: number): void {
+    for (const offset of this.ownedBy(owner)) {
+      const lock = this.#locks.get(offset)!;
+      if (!lock.isAccepted) this.add(offset, { ...lock, deadlineMs: nowMs + lock.durationMs + extraMs });
+    }
+  }
+
+  /**
+   * The caller must delete these locks.
+   * @param holders owners whose locks do not expire.
+   */
+  expired(nowMs: number, holders?: ReadonlySet<number>): number[] {
     const offsets: number[] = [];
     if (nowMs < this.#nextScanMs) return offsets;
     let nextMs = Number.POSITIVE_INFINITY;
-    this.#locks.forEach(({ deadlineMs }, offset) => {
+    this.#locks.forEach(({ owner, deadlineMs }, offset) => {
+      if (holders?.has(owner)) return;
       if (deadlineMs <= nowMs) offsets.push(offset);
       else nextMs = Math.min(nextMs, deadlineMs);
     });
