@@ -128,10 +128,7 @@ export class BatchBuilder {
     value: RecordField,
     headers: readonly HeaderField[] = noHeaders,
   ): boolean {
-    const isFirst = this.#recordCount === 0;
-    const delta = isFirst ? 0 : timestampMs - this.#baseTimestamp;
-    if (!Number.isSafeInteger(timestampMs)) throw this.#badTimestamp(timestampMs);
-    if (!Number.isSafeInteger(delta)) return false;
+    if (!this.#takesTimestamp(timestampMs)) return false;
     if (!this.#fits(this.#at + fieldUnits(key) + fieldUnits(value))) return false;
 
     scratch.clear();
@@ -141,32 +138,21 @@ export class BatchBuilder {
     if (headers.length > 0) stageHeaders(headers);
     const headersBytes = headers.length > 0 ? scratch.at - textBytes : 1;
 
-    const start = this.#at;
-    const length =
-      1 +
-      varlongSize(delta) +
-      varintSize(this.#recordCount) +
-      fieldBytes(keyLength) +
-      fieldBytes(valueLength) +
-      headersBytes;
-    const end = start + varintSize(length) + length;
-    if (!this.#fits(end)) return false;
-    if (end > this.#bytes.length) this.#grow(end);
+    let at = this.#addRecord(timestampMs, fieldBytes(keyLength) + fieldBytes(valueLength) + headersBytes);
+    if (at < 0) return false;
     const bytes = this.#bytes;
-    let at = writeVarint(bytes, start, length);
-    bytes[at++] = 0;
-    at = writeVarlong(bytes, at, delta);
-    at = writeVarint(bytes, at, this.#recordCount);
     at = writeField(bytes, at, key, keyLength, 0);
     at = writeField(bytes, at, value, valueLength, typeof key === "string" ? keyLength : 0);
     if (headers.length > 0) copy(bytes, at, scratch.bytes, textBytes, scratch.at);
     else bytes[at] = 0;
-
-    this.#at = end;
-    this.#recordCount += 1;
-    if (isFirst) this.#baseTimestamp = timestampMs;
-    if (isFirst || timestampMs > this.#maxTimestamp) this.#maxTimestamp = timestampMs;
     return true;
+  }
+
+  /** As `append`, for a key, a value and headers that are encoded already. */
+  appendEncoded(timestampMs: number, content: Uint8Array): boolean {
+    const at = this.#takesTimestamp(timestampMs) ? this.#addRecord(timestampMs, content.length) : -1;
+    if (at >= 0) this.#bytes.set(content, at);
+    return at >= 0;
   }
 
   /**
@@ -201,6 +187,32 @@ export class BatchBuilder {
     this.#at = layout.recordsAt;
     this.#recordCount = 0;
     return batch;
+  }
+
+  /** @throws {ClusterError} INVALID_TIMESTAMP */
+  #takesTimestamp(timestampMs: number): boolean {
+    if (!Number.isSafeInteger(timestampMs)) throw this.#badTimestamp(timestampMs);
+    return this.#recordCount === 0 || Number.isSafeInteger(timestampMs - this.#baseTimestamp);
+  }
+
+  /** Adds a record without its key, value and headers. @returns where to write them, or -1 if it does not fit. */
+  #addRecord(timestampMs: number, contentBytes: number): number {
+    const isFirst = this.#recordCount === 0;
+    const delta = isFirst ? 0 : timestampMs - this.#baseTimestamp;
+    const length = 1 + varlongSize(delta) + varintSize(this.#recordCount) + contentBytes;
+    const end = this.#at + varintSize(length) + length;
+    if (!this.#fits(end)) return -1;
+    if (end > this.#bytes.length) this.#grow(end);
+    const bytes = this.#bytes;
+    let at = writeVarint(bytes, this.#at, length);
+    bytes[at++] = 0;
+    at = writeVarlong(bytes, at, delta);
+    at = writeVarint(bytes, at, this.#recordCount);
+    this.#at = end;
+    this.#recordCount += 1;
+    if (isFirst) this.#baseTimestamp = timestampMs;
+    if (isFirst || timestampMs > this.#maxTimestamp) this.#maxTimestamp = timestampMs;
+    return at;
   }
 
   /**

@@ -25,6 +25,7 @@ export {
 } from "./control-batch.ts";
 export { crc32c, crc32cInScript, joinedCrc32c } from "./crc32c.ts";
 export { decompressedBytesMax, recordsBytesBound } from "./decompressed-size.ts";
+export { decodeContent, encodedContentAt } from "./encoded-record.ts";
 export * from "./header.ts";
 export {
   classifyObject,

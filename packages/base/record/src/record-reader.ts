@@ -3,26 +3,19 @@
 
 import { ClusterError, type Compression, DecompressionError, type Steps } from "@varve/model";
 import { decompressedBytesMax } from "./decompressed-size.ts";
+import { type RecordContent, type RecordHeader, readHeaders } from "./encoded-record.ts";
 import * as header from "./header.ts";
 import { recordBytesMin, recordsAt } from "./layout.ts";
 import { piecesOf, recordWindows } from "./record-windows.ts";
-import { readName } from "./text.ts";
 import { checkStoredBatch } from "./validate.ts";
 import { readVarint, readVarlong, VarintError } from "./varint.ts";
 
-export interface RecordHeader {
-  readonly key: string;
-  readonly value: Uint8Array | null;
-}
+export type { RecordHeader };
 
-/** A decoded record. Its key, value and header values are views into the source buffer. */
-export interface LogRecord {
+export interface LogRecord extends RecordContent {
   readonly offset: number;
   /** Milliseconds, or -1 for none. */
   readonly timestamp: number;
-  readonly key: Uint8Array | null;
-  readonly value: Uint8Array | null;
-  readonly headers: readonly RecordHeader[];
 }
 
 export interface OpenOptions {
@@ -46,7 +39,6 @@ export class OversizedRecordError extends ClusterError {
 /** A batch that decompresses to more is read in pieces. */
 const wholeBatchBytesMax = 1_048_576;
 const noBytes = new Uint8Array(0);
-const noHeaders: readonly RecordHeader[] = [];
 /** One byte each for the key length and the value length. */
 const recordHeaderBytesMin = 2;
 
@@ -62,6 +54,7 @@ export class RecordReader {
   #windows: Generator<Uint8Array, void> | undefined;
   #decompressedBytes = 0;
   readonly #cursor = { bytes: noBytes as Uint8Array, at: 0, end: 0 };
+  #recordAt = 0;
   #fieldsAt = 0;
   #keyAt = 0;
   #keyLength = -1;
@@ -112,31 +105,35 @@ export class RecordReader {
     return this.#cursor.bytes.subarray(this.#fieldsAt, this.#cursor.end);
   }
 
-  /** The memory that the current record's views keep alive. */
-  get buffer(): ArrayBufferLike {
-    return this.#cursor.bytes.buffer;
+  /** Uncompressed records, among them the current one. Its views keep them alive. */
+  get window(): Uint8Array {
+    return this.#cursor.bytes;
+  }
+
+  /** Where the current record starts in `window`. */
+  get recordAt(): number {
+    return this.#recordAt;
+  }
+
+  /** Where the current record ends in `window`. */
+  get recordEnd(): number {
+    return this.#cursor.end;
   }
 
   get headerCount(): number {
     return this.#headerCount;
   }
 
-  /** The current record's headers, decoded at every call; the values are views. */
-  headers(): readonly RecordHeader[] {
-    if (this.#headerCount === 0) return noHeaders;
-    const { bytes } = this.#cursor;
-    const cursor = { bytes, at: this.#headersAt, end: this.#cursor.end };
-    const headers: RecordHeader[] = [];
-    for (let index = 0; index < this.#headerCount; index++) {
-      const keyLength = readVarint(cursor);
-      const keyEnd = cursor.at + keyLength;
-      const key = readName(bytes, cursor.at, keyEnd);
-      cursor.at = keyEnd;
-      const valueLength = readVarint(cursor);
-      const value = valueLength < 0 ? null : bytes.subarray(cursor.at, cursor.at + valueLength);
-      cursor.at += Math.max(0, valueLength);
-      headers.push({ key, value });
-    }
+  /**
+   * The current record's headers, decoded at every call; the values are views.
+   * @param only ASCII names. Other headers are skipped without an allocation.
+   */
+  headers(only?: readonly string[]): readonly RecordHeader[] {
+    const cursor = this.#cursor;
+    const { at } = cursor;
+    cursor.at = this.#headersAt;
+    const headers = readHeaders(cursor, this.#headerCount, only);
+    cursor.at = at;
     return headers;
   }
 
@@ -308,6 +305,7 @@ export class RecordReader {
     cursor.end = end;
     cursor.at += 1; // record attributes, unused
     const timestampDelta = readVarlong(cursor);
+    this.#recordAt = start;
     this.#fieldsAt = cursor.at;
     const offset = this.#baseOffset + readVarint(cursor);
     if (offset <= this.offset || offset > this.#lastOffset) {

@@ -5,12 +5,12 @@ import { summaryOf, toJob } from "@varve/coordinators";
 import { ClusterError, failureOf, type Offset, type PartitionId, queueHeaders } from "@varve/model";
 import { turn } from "@varve/runtime";
 import { readCommittedRecords } from "../queues/committed-records.ts";
-import type { JobRecord } from "../queues/job-record.ts";
 import type { LoadedQueue } from "../queues/loaded-queue.ts";
 import { outcomeOf } from "../queues/outcomes.ts";
 import type { QueueContext } from "../queues/queue-context.ts";
 import type { QueueRegistry } from "../queues/queue-registry.ts";
 import { confirmLeaderships } from "../queues/queue-router.ts";
+import type { RecordRun } from "../queues/record-run.ts";
 
 /** How long one call reads ahead, and then how long it searches. */
 const readMsMax = 2_000;
@@ -81,7 +81,7 @@ async function search(
   const { clock, compression } = broker;
   const { partition, leadership } = ledPartition({ broker }, id);
   const isById = typeof wanted === "string";
-  const isWanted = (record: JobRecord) => (isById ? idOf(record) : record.offset) === wanted;
+  const isWanted = (run: RecordRun) => (isById ? idOf(run) === wanted : run.offset <= wanted && wanted < run.end);
   const end = Math.min(leadership.lastStableOffset, isById ? Number.POSITIVE_INFINITY : wanted + 1);
   const searched = isById ? unfinishedSearches.get(leadership)?.get(wanted) : undefined;
   const resumeAt = searched !== undefined && searched.start <= start ? searched.end : 0;
@@ -93,13 +93,13 @@ async function search(
       const backlog = `${partition.topicName}-${id.partition} has ${end - next} unread records left to search`;
       throw new ClusterError("REQUEST_TIMED_OUT", `${backlog}; a lookup by receipt or position needs no search`);
     }
-    const { records, nextOffset } = await readCommittedRecords(partition, leadership, next, compression, clock);
-    const record = records.find(isWanted);
-    if (record !== undefined) {
-      const job = toJob(record, Number.POSITIVE_INFINITY, clock.wallMs());
+    const { runs, nextOffset } = await readCommittedRecords(partition, leadership, next, compression, clock);
+    const run = runs.find(isWanted);
+    if (run !== undefined) {
+      const job = toJob(run, Number.POSITIVE_INFINITY, clock.wallMs());
       const { cause, isDelayed, priority = 0, expiresMs = 0 } = job;
       const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
-      return summaryOf({ ...job, state, deliveryCount: 0, priority, expiresMs });
+      return summaryOf({ ...job, offset: isById ? run.offset : wanted, state, deliveryCount: 0, priority, expiresMs });
     }
     next = Math.max(nextOffset, partition.history.logStart);
   }
@@ -119,7 +119,7 @@ function ledPartition({ broker }: Pick<QueueContext, "broker">, id: PartitionId)
   return led;
 }
 
-function idOf({ headers }: JobRecord): string | undefined {
-  const value = headers.findLast(({ key }) => key === queueHeaders.jobId)?.value;
+function idOf({ rules }: RecordRun): string | undefined {
+  const value = rules.findLast(({ key }) => key === queueHeaders.jobId)?.value;
   return value ? decoder.decode(value) : undefined;
 }

@@ -5,8 +5,8 @@ import type { JobChange, JobClaim, JobEnding, JobIdHash, JobReport, JobResult, Q
 import { jobIdHasher, type LastDelivery, type NewJob } from "@varve/coordinators";
 import { failureOf, featureLevels, jobClaimsMax, jobIdBytesMax, type Offset, queueHeaders } from "@varve/model";
 import { redriveMarkOf } from "@varve/record";
-import type { JobRecord } from "../queues/job-record.ts";
 import type { QueueContext, QueuePlace } from "../queues/queue-context.ts";
+import type { RecordRun } from "../queues/record-run.ts";
 
 export interface JobTrackerOptions {
   readonly stateEpoch: number;
@@ -70,16 +70,16 @@ export class JobTracker {
 
   /**
    * Marks the jobs that have ids as tracked, or as duplicates. Without ids it returns `jobs` at once.
-   * @param jobs one for each record.
+   * @param jobs one for each run.
    * @returns undefined if the records must be read again later.
    * @throws {ClusterError} COORDINATOR_NOT_AVAILABLE
    */
-  claim(records: readonly JobRecord[], jobs: NewJob[]): NewJob[] | Promise<NewJob[] | undefined> {
+  claim(runs: readonly RecordRun[], jobs: NewJob[]): NewJob[] | Promise<NewJob[] | undefined> {
     if (this.#context.broker.metadata.image.featureLevel < featureLevels.jobs) return jobs;
     const claims: JobClaim[] = [];
-    for (let at = 0; at < records.length; at += 1) {
-      if (records[at]!.headers.length === 0) continue;
-      const claim = this.#claimOf(records[at]!, jobs[at]!);
+    for (let at = 0; at < runs.length; at += 1) {
+      if (runs[at]!.rules.length === 0) continue;
+      const claim = this.#claimOf(runs[at]!, jobs[at]!);
       if (typeof claim === "string") jobs[at] = { ...jobs[at]!, cause: claim };
       else if (claim !== undefined) claims.push(claim);
     }
@@ -116,19 +116,20 @@ export class JobTracker {
   }
 
   takeChanges(): JobChange[] {
+    if (this.#changes.size === 0) return [];
     const changes = [...this.#changes.values()];
     this.#changes.clear();
     return changes;
   }
 
   /** @returns the cause for its dead letter if the record's id is malformed. */
-  #claimOf(record: JobRecord, job: NewJob): JobClaim | string | undefined {
+  #claimOf(run: RecordRun, job: NewJob): JobClaim | string | undefined {
     const { groupId, partition } = this.#place;
-    const { offset, timestamp } = record;
+    const { offset, timestamp } = run;
     let jobId: Uint8Array | undefined;
     let keepsResult = false;
     let isMarked = false;
-    for (const { key, value } of record.headers) {
+    for (const { key, value } of run.rules) {
       if (key === queueHeaders.jobId) jobId = value ?? noBytes;
       else if (key === queueHeaders.keepResult) keepsResult = value?.length === 1 && value[0] === digitOne;
       else isMarked ||= key === queueHeaders.onlyGroup;
@@ -148,7 +149,7 @@ export class JobTracker {
       low,
       timestamp: Number.isSafeInteger(timestamp) ? timestamp : -1,
       keepsResult,
-      isRedriven: isMarked && redriveMarkOf(record, partition.id.topicId)?.groupId === groupId,
+      isRedriven: isMarked && redriveMarkOf(run.record(), partition.id.topicId)?.groupId === groupId,
       isUndeliverable: cause !== undefined || ending !== undefined || hasExpired,
     };
   }

@@ -239,8 +239,8 @@ function outcomeOf(
   chosenLockMs: number | undefined,
   times: Pick<AcquiredJobs, "waitedMs" | "timeMs">,
 ): Outcome<AcquiredJobs> {
-  taken.sort((one, other) => one.records[0]!.offset - other.records[0]!.offset);
-  const records = taken.flatMap((run) => run.records);
+  taken.sort((one, other) => one.firstOffset - other.firstOffset);
+  const records = taken.flatMap((run) => run.recordRuns);
   const chunks = batches.chunksOf(records, queue.place.leadership.leaderEpoch);
   queue.delivered(taken);
   const lockMs = chosenLockMs ?? queue.jobs.settings["share.record.lock.duration.ms"];

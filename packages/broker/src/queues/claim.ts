@@ -4,10 +4,10 @@ import type { AcquiredRange, AcquireRequest } from "@varve/api";
 import { concurrencyMaxOf, type Selection } from "@varve/coordinators";
 import { failureOf, type Offset, type QueueSettings } from "@varve/model";
 import { type Clock, type Task, turn } from "@varve/runtime";
-import type { JobRecord, TakenRun } from "./job-record.ts";
 import type { LoadedQueue } from "./loaded-queue.ts";
 import { instant } from "./queue-context.ts";
 import type { Reading } from "./queue-source.ts";
+import type { RecordRun, TakenRun } from "./record-run.ts";
 import type { SlowRead } from "./slow-read.ts";
 
 /** What an acquire request may still take. `take` deducts from it. */
@@ -25,6 +25,11 @@ export interface RemoteWait {
   untilMs?: number;
 }
 
+interface GrowingRun extends TakenRun {
+  lastOffset: Offset;
+  readonly recordRuns: RecordRun[];
+}
+
 /** Reads and index steps in one call, so that a long search does not hold back a response. */
 const stepsMax = 16;
 /** How long remote reads may hold back a response, over all its partitions. */
@@ -32,7 +37,7 @@ const remoteWaitMsMax = 100;
 
 export class Claim {
   readonly queue: LoadedQueue;
-  taken: TakenRun[] = [];
+  taken: GrowingRun[] = [];
   hasSuspects = false;
   /** Those under which the jobs were chosen. */
   settings: QueueSettings | undefined;
@@ -112,18 +117,25 @@ export class Claim {
       let job = jobs.next(now, selection);
       for (; job !== undefined; job = jobs.next(now, selection)) {
         if (job.priority < priorityMin) return;
-        const record = source.cached(job.offset);
-        if (record === undefined) break;
-        const bytes = record.sizeBytes;
-        if (bytes > allowance.bytes && allowance.taken > 0) return;
+        const cached = source.cachedRun(job.offset);
+        if (cached === undefined) break;
+        const alike = jobs.runLength(
+          job,
+          Math.min(allowance.records - recordsLeft, cached.end - job.offset),
+          selection,
+        );
+        const fitting = cached.countWithin(job.offset, alike, allowance.bytes);
+        if (fitting === 0 && allowance.taken > 0) return;
         const concurrencyMax = concurrencyMaxOf(job, jobs.settings, concurrency !== undefined);
         const isAdmitted = this.#admit(concurrencyMax, allowance);
         if (this.hasSuspects) queue.suspectMs = now.monotonicMs;
         if (!isAdmitted) return;
-        this.#add(record, lock(job, now, concurrencyMax === 1), allowance.taken);
-        allowance.records -= 1;
-        allowance.bytes -= bytes;
-        allowance.taken += 1;
+        const isSuspect = concurrencyMax < Number.POSITIVE_INFINITY;
+        const run = cached.slice(job.offset, job.offset + (isSuspect ? 1 : Math.max(1, fitting)));
+        this.#add(run, lock(job, now, concurrencyMax === 1, run.count), allowance.taken);
+        allowance.records -= run.count;
+        allowance.bytes -= run.sizeBytes;
+        allowance.taken += run.count;
         queue.lastServedMs = now.monotonicMs;
         if (allowance.records <= recordsLeft) return;
       }
@@ -145,7 +157,7 @@ export class Claim {
 
   /** No response will carry the jobs. Returns them, and their permits. */
   withdraw(): void {
-    for (const { firstOffset, lastOffset } of this.taken.map(rangeOf))
+    for (const { firstOffset, lastOffset } of this.taken)
       this.queue.throttle.returned(firstOffset, lastOffset, true, this.#clock.monotonicMs());
     this.giveBack();
   }
@@ -153,9 +165,16 @@ export class Claim {
   /** Returns the jobs to the queue, except the first `kept` that the request took. */
   giveBack(kept = 0): void {
     const { queue } = this;
-    const returned = this.taken.map((run) => ({ ...run, records: run.records.splice(Math.max(0, kept - run.place)) }));
-    this.taken = this.taken.filter(({ records }) => records.length > 0);
-    const ranges = returned.filter(({ records }) => records.length > 0).map(rangeOf);
+    const ranges: AcquiredRange[] = [];
+    this.taken = this.taken.flatMap((run) => {
+      const end = (run.firstOffset + Math.max(0, kept - run.place)) as Offset;
+      if (end > run.lastOffset) return run;
+      ranges.push({ ...rangeOf(run), firstOffset: end });
+      const recordRuns = run.recordRuns.flatMap((records) =>
+        records.offset < end ? records.slice(records.offset, end) : [],
+      );
+      return recordRuns.length === 0 ? [] : { ...run, lastOffset: (end - 1) as Offset, recordRuns };
+    });
     if (queue.place.signal.aborted || ranges.length === 0 || this.#isSuperseded()) return;
     const now = instant(this.#clock);
     for (const range of ranges)
@@ -176,14 +195,17 @@ export class Claim {
     yield slow.run(async () => start(), Math.max(0, this.#remoteWait.untilMs - nowMs));
   }
 
-  #add(record: JobRecord, deliveryCount: number, place: number): void {
+  #add(run: RecordRun, deliveryCount: number, place: number): void {
     const last = this.taken.at(-1);
+    const lastOffset = (run.end - 1) as Offset;
     const isNext =
       last?.deliveryCount === deliveryCount &&
-      last.place + last.records.length === place &&
-      last.records.at(-1)!.offset === record.offset - 1;
-    if (isNext) last.records.push(record);
-    else this.taken.push({ records: [record], deliveryCount, place });
+      last.lastOffset === run.offset - 1 &&
+      place - last.place === run.offset - last.firstOffset;
+    if (isNext) {
+      last.recordRuns.push(run);
+      last.lastOffset = lastOffset;
+    } else this.taken.push({ firstOffset: run.offset as Offset, lastOffset, deliveryCount, recordRuns: [run], place });
   }
 
   /** Whether a job that may have `concurrencyMax - 1` neighbours can join the response. If so, it limits the rest. */
@@ -197,8 +219,8 @@ export class Claim {
   }
 }
 
-export function rangeOf({ records, deliveryCount }: TakenRun): AcquiredRange {
-  return { firstOffset: records[0]!.offset as Offset, lastOffset: records.at(-1)!.offset as Offset, deliveryCount };
+export function rangeOf({ firstOffset, lastOffset, deliveryCount }: TakenRun): AcquiredRange {
+  return { firstOffset, lastOffset, deliveryCount };
 }
 
 /**

@@ -1,5 +1,6 @@
-// Reads and decodes one step's worth of a partition's committed records.
+// Reads one step's worth of a partition's committed records, and groups them into runs.
 
+import { hashBytes, ruleHeaders } from "@varve/coordinators";
 import {
   ClusterError,
   type Compression,
@@ -11,35 +12,37 @@ import {
 } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import {
-  attributesOf,
   baseOffsetOf,
   batchSize,
   CommittedFilter,
-  codecOf,
   lastOffsetOf,
   leaderEpochOf,
   maxTimestampOf,
   OversizedRecordError,
+  type RecordHeader,
   RecordReader,
 } from "@varve/record";
 import { type Clock, runInSteps } from "@varve/runtime";
 import { unreadable } from "../handlers/unreadable.ts";
-import { JobRecord, type StoredBatch } from "./job-record.ts";
-import { jobHeadersMax } from "./limits.ts";
+import { jobBytesMax, jobHeadersMax } from "./limits.ts";
+import { type EncodedRecords, type RecordDefect, RecordRun, type StoredBatch } from "./record-run.ts";
 
 export interface CommittedRecords {
   /** Those in [from, nextOffset), without transaction markers and aborted data. */
-  readonly records: readonly JobRecord[];
+  readonly runs: readonly RecordRun[];
   readonly nextOffset: number;
   /** No batch below `nextOffset` has a higher one. */
   readonly leaderEpoch: number;
-  /** The memory that the records keep alive. */
+  /** The memory that the runs keep alive, at most. */
   readonly bytes: number;
   /** Set if [from, nextOffset) is permanently unreadable. */
   readonly corruption?: string;
 }
 
-const noBytes = new Uint8Array(0);
+/** Stands in for an unreadable record: an empty value, and no key or headers. */
+const emptyRecord = Uint8Array.of(12, 0, 0, 0, 1, 0, 0);
+const noRules: readonly RecordHeader[] = [];
+const unverified = { verify: false };
 const readBytes = 262_144;
 /** Decoding stops at the first batch boundary after this much memory. */
 const decodedBytesTarget = 1_048_576;
@@ -47,6 +50,7 @@ const decodedBytesTarget = 1_048_576;
 const batchBytesMax = 16_777_216;
 /** A worker decodes a stored batch in one go, so a larger one is never sent whole. */
 const storedRecordsBytesMax = 4_194_304;
+/** Any record can become a run of its own. */
 export const recordOverheadBytes = 400;
 export const headerOverheadBytes = 200;
 
@@ -75,112 +79,127 @@ function recordsOf(
   compression: Compression,
   clock: Clock | undefined,
 ): CommittedRecords | Promise<CommittedRecords> {
-  const nothing: CommittedRecords = { records: [], nextOffset: from, leaderEpoch: leadership.leaderEpoch, bytes: 0 };
   if ("code" in read) throw new ClusterError(read.code, read.message);
-  if (read.kind === "out-of-range") return nothing;
+  const { leaderEpoch } = leadership;
+  if (read.kind === "out-of-range") return { runs: [], nextOffset: from, leaderEpoch, bytes: 0 };
   if (read.kind === "damaged") {
     if (leadership.replicas.length > 1) throw new ClusterError("KAFKA_STORAGE_ERROR", read.error.message);
-    return {
-      ...nothing,
-      nextOffset: Math.min(read.resumeAt, leadership.lastStableOffset),
-      corruption: read.error.message,
-    };
+    const nextOffset = Math.min(read.resumeAt, leadership.lastStableOffset);
+    return { runs: [], nextOffset, leaderEpoch, bytes: 0, corruption: read.error.message };
   }
-  const filter = new CommittedFilter(read.aborted);
-  const steps = decodeChunks(read.chunks, filter, new RecordReader(compression), {
-    ...nothing,
-    bytes: read.byteLength,
-  });
+  const scanner = new RunScanner(new RecordReader(compression), from, leaderEpoch, read.byteLength);
+  const steps = scanner.scan(read.chunks, new CommittedFilter(read.aborted));
   return clock === undefined ? runAtOnce(steps) : runInSteps(clock, steps);
 }
 
-/** @param start the result if there are no batches. */
-function* decodeChunks(
-  chunks: readonly Uint8Array[],
-  filter: CommittedFilter,
-  reader: RecordReader,
-  start: CommittedRecords,
-): Steps<CommittedRecords> {
-  const result = { ...start, records: [] as JobRecord[] };
-  for (const chunk of chunks) {
-    for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
-      const decoded = filter.drops(chunk, at)
-        ? undefined
-        : yield* decode(reader, chunk, at, start.nextOffset, result.records);
-      result.bytes += decoded?.bytes ?? 0;
-      result.nextOffset = decoded?.resumeAt ?? lastOffsetOf(chunk, at) + 1;
-      result.leaderEpoch = leaderEpochOf(chunk, at);
-      if (result.bytes >= decodedBytesTarget) return result;
-    }
+class RunScanner {
+  readonly #reader: RecordReader;
+  readonly #result: { runs: RecordRun[]; nextOffset: number; leaderEpoch: number; bytes: number };
+  /** The value of `bytes` at which to stop inside the current batch. */
+  #bytesMax = 0;
+  #records: EncodedRecords | undefined;
+  /** The last run, if the next record may join it. */
+  #open: RecordRun | undefined;
+
+  constructor(reader: RecordReader, from: number, leaderEpoch: number, bytes: number) {
+    this.#reader = reader;
+    this.#result = { runs: [], nextOffset: from, leaderEpoch, bytes };
   }
-  return result;
-}
 
-interface Decoded {
-  /** The memory that the records take beyond the chunk. */
-  bytes: number;
-  /** The first offset that was left for the next step. */
-  resumeAt: number | undefined;
-}
-
-function* decode(
-  reader: RecordReader,
-  chunk: Uint8Array,
-  at: number,
-  from: number,
-  records: JobRecord[],
-): Steps<Decoded> {
-  const decoded: Decoded = { bytes: 0, resumeAt: undefined };
-  const lastOffset = lastOffsetOf(chunk, at);
-  let nextOffset = Math.max(from, baseOffsetOf(chunk, at));
-  let buffer = chunk.buffer;
-  const batch: StoredBatch = { bytes: chunk.subarray(at, at + batchSize(chunk, at)), recordsBytes: undefined };
-  /** @returns whether the step is full. */
-  const add = (record: JobRecord) => {
-    records.push(record);
-    nextOffset = record.offset + 1;
-    decoded.bytes += recordOverheadBytes + record.headers.length * headerOverheadBytes;
-    if (decoded.bytes >= batchBytesMax) decoded.resumeAt = nextOffset;
-    return decoded.resumeAt !== undefined;
-  };
-  const addUnreadable = (offset: number, problem: string) => {
-    const standIn = { offset, timestamp: maxTimestampOf(chunk, at), key: null, value: noBytes, headers: [] };
-    return add(new JobRecord(batch, standIn, noBytes.buffer, 0, problem));
-  };
-  let isCompressed = false;
-  const addCurrent = () => {
-    const { offset, timestamp, headerCount } = reader;
-    if (offset < from) return false;
-    // A record keeps its whole decompressed buffer alive.
-    if (isCompressed && reader.buffer !== buffer) {
-      buffer = reader.buffer;
-      decoded.bytes += buffer.byteLength;
-    }
-    const headers = headerCount > jobHeadersMax ? [] : reader.headers();
-    return add(
-      new JobRecord(batch, { offset, timestamp, key: reader.key, value: reader.value, headers }, buffer, headerCount),
-    );
-  };
-  try {
-    // The log verifies checksums when it appends a batch and when it reads one from disk.
-    reader.open(chunk, at, { verify: false });
-    isCompressed = codecOf(attributesOf(chunk, at)) !== "none";
-    for (let isDone = false; !isDone; ) {
-      try {
-        const isPartial = yield* reader.scan(addCurrent);
-        if (!isPartial && reader.decompressedBytes <= storedRecordsBytesMax)
-          batch.recordsBytes = reader.decompressedBytes;
-        isDone = true;
-      } catch (error) {
-        if (!(error instanceof OversizedRecordError)) throw error;
-        isDone = error.offset >= from && addUnreadable(error.offset, error.message);
+  *scan(chunks: readonly Uint8Array[], filter: CommittedFilter): Steps<CommittedRecords> {
+    const result = this.#result;
+    for (const chunk of chunks) {
+      for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
+        this.#bytesMax = result.bytes + batchBytesMax;
+        if (!filter.drops(chunk, at)) yield* this.#scanBatch(chunk.subarray(at, at + batchSize(chunk, at)));
+        if (!this.#isFull) result.nextOffset = lastOffsetOf(chunk, at) + 1;
+        result.leaderEpoch = leaderEpochOf(chunk, at);
+        if (result.bytes >= decodedBytesTarget) return result;
       }
     }
-  } catch (error) {
-    const { code, message } = failureOf(error);
-    if (code === "UNSUPPORTED_COMPRESSION_TYPE") throw error;
-    while (nextOffset <= lastOffset && !addUnreadable(nextOffset, message));
+    return result;
   }
-  reader.close();
-  return decoded;
+
+  get #isFull(): boolean {
+    return this.#result.bytes >= this.#bytesMax;
+  }
+
+  *#scanBatch(bytes: Uint8Array): Steps<void> {
+    const reader = this.#reader;
+    const result = this.#result;
+    const batch: StoredBatch = { bytes, recordsBytes: undefined };
+    try {
+      // The log verifies checksums when it appends a batch and when it reads one from disk.
+      reader.open(bytes, 0, unverified);
+      for (let isDone = false; !isDone; ) {
+        try {
+          const isPartial = yield* reader.scan(() => this.#addCurrent(batch));
+          if (!isPartial && reader.decompressedBytes <= storedRecordsBytesMax)
+            batch.recordsBytes = reader.decompressedBytes;
+          isDone = true;
+        } catch (error) {
+          if (!(error instanceof OversizedRecordError)) throw error;
+          isDone = error.offset >= result.nextOffset && this.#addUnreadable(batch, error.offset, error.message);
+        }
+      }
+    } catch (error) {
+      const { code, message } = failureOf(error);
+      if (code === "UNSUPPORTED_COMPRESSION_TYPE") throw error;
+      let offset = Math.max(result.nextOffset, baseOffsetOf(bytes, 0));
+      while (offset <= lastOffsetOf(bytes, 0) && !this.#addUnreadable(batch, offset, message)) offset += 1;
+    }
+    reader.close();
+  }
+
+  /** @returns whether the step is full. */
+  #addCurrent(batch: StoredBatch): boolean {
+    const reader = this.#reader;
+    const { offset, window, key, headerCount } = reader;
+    if (offset < this.#result.nextOffset) return false;
+    if (this.#records?.bytes !== window) {
+      // A record keeps its whole decompressed buffer alive.
+      if (window.buffer !== batch.bytes.buffer && window.buffer !== this.#records?.bytes.buffer)
+        this.#result.bytes += window.buffer.byteLength;
+      this.#records = { batch, bytes: window, bounds: [reader.recordAt] };
+      this.#open = undefined;
+    }
+    const index = this.#records.bounds.push(reader.recordEnd) - 2;
+    const keyHash = key === null ? 0 : hashBytes(key);
+    const defect = defectOf(headerCount, reader.recordEnd - reader.recordAt);
+    const rules = headerCount === 0 || headerCount > jobHeadersMax ? noRules : reader.headers(ruleHeaders);
+    const isPlain = rules.length === 0 && defect === undefined;
+    const open = this.#open;
+    if (isPlain && open?.end === offset && open.timestamp === reader.timestamp && open.keyHash === keyHash)
+      open.count += 1;
+    else {
+      const run = new RecordRun(this.#records, index, { offset, timestamp: reader.timestamp, keyHash, rules }, defect);
+      this.#result.runs.push(run);
+      this.#open = isPlain ? run : undefined;
+    }
+    return this.#count(offset, rules.length);
+  }
+
+  /** @returns whether the step is full. */
+  #addUnreadable(batch: StoredBatch, offset: number, problem: string): boolean {
+    const records = { batch, bytes: emptyRecord, bounds: [0, emptyRecord.length] };
+    const first = { offset, timestamp: maxTimestampOf(batch.bytes, 0), keyHash: 0, rules: noRules };
+    const defect = { cause: `the record cannot be read: ${problem}`, isOpaque: true };
+    this.#result.runs.push(new RecordRun(records, 0, first, defect));
+    return this.#count(offset, 0);
+  }
+
+  #count(offset: number, rules: number): boolean {
+    this.#result.nextOffset = offset + 1;
+    this.#result.bytes += recordOverheadBytes + rules * headerOverheadBytes;
+    return this.#isFull;
+  }
+}
+
+function defectOf(headerCount: number, sizeBytes: number): RecordDefect | undefined {
+  if (headerCount > jobHeadersMax) {
+    const cause = `the record has ${headerCount} headers, which are left out here; the limit is ${jobHeadersMax}`;
+    return { cause, isOpaque: true };
+  }
+  if (sizeBytes <= jobBytesMax) return undefined;
+  return { cause: `the record exceeds ${jobBytesMax} bytes when it is decompressed`, isOpaque: false };
 }

@@ -54,8 +54,8 @@ export class FilterViews {
       this.#drop(unused[0]);
     }
     const view = new ReadyView(({ offset }) => {
-      const record = this.#cache.get(offset);
-      return record && matches(record);
+      const run = this.#cache.get(offset);
+      return run && matches(run.record(offset));
     });
     this.#jobs.views.add(view);
     return { view, users: 0, usedMs: 0 };

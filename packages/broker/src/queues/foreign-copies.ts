@@ -1,23 +1,28 @@
 // Finds the records that a redrive wrote for another group, which are no jobs of this one.
 
-import { featureLevels } from "@varve/model";
-import { type LogRecord, redriveMarkOf } from "@varve/record";
+import { featureLevels, queueHeaders } from "@varve/model";
+import { redriveMarkOf } from "@varve/record";
 import { awaited, type Task } from "@varve/runtime";
 import type { QueueContext, QueuePlace } from "./queue-context.ts";
+import type { RecordRun } from "./record-run.ts";
 
 /** Per read. Marks that name further groups are ignored. */
 const lookUpsMax = 16;
 
+export function hasRedriveMark({ rules }: RecordRun): boolean {
+  return rules.length > 0 && rules.some(({ key }) => key === queueHeaders.onlyGroup);
+}
+
 /** @throws {ClusterError} COORDINATOR_NOT_AVAILABLE */
-export function* withoutForeignCopies<Record extends LogRecord>(
+export function* withoutForeignCopies(
   { broker, router }: QueueContext,
   { groupId, partition: { id }, signal }: QueuePlace,
-  records: readonly Record[],
-): Task<readonly Record[]> {
-  const copies = new Set<Record>();
+  runs: readonly RecordRun[],
+): Task<readonly RecordRun[]> {
+  const copies = new Set<RecordRun>();
   const readers = new Map<string, boolean>();
-  for (const record of records) {
-    const mark = record.headers.length === 0 ? undefined : redriveMarkOf(record, id.topicId);
+  for (const run of runs.filter(hasRedriveMark)) {
+    const mark = redriveMarkOf(run.record(), id.topicId);
     if (mark === undefined || mark.groupId === groupId) continue;
     // A mark without a scope has been forwarded from another topic if its group does not read this one.
     const isCertain = mark.isScoped || broker.metadata.image.featureLevel < featureLevels.queueRetention;
@@ -28,7 +33,7 @@ export function* withoutForeignCopies<Record extends LogRecord>(
         found.some((reader) => reader.groupId === mark.groupId),
       );
     }
-    if (isCertain || readers.get(mark.groupId)) copies.add(record);
+    if (isCertain || readers.get(mark.groupId)) copies.add(run);
   }
-  return copies.size === 0 ? records : records.filter((record) => !copies.has(record));
+  return runs.filter((run) => !copies.has(run));
 }

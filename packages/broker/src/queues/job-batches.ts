@@ -1,5 +1,5 @@
 // Builds the batches of an acquire response. A stored batch goes out as it is if the worker accepts
-// that and has acquired most of it. Other records are encoded again.
+// that and has acquired most of it. Other records are copied into new batches.
 
 import type { Codec, Compression } from "@varve/model";
 import {
@@ -11,10 +11,11 @@ import {
   lastOffsetOf,
   stampBatch,
 } from "@varve/record";
-import type { JobRecord } from "./job-record.ts";
+import type { RecordRun } from "./record-run.ts";
 
 /** Of a stored batch's uncompressed bytes. The rest is sent in vain, and again for the next worker. */
 const acquiredShareMin = 0.75;
+const unlimited = { bytesTarget: Number.MAX_SAFE_INTEGER, bytesMax: Number.MAX_SAFE_INTEGER };
 
 /** Shared by the partitions of one response. */
 export class JobBatches {
@@ -30,59 +31,62 @@ export class JobBatches {
   }
 
   /**
-   * @param records ascending.
+   * @param runs ascending.
    * @param leaderEpoch for the batches that are encoded here.
    * @returns chunks of whole batches, in which no offset appears twice.
    */
-  chunksOf(records: readonly JobRecord[], leaderEpoch: number): Uint8Array[] {
+  chunksOf(runs: readonly RecordRun[], leaderEpoch: number): Uint8Array[] {
     const chunks: Uint8Array[] = [];
     let pending = 0;
-    for (let start = 0, end = 0; start < records.length; start = end) {
-      const { batch } = records[start]!;
-      while (records[end]?.batch === batch) end += 1;
-      if (!this.#admitStored(records, start, end)) continue;
-      this.#encode(records.slice(pending, start), leaderEpoch, chunks);
+    for (let start = 0, end = 0; start < runs.length; start = end) {
+      const { batch } = runs[start]!;
+      while (runs[end]?.batch === batch) end += 1;
+      if (!this.#admitStored(runs, start, end)) continue;
+      if (pending < start) this.#encode(runs.slice(pending, start), leaderEpoch, chunks);
       append(chunks, batch.bytes);
       pending = end;
     }
-    this.#encode(records.slice(pending), leaderEpoch, chunks);
+    if (pending < runs.length) this.#encode(runs.slice(pending), leaderEpoch, chunks);
     return chunks;
   }
 
-  /** Whether to send the batch of the records in [start, end) as it is stored. If so, deducts its excess. */
-  #admitStored(records: readonly JobRecord[], start: number, end: number): boolean {
-    const { bytes, recordsBytes } = records[start]!.batch;
+  /** Whether to send the batch of the runs in [start, end) as it is stored. If so, deducts its excess. */
+  #admitStored(runs: readonly RecordRun[], start: number, end: number): boolean {
+    const { bytes, recordsBytes } = runs[start]!.batch;
     if (recordsBytes === undefined || !this.#storedCodecs.includes(codecOf(attributesOf(bytes, 0)))) return false;
     // Jobs of one batch can come from two reads, and compaction may have rewritten it in between.
-    if (start > 0 && records[start - 1]!.offset >= baseOffsetOf(bytes, 0)) return false;
-    if (end < records.length && records[end]!.offset <= lastOffsetOf(bytes, 0)) return false;
+    if (start > 0 && runs[start - 1]!.end > baseOffsetOf(bytes, 0)) return false;
+    if (end < runs.length && runs[end]!.offset <= lastOffsetOf(bytes, 0)) return false;
     let acquiredBytes = 0;
-    for (let at = start; at < end; at += 1) acquiredBytes += records[at]!.sizeBytes;
+    for (let at = start; at < end; at += 1) acquiredBytes += runs[at]!.sizeBytes;
     const excessBytes = bytes.length - acquiredBytes;
     if (acquiredBytes < recordsBytes * acquiredShareMin || excessBytes > this.#spareBytes) return false;
     this.#spareBytes -= excessBytes;
     return true;
   }
 
-  /** Adds one uncompressed batch per run of consecutive offsets. */
-  #encode(records: readonly JobRecord[], leaderEpoch: number, chunks: Uint8Array[]): void {
-    const unlimited = Number.MAX_SAFE_INTEGER;
-    for (let at = 0; at < records.length; ) {
-      const baseOffset = records[at]!.offset;
-      let end = at;
-      let capacity = batchHeaderBytes;
-      for (; records[end]?.offset === baseOffset + end - at; end += 1) capacity += records[end]!.sizeBytes;
-      const builder = new BatchBuilder({ bytesTarget: unlimited, bytesMax: unlimited }, this.#compression);
+  /** Adds one uncompressed batch per range of consecutive offsets. */
+  #encode(runs: readonly RecordRun[], leaderEpoch: number, chunks: Uint8Array[]): void {
+    for (let at = 0; at < runs.length; ) {
+      const { offset: baseOffset, sizeBytes } = runs[at]!;
+      let end = at + 1;
+      let capacity = batchHeaderBytes + sizeBytes;
+      for (; runs[end]?.offset === runs[end - 1]!.end; end += 1) capacity += runs[end]!.sizeBytes;
+      const builder = new BatchBuilder(unlimited, this.#compression);
       builder.provide(new Uint8Array(capacity));
-      for (; at < end; at += 1) {
-        const { timestamp, key, value, headers } = records[at]!;
-        if (!builder.append(timestamp, key, value, headers)) break;
-      }
+      while (at < end && appendRun(builder, runs[at]!)) at += 1;
       const batch = builder.finish();
       stampBatch(batch, 0, baseOffset, leaderEpoch);
       chunks.push(batch);
     }
   }
+}
+
+/** @returns false, and adds nothing, if the run's timestamp is too far from the batch's. */
+function appendRun(builder: BatchBuilder, run: RecordRun): boolean {
+  for (let offset = run.offset; offset < run.end; offset += 1)
+    if (!builder.appendEncoded(run.timestamp, run.encodedContent(offset))) return false;
+  return true;
 }
 
 /** Extends the last chunk if the batch follows it in memory. */

@@ -1,8 +1,8 @@
 // Bounds on queue requests and on what a broker keeps for them.
 
-/** Decoded records of all queue partitions that a broker leads. */
+/** Records of all queue partitions that a broker leads. */
 export const recordCacheBytesMax = 33_554_432;
-/** Decoded records that a broker shares among the groups that filter by one header. */
+/** Records that a broker shares among the groups that filter by one header. */
 export const taggedReadBytesMax = 33_554_432;
 /** Record bytes in one acquire response. The first record may exceed it. */
 export const acquireBytesMax = 4_194_304;

@@ -13,11 +13,11 @@ import { FilterReader } from "./filter-reader.ts";
 import { FilterViews } from "./filter-views.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { withInherited } from "./inherited-config.ts";
-import type { TakenRun } from "./job-record.ts";
 import { queueIdleMsMax } from "./limits.ts";
 import { instant, type QueueContext, type QueuePlace } from "./queue-context.ts";
 import { QueueSource, type Reading } from "./queue-source.ts";
 import { RecordCache } from "./record-cache.ts";
+import type { TakenRun } from "./record-run.ts";
 import { Reservation } from "./reservation.ts";
 import { SlowRead } from "./slow-read.ts";
 import { writeBytesMax } from "./state-writes.ts";
@@ -246,7 +246,7 @@ export class LoadedQueue {
 
   /** The runs are in a response. */
   delivered(runs: readonly TakenRun[]): void {
-    for (const { records, deliveryCount } of runs) if (deliveryCount === 1) this.#cache.delivered(records);
+    for (const run of runs) if (run.deliveryCount === 1) this.#cache.delivered(run.firstOffset, run.lastOffset);
   }
 
   status(): Promise<QueuePartitionStatus> {

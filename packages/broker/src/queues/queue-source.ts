@@ -11,16 +11,16 @@ import {
   type JobTag,
   tagOfJobFilter,
 } from "@varve/model";
+import type { LogRecord } from "@varve/record";
 import { awaited, runTask, type Task } from "@varve/runtime";
 import type { JobTracker } from "../jobs/job-tracker.ts";
 import { readCommittedRecords } from "./committed-records.ts";
-import { withoutForeignCopies } from "./foreign-copies.ts";
-import type { JobRecord } from "./job-record.ts";
+import { hasRedriveMark, withoutForeignCopies } from "./foreign-copies.ts";
 import { delayLimitsOf } from "./job-topic.ts";
-import { jobBytesMax, jobHeadersMax } from "./limits.ts";
 import type { QueueContext, QueuePlace } from "./queue-context.ts";
 import type { LossCause } from "./queue-metrics.ts";
 import type { RecordCache } from "./record-cache.ts";
+import type { RecordRun } from "./record-run.ts";
 import type { Reservation } from "./reservation.ts";
 import { Scout } from "./scout.ts";
 import type { TaggedRecords } from "./tagged-reads.ts";
@@ -86,14 +86,21 @@ export class QueueSource {
     return delayLimitsOf(this.#place.partition.config, featureLevel).delayMsMax ?? Number.POSITIVE_INFINITY;
   }
 
-  cached(offset: number): JobRecord | undefined {
+  /** The run that holds a job's record, if it is in memory. */
+  cachedRun(offset: number): RecordRun | undefined {
     return this.#cache.get(offset);
+  }
+
+  /** Decodes a job's record, if it is in memory. */
+  cached(offset: number): LogRecord | undefined {
+    return this.#cache.get(offset)?.record(offset);
   }
 
   /** Drops the jobs that retention or DeleteRecords removed. */
   followLogStart(): void {
     const { partition, leadership } = this.#place;
     const { logStart } = partition.history;
+    if (logStart <= this.#jobs.head.floor) return;
     this.reportLoss(
       this.#jobs.dropBelow(logStart, leadership.leaderEpoch),
       "deleted",
@@ -128,10 +135,11 @@ export class QueueSource {
 
   /** What one read's records, at or above the read position, would become. */
   async peekUnread(from: number): Promise<{ readonly jobs: JobSummary[]; readonly nextOffset: number }> {
-    const { records, nextOffset } = await runTask(this.#readJobRecords(from, this.#filter.tag));
+    const { runs, nextOffset } = await runTask(this.#readRuns(from, this.#filter.tag));
     this.#place.signal.throwIfAborted();
     const nowMs = this.#context.broker.clock.wallMs();
-    const jobs = this.#toJobs(records).flatMap(({ isDelayed, cause, ending, priority = 0, expiresMs = 0, ...job }) => {
+    const added = this.#toJobs(runs.flatMap((run) => run.split()));
+    const jobs = added.flatMap(({ isDelayed, cause, ending, priority = 0, expiresMs = 0, ...job }) => {
       if (ending !== undefined || (expiresMs > 0 && expiresMs <= nowMs)) return [];
       const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
       return summaryOf({ ...job, state, deliveryCount: 0, priority, expiresMs });
@@ -149,16 +157,19 @@ export class QueueSource {
     return this.#compiled;
   }
 
-  #toJobs(records: readonly JobRecord[]): NewJob[] {
+  /** @param runs single records, if the group has a filter. */
+  #toJobs(runs: readonly RecordRun[]): NewJob[] {
     const { clock, metadata } = this.#context.broker;
     const { delayMsMax } = this;
     const nowMs = clock.wallMs();
     const hasTraits = metadata.image.featureLevel >= featureLevels.jobs;
     const { matches } = this.#filter;
-    return records.map((record) => {
-      const job = checked(record, toJob(record, delayMsMax, nowMs, hasTraits));
-      const isUnknown = record.problem !== undefined || record.headerCount > jobHeadersMax;
-      return matches === undefined || isUnknown || matches(record) ? job : { ...job, ending: "filtered" };
+    return runs.map((run) => {
+      const plain = toJob(run, delayMsMax, nowMs, hasTraits);
+      const job = run.defect === undefined ? plain : { ...plain, isDelayed: false, cause: run.defect.cause };
+      return matches === undefined || run.defect?.isOpaque || matches(run.record())
+        ? job
+        : { ...job, ending: "filtered" };
     });
   }
 
@@ -173,14 +184,16 @@ export class QueueSource {
 
   *#scan(from: number, isAhead: boolean): Task<void> {
     const { tag } = this.#filter;
-    const { records, nextOffset, leaderEpoch, bytes, corruption, skipped } = yield* this.#read(from, tag);
+    const read = yield* this.#read(from, tag);
+    const { nextOffset, leaderEpoch, bytes, corruption, skipped = 0 } = read;
     if (this.#jobs.head.readOffset !== from || nextOffset <= from) return;
     if (tag !== undefined && tag !== this.#filter.tag) return;
-    const claimed = this.#tracker.claim(records, this.#toJobs(records));
+    const runs = this.#filter.matches === undefined ? read.runs : read.runs.flatMap((run) => run.split());
+    const claimed = this.#tracker.claim(runs, this.#toJobs(runs));
     const jobs = claimed instanceof Promise ? yield* awaited(claimed) : claimed;
     if (jobs === undefined || this.#jobs.head.readOffset !== from) return;
     const isSoon = ({ isDelayed, ending, priority = 0 }: NewJob) => !isDelayed && !ending && (!isAhead || priority > 0);
-    const soon = records.filter((_, at) => isSoon(jobs[at]!));
+    const soon = runs.filter((_, at) => isSoon(jobs[at]!));
     this.#reservation.exclude(jobs);
     this.#jobs.append(jobs, nextOffset, leaderEpoch);
     this.#jobs.countFiltered(skipped);
@@ -192,14 +205,11 @@ export class QueueSource {
     const { tag } = this.#filter;
     const found = yield* this.#read(offset, tag);
     // The job may date from an earlier filter.
-    const isComplete = tag === undefined || found.records[0]?.offset === offset;
-    const { records, nextOffset, bytes, corruption } = isComplete ? found : yield* this.#read(offset, undefined);
-    this.#cache.add(
-      records.filter((record) => this.#jobs.has(record.offset)),
-      bytes,
-    );
-    if (nextOffset <= offset || records[0]?.offset === offset) return;
-    const gone = this.#jobs.finishRange(offset, records[0]?.offset ?? nextOffset);
+    const isComplete = tag === undefined || found.runs[0]?.offset === offset;
+    const { runs, nextOffset, bytes, corruption } = isComplete ? found : yield* this.#read(offset, undefined);
+    this.#cache.add(runs, bytes, (cached) => this.#jobs.has(cached));
+    if (nextOffset <= offset || runs[0]?.offset === offset) return;
+    const gone = this.#jobs.finishRange(offset, runs[0]?.offset ?? nextOffset);
     const cause = corruption === undefined ? "compacted" : "corrupt";
     this.reportLoss(gone, cause, corruption ?? `offset ${offset} has no record`);
   }
@@ -208,7 +218,7 @@ export class QueueSource {
   *#read(from: number, tag: JobTag | undefined): Task<TaggedRecords> {
     let read: TaggedRecords;
     try {
-      read = yield* this.#readJobRecords(from, tag);
+      read = yield* this.#readRuns(from, tag);
     } catch (error) {
       this.#failedRead = { from, message: failureOf(error).message };
       throw error;
@@ -219,7 +229,7 @@ export class QueueSource {
     return read;
   }
 
-  *#readJobRecords(from: number, tag: JobTag | undefined): Task<TaggedRecords> {
+  *#readRuns(from: number, tag: JobTag | undefined): Task<TaggedRecords> {
     const { partition, leadership } = this.#place;
     const { clock, compression } = this.#context.broker;
     const reading =
@@ -227,20 +237,7 @@ export class QueueSource {
         ? readCommittedRecords(partition, leadership, from, compression, clock)
         : this.#context.taggedReads.read(this.#place, from, tag);
     const read = reading instanceof Promise ? yield* awaited(reading) : reading;
-    const records = yield* withoutForeignCopies(this.#context, this.#place, read.records);
-    return { skipped: 0, ...read, records };
+    if (!read.runs.some(hasRedriveMark)) return read;
+    return { ...read, runs: yield* withoutForeignCopies(this.#context, this.#place, read.runs) };
   }
-}
-
-/** Makes the job dead if no worker could receive its record. */
-function checked(record: JobRecord, job: NewJob): NewJob {
-  if (record.problem !== undefined) return { ...job, cause: `the record cannot be read: ${record.problem}` };
-  if (record.headerCount > jobHeadersMax) {
-    return {
-      ...job,
-      cause: `the record has ${record.headerCount} headers, which are left out here; the limit is ${jobHeadersMax}`,
-    };
-  }
-  if (record.sizeBytes <= jobBytesMax) return job;
-  return { ...job, isDelayed: false, cause: `the record exceeds ${jobBytesMax} bytes when it is decompressed` };
 }

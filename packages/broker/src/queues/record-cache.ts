@@ -1,20 +1,27 @@
-// Keeps the decoded records of jobs that will be delivered soon. Records are views into the bytes
+// Keeps the records of jobs that will be delivered soon. Records are views into the bytes
 // of the read that found them, so memory is counted, and evicted, by whole reads.
 
 import { OffsetMap } from "@varve/coordinators";
-import type { JobRecord } from "./job-record.ts";
 import { recordCacheBytesMax } from "./limits.ts";
+import type { RecordRun } from "./record-run.ts";
 
 /** The shortest run that is dropped on delivery: in jobs, and as a share of its page. */
 const droppedRunMin = 16;
 const droppedShareMin = 0.25;
 
 interface Page {
-  /** Removes the page's records from their cache. */
-  forget(): void;
   readonly bytes: number;
-  readonly recordCount: number;
+  readonly runs: readonly RecordRun[];
+  /** Those of its cache. */
+  readonly entries: OffsetMap<Entry>;
+  recordCount: number;
   unfinished: number;
+}
+
+/** Shared by the offsets of a run. */
+interface Entry {
+  readonly run: RecordRun;
+  readonly page: Page;
 }
 
 /** Shared by all caches of a broker. Evicts the oldest pages first. */
@@ -35,43 +42,49 @@ export class RecordCacheBudget {
   evict(page: Page): void {
     if (!this.#pages.delete(page)) return;
     this.#bytes -= page.bytes;
-    if (page.unfinished > 0) page.forget();
+    if (page.unfinished === 0) return;
+    for (const run of page.runs) {
+      // An offset that was dropped may since have been cached in another page.
+      for (let offset = run.offset; offset < run.end; offset += 1)
+        if (page.entries.get(offset)?.page === page) page.entries.delete(offset);
+    }
   }
 }
 
 /** The records of one queue partition. */
 export class RecordCache {
   readonly #budget: RecordCacheBudget;
-  readonly #records = new OffsetMap<JobRecord>();
-  readonly #pages = new OffsetMap<Page>();
+  readonly #entries = new OffsetMap<Entry>();
 
   constructor(budget: RecordCacheBudget) {
     this.#budget = budget;
   }
 
-  get(offset: number): JobRecord | undefined {
-    return this.#records.get(offset);
+  /** The run that holds the record. */
+  get(offset: number): RecordRun | undefined {
+    return this.#entries.get(offset)?.run;
   }
 
-  /** @param bytes the memory that the records keep alive. */
-  add(records: readonly JobRecord[], bytes: number): void {
-    const missing = records.filter(({ offset }) => this.#records.get(offset) === undefined);
-    if (missing.length === 0) return;
-    const page = this.#newPage(
-      missing.map(({ offset }) => offset),
-      bytes,
-    );
-    this.#budget.add(page);
-    for (const record of missing) {
-      this.#records.set(record.offset, record);
-      this.#pages.set(record.offset, page);
+  /** @param bytes the memory that the runs keep alive. */
+  add(runs: readonly RecordRun[], bytes: number, isWanted?: (offset: number) => boolean): void {
+    const entries = this.#entries;
+    const page: Page = { bytes, runs, entries, recordCount: 0, unfinished: 0 };
+    for (const run of runs) {
+      const entry = { run, page };
+      for (let offset = run.offset; offset < run.end; offset += 1) {
+        if (entries.get(offset) !== undefined || isWanted?.(offset) === false) continue;
+        entries.set(offset, entry);
+        page.recordCount += 1;
+      }
     }
+    page.unfinished = page.recordCount;
+    if (page.recordCount > 0) this.#budget.add(page);
   }
 
   delete(offset: number): void {
-    const page = this.#pages.get(offset);
+    const page = this.#entries.get(offset)?.page;
     if (page === undefined) return;
-    this.#remove(offset);
+    this.#entries.delete(offset);
     page.unfinished -= 1;
     if (page.unfinished === 0) this.#budget.evict(page);
   }
@@ -80,29 +93,16 @@ export class RecordCache {
    * Drops a run of jobs that were delivered for the first time, since few of those return. A short run
    * stays: it would not pay for reading its page again.
    */
-  delivered(run: readonly JobRecord[]): void {
-    const page = this.#pages.get(run[0]!.offset);
-    if (page === undefined || run.length < Math.max(droppedRunMin, page.recordCount * droppedShareMin)) return;
-    for (const { offset } of run) this.delete(offset);
+  delivered(firstOffset: number, lastOffset: number): void {
+    const page = this.#entries.get(firstOffset)?.page;
+    const count = lastOffset - firstOffset + 1;
+    if (page === undefined || count < Math.max(droppedRunMin, page.recordCount * droppedShareMin)) return;
+    for (let offset = firstOffset; offset <= lastOffset; offset += 1) this.delete(offset);
   }
 
   clear(): void {
-    this.#pages.forEach((page) => {
+    this.#entries.forEach(({ page }) => {
       this.#budget.evict(page);
     });
-  }
-
-  #newPage(offsets: readonly number[], bytes: number): Page {
-    const forget = () => {
-      // An offset that was dropped may since have been cached in another page.
-      for (const offset of offsets) if (this.#pages.get(offset) === page) this.#remove(offset);
-    };
-    const page: Page = { forget, bytes, recordCount: offsets.length, unfinished: offsets.length };
-    return page;
-  }
-
-  #remove(offset: number): void {
-    this.#records.delete(offset);
-    this.#pages.delete(offset);
   }
 }

@@ -5,8 +5,8 @@
 import { isReservable, type JobQueue, type NewJob, reservationLeaseMs } from "@varve/coordinators";
 import type { QueueSettings } from "@varve/model";
 import type { Leadership } from "@varve/partition";
-import type { TakenRun } from "./job-record.ts";
 import type { QueuePlace } from "./queue-context.ts";
+import type { TakenRun } from "./record-run.ts";
 
 /** Also bounds the undelivered jobs that wait for a lock to expire after a crash. */
 const reservedOffsets = 1_024;
@@ -90,9 +90,9 @@ export class Reservation {
     // A job whose ending is lost would run again, after the next job of its key.
     if (this.#jobs.settings["share.order"] === "key" && this.#jobs.history !== this.#storedHistory) return false;
     let end = this.#unstoredEnds.get(this.#groupId) ?? 0;
-    for (const { records, deliveryCount } of runs) {
-      end = Math.max(end, records.at(-1)!.offset + 1);
-      if (deliveryCount > 1 || records[0]!.offset < this.#from || end > this.#end) return false;
+    for (const { firstOffset, lastOffset, deliveryCount } of runs) {
+      end = Math.max(end, lastOffset + 1);
+      if (deliveryCount > 1 || firstOffset < this.#from || end > this.#end) return false;
     }
     this.#unstoredEnds.set(this.#groupId, end);
     return true;

@@ -1,7 +1,7 @@
 // Looks through a queue's unread backlog for records with a priority or an expiry. The queue reads ahead,
 // and so tracks more jobs, only as far as it finds some.
 
-import { trackedJobsMax, traitsOf } from "@varve/coordinators";
+import { ruleHeaders, trackedJobsMax, traitsOf } from "@varve/coordinators";
 import { ClusterError, failureOf, featureLevels, type JobTag, type Offset, type Steps } from "@varve/model";
 import { batchSize, lastOffsetOf, type RecordHeader, RecordReader } from "@varve/record";
 import { runInSteps } from "@varve/runtime";
@@ -87,7 +87,7 @@ export class Scout {
   async #stepByTag(from: number, tag: JobTag): Promise<boolean> {
     const read = await this.#context.taggedReads.read(this.#place, from, tag).catch((error) => void failureOf(error));
     if (read === undefined || read.nextOffset <= from) return false;
-    for (const { offset, headers } of read.records) this.#note(offset, headers);
+    for (const { offset, rules } of read.runs) this.#note(offset, rules);
     if (this.#position === from) this.#position = read.nextOffset;
     return true;
   }
@@ -103,7 +103,7 @@ export class Scout {
     const reader = new RecordReader(this.#context.broker.compression);
     const visit = () => {
       if (reader.headerCount === 0 || reader.headerCount > jobHeadersMax) return;
-      this.#note(reader.offset, reader.headers());
+      this.#note(reader.offset, reader.headers(ruleHeaders));
     };
     let next = 0;
     for (const chunk of chunks) {

@@ -11,8 +11,8 @@ import {
   readCommittedRecords,
   recordOverheadBytes,
 } from "./committed-records.ts";
-import { JobRecord } from "./job-record.ts";
-import { jobHeadersMax, taggedReadBytesMax } from "./limits.ts";
+import { taggedReadBytesMax } from "./limits.ts";
+import type { RecordRun } from "./record-run.ts";
 
 /** The members of `QueuePlace` that it uses. */
 interface Place {
@@ -23,16 +23,17 @@ interface Place {
 
 export interface TaggedRecords extends CommittedRecords {
   /** The records in the range that are left out, since they have another tag. */
-  readonly skipped: number;
+  readonly skipped?: number;
 }
 
 /** A page's records by the value of one header. */
 interface Index {
-  readonly byValue: Map<string, JobRecord[]>;
+  readonly byValue: Map<string, RecordRun[]>;
   /** Those that every group must see, whatever its filter. */
-  readonly common: JobRecord[];
+  readonly common: RecordRun[];
 }
 
+/** Each of its runs is one record. */
 interface Page extends CommittedRecords {
   readonly from: number;
   /** By header. */
@@ -52,7 +53,6 @@ const indexesPerPageMax = 4;
 const sweepMs = 10_000;
 /** A read ends with the page that brings a group this much, so that the records of many groups fit in the cache. */
 const groupBytesTarget = 65_536;
-const noBatch = { bytes: new Uint8Array(0), recordsBytes: undefined };
 
 export class TaggedReads {
   readonly #broker: Pick<BrokerContext, "clock" | "compression">;
@@ -75,16 +75,16 @@ export class TaggedReads {
     const partition: PartitionPages = this.#partitions.get(leadership) ?? { pages: [], reading: new Map() };
     this.#partitions.set(leadership, partition);
     const first = pageAt(partition.pages, from) ?? (await this.#load(place, partition, from));
-    if (!isReusable(first)) return { ...first, skipped: 0 };
-    const result = { records: [] as JobRecord[], nextOffset: from, leaderEpoch: 0, bytes: 0, skipped: 0 };
+    if (!isReusable(first)) return first;
+    const result = { runs: [] as RecordRun[], nextOffset: from, leaderEpoch: 0, bytes: 0, skipped: 0 };
     for (let page: Page | undefined = first; page !== undefined; page = pageAt(partition.pages, result.nextOffset)) {
       const own = recordsOf(page, tag, result.nextOffset);
       // A few records must not keep a whole page in memory.
-      const isCopied = 2 * own.length <= page.records.length;
-      for (const record of own) result.records.push(isCopied ? copyOf(record) : record);
+      const isCopied = 2 * own.length <= page.runs.length;
+      for (const record of own) result.runs.push(isCopied ? record.copy() : record);
       result.bytes += isCopied ? own.reduce((sum, record) => sum + memoryOf(record), 0) : page.bytes;
-      const earlier = countWhile(page.records, ({ offset }) => offset < result.nextOffset);
-      result.skipped += page.records.length - earlier - own.length;
+      const earlier = countWhile(page.runs, ({ offset }) => offset < result.nextOffset);
+      result.skipped += page.runs.length - earlier - own.length;
       result.nextOffset = page.nextOffset;
       result.leaderEpoch = page.leaderEpoch;
       if (result.bytes >= groupBytesTarget) break;
@@ -99,7 +99,7 @@ export class TaggedReads {
       reading.get(from) ??
       start()
         .then((read) => {
-          const page: Page = { ...read, from, indexes: new Map() };
+          const page: Page = { ...read, runs: read.runs.flatMap((run) => run.split()), from, indexes: new Map() };
           if (isReusable(page) && !place.signal.aborted) this.#add(page, pages);
           return page;
         })
@@ -161,50 +161,34 @@ function countWhile<Item>(items: readonly Item[], holds: (item: Item) => boolean
   return low;
 }
 
-function recordsOf({ records, indexes }: Page, { header, value }: JobTag, from: number): JobRecord[] {
-  const index = indexes.get(header) ?? indexOf(records, header);
+function recordsOf({ runs, indexes }: Page, { header, value }: JobTag, from: number): RecordRun[] {
+  const index = indexes.get(header) ?? indexOf(runs, header);
   if (indexes.size < indexesPerPageMax) indexes.set(header, index);
   return [...(index.byValue.get(value) ?? []), ...index.common]
     .filter(({ offset }) => offset >= from)
     .sort((one, other) => one.offset - other.offset);
 }
 
-function indexOf(records: readonly JobRecord[], header: string): Index {
+function indexOf(runs: readonly RecordRun[], header: string): Index {
   const index: Index = { byValue: new Map(), common: [] };
-  for (const record of records) {
-    const bytes = record.headers.findLast(({ key }) => key === header)?.value ?? null;
-    if (isCommon(record)) index.common.push(record);
+  for (const run of runs) {
+    const bytes = run.record().headers.findLast(({ key }) => key === header)?.value ?? null;
+    if (isCommon(run)) index.common.push(run);
     else if (bytes !== null) {
       const value = comparedTextOf(bytes);
       const same = index.byValue.get(value);
-      if (same === undefined) index.byValue.set(value, [record]);
-      else same.push(record);
+      if (same === undefined) index.byValue.set(value, [run]);
+      else same.push(run);
     }
   }
   return index;
 }
 
 /** An unreadable record is dead in every group, and a tracked job has a status in every group. */
-function isCommon({ problem, headerCount, headers }: JobRecord): boolean {
-  if (problem !== undefined || headerCount > jobHeadersMax) return true;
-  return headers.some(({ key }) => key === queueHeaders.jobId || key === queueHeaders.keepResult);
+function isCommon({ defect, rules }: RecordRun): boolean {
+  return defect?.isOpaque || rules.some(({ key }) => key === queueHeaders.jobId || key === queueHeaders.keepResult);
 }
 
-function memoryOf({ sizeBytes, headers }: JobRecord): number {
-  return sizeBytes + recordOverheadBytes + headers.length * headerOverheadBytes;
-}
-
-function copyOf(record: JobRecord): JobRecord {
-  const { offset, timestamp, headerCount, problem } = record;
-  const buffer = new Uint8Array(record.sizeBytes);
-  let end = 0;
-  const copy = (bytes: Uint8Array | null) => {
-    if (bytes === null) return null;
-    buffer.set(bytes, end);
-    end += bytes.length;
-    return buffer.subarray(end - bytes.length, end);
-  };
-  const headers = record.headers.map(({ key, value }) => ({ key, value: copy(value) }));
-  const fields = { offset, timestamp, key: copy(record.key), value: copy(record.value), headers };
-  return new JobRecord(noBatch, fields, buffer.buffer, headerCount, problem);
+function memoryOf({ sizeBytes, rules }: RecordRun): number {
+  return sizeBytes + recordOverheadBytes + rules.length * headerOverheadBytes;
 }

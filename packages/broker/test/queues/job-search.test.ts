@@ -12,8 +12,8 @@ vi.mock("../../src/metadata/read-barrier.ts", () => ({ awaitCurrentMetadata: asy
 vi.mock("../../src/queues/committed-records.ts", () => ({
   async readCommittedRecords(_partition: unknown, _leadership: unknown, offset: number) {
     time.nowMs += 1_000;
-    const headers = [{ key: queueHeaders.jobId, value: new TextEncoder().encode(String(offset)) }];
-    return { records: [{ offset, timestamp: 0, key: null, value: null, headers }], nextOffset: offset + 1 };
+    const rules = [{ key: queueHeaders.jobId, value: new TextEncoder().encode(String(offset)) }];
+    return { runs: [{ offset, count: 1, timestamp: 0, keyHash: 0, rules }], nextOffset: offset + 1 };
   },
 }));
 

@@ -64,7 +64,7 @@ test("a batch of very many records is decoded in parts, and each is delivered on
     const { partition } = rig;
     const first = await readCommittedRecords(partition, partition.led().leadership, 0, nodeCompression);
     expect(first.nextOffset).toBeLessThan(count);
-    expect(first.records.length).toBe(first.nextOffset);
+    expect(first.runs.reduce((sum, run) => sum + run.count, 0)).toBe(first.nextOffset);
     const offsets: number[] = [];
     for (let round = 0; round < 6; round += 1)
       offsets.push(...(await rig.acquire({ maxRecords: 10_000 })).map(({ offset }) => offset));

@@ -4,29 +4,26 @@ import { expect, test } from "vitest";
 import { recordCacheBytesMax } from "../../src/queues/limits.ts";
 import { RecordCache, RecordCacheBudget } from "../../src/queues/record-cache.ts";
 
+const run = (offset: number, count = 1) => ({ offset, end: offset + count });
+
 test("the oldest read of any partition is evicted first, and finished reads cost nothing", () => {
   const budget = new RecordCacheBudget();
   const [one, other] = [new RecordCache(budget), new RecordCache(budget)];
   const half = recordCacheBytesMax / 2;
-  one.add([{ offset: 0 }, { offset: 1 }], half);
-  other.add([{ offset: 0 }], half);
+  one.add([run(0), run(1)], half);
+  other.add([run(0)], half);
   other.delete(0);
-  other.add([{ offset: 1 }], half);
-  expect(one.get(1)).toEqual({ offset: 1 });
-  other.add([{ offset: 2 }], half);
-  expect([one.get(0), one.get(1), other.get(1), other.get(2)]).toEqual([
-    undefined,
-    undefined,
-    { offset: 1 },
-    { offset: 2 },
-  ]);
+  other.add([run(1)], half);
+  expect(one.get(1)).toEqual(run(1));
+  other.add([run(2)], half);
+  expect([one.get(0), one.get(1), other.get(1), other.get(2)]).toEqual([undefined, undefined, run(1), run(2)]);
 });
 
 test("a delivered run is dropped only if it is a good part of its read", () => {
   const cache = new RecordCache(new RecordCacheBudget());
-  const records = Array.from({ length: 200 }, (_, offset) => ({ offset }));
-  cache.add(records, 1_000);
-  cache.delivered(records.slice(0, 49));
-  cache.delivered(records.slice(49, 99));
-  expect([48, 49, 98, 99].map((offset) => cache.get(offset)?.offset)).toEqual([48, undefined, undefined, 99]);
+  const records = run(0, 200);
+  cache.add([records], 1_000);
+  cache.delivered(0, 48);
+  cache.delivered(49, 98);
+  expect([48, 49, 98, 99].map((offset) => cache.get(offset))).toEqual([records, undefined, undefined, records]);
 });

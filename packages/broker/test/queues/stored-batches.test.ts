@@ -65,7 +65,9 @@ test("a batch whose jobs come from two reads is not sent twice", () =>
     await rig.send(jobs(10));
     const { partition } = rig;
     const read = async () =>
-      (await readCommittedRecords(partition, partition.led().leadership, 0, nodeCompression)).records;
+      (await readCommittedRecords(partition, partition.led().leadership, 0, nodeCompression)).runs.flatMap((run) =>
+        run.split(),
+      );
     const [one, other] = [await read(), await read()];
     for (const split of [1, 9]) {
       const records = [...one.slice(0, split), ...other.slice(split)];

@@ -13,11 +13,11 @@ export {
   type LetterTarget,
   letterIdentityOf,
 } from "./partition/dead-letter.ts";
-export { hashText } from "./partition/hash.ts";
+export { hashBytes, hashText } from "./partition/hash.ts";
 export type { Instant } from "./partition/instant.ts";
 export type { JobEvent, JobQueueObserver, LastDelivery } from "./partition/job-endings.ts";
 export type { Selection } from "./partition/job-index.ts";
 export { type DeadJob, JobQueue, summaryOf } from "./partition/job-queue.ts";
-export { isReservable, type NewJob, toJob, traitsOf } from "./partition/new-job.ts";
+export { isReservable, type JobSource, type NewJob, ruleHeaders, toJob, traitsOf } from "./partition/new-job.ts";
 export { OffsetMap } from "./partition/offset-map.ts";
 export { ReadyView } from "./partition/ready-view.ts";

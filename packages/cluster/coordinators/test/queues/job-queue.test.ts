@@ -177,7 +177,10 @@ describe("a record's headers", () => {
     [{ "varve.deliver.at": "6000" }, { dueMs: 6_000, isDelayed: true }],
     [{ "varve.deliver.at": "6001" }, { cause: expect.stringContaining("exceeds the 5000 ms") }],
     [{ "varve.deliver.at": "1e3" }, { cause: expect.stringContaining('"1e3"') }],
-  ])("%j make a job", (headers, job) => expect(toJob(record(headers), 5_000, 2_000)).toMatchObject(job));
+  ])("%j make a job", (headers, job) => {
+    const { offset, timestamp, headers: rules } = record(headers);
+    expect(toJob({ offset, count: 1, timestamp, keyHash: 0, rules }, 5_000, 2_000)).toMatchObject(job);
+  });
 
   test("end a loop of dead-letter topics", () => {
     const origin = { topic: "t", partition: 0, group: "g", attempts: 1, error: "bad" };

@@ -38,15 +38,16 @@ export class StoredQueue {
     return view;
   }
 
-  acquire(memberId: string, limit: number, selection = {}): number[] {
+  acquire(memberId: string, limit: number, selection = {}, runMax = Number.POSITIVE_INFINITY): number[] {
     const lockNext = this.jobs.locker(memberId, selection);
     const offsets: number[] = [];
     do {
       this.jobs.advance(this.now);
       const job = this.jobs.next(this.now, selection);
       if (job === undefined) continue;
-      lockNext(job, this.now);
-      offsets.push(job.offset);
+      const count = this.jobs.runLength(job, Math.min(runMax, limit - offsets.length), selection);
+      lockNext(job, this.now, false, count);
+      for (let index = 0; index < count; index += 1) offsets.push(job.offset + index);
     } while (offsets.length < limit && this.jobs.canLock && this.jobs.hasCandidates(this.now, selection.view));
     return offsets;
   }

@@ -25,8 +25,8 @@ export interface AcknowledgementsOptions {
   settings(): QueueSettings;
   /** Whether the partition is below its limit on locks. */
   canLock(): boolean;
-  /** Removes an accepted job. */
-  finish(job: Job): void;
+  /** Removes an accepted job, or the run that it starts. */
+  finish(job: Job, count: number): void;
   /** Told of what is added to the history's `failedDeliveries`. */
   countFailed(deliveries: number): void;
 }
@@ -49,13 +49,17 @@ export class Acknowledgements {
     const { firstOffset, lastOffset, action } = acknowledgement;
     const { store } = this.#options;
     if (store.index.revoked.locks.size > 0) this.#applyToRevoked(owner, acknowledgement, now);
-    const jobs: Job[] = [];
-    for (let offset: number = firstOffset; offset <= lastOffset; offset += 1) {
+    const runs: { readonly first: Job; readonly count: number }[] = [];
+    let jobs = 0;
+    for (let offset: number = firstOffset, count = 1; offset <= lastOffset; offset += count) {
       const job = store.index.table.get(offset);
+      // After any other action, each job has a state of its own.
+      count = job !== undefined && action.kind === "accept" ? store.index.lockedRun(job, lastOffset - offset + 1) : 1;
       if (job === undefined && action.kind === "accept" && this.#wasAccepted(offset)) {
         store.touch(offset);
       } else if (job !== undefined && this.#mayAcknowledge(owner, job, acknowledgement)) {
-        jobs.push(job);
+        runs.push({ first: job, count });
+        jobs += count;
       } else {
         const ending = this.#failed.get(offset);
         const reason = ending ? revocationText(ending) : "the lock expired, or the job is finished";
@@ -64,17 +68,17 @@ export class Acknowledgements {
       }
     }
     let early = 0;
-    for (const found of jobs) {
+    for (const { first, count } of runs) {
       // An earlier job's ending can unblock a later one, so each is read again.
-      const job = found.state === "locked" ? found : store.index.table.get(found.offset)!;
+      const job = first.state === "locked" ? first : store.index.table.get(first.offset)!;
       if (action.kind === "renew" && job.state !== "locked") this.#relock(owner, job, now);
       const lock = action.kind === "renew" ? store.index.locks.get(job.offset) : undefined;
       if (lock?.owner === unknownOwner) store.index.locks.add(job.offset, { ...lock, owner });
       if (action.kind === "accept" && action.isInOrder && this.#acceptEarly(owner, job, now)) early += 1;
-      else this.#applyTo(job, action, now);
+      else this.#applyTo(job, action, now, count);
     }
-    if (action.kind === "release" || action.kind === "reject") this.#countFailedDeliveries(jobs.length);
-    return jobs.length - early;
+    if (action.kind === "release" || action.kind === "reject") this.#countFailedDeliveries(jobs);
+    return jobs - early;
   }
 
   /** Finishes or returns the jobs whose early accepts wait no longer. @returns how many it finished. */
@@ -200,7 +204,7 @@ export class Acknowledgements {
     store.index.relock({ ...job, excused: job.excused - 1 }, lock);
   }
 
-  #applyTo(job: Job, action: JobAction, now: Instant): void {
+  #applyTo(job: Job, action: JobAction, now: Instant, count = 1): void {
     const { store, settings, finish } = this.#options;
     const { index } = store;
     // A renewal changes no block, but only a real write proves that the coordinator is not deposed.
@@ -208,7 +212,7 @@ export class Acknowledgements {
     switch (action.kind) {
       case "accept":
         this.failures = undefined;
-        return finish(job);
+        return finish(job, count);
       case "release":
       case "reject": {
         const failure: JobFailure = { cause: action.cause, stack: action.stack };

@@ -10,6 +10,9 @@ export function hashBytes(bytes: Uint8Array): number {
   return hash || 1;
 }
 
+let last = { text: "", hash: hashBytes(new Uint8Array(0)) };
+
 export function hashText(text: string): number {
-  return hashBytes(encoder.encode(text));
+  if (text !== last.text) last = { text, hash: hashBytes(encoder.encode(text)) };
+  return last.hash;
 }

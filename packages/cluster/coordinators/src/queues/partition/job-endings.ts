@@ -30,8 +30,6 @@ export interface JobQueueObserver {
   finished(offset: number, ending: JobEnding, isTracked: boolean, last?: LastDelivery): void;
 }
 
-type EndedJob = Pick<Job, "offset" | "isTracked">;
-
 export class JobEndings {
   readonly #store: JobStore;
   readonly #observer: JobQueueObserver;
@@ -41,18 +39,17 @@ export class JobEndings {
     this.#observer = observer;
   }
 
-  /** Removes the job from the index. The caller counts it. */
-  finish({ offset, isTracked, deliveryCount }: Job, ending: JobEnding): void {
+  /** Removes the job, or the run that it starts, from the index. The caller counts them. */
+  finish({ offset, isTracked, deliveryCount }: Job, ending: JobEnding, count = 1): void {
     const last = isTracked ? { deliveryCount, cause: this.#store.index.dead.get(offset)?.cause ?? "" } : undefined;
-    this.#store.index.remove(offset);
+    this.#store.index.remove(offset, count);
     this.#store.touch(offset);
-    this.#observer.finished(offset, ending, isTracked, last);
+    for (let index = 0; index < count; index += 1) this.#observer.finished(offset + index, ending, isTracked, last);
   }
 
-  /** Ends and counts records that never entered the index. */
-  skip(jobs: readonly EndedJob[], ending: "deduplicated" | "filtered"): void {
-    for (const { offset, isTracked } of jobs) this.#observer.finished(offset, ending, isTracked);
-    this.count(ending, jobs.length);
+  /** Ends a record that never entered the index. The caller counts it. */
+  skip(offset: number, ending: "deduplicated" | "filtered", isTracked: boolean): void {
+    this.#observer.finished(offset, ending, isTracked);
   }
 
   /** The broker keeps the metrics of the other endings, with their causes. */

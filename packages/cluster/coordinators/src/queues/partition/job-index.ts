@@ -57,7 +57,7 @@ export class JobIndex {
     const job = this.table.get(offset);
     return job?.state === "delayed" && job.dueMs === dueMs;
   });
-  readonly #expiries = new SweptHeap((offset) => this.table.get(offset) !== undefined);
+  readonly #expiries = new SweptHeap((offset) => this.table.has(offset));
   #order: KeyOrder | undefined;
   #delayedCount = 0;
   #blockedCount = 0;
@@ -174,15 +174,33 @@ export class JobIndex {
     return undefined;
   }
 
-  /** @param job what `next` has just returned. */
-  lock(job: Job, lock: Lock, { view, runs }: Selection): void {
+  /** How many jobs, from the one that `next` has just returned, can be locked in one step. */
+  readyRun({ offset }: Job, countMax: number, { view }: Selection): number {
+    const limit = view === undefined ? Math.min(countMax, this.#ready.leadingRun) : 1;
+    return this.table.runLength(offset, limit, this.#order !== undefined);
+  }
+
+  /** How many jobs, from this one on, one worker holds and can finish in one step. At least 1. */
+  lockedRun({ offset }: Job, countMax: number): number {
+    const owner = this.locks.ownerOf(offset);
+    if (owner === undefined) return 1;
+    const limit = this.table.runLength(offset, countMax, this.#order !== undefined);
+    let count = 1;
+    while (count < limit && this.locks.ownerOf(offset + count) === owner) count += 1;
+    return count;
+  }
+
+  /** @param job what `next` has just returned. @param count within its `readyRun`. */
+  lock(job: Job, count: number, lock: Lock, { view, runs }: Selection): void {
     invariant(job.state === "ready", "a job was delivered that is locked, delayed, blocked or dead");
-    (view?.candidates ?? this.#ready).pop();
+    if (view === undefined) this.#ready.pop(count);
+    else view.candidates.pop();
     job.state = "locked";
     job.isInRun ||= runs !== undefined && this.#order !== undefined && job.keyHash !== 0;
     job.deliveryCount = Math.min(job.deliveryCount + 1, deliveryCountMax);
     this.table.put(job);
-    this.locks.add(job.offset, lock);
+    this.table.spread(job.offset, count);
+    for (let index = 0; index < count; index += 1) this.locks.add(job.offset + index, lock);
     this.#order?.locked(job, runs);
   }
 
@@ -231,10 +249,11 @@ export class JobIndex {
     return offsets;
   }
 
-  remove(offset: number): void {
+  /** @param count within the job's `lockedRun`. */
+  remove(offset: number, count: number): void {
     const job = this.table.get(offset);
     invariant(job !== undefined, "a job ended twice");
-    this.table.delete(offset);
+    this.table.delete(offset, count);
     if (job.state === "delayed") this.#delayedCount -= 1;
     if (job.state === "blocked") this.#blockedCount -= 1;
     if (job.state === "dead") {
@@ -243,7 +262,7 @@ export class JobIndex {
       this.#stackCharacters -= stack.length;
       this.dead.delete(offset);
     }
-    this.locks.delete(offset);
+    for (let index = 0; index < count; index += 1) this.locks.delete(offset + index);
     this.#changed(job, job.state === "locked");
   }
 

@@ -1,7 +1,7 @@
 // One group's state in one partition: the read position and every unfinished job below it. Pure:
 // its owner feeds it records and the time, and stores the blocks that `takeChanges` returns.
 
-import type { Acknowledgement, JobSummary, QueuePartitionStatus, QueueStateBlock } from "@varve/api";
+import type { Acknowledgement, JobState, JobSummary, QueuePartitionStatus, QueueStateBlock } from "@varve/api";
 import type { Failure, Offset, QueueSettings } from "@varve/model";
 import { Acknowledgements, type FailureRun } from "./acknowledgements.ts";
 import type { Head, History } from "./block-codec.ts";
@@ -38,7 +38,7 @@ export class JobQueue {
     times: this.times,
     settings: () => this.#settings,
     canLock: () => this.canLock,
-    finish: (job) => this.#endings.finish(job, "accepted"),
+    finish: (job, count) => this.#endings.finish(job, "accepted", count),
     countFailed: (deliveries) => this.#observer.count("failed", deliveries),
   });
   /** The owners with a connection hold. */
@@ -175,34 +175,17 @@ export class JobQueue {
 
   /** Adds the jobs among the records from the read position up to `readOffset`. */
   append(jobs: readonly NewJob[], readOffset: number, readEpoch: number): void {
-    const skipped = { deduplicated: [] as Job[], filtered: [] as Job[] };
+    const skipped = { deduplicated: 0, filtered: 0 };
     for (const added of jobs) {
-      const { offset, keyHash, dueMs, isDelayed, cause, ending } = added;
-      const { priority = 0, expiresMs = 0, isTracked = false } = added;
-      const lock = this.#reserved?.lockOf(added);
-      const state = lock ? "locked" : cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
-      const job: Job = {
-        offset,
-        state,
-        deliveryCount: lock ? 1 : 0,
-        excused: 0,
-        dueMs,
-        keyHash,
-        priority,
-        expiresMs,
-        isTracked,
-        isInRun: false,
-      };
-      if (ending !== undefined) {
-        skipped[ending].push(job);
-        continue;
+      const { offset, ending, isTracked = false } = added;
+      if (ending === undefined) this.#add(added);
+      else {
+        this.#endings.skip(offset, ending, isTracked);
+        skipped[ending] += 1;
       }
-      this.#index.add(job, cause === undefined ? undefined : { cause });
-      if (lock !== undefined) this.#index.locks.add(offset, lock);
-      this.#store.touch(offset);
     }
-    this.#endings.skip(skipped.deduplicated, "deduplicated");
-    this.#endings.skip(skipped.filtered, "filtered");
+    this.#endings.count("deduplicated", skipped.deduplicated);
+    this.#endings.count("filtered", skipped.filtered);
     this.#store.head = { floor: this.#store.head.floor, readOffset, readEpoch };
   }
 
@@ -214,10 +197,13 @@ export class JobQueue {
   /** Expires locks and jobs, and makes due jobs ready. */
   advance(now: Instant): void {
     this.times.advance(now);
-    const expired = this.#index.locks.expired(now.monotonicMs, this.#holders);
-    this.#acks.expire(expired, undefined, "the job's lock expired", now);
-    if (expired.length > 0) this.#observer.count("expired", expired.length);
-    this.#acks.endRevoked(this.#index.revoked.locks.expired(now.monotonicMs));
+    const { locks, revoked } = this.#index;
+    if (locks.nextScanMs <= now.monotonicMs) {
+      const expired = locks.expired(now.monotonicMs);
+      this.#acks.expire(expired, undefined, "the job's lock expired", now);
+      if (expired.length > 0) this.#observer.count("expired", expired.length);
+    }
+    if (revoked.locks.nextScanMs <= now.monotonicMs) this.#acks.endRevoked(revoked.locks.expired(now.monotonicMs));
     if (this.#index.nextExpiryMs <= now.wallMs)
       this.edits.expire(now.wallMs, this.#settings["share.expired.dead.letter"]);
     this.#settleEarlyAccepts(now);
@@ -230,20 +216,27 @@ export class JobQueue {
     return this.canLock ? this.#index.next(now.wallMs, selection) : undefined;
   }
 
+  /** How many consecutive jobs, from the one that `next` has just returned, can be locked in one step. At least 1. */
+  runLength(job: Job, countMax: number, selection: Selection = anyJob): number {
+    const locksLeft = this.#settings["share.partition.max.record.locks"] - this.#index.locks.size;
+    return this.#index.readyRun(job, Math.min(countMax, locksLeft), selection);
+  }
+
   /**
-   * Returns a function that locks the job which `next` has just returned, and returns its delivery count.
+   * Returns a function that locks the job which `next` has just returned, or `count` jobs within its `runLength`,
+   * and returns their delivery count.
    * @param lockMs overrides the group's duration.
    */
   locker(
     memberId: string,
     selection: Selection = anyJob,
     lockMs?: number,
-  ): (job: Job, now: Instant, isAlone?: boolean) => number {
+  ): (job: Job, now: Instant, isAlone?: boolean, count?: number) => number {
     const owner = hashText(memberId);
     let shared: { readonly lock: Lock; readonly now: Instant } | undefined;
-    return (job, now, isAlone = false) => {
+    return (job, now, isAlone = false, count = 1) => {
       if (shared?.now !== now) shared = { lock: newLock(owner, this.#lockMs, lockMs, now), now };
-      this.#index.lock(job, isAlone ? { ...shared.lock, isAlone } : shared.lock, selection);
+      this.#index.lock(job, count, isAlone ? { ...shared.lock, isAlone } : shared.lock, selection);
       this.#store.touch(job.offset);
       return job.deliveryCount;
     };
@@ -302,7 +295,7 @@ export class JobQueue {
   }
 
   has(offset: number): boolean {
-    return this.#index.table.get(offset) !== undefined;
+    return this.#index.table.has(offset);
   }
 
   /** The first jobs that wait for their dead letter. */
@@ -392,6 +385,42 @@ export class JobQueue {
       jobs.push(summaryOf(job));
     }
     return jobs;
+  }
+
+  #add(added: NewJob): void {
+    const {
+      offset,
+      count = 1,
+      keyHash,
+      dueMs,
+      isDelayed,
+      cause,
+      priority = 0,
+      expiresMs = 0,
+      isTracked = false,
+    } = added;
+    const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
+    // The index copies it, so one object serves the whole run.
+    const job = {
+      offset,
+      state: state as JobState,
+      deliveryCount: 0,
+      excused: 0,
+      dueMs,
+      keyHash,
+      priority,
+      expiresMs,
+      isTracked,
+      isInRun: false,
+    };
+    for (; job.offset < offset + count; job.offset += 1) {
+      const lock = this.#reserved?.lockOf(added, job.offset);
+      job.state = lock ? "locked" : state;
+      job.deliveryCount = lock ? 1 : 0;
+      this.#index.add(job, cause === undefined ? undefined : { cause });
+      if (lock !== undefined) this.#index.locks.add(job.offset, lock);
+      this.#store.touch(job.offset);
+    }
   }
 
   #settleEarlyAccepts(now: Instant): void {

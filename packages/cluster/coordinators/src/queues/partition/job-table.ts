@@ -76,10 +76,13 @@ export class JobTable {
     return this.#blocks.keys();
   }
 
+  has(offset: number): boolean {
+    return this.#find(offset) >= 0;
+  }
+
   get(offset: number): Job | undefined {
-    const block = this.#block(blockOf(offset));
-    const at = block === undefined ? -1 : find(block.entries, offset);
-    return at < 0 || stateCode(block!.entries[at]!) === finished ? undefined : read(block!.number, block!.entries, at);
+    const at = this.#find(offset);
+    return at < 0 ? undefined : read(blockOf(offset), this.#block(blockOf(offset))!.entries, at);
   }
 
   /** Updates a job, or adds one above all others. */
@@ -111,12 +114,37 @@ export class JobTable {
     this.#size += 1;
   }
 
-  /** The job must exist. */
-  delete(offset: number): void {
+  /**
+   * How many consecutive jobs of one block, from this one on, have its state and counts. A job with a priority
+   * or a flag is alone.
+   */
+  runLength(offset: number, countMax: number, isKeyAlone: boolean): number {
+    const { entries } = this.#block(blockOf(offset))!;
+    const first = find(entries, offset);
+    const limit = Math.min(countMax, (entries.length - first) / stride);
+    const traitsEnd = isKeyAlone ? 1 : traitsFactor;
+    let count = 0;
+    for (let at = first; count < limit; at += stride, count += 1) {
+      const traits = entries[at + 2]!;
+      if (entries[at] !== entries[first]! + count || traits < 0 || traits >= traitsEnd) break;
+    }
+    return Math.max(1, count);
+  }
+
+  /** Gives the next `count - 1` jobs of its run the state and counts of this one. */
+  spread(offset: number, count: number): void {
+    const { entries } = this.#block(blockOf(offset))!;
+    const first = find(entries, offset);
+    for (let index = 1; index < count; index += 1) entries[first + index * stride] = entries[first]! + index;
+  }
+
+  /** @param count within the job's run. The job must exist. */
+  delete(offset: number, count = 1): void {
     const block = this.#block(blockOf(offset))!;
-    block.entries[find(block.entries, offset)]! |= finished << stateShift;
-    block.size -= 1;
-    this.#size -= 1;
+    const first = find(block.entries, offset);
+    for (let index = 0; index < count; index += 1) block.entries[first + index * stride]! |= finished << stateShift;
+    block.size -= count;
+    this.#size -= count;
     if (block.size === 0) {
       this.#blocks.delete(block.number);
       this.#lastUsed = undefined;
@@ -161,6 +189,13 @@ export class JobTable {
       }
     }
     return oldestMs;
+  }
+
+  /** The index of an unfinished job in its block, or -1. */
+  #find(offset: number): number {
+    const block = this.#block(blockOf(offset));
+    const at = block === undefined ? -1 : find(block.entries, offset);
+    return at < 0 || stateCode(block!.entries[at]!) === finished ? -1 : at;
   }
 
   #block(number: number): Block | undefined {

@@ -1,11 +1,27 @@
 // Decides what a record means to a group: a job that is ready, delayed or dead, and its priority and expiry.
 
 import { jobPriorityMax, queueHeaders } from "@varve/model";
-import type { LogRecord, RecordHeader } from "@varve/record";
-import { hashBytes } from "./hash.ts";
+import type { RecordHeader } from "@varve/record";
+
+/** The headers that a queue acts on. */
+export const ruleHeaders: readonly string[] = Object.values(queueHeaders);
+
+/** What a queue needs to know of one record, or of consecutive ones that agree in it and have no rules. */
+export interface JobSource {
+  readonly offset: number;
+  readonly count: number;
+  /** Milliseconds, or -1 for none. */
+  readonly timestamp: number;
+  /** 0 without a key. */
+  readonly keyHash: number;
+  /** Its headers among `ruleHeaders`. */
+  readonly rules: readonly RecordHeader[];
+}
 
 export interface NewJob {
   readonly offset: number;
+  /** How many equal jobs start at `offset`; 1 by default. Only jobs that are `isReservable` come in runs. */
+  readonly count?: number;
   readonly keyHash: number;
   readonly dueMs: number;
   readonly isDelayed: boolean;
@@ -29,6 +45,7 @@ export interface JobTraits {
 }
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+const noTraits: JobTraits = { priority: 0, expiresMs: 0, cause: undefined };
 const quotedBytesMax = 40;
 const unixTime = /^\d{1,15}$/;
 
@@ -36,19 +53,21 @@ const unixTime = /^\d{1,15}$/;
  * @param delayMsMax how long the topic keeps the record of a delayed job; Infinity if it has no limit.
  * @param hasTraits whether the cluster's feature level has priorities and expiry.
  */
-export function toJob(record: LogRecord, delayMsMax: number, nowMs: number, hasTraits = true): NewJob {
-  const { offset, timestamp, key, headers } = record;
+export function toJob(source: JobSource, delayMsMax: number, nowMs: number, hasTraits = true): NewJob {
+  const { offset, count, timestamp, keyHash, rules } = source;
   const writtenMs = timestamp < 0 ? nowMs : timestamp;
-  const plain = {
+  const { priority, expiresMs, cause } = hasTraits ? traitsOf(rules) : noTraits;
+  const job = {
     offset,
-    keyHash: key === null ? 0 : hashBytes(key),
+    count,
+    keyHash,
     dueMs: Math.min(writtenMs, nowMs),
     isDelayed: false,
-    cause: undefined,
+    cause,
+    priority,
+    expiresMs,
   };
-  if (headers.length === 0) return plain;
-  const job = hasTraits ? { ...plain, ...traitsOf(headers) } : plain;
-  const text = headerText(headers, queueHeaders.deliverAt);
+  const text = headerText(rules, queueHeaders.deliverAt);
   if (text === undefined || job.cause !== undefined) return job;
   if (!unixTime.test(text)) return { ...job, cause: malformed(queueHeaders.deliverAt, text, "a Unix time in ms") };
   const dueMs = Number(text);
@@ -69,6 +88,7 @@ export function isReservable({ isDelayed, isTimed, expiresMs, isTracked, priorit
 }
 
 export function traitsOf(headers: readonly RecordHeader[]): JobTraits {
+  if (headers.length === 0) return noTraits;
   const priorityText = headerText(headers, queueHeaders.priority) ?? "0";
   const expiryText = headerText(headers, queueHeaders.expiresAt);
   // Adding avoids -0.
@@ -84,8 +104,11 @@ export function traitsOf(headers: readonly RecordHeader[]): JobTraits {
 }
 
 function headerText(headers: readonly RecordHeader[], name: string): string | undefined {
-  const header = headers.findLast(({ key }) => key === name);
-  return header && decoder.decode(header.value?.subarray(0, quotedBytesMax) ?? new Uint8Array(0));
+  for (let at = headers.length - 1; at >= 0; at -= 1) {
+    const { key, value } = headers[at]!;
+    if (key === name) return value === null ? "" : decoder.decode(value.subarray(0, quotedBytesMax));
+  }
+  return undefined;
 }
 
 function malformed(name: string, text: string, expected: string): string {

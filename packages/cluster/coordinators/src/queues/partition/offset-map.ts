@@ -12,6 +12,8 @@ interface Page<Value> {
 export class OffsetMap<Value extends object> {
   readonly #pages = new Map<number, Page<Value>>();
   #lastUsed: Page<Value> | undefined;
+  /** The last page that became empty. It stays, since the next offset usually falls into it. */
+  #emptied: Page<Value> | undefined;
   #size = 0;
 
   get size(): number {
@@ -42,9 +44,9 @@ export class OffsetMap<Value extends object> {
     page.values[offset - page.start] = undefined;
     page.size -= 1;
     this.#size -= 1;
-    if (page.size > 0) return;
-    this.#pages.delete(page.start);
-    this.#lastUsed = undefined;
+    if (page.size > 0 || page === this.#emptied) return;
+    if (this.#emptied?.size === 0) this.#pages.delete(this.#emptied.start);
+    this.#emptied = page;
   }
 
   /** In no particular order. `visit` may delete entries. */

@@ -22,8 +22,8 @@ export class ReservedJobs {
   }
 
   /** Call for each new job, in the order of offsets. @returns its lock, if a worker may have it. */
-  lockOf(job: NewJob): Lock | undefined {
-    const { offset, keyHash, isDelayed, isTimed, priority = 0, cause, ending } = job;
+  lockOf(job: NewJob, offset: number): Lock | undefined {
+    const { keyHash, isDelayed, isTimed, priority = 0, cause, ending } = job;
     if (offset >= this.#end || (keyHash !== 0 && this.#busyKeys?.has(keyHash))) return undefined;
     if (!isDelayed && !isTimed && priority >= 0 && (cause ?? ending) === undefined) this.#busyKeys?.add(keyHash);
     return isReservable(job) ? this.#lock : undefined;

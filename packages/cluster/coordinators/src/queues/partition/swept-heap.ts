@@ -1,5 +1,5 @@
 // A heap of offsets whose entries go stale. A sweep moves the live ones to a new heap in bounded steps,
-// and both heaps serve meanwhile.
+// and both heaps serve meanwhile. One run of consecutive offsets that are their own ranks is kept as a range.
 
 import { OffsetHeap } from "./offset-heap.ts";
 import { OffsetMap } from "./offset-map.ts";
@@ -7,11 +7,15 @@ import { OffsetMap } from "./offset-map.ts";
 const stepEntries = 4_096;
 /** A sweep begins when most entries are stale, and at least this many. */
 const staleEntriesMin = 1_024;
+/** The run is never swept, so this bounds its stale entries. */
+const runLengthMax = 16_384;
 const seen = {};
 
 export class SweptHeap {
   readonly #isLive: (offset: number, rank: number) => boolean;
   #heap = new OffsetHeap(true);
+  #runStart = 0;
+  #runLength = 0;
   #sweep: { readonly old: OffsetHeap; readonly kept: OffsetMap<object> } | undefined;
 
   constructor(isLive: (offset: number, rank: number) => boolean) {
@@ -19,27 +23,41 @@ export class SweptHeap {
   }
 
   get size(): number {
-    return this.#heap.size + (this.#sweep?.old.size ?? 0);
+    return this.#runLength + this.#heap.size + (this.#sweep?.old.size ?? 0);
   }
 
   get first(): number | undefined {
-    return this.#front.first;
+    return this.leadingRun > 0 ? this.#runStart : this.#front.first;
   }
 
   /** Infinity if empty. */
   get firstRank(): number {
-    return this.#front.firstRank;
+    return this.leadingRun > 0 ? this.#runStart : this.#front.firstRank;
+  }
+
+  /** How many offsets of the run precede all other entries. */
+  get leadingRun(): number {
+    if (this.#runLength === 0 || this.size === this.#runLength) return this.#runLength;
+    return Math.max(0, Math.min(this.#runLength, Math.ceil(this.#front.firstRank - this.#runStart)));
   }
 
   push(offset: number, rank: number): void {
-    this.#heap.push(offset, rank);
+    if (this.#runLength === 0) this.#runStart = offset;
+    const isNext = rank === offset && offset === this.#runStart + this.#runLength;
+    if (isNext && this.#runLength < runLengthMax) this.#runLength += 1;
+    else this.#heap.push(offset, rank);
   }
 
-  pop(): number | undefined {
-    return this.#front.pop();
+  /** @param count more than 1 only within `leadingRun`. @returns the first offset. */
+  pop(count = 1): number | undefined {
+    if (this.leadingRun === 0) return this.#front.pop();
+    this.#runStart += count;
+    this.#runLength -= count;
+    return this.#runStart - count;
   }
 
   clear(): void {
+    this.#runLength = 0;
     this.#heap = new OffsetHeap(true);
     this.#sweep = undefined;
   }
