@@ -26,6 +26,9 @@ export interface HeaderField {
   readonly value: RecordField;
 }
 
+/** A record's headers, each as an object or as a pair. */
+export type HeaderList = readonly (HeaderField | readonly [key: string, value: RecordField])[];
+
 export interface BatchLimits {
   /** A non-empty batch does not grow past this size (uncompressed, including the header). */
   readonly bytesTarget: number;
@@ -122,12 +125,7 @@ export class BatchBuilder {
    * @throws {ClusterError} MESSAGE_TOO_LARGE if a first record exceeds `bytesMax`;
    * INVALID_TIMESTAMP.
    */
-  append(
-    timestampMs: number,
-    key: RecordField,
-    value: RecordField,
-    headers: readonly HeaderField[] = noHeaders,
-  ): boolean {
+  append(timestampMs: number, key: RecordField, value: RecordField, headers: HeaderList = noHeaders): boolean {
     if (!this.#takesTimestamp(timestampMs)) return false;
     if (!this.#fits(this.#at + fieldUnits(key) + fieldUnits(value))) return false;
 
@@ -273,15 +271,19 @@ export class BatchBuilder {
 }
 
 /** An upper bound on a record's encoded size. Strings count three bytes per UTF-16 code unit. */
-export function recordBytesBound(
-  key: RecordField,
-  value: RecordField,
-  headers: readonly HeaderField[] = noHeaders,
-): number {
+export function recordBytesBound(key: RecordField, value: RecordField, headers: HeaderList = noHeaders): number {
   let bound =
     varintBytesMax + 1 + varlongBytesMax + varintBytesMax + fieldBound(key) + fieldBound(value) + varintBytesMax;
-  for (const header of headers) bound += fieldBound(header.key) + fieldBound(header.value);
+  for (const header of headers) bound += fieldBound(keyOf(header)) + fieldBound(fieldOf(header));
   return bound;
+}
+
+function keyOf(header: HeaderList[number]): string {
+  return "key" in header ? header.key : header[0];
+}
+
+function fieldOf(header: HeaderList[number]): RecordField {
+  return "key" in header ? header.value : header[1];
 }
 
 function fieldBound(field: RecordField): number {
@@ -308,11 +310,11 @@ function stageField(field: RecordField): number {
 }
 
 /** Encodes the headers section into the scratch buffer. */
-function stageHeaders(headers: readonly HeaderField[]): void {
+function stageHeaders(headers: HeaderList): void {
   stageVarint(headers.length);
-  for (const { key, value } of headers) {
-    stageHeaderPart(key);
-    stageHeaderPart(value);
+  for (const header of headers) {
+    stageHeaderPart(keyOf(header));
+    stageHeaderPart(fieldOf(header));
   }
 }
 

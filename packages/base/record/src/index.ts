@@ -7,6 +7,7 @@ export {
   type BufferAllocator,
   type FinishOptions,
   type HeaderField,
+  type HeaderList,
   type RecordField,
   recordBytesBound,
 } from "./batch-builder.ts";
@@ -59,6 +60,7 @@ export {
 } from "./record-reader.ts";
 export { RecordRules } from "./record-rules.ts";
 export { type RedriveMark, redriveHeaders, redriveMarkOf } from "./redrive-mark.ts";
+export { RepeatedHeaders } from "./repeated-headers.ts";
 export { schemaIdBytes, schemaIdOf } from "./schema-id.ts";
 export { sequenceMinus, sequencePlus } from "./sequence.ts";
 export { checkStoredBatch, type WalkEnd, walkBatches } from "./validate.ts";

@@ -5,8 +5,9 @@ const encoder = new TextEncoder();
 // Preserves a leading byte order mark.
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** Up to this length, a loop is faster than TextEncoder or TextDecoder. */
-const loopLengthMax = 16;
+/** Up to these lengths, a loop is faster than TextEncoder and TextDecoder. */
+const encodeLoopLengthMax = 40;
+const decodeLoopLengthMax = 16;
 export const utf8BytesPerUnitMax = 3;
 const retainedBytesMax = 65_536;
 
@@ -35,7 +36,7 @@ export class ScratchBuffer {
     const { length } = text;
     this.reserve(length * utf8BytesPerUnitMax);
     const { bytes, at } = this;
-    if (length <= loopLengthMax) {
+    if (length <= encodeLoopLengthMax) {
       let index = 0;
       for (; index < length; index++) {
         const unit = text.charCodeAt(index);
@@ -55,7 +56,7 @@ export class ScratchBuffer {
 
 /** Decodes `bytes[from, to)`. Invalid UTF-8 becomes U+FFFD. */
 function readUtf8(bytes: Uint8Array, from: number, to: number): string {
-  if (to - from <= loopLengthMax) {
+  if (to - from <= decodeLoopLengthMax) {
     let text = "";
     let at = from;
     for (; at < to; at++) {

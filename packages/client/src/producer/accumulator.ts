@@ -2,7 +2,7 @@
 // or partition is unknown are held until metadata arrives.
 
 import { ClusterError, type Failure, type TopicId, validateTopicName } from "@varve/model";
-import { type HeaderField, type RecordField, recordBytesBound } from "@varve/record";
+import { type HeaderList, type RecordField, recordBytesBound } from "@varve/record";
 import type { Clock, Entropy } from "@varve/runtime";
 import { isAccessError } from "@varve/transport-grpc";
 import type { DeliveryError } from "../errors/errors.ts";
@@ -15,7 +15,7 @@ import { FlushTracker } from "./flush-tracker.ts";
 import { type HeldRecord, heldRecordsOf } from "./held-record.ts";
 import { StickyPartition } from "./partitioner.ts";
 import type { PendingBatch, Settled } from "./pending-batch.ts";
-import { checkFields, checkNumbers, copyOf, headerFields, type ProducerRecord } from "./producer-record.ts";
+import { checkedHeaders, checkFields, checkNumbers, copyOf, type ProducerRecord } from "./producer-record.ts";
 import { ProducerTopic } from "./producer-topic.ts";
 import type { QueueOptions, QueueOwner } from "./queue-owner.ts";
 import { type PartitionName, skippedError, unplacedError } from "./settlement.ts";
@@ -107,7 +107,7 @@ export class Accumulator implements QueueOwner {
     const { key = null, value } = record;
     checkFields(key, value);
     checkNumbers(record);
-    const headers = record.headers === undefined ? undefined : headerFields(record.headers);
+    const headers = record.headers === undefined ? undefined : checkedHeaders(record.headers);
     const timestamp = record.timestamp ?? this.#options.clock.wallMs();
     if (topic.stoppedBy !== undefined) throw skippedError(topicName, undefined, topic.stoppedBy);
     const ticket = ticketOf(topic.recordCount++, record.partition !== undefined);
@@ -260,7 +260,7 @@ export class Accumulator implements QueueOwner {
     timestamp: number,
     key: RecordField,
     value: RecordField,
-    headers: readonly HeaderField[] | undefined,
+    headers: HeaderList | undefined,
     settled: Settled | undefined,
     generation: number,
     deadlineMs: number | undefined,
@@ -284,7 +284,7 @@ export class Accumulator implements QueueOwner {
   #hold(
     topic: ProducerTopic,
     record: ProducerRecord,
-    headers: readonly HeaderField[] | undefined,
+    headers: HeaderList | undefined,
     timestamp: number,
     settled: Settled | undefined,
     generation: number,
@@ -384,7 +384,7 @@ export class Accumulator implements QueueOwner {
     let skipped: DeliveryError | undefined;
     for (const { record, timestamp, settled, generation, bytes, deadlineMs, inDoubtTopicIds, ticket } of held) {
       const { key = null, value } = record;
-      const headers = record.headers && headerFields(record.headers);
+      const headers = record.headers && checkedHeaders(record.headers);
       this.#usedBytes -= bytes;
       try {
         if (skipped !== undefined) throw skipped;

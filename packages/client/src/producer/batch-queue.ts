@@ -3,7 +3,7 @@
 
 import type { ProduceResult, ProducerIdentity } from "@varve/api";
 import { errorTable, type Failure, type TopicId } from "@varve/model";
-import type { BatchBuilder, HeaderField, RecordField } from "@varve/record";
+import type { BatchBuilder, HeaderList, RecordField } from "@varve/record";
 import { isStaleMetadataError } from "../metadata/stale-metadata.ts";
 import { silentMsMax } from "../retries/retry-state.ts";
 import { endsTooSoon, intakeEndMs } from "./batch-intake.ts";
@@ -69,7 +69,7 @@ export class BatchQueue {
     timestamp: number,
     key: RecordField,
     value: RecordField,
-    headers: readonly HeaderField[] | undefined,
+    headers: HeaderList | undefined,
     settled: Settled | undefined,
     deadlineMs?: number,
     ticket = 0,

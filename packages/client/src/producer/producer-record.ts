@@ -1,7 +1,7 @@
 // The record that applications send, with its validation and conversion for the batch builder.
 
 import { ClusterError } from "@varve/model";
-import type { HeaderField, RecordField } from "@varve/record";
+import type { HeaderField, HeaderList, RecordField } from "@varve/record";
 import { describeValue } from "../errors/describe-value.ts";
 import type { JobOptions } from "../queue/job-options.ts";
 
@@ -83,6 +83,14 @@ export function headerFields(headers: HeadersInput): readonly HeaderField[] {
     fields.push({ key, value });
   }
   return fields;
+}
+
+/** As `headerFields`, but valid pairs are returned without a copy. */
+export function checkedHeaders(headers: HeadersInput): HeaderList {
+  if (!isPairs(headers)) return headerFields(headers);
+  for (const pair of headers)
+    if (!Array.isArray(pair) || typeof pair[0] !== "string" || !isField(pair[1])) return headerFields(headers);
+  return headers;
 }
 
 /** A consumed record may be sent on as it is, also once tracing has given it headers. */
