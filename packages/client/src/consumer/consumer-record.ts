@@ -74,8 +74,9 @@ export class ConsumerRecord {
 
   /** The first header of that name as UTF-8; undefined when there is none. */
   header(key: string): string | undefined {
-    const value = this.headers.find((header) => header.key === key)?.value;
-    return value === undefined || value === null ? undefined : decoder.decode(value);
+    for (const header of this.headers)
+      if (header.key === key) return header.value === null ? undefined : decoder.decode(header.value);
+    return undefined;
   }
 
   /** What `JSON.stringify` writes: the record's fields, with text in place of bytes. */

@@ -2,7 +2,7 @@
 
 import type { AcquiredJobs } from "@varve/api";
 import type { Codec, Compression, Offset } from "@varve/model";
-import { batchSize, leaderEpochOf, RecordReader } from "@varve/record";
+import { batchSize, leaderEpochOf, RecordReader, RepeatedHeaders } from "@varve/record";
 import type { ClientPorts } from "../client-context.ts";
 import { ConsumerRecord } from "../consumer/consumer-record.ts";
 import type { TopicPartition } from "../routing/leader-calls.ts";
@@ -29,6 +29,7 @@ export function storedCodecsOf(compression: Compression): readonly Codec[] {
 
 /**
  * Skips the records that were not acquired.
+ * @param sharesHeaders records share their equal headers. Pass false if an application, which may change them, gets the records.
  * @returns the uncompressed size of all records, which the jobs keep in memory.
  * @throws {ClusterError} CORRUPT_MESSAGE
  */
@@ -37,7 +38,9 @@ export function forEachJob(
   { topic, partition }: TopicPartition,
   { ranges, chunks }: AcquiredJobs,
   visit: (record: ConsumerRecord, deliveryCount: number) => void,
+  sharesHeaders = true,
 ): number {
+  const repeated = sharesHeaders ? new RepeatedHeaders() : undefined;
   const reader = new RecordReader(compression, heap?.preventTransfer);
   let next = 0;
   let bytes = 0;
@@ -51,8 +54,9 @@ export function forEachJob(
         const range = ranges[next];
         if (range === undefined || offset < range.firstOffset) continue;
         const { timestamp, key, value } = reader;
+        const headers = repeated?.read(reader, value) ?? reader.headers();
         visit(
-          new ConsumerRecord(topic, partition, offset, timestamp, key, value, reader.headers(), leaderEpoch),
+          new ConsumerRecord(topic, partition, offset, timestamp, key, value, headers, leaderEpoch),
           range.deliveryCount,
         );
       }

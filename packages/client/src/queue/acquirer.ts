@@ -9,6 +9,7 @@
 import type { AcquiredJobs, Outcome, QueueStart } from "@varve/api";
 import { acquireRecordsMax, ClusterError, type NodeId, toFailure } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
+import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { Alarm } from "../retries/alarm.ts";
 import { silentMsMax } from "../retries/retry-state.ts";
 import type { Wait, WaitCause } from "../retries/wait-warnings.ts";
@@ -309,9 +310,8 @@ export class Acquirer implements TurnTaker {
       hasSuspects: isFocused && jobs.hasSuspects,
     };
     const received: Lease[] = [];
-    const bytes = forEachJob(context.ports, partition, jobs, (record, deliveryCount) => {
-      received.push(new Lease(leases, grant, record, deliveryCount));
-    });
+    const receive = (record: ConsumerRecord, count: number) => received.push(new Lease(leases, grant, record, count));
+    const bytes = forEachJob(context.ports, partition, jobs, receive, false);
     grant.jobBytes = Math.ceil(bytes / received.length);
     for (const lease of received) leases.add(lease);
     this.#options.onJobs(partition);

@@ -8,6 +8,8 @@ import { basicClassId } from "./output.ts";
 import type { Reader } from "./wire.ts";
 
 const empty = new Uint8Array(0);
+/** Of any channel's last message. Messages with equal properties share the array, so it is decoded and routed once. */
+let lastProperties: Uint8Array = empty;
 
 /** Its methods throw an `AmqpError` or a `PoolError`. */
 export class Assembly {
@@ -47,7 +49,8 @@ export class Assembly {
     this.#bodyBytes = bodyBytes;
     this.expects = "body";
     if (bodyBytes > this.#bodyBytesMax) return undefined;
-    this.#properties = reader.view(reader.remaining);
+    lastProperties = reader.rest(lastProperties);
+    this.#properties = lastProperties;
     if (bodyBytes === 0) return this.#finish(empty);
     if (nextBodyBytes === bodyBytes) return undefined;
     const pooledBytes = bodyBytes + this.#properties.length + commandOverheadBytes;

@@ -189,8 +189,7 @@ export class Consuming {
       return this.#fail(error, methodId("basic.consume"));
     }
     const tag = consumer.needsAcks ? this.#deliveries.add(delivery, consumer) : this.#deliveries.accept(delivery);
-    output.deliver(this.#channel, consumer.tag, tag, delivery.isRedelivered, message);
-    output.content(this.#channel, properties, message.body);
+    output.deliver(this.#channel, consumer.tag, tag, delivery.isRedelivered, message, properties);
   }
 
   #cancelled(consumer: ChannelConsumer, error: ExchangeError): void {

@@ -14,14 +14,18 @@ interface Unacked {
   readonly delivery: Delivery;
   /** Undefined for `basic.get`, which no prefetch limits. */
   readonly window: Window | undefined;
+  /** The client has acked or rejected it. */
+  isTaken: boolean;
 }
 
 export class Deliveries {
   /** Those of all consumers. */
   consumed = 0;
   readonly #host: HostSession;
-  /** In the order of their tags. */
-  #unacked = new Map<number, Unacked>();
+  /** In the order of their tags. Taken ones stay until they are the majority, and all before `#head` are taken. */
+  #entries: Unacked[] = [];
+  #head = 0;
+  #unacked = 0;
   #uncommitted: (readonly [Unacked, DeliveryEnd])[] = [];
   #lastTag = 0;
   #hasUnstoredVerdicts = false;
@@ -31,13 +35,14 @@ export class Deliveries {
   }
 
   get size(): number {
-    return this.#unacked.size + this.#uncommitted.length;
+    return this.#unacked + this.#uncommitted.length;
   }
 
   /** @returns its delivery tag. */
   add(delivery: Delivery, window: Window | undefined): number {
     const tag = ++this.#lastTag;
-    this.#unacked.set(tag, { tag, delivery, window });
+    this.#entries.push({ tag, delivery, window, isTaken: false });
+    this.#unacked += 1;
     if (window !== undefined) {
       window.unacked += 1;
       this.consumed += 1;
@@ -54,13 +59,12 @@ export class Deliveries {
 
   /** With `multiple`, the tag 0 means all. @throws {AmqpError} */
   settle(tag: number, multiple: boolean, verdict: DeliveryEnd, isTransactional: boolean): void {
-    const named = this.#unacked.get(tag);
-    if (named === undefined && !(multiple && tag === 0)) throw preconditionFailed(`unknown delivery tag ${tag}`);
-    if (named !== undefined && !multiple) return this.#take(named, verdict, isTransactional);
-    for (const entry of this.#unacked.values()) {
-      this.#take(entry, verdict, isTransactional);
-      if (entry === named) break;
-    }
+    const entries = this.#entries;
+    const last = multiple && tag === 0 ? entries.length - 1 : this.#indexOf(tag);
+    for (let at = multiple ? this.#head : last; at <= last; at += 1)
+      if (!entries[at]!.isTaken) this.#take(entries[at]!, verdict, isTransactional);
+    if (multiple) this.#head = last + 1;
+    if (entries.length > 2 * this.#unacked) this.#keep(entries.filter(isUnacked));
   }
 
   /** Resolves once the transaction's acks are durable. @throws {ExchangeError} */
@@ -77,8 +81,9 @@ export class Deliveries {
   /** The transaction's messages await their acks again. */
   rollback(): void {
     if (this.#uncommitted.length === 0) return;
-    const entries = [...this.#uncommitted.splice(0).map(([entry]) => entry), ...this.#unacked.values()];
-    this.#unacked = new Map(entries.sort((one, other) => one.tag - other.tag).map((entry) => [entry.tag, entry]));
+    const entries = this.#entries.filter(isUnacked);
+    for (const [entry] of this.#uncommitted.splice(0)) entries.push({ ...entry, isTaken: false });
+    this.#keep(entries.sort((one, other) => one.tag - other.tag));
   }
 
   /** The channel has closed. */
@@ -93,8 +98,28 @@ export class Deliveries {
     return this.#host.settled();
   }
 
+  /** @throws {AmqpError} unless the tag awaits its ack. */
+  #indexOf(tag: number): number {
+    const entries = this.#entries;
+    let low = this.#head;
+    for (let high = entries.length; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if (entries[middle]!.tag < tag) low = middle + 1;
+      else high = middle;
+    }
+    if (entries[low]?.tag !== tag || entries[low]!.isTaken) throw preconditionFailed(`unknown delivery tag ${tag}`);
+    return low;
+  }
+
+  #keep(unacked: Unacked[]): void {
+    this.#entries = unacked;
+    this.#head = 0;
+    this.#unacked = unacked.length;
+  }
+
   #take(entry: Unacked, verdict: DeliveryEnd, isTransactional: boolean): void {
-    this.#unacked.delete(entry.tag);
+    entry.isTaken = true;
+    this.#unacked -= 1;
     if (isTransactional) this.#uncommitted.push([entry, verdict]);
     else this.#apply(entry, verdict);
   }
@@ -106,4 +131,8 @@ export class Deliveries {
     window.unacked -= 1;
     this.consumed -= 1;
   }
+}
+
+function isUnacked({ isTaken }: Unacked): boolean {
+  return !isTaken;
 }

@@ -11,6 +11,9 @@ import { frameOverheadBytes } from "./wire.ts";
 export const replyQueueName = "amq.rabbitmq.reply-to";
 /** A content header starts with its class, a weight and the body's size. */
 const propertyBytesMax = frameBytesMax - 12;
+const noHeaders: HeaderTable = [];
+const readPublished = rememberingReader();
+const readStored = rememberingReader();
 
 /** A whole `basic.publish`. */
 export interface Publication {
@@ -35,7 +38,7 @@ export function messageOfPublication(
 ): Message {
   const { exchange, routingKey, body } = publication;
   let bytes = publication.properties;
-  let { properties, headers, expiration } = readProperties(bytes);
+  let { properties, headers, expiration } = readPublished(bytes);
   if (expiration !== undefined && properties.ttlMs === undefined)
     throw preconditionFailed(`invalid expiration '${expiration}': it must be a whole number of milliseconds`);
   if (properties.userId !== undefined && properties.userId !== user)
@@ -46,12 +49,27 @@ export function messageOfPublication(
     bytes = changeProperties(bytes, { replyTo: replyAddress });
   }
   let moreRoutingKeys: string[] | undefined;
-  if (headers.some(([name]) => name === "CC" || name === "BCC")) {
+  if (headers.some(isCopyHeader)) {
     moreRoutingKeys = [...routingKeysIn(headers, "CC"), ...routingKeysIn(headers, "BCC")];
     headers = headers.filter(([name]) => name !== "BCC");
     bytes = changeProperties(bytes, { removedHeaders: ["BCC"] });
   }
   return { body, exchange, routingKey, moreRoutingKeys, properties, headers, original: { protocol: "amqp091", bytes } };
+}
+
+/** `readProperties`, which returns its last result again for the same array. */
+function rememberingReader(): typeof readProperties {
+  let lastBytes: Uint8Array | undefined;
+  let last: ContentProperties;
+  return (bytes) => {
+    if (bytes !== lastBytes) last = readProperties(bytes);
+    lastBytes = bytes;
+    return last;
+  };
+}
+
+function isCopyHeader([name]: HeaderTable[number]): boolean {
+  return name === "CC" || name === "BCC";
 }
 
 function routingKeysIn(headers: HeaderTable, name: string): string[] {
@@ -64,17 +82,25 @@ function routingKeysIn(headers: HeaderTable, name: string): string[] {
 /** @param earlierDeliveries becomes `x-delivery-count`, as on RabbitMQ's quorum queues. */
 export function propertiesOfMessage(message: Message, earlierDeliveries: number): Uint8Array {
   const { original, deaths, properties } = message;
-  const added = deaths === undefined ? [] : deathHeaders(deaths);
-  if (earlierDeliveries > 0) added.push(["x-delivery-count", BigInt(earlierDeliveries)]);
+  const added = deaths === undefined && earlierDeliveries === 0 ? noHeaders : historyOf(deaths, earlierDeliveries);
   const sent = original?.protocol === "amqp091" ? checked(original.bytes) : undefined;
   // Only the record's header proves a user id.
-  if (original === undefined || sent === undefined || sent.properties.userId !== properties.userId) {
-    const kept = message.headers.filter(([name]) => fieldOf(added, name) === undefined);
-    return encodeWithinFrame(properties, [...kept, ...added]);
-  }
+  if (original === undefined || sent === undefined || sent.properties.userId !== properties.userId)
+    return encodeWithinFrame(properties, withHeaders(message.headers, added));
   const dropsExpiration = sent.expiration !== undefined && properties.ttlMs === undefined;
   if (added.length === 0 && !dropsExpiration) return original.bytes;
   return changeProperties(original.bytes, { dropsExpiration, addedHeaders: added });
+}
+
+function historyOf(deaths: readonly Death[] | undefined, earlierDeliveries: number): HeaderTable {
+  const headers = deathHeaders(deaths ?? []);
+  if (earlierDeliveries > 0) headers.push(["x-delivery-count", BigInt(earlierDeliveries)]);
+  return headers;
+}
+
+/** `added` replace those of the same names. */
+function withHeaders(headers: HeaderTable, added: HeaderTable): HeaderTable {
+  return [...headers.filter(([name]) => fieldOf(added, name) === undefined), ...added];
 }
 
 /**
@@ -100,7 +126,7 @@ function encodeWithinFrame(properties: MessageProperties, headers: HeaderTable):
 function checked(bytes: Uint8Array): ContentProperties | undefined {
   if (bytes.length > propertyBytesMax) return undefined;
   try {
-    return readProperties(bytes);
+    return readStored(bytes);
   } catch (error) {
     if (error instanceof AmqpError) return undefined;
     throw error;

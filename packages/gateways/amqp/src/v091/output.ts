@@ -34,8 +34,15 @@ export class Output {
     this.#send(methodFrame(channel, name, fields));
   }
 
-  /** `basic.deliver`, without the method table. Follow it with `content`. */
-  deliver(channel: number, consumerTag: string, deliveryTag: number, isRedelivered: boolean, message: Message): void {
+  /** `basic.deliver` and its content, without the method table. */
+  deliver(
+    channel: number,
+    consumerTag: string,
+    deliveryTag: number,
+    isRedelivered: boolean,
+    message: Message,
+    properties: Uint8Array,
+  ): void {
     const mark = writer.startFrame(frameTypes.method, channel);
     writer.long(deliverId);
     writer.shortString(consumerTag);
@@ -44,7 +51,7 @@ export class Output {
     writer.shortString(message.exchange);
     writer.shortString(message.routingKey);
     writer.endFrame(mark);
-    this.#send(writer.take());
+    this.content(channel, properties, message.body);
   }
 
   /**

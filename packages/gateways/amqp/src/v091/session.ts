@@ -62,6 +62,7 @@ export class Amqp091Session implements ConnectionHandler {
     const connection = this.#connection;
     // Views of a subclass, such as Node's Buffer, are slower to make.
     const bytes = new Uint8Array(input.buffer, input.byteOffset, input.length);
+    const reader = new Reader(bytes);
     let at = 0;
     while (at + frameStartBytes <= bytes.length && !connection.isHeld && !connection.isClosed) {
       const type = bytes[at]!;
@@ -77,7 +78,7 @@ export class Amqp091Session implements ConnectionHandler {
       }
       if (bytes[next - 1] !== frameEnd) throw new FrameError("a frame lacks its end marker");
       const number = uint16At(bytes, at + 1);
-      const reader = new Reader(bytes, at + frameStartBytes, next - 1);
+      reader.moveTo(at + frameStartBytes, next - 1);
       const channel = this.#state === "open" ? this.#channels.get(number) : undefined;
       if (channel === undefined || type === frameTypes.heartbeat) this.#receiveOther(type, number, reader);
       else channel.receive(type, reader, type === frameTypes.header ? bodyBytesAt(bytes, next, number) : -1);

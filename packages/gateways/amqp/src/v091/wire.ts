@@ -34,6 +34,22 @@ export class Reader extends ByteReader {
     return this.error("a field is longer than its frame or table");
   }
 
+  /** Moves to another frame of the same bytes. */
+  moveTo(start: number, end: number): void {
+    this.position = start;
+    this.limit = end;
+  }
+
+  /** The remaining bytes. @param likely is returned if it has the same contents. */
+  rest(likely: Uint8Array): Uint8Array {
+    const { source, position, remaining } = this;
+    let same = 0;
+    if (remaining === likely.length) while (same < remaining && source[position + same] === likely[same]) same += 1;
+    if (same < likely.length || same < remaining) return this.view(remaining);
+    this.advance(remaining);
+    return likely;
+  }
+
   /** Rounded above 2^53. */
   longLong(): number {
     return this.uint32() * 0x1_0000_0000 + this.uint32();

@@ -73,3 +73,22 @@ export interface Message {
   /** The latest first. Only dead-lettering sets it. */
   readonly deaths?: readonly Death[] | undefined;
 }
+
+/** The same message with another body. */
+export function withBody(message: Message, body: Uint8Array): Message {
+  const { exchange, routingKey, moreRoutingKeys, properties, headers, original, deaths } = message;
+  return { body, exchange, routingKey, moreRoutingKeys, properties, headers, original, deaths };
+}
+
+/** Whether two messages share everything but their bodies. It compares objects by identity. */
+export function differsOnlyInBody(one: Message, other: Message): boolean {
+  return (
+    one.properties === other.properties &&
+    one.headers === other.headers &&
+    one.routingKey === other.routingKey &&
+    one.exchange === other.exchange &&
+    one.moreRoutingKeys === other.moreRoutingKeys &&
+    one.original?.bytes === other.original?.bytes &&
+    one.deaths === other.deaths
+  );
+}

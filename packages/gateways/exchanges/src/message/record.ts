@@ -3,7 +3,7 @@
 import type { ConsumerRecord } from "@varve/client";
 import { amqpHeaders, messageHeaders, protocolHeaderPrefix, queueHeaders } from "@varve/model";
 import { type Field, fieldOf, headerValueOf, typeOf } from "./header-values.ts";
-import type { Death, HeaderValue, Message, MessageProperties } from "./message.ts";
+import { type Death, type HeaderValue, type Message, type MessageProperties, withBody } from "./message.ts";
 
 /** What a queue makes of a message's properties and its own arguments. */
 export interface StoredRules {
@@ -54,7 +54,7 @@ const readers = new Map<string, (message: MessageDraft, value: Uint8Array) => un
   ...ignoredHeaders.map((name) => [name, () => {}] as const),
   ...textProperties.map(([property, name]) => [name, propertyReader(property, textOf)] as const),
   ...numberProperties.map(([property, name]) => [name, propertyReader(property, numberOf)] as const),
-  [amqpHeaders.deliveryMode, propertyReader("isPersistent", (value) => textOf(value) === "2")],
+  [amqpHeaders.deliveryMode, propertyReader("isPersistent", (value) => value.length === 1 && value[0] === 0x32)],
   [amqpHeaders.exchange, (message, value) => (message.exchange = textOf(value))],
   [amqpHeaders.routingKey, (message, value) => (message.routingKey = textOf(value))],
   [amqpHeaders.deaths, (message, value) => (message.deaths = deathsOf(value))],
@@ -62,7 +62,10 @@ const readers = new Map<string, (message: MessageDraft, value: Uint8Array) => un
   [amqpHeaders.amqp10, (message, bytes) => (message.original = { protocol: "amqp10", bytes })],
 ]);
 
-export function recordOf(message: Message, stored: StoredRules = {}): MessageRecord {
+const persistent: Header = [amqpHeaders.deliveryMode, "2"];
+const transient: Header = [amqpHeaders.deliveryMode, "1"];
+
+export function recordOf(message: Message, stored?: StoredRules): MessageRecord {
   const { properties, original, deaths } = message;
   const headers: Header[] = [];
   let types = "";
@@ -71,18 +74,18 @@ export function recordOf(message: Message, stored: StoredRules = {}): MessageRec
     headers.push([isReserved ? amqpHeaders.escaped + name : name, fieldOf(value)]);
     types += typeOf(value);
   }
-  if (/[^s]/.test(types)) headers.push([amqpHeaders.types, types]);
+  if (types !== "" && /[^s]/.test(types)) headers.push([amqpHeaders.types, types]);
   for (const [property, name] of textProperties)
     if (properties[property] !== undefined) headers.push([name, properties[property]]);
   for (const [property, name] of numberProperties)
     if (properties[property] !== undefined) headers.push([name, decimal(properties[property])]);
-  if (properties.isPersistent !== undefined)
-    headers.push([amqpHeaders.deliveryMode, properties.isPersistent ? "2" : "1"]);
+  if (properties.isPersistent !== undefined) headers.push(properties.isPersistent ? persistent : transient);
   if (message.exchange !== "") headers.push([amqpHeaders.exchange, message.exchange]);
   headers.push([amqpHeaders.routingKey, message.routingKey]);
   if (deaths !== undefined) headers.push([amqpHeaders.deaths, JSON.stringify(deaths)]);
   if (original !== undefined) headers.push([amqpHeaders[original.protocol], original.bytes]);
-  return copyOf({ key: properties.groupId ?? null, value: message.body, headers }, stored);
+  const record = { key: properties.groupId ?? null, value: message.body, headers };
+  return stored === undefined ? record : copyOf(record, stored);
 }
 
 /**
@@ -97,23 +100,35 @@ export function copyOf(record: MessageRecord, stored: StoredRules, target?: Head
   return headers.length === 0 ? record : { ...record, headers: [...record.headers, ...headers] };
 }
 
+/** By a record's headers, which the consecutive jobs of a batch may share: their message without a body. */
+let last: { readonly headers: object; readonly queueName: string; readonly message: Message } | undefined;
+
 /** Never throws. A record of another producer is a persistent message through the default exchange. */
-export function messageOf(record: Pick<ConsumerRecord, "value" | "headers">, queueName: string): Message {
+export function messageOf({ value, headers }: Pick<ConsumerRecord, "value" | "headers">, queueName: string): Message {
+  if (last?.headers !== headers || last.queueName !== queueName)
+    last = { headers, queueName, message: readHeaders(headers, queueName) };
+  return withBody(last.message, value ?? empty);
+}
+
+function readHeaders(stored: ConsumerRecord["headers"], queueName: string): Message {
   const headers: [string, HeaderValue][] = [];
   const message: MessageDraft = {
-    body: record.value ?? empty,
+    body: empty,
     exchange: "",
     routingKey: queueName,
+    moreRoutingKeys: undefined,
     properties: {},
     headers,
+    original: undefined,
+    deaths: undefined,
   };
   let types = "";
   let isForeign = true;
-  for (const { key, value } of record.headers) {
+  for (const { key, value } of stored) {
     if (key === amqpHeaders.types && value !== null) types = textOf(value);
     else if (key === amqpHeaders.routingKey) isForeign = false;
   }
-  for (const { key, value } of record.headers) {
+  for (const { key, value } of stored) {
     const read = readers.get(key);
     if (read !== undefined) {
       if (value !== null) read(message, value);

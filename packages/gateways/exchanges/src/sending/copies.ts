@@ -5,7 +5,7 @@ import { ClusterError, jobDelayMsMax, subjectOfText, type TopicId } from "@varve
 import { sleep } from "@varve/runtime";
 import { closesLoop } from "../dead-letters/deaths.ts";
 import { ExchangeError } from "../errors.ts";
-import type { Message } from "../message/message.ts";
+import { differsOnlyInBody, type Message, withBody } from "../message/message.ts";
 import { copyOf } from "../message/record.ts";
 import { exclusiveTargetsHeader, exclusiveTopic } from "../stores/exclusive-store.ts";
 import { commonTopicConfig, queueTopicConfig, sharedQueueHeader, sharedTopic } from "../stores/group/layout.ts";
@@ -23,11 +23,15 @@ export interface Target {
   readonly limit?: LengthLimit | undefined;
 }
 
-export interface Copy {
+/** A record without its value, which is the message's body. */
+export interface Copy extends Omit<DirectRecord, "value"> {
   readonly target: Target;
-  readonly record: DirectRecord;
   /** The exclusive queues that it serves. */
   readonly exclusiveIds?: readonly string[] | undefined;
+}
+
+export function recordOfCopy({ key, headers, partition }: Copy, value: Uint8Array): DirectRecord {
+  return { key, value, headers, partition };
 }
 
 export interface Routed {
@@ -52,6 +56,16 @@ const reservedTtlMs = 10_000;
 /** How long a declared queue's topic may be missing from this node's metadata. */
 const unknownTopicMs = 30_000;
 const pollMs = 20;
+/** The copies of a larger message are not kept for the next one, since their headers may pin its memory. */
+const reusedBodyBytesMax = 65_536;
+const noBody = new Uint8Array(0);
+
+/** Copies that hold for each message that differs only in its body, until the topology changes. */
+interface Reusable extends Routed {
+  readonly virtualHost: string;
+  readonly message: Message;
+  readonly topologyChanges: number;
+}
 
 export class Copier implements LengthLimitHost {
   readonly clock: Gateway["ports"]["clock"];
@@ -60,6 +74,7 @@ export class Copier implements LengthLimitHost {
   readonly #queues: PerQueue<Target>;
   /** By topic. */
   readonly #common = new Map<string, Target>();
+  #last: Reusable | undefined;
 
   constructor(options: CopierOptions) {
     this.clock = options.gateway.ports.clock;
@@ -77,7 +92,20 @@ export class Copier implements LengthLimitHost {
     isDeadLetter: boolean,
     skipped?: ReadonlySet<string>,
   ): Routed | ExchangeError {
-    const route = this.#options.topology.route(virtualHost, message);
+    const last = isDeadLetter ? undefined : this.#last;
+    const isCurrent = last?.topologyChanges === this.#options.topology.changes && last.virtualHost === virtualHost;
+    if (isCurrent && differsOnlyInBody(last.message, message)) return last;
+    return this.#route(virtualHost, message, isDeadLetter, skipped);
+  }
+
+  #route(
+    virtualHost: string,
+    message: Message,
+    isDeadLetter: boolean,
+    skipped: ReadonlySet<string> | undefined,
+  ): Routed | ExchangeError {
+    const { topology, gateway } = this.#options;
+    const route = topology.route(virtualHost, message);
     if (route === undefined)
       return new ExchangeError("not-found", `no exchange '${message.exchange}' in vhost '${virtualHost}'`);
     if (route instanceof ExchangeError) return route;
@@ -86,7 +114,9 @@ export class Copier implements LengthLimitHost {
     if (dueMs - nowMs > jobDelayMsMax)
       return new ExchangeError("precondition", `the delay of ${dueMs - nowMs} ms exceeds ${jobDelayMsMax} ms`);
     const deliverAtMs = dueMs > nowMs ? dueMs : undefined;
-    const plain = this.#options.topology.recordOf(message);
+    const plain = topology.recordOf(message);
+    const { ttlMs, userId } = message.properties;
+    let dependsOnTime = route.delayMs > 0 || (message.properties.deliverAtMs ?? ttlMs) !== undefined;
     const copies: Copy[] = [];
     let exclusiveIds: string[] | undefined;
     for (const queue of route.queues) {
@@ -101,27 +131,27 @@ export class Copier implements LengthLimitHost {
       const priority = Math.min(message.properties.priority ?? defaultPriority, maxPriority) - defaultPriority;
       const expiresAtMs = expiryOf(message, dueMs, this.#ttlMsOf(message, queue, deliverAtMs !== undefined));
       const header = queue.storage.kind === "shared" ? ([sharedQueueHeader, queue.id] as const) : undefined;
-      const record = copyOf(plain, { expiresAtMs, priority, deliverAtMs }, header);
-      copies.push({ target: this.#queues.of(queue), record });
+      const { key, headers } = copyOf(plain, { expiresAtMs, priority, deliverAtMs }, header);
+      copies.push({ target: this.#queues.of(queue), key, headers });
+      dependsOnTime ||= expiresAtMs !== undefined;
     }
     if (exclusiveIds !== undefined) {
-      const record = copyOf(plain, { deliverAtMs }, exclusiveTargetsHeader(exclusiveIds));
-      copies.push({
-        target: this.#commonTarget(exclusiveTopic, commonTopicConfig),
-        record: { ...record, partition: 0 },
-        exclusiveIds,
-      });
+      const { key, headers } = copyOf(plain, { deliverAtMs }, exclusiveTargetsHeader(exclusiveIds));
+      const target = this.#commonTarget(exclusiveTopic, commonTopicConfig);
+      copies.push({ target, key, headers, partition: 0, exclusiveIds });
     }
     if (message.exchange === "amq.topic" && virtualHost === "/" && !isDeadLetter) {
-      const { topic, key } = this.#options.gateway.routes.route("amqp", subjectOfText(message.routingKey));
-      const ttlMs = (message.properties.ttlMs ?? Infinity) || zeroTtlMs;
-      const record = copyOf(plain, { expiresAtMs: expiryOf(message, nowMs, ttlMs) });
-      copies.push({
-        target: this.#commonTarget(topic, topic === "amqp" ? queueTopicConfig : undefined),
-        record: { ...record, key: fieldOfSubject(key) },
-      });
+      const { topic, key } = gateway.routes.route("amqp", subjectOfText(message.routingKey));
+      const { headers } = copyOf(plain, { expiresAtMs: expiryOf(message, nowMs, (ttlMs ?? Infinity) || zeroTtlMs) });
+      const target = this.#commonTarget(topic, topic === "amqp" ? queueTopicConfig : undefined);
+      copies.push({ target, key: fieldOfSubject(key), headers });
     }
-    return { copies, queues: route.queues };
+    const { queues } = route;
+    // The proof of a user id signs the body.
+    if (isDeadLetter || dependsOnTime || userId !== undefined || message.body.length > reusedBodyBytesMax)
+      return { copies, queues };
+    this.#last = { copies, queues, virtualHost, message: withBody(message, noBody), topologyChanges: topology.changes };
+    return this.#last;
   }
 
   #ttlMsOf({ properties }: Message, queue: Queue, isDelayed: boolean): number {

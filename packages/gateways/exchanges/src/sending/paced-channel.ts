@@ -9,15 +9,20 @@ const inFlightBytesMax = 8_388_608;
 interface Write {
   readonly destination: Destination;
   readonly record: DirectRecord;
-  readonly published: Published;
 }
 
 export class PacedChannel {
   readonly #channel: PublishChannel;
+  readonly #published: Published;
   #backlog: { readonly writes: Write[]; next: number; readonly written: PromiseWithResolvers<void> } | undefined;
 
-  constructor(channel: PublishChannel) {
+  /** @param published called for each record, in the order of the writes. */
+  constructor(channel: PublishChannel, published: Published) {
     this.#channel = channel;
+    this.#published = (failure, position) => {
+      this.#continue();
+      published(failure, position);
+    };
   }
 
   /** Undefined unless copies are waiting. Await it before routing another message. */
@@ -26,18 +31,11 @@ export class PacedChannel {
   }
 
   /** As `PublishChannel.write`. */
-  write(destination: Destination, record: DirectRecord, published: Published): void {
+  write(destination: Destination, record: DirectRecord): void {
     if (this.#backlog === undefined && this.#channel.bytes < inFlightBytesMax)
-      return this.#write(destination, record, published);
+      return this.#channel.write(destination, record, this.#published);
     this.#backlog ??= { writes: [], next: 0, written: Promise.withResolvers() };
-    this.#backlog.writes.push({ destination, record, published });
-  }
-
-  #write(destination: Destination, record: DirectRecord, published: Published): void {
-    this.#channel.write(destination, record, (failure, position) => {
-      this.#continue();
-      published(failure, position);
-    });
+    this.#backlog.writes.push({ destination, record });
   }
 
   #continue(): void {
@@ -45,8 +43,8 @@ export class PacedChannel {
     if (backlog === undefined) return;
     while (backlog.next < backlog.writes.length) {
       if (this.#channel.bytes >= inFlightBytesMax) return;
-      const { destination, record, published } = backlog.writes[backlog.next++]!;
-      this.#write(destination, record, published);
+      const { destination, record } = backlog.writes[backlog.next++]!;
+      this.#channel.write(destination, record, this.#published);
     }
     this.#backlog = undefined;
     backlog.written.resolve();

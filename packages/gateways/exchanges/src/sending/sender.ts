@@ -1,6 +1,6 @@
 // One channel's or link's messages: checks and routes each, writes its copies, and reports in order.
 
-import { awaitQuota, type BusCaller, producedBytes } from "@varve/gateway";
+import { awaitQuota, type BusCaller, type DirectRecord, type PublishFailure, producedBytes } from "@varve/gateway";
 import { InvariantError } from "@varve/model";
 import { TimeSlicer, untilAborted } from "@varve/runtime";
 import type { PublishResult, Sender, SessionOptions } from "../contract.ts";
@@ -10,11 +10,11 @@ import type { DeadLetter } from "../stores/contract.ts";
 import { errorOfFailure, translated } from "../stores/group/failures.ts";
 import type { Queue } from "../topology/contract.ts";
 import { type CheckHost, checkMessage } from "./checks.ts";
-import type { Copier, Copy, Routed } from "./copies.ts";
+import { type Copier, type Copy, type Routed, recordOfCopy } from "./copies.ts";
 import { type LengthLimit, QueueFullError } from "./length-limit.ts";
 import { copyOverheadFields, transactionFieldsMax } from "./limits.ts";
 import { PacedChannel } from "./paced-channel.ts";
-import { placed, storeAtomically } from "./transaction.ts";
+import { type PlacedCopy, placed, storeAtomically } from "./transaction.ts";
 
 export type SenderOptions = Pick<SessionOptions, "hold" | "blocked">;
 
@@ -35,7 +35,9 @@ class Entry {
   result: PublishResult = "stored";
   /** Its routing, its unsettled copies, and the work that follows them. */
   waits = 1;
+  /** Those that were written, and how many of them have settled. */
   copies: readonly Copy[] = noCopies;
+  settledCopies = 0;
   /** Set until the topology has allowed its confirm. */
   queues: readonly Queue[] | undefined;
   next: Entry | undefined;
@@ -62,6 +64,8 @@ export class OrderedSender implements Sender {
   #channel: PacedChannel | undefined;
   #first: Entry | undefined;
   #last: Entry | undefined;
+  /** The entry of the copy that settled last, until it is reported. Copies settle in order. */
+  #settling: Entry | undefined;
   /** Set while a step waits: those after it. */
   #steps: Step[] | undefined;
   #release: (() => void) | undefined;
@@ -85,7 +89,8 @@ export class OrderedSender implements Sender {
   publish(message: Message, published: (result: PublishResult) => void, storedIn?: Set<string>): void {
     const entry = this.#add(published, storedIn);
     const sequence = ++this.#host.copier.sequence;
-    this.#inTurn(() => this.#submit(entry, message, sequence));
+    if (this.#steps === undefined) this.#began(this.#submit(entry, message, sequence));
+    else this.#submitInTurn(entry, message, sequence);
   }
 
   commit(messages: readonly Message[]): Promise<readonly ("stored" | "unroutable")[]> {
@@ -109,12 +114,18 @@ export class OrderedSender implements Sender {
     return entry;
   }
 
+  /** Not part of `publish`, which would then allocate the closure's scope for every message. */
+  #submitInTurn(entry: Entry, message: Message, sequence: number): void {
+    this.#inTurn(() => this.#submit(entry, message, sequence));
+  }
+
   #inTurn(step: Step): void {
-    if (this.#steps !== undefined) this.#steps.push(step);
-    else {
-      const wait = step();
-      if (wait !== undefined) void this.#continueAfter(wait);
-    }
+    this.#began(this.#steps === undefined ? step() : void this.#steps.push(step));
+  }
+
+  /** @param wait what later steps must wait for. */
+  #began(wait: Promise<void> | undefined): void {
+    if (wait !== undefined) void this.#continueAfter(wait);
     if (this.#steps?.length || this.pending > pendingMax) this.#release ??= this.#options.hold();
   }
 
@@ -137,7 +148,11 @@ export class OrderedSender implements Sender {
   #submit(entry: Entry, message: Message, sequence: number): Promise<void> | undefined {
     const wait =
       this.#channel?.whenWritten() ?? this.#host.topology.whenCurrent() ?? this.#write(entry, message, sequence);
-    return wait?.then(
+    return wait && this.#submitAfter(wait, entry, message, sequence);
+  }
+
+  #submitAfter(wait: Promise<void>, entry: Entry, message: Message, sequence: number): Promise<void> {
+    return wait.then(
       () => this.#submit(entry, message, sequence),
       (error) => {
         entry.result = exchangeErrorOf(error);
@@ -157,12 +172,12 @@ export class OrderedSender implements Sender {
         if (admits instanceof Promise) return admits;
         if (!admits) full = [...(full ?? []), target.queue!];
       }
-      entry.copies = routed.copies;
+      entry.copies = full === undefined ? routed.copies : withoutQueues(routed.copies, full);
       entry.queues = routed.queues;
       if (full !== undefined) entry.result = new QueueFullError(full[0]!);
       else if (routed.queues.length === 0) entry.result = "unroutable";
-      for (const copy of routed.copies) if (!full?.includes(copy.target.queue!)) this.#writeCopy(entry, copy);
-      for (const queue of full ?? []) this.#overflow(entry, queue, message);
+      for (const copy of entry.copies) this.#writeCopy(entry, copy, recordOfCopy(copy, message.body));
+      if (full !== undefined) for (const queue of full) this.#overflow(entry, queue, message);
     }
     this.#done(entry, false);
     return undefined;
@@ -173,18 +188,24 @@ export class OrderedSender implements Sender {
     return denial ?? this.#host.copier.route(this.#virtualHost, message, this.#isInternal, skipped);
   }
 
-  #writeCopy(entry: Entry, copy: Copy): void {
-    const { destination, limit } = copy.target;
+  #writeCopy(entry: Entry, { target }: Copy, record: DirectRecord): void {
     entry.waits += 1;
-    limit?.enter(copy.record.value.length);
-    this.#openChannel().write(destination, copy.record, (failure) => {
-      if (failure !== undefined && this.#matters(copy)) entry.result = errorOfFailure(failure);
-      if (failure === undefined && entry.storedIn !== undefined)
-        for (const id of copy.exclusiveIds ?? [copy.target.queue!.id]) entry.storedIn.add(id);
-      const trimmed = limit?.leave();
-      if (trimmed === undefined) this.#done(entry, true);
-      else void trimmed.then(() => this.#done(entry, true));
-    });
+    target.limit?.enter(record.value.length);
+    this.#channel ??= this.#openChannel();
+    this.#channel.write(target.destination, record);
+  }
+
+  #copySettled(failure: PublishFailure | undefined): void {
+    let entry = this.#settling ?? this.#first!;
+    while (entry.settledCopies >= entry.copies.length) entry = entry.next!;
+    this.#settling = entry;
+    const copy = entry.copies[entry.settledCopies++]!;
+    if (failure !== undefined && this.#matters(copy)) entry.result = errorOfFailure(failure);
+    if (failure === undefined && entry.storedIn !== undefined)
+      for (const id of copy.exclusiveIds ?? [copy.target.queue!.id]) entry.storedIn.add(id);
+    const trimmed = copy.target.limit?.leave();
+    if (trimmed === undefined) this.#done(entry, true);
+    else this.#doneAfter(trimmed, entry);
   }
 
   /** A message for a queue that is deleted meanwhile is confirmed, as if it had come first. */
@@ -199,15 +220,17 @@ export class OrderedSender implements Sender {
     // This sender may carry that dead letter too, behind this message.
     if (this.#isInternal) return;
     entry.waits += 1;
-    void routed.then(() => this.#done(entry, true));
+    this.#doneAfter(routed, entry);
   }
 
   #openChannel(): PacedChannel {
     const hold = () => this.#options.hold();
-    this.#channel ??= new PacedChannel(
-      this.#host.gateway.publisher.open(this.#caller, { orderBy: "connection", hold }),
-    );
-    return this.#channel;
+    const channel = this.#host.gateway.publisher.open(this.#caller, { orderBy: "connection", hold });
+    return new PacedChannel(channel, (failure) => this.#copySettled(failure));
+  }
+
+  #doneAfter(work: Promise<unknown>, entry: Entry): void {
+    void work.then(() => this.#done(entry, true));
   }
 
   /** @param mayCallBack false inside a call to this sender. */
@@ -225,7 +248,11 @@ export class OrderedSender implements Sender {
     const { queues } = entry;
     entry.queues = undefined;
     const isKept = queues === undefined || entry.result !== "stored" || this.#host.topology.isKept(queues);
-    if (isKept === true) return false;
+    if (isKept !== true) this.#hold(entry, isKept);
+    return isKept !== true;
+  }
+
+  #hold(entry: Entry, isKept: false | Promise<boolean>): void {
     entry.waits += 1;
     void Promise.resolve(isKept)
       .then(resultOf, exchangeErrorOf)
@@ -233,7 +260,6 @@ export class OrderedSender implements Sender {
         entry.result = result;
         this.#done(entry, true);
       });
-    return true;
   }
 
   #reportSoon(): void {
@@ -251,6 +277,7 @@ export class OrderedSender implements Sender {
       const entry = this.#first!;
       this.#first = entry.next;
       entry.next = undefined;
+      if (entry === this.#settling) this.#settling = undefined;
       if (this.#first === undefined) this.#last = undefined;
       this.pending -= 1;
       try {
@@ -302,15 +329,15 @@ export class OrderedSender implements Sender {
         const kept = routes.map((queues) => queues.length > 0 && topology.isKept(queues));
         return (await untilAborted(Promise.all(kept), signal)).map(resultOf);
       };
-      const copies: Copy[] = [];
+      const copies: PlacedCopy[] = [];
       let fields = 0;
       for (const message of messages) {
         const routed = this.#route(message);
         if (routed instanceof ExchangeError) throw routed;
         routes.push(routed.queues);
         for (const copy of routed.copies) {
-          copies.push(placed(copy));
-          fields += copy.record.headers.length + copyOverheadFields;
+          copies.push(placed(copy, message.body));
+          fields += copy.headers.length + copyOverheadFields;
         }
         if (fields > transactionFieldsMax)
           throw new ExchangeError("too-large", "the transaction's messages have too many copies; commit more often");
@@ -342,7 +369,7 @@ export class OrderedSender implements Sender {
   }
 
   /** One record needs no transaction. */
-  #storeAlone(copy: Copy): Promise<void> {
+  #storeAlone(copy: PlacedCopy): Promise<void> {
     return new Promise((resolve, reject) => {
       const entry = new Entry((result) => (result instanceof ExchangeError ? reject(result) : resolve()));
       // Ahead of the messages that wait for this commit.
@@ -351,15 +378,19 @@ export class OrderedSender implements Sender {
       this.#last ??= entry;
       this.pending += 1;
       entry.copies = [copy];
-      this.#writeCopy(entry, copy);
+      this.#writeCopy(entry, copy, copy.record);
       this.#done(entry, false);
     });
   }
 }
 
+function withoutQueues(copies: readonly Copy[], queues: readonly Queue[]): Copy[] {
+  return copies.filter(({ target }) => !queues.includes(target.queue!));
+}
+
 /** @returns a promise if it must be repeated after that. @throws {ExchangeError} if a queue is full. */
-function admitAll(copies: readonly Copy[], sequence: number): Promise<void> | undefined {
-  const byLimit: Map<LengthLimit | undefined, Copy[]> = Map.groupBy(copies, ({ target }) => target.limit);
+function admitAll(copies: readonly PlacedCopy[], sequence: number): Promise<void> | undefined {
+  const byLimit: Map<LengthLimit | undefined, PlacedCopy[]> = Map.groupBy(copies, ({ target }) => target.limit);
   for (const [limit, some] of byLimit) {
     const bytes = some.reduce((sum, { record }) => sum + record.value.length, 0);
     const admits = limit?.admits(some.length, bytes, sequence) ?? true;

@@ -1,14 +1,14 @@
 // Stores the copies of a commit in one short transaction.
 
 import { CommitUnknownError, type Receipt, type Varve } from "@varve/client";
-import { type Gateway, producedBytes } from "@varve/gateway";
+import { type DirectRecord, type Gateway, producedBytes } from "@varve/gateway";
 import { ClusterError, failureOf } from "@varve/model";
 import { sleep, TimeSlicer, untilAborted } from "@varve/runtime";
 import { gatewayNodePrincipal } from "@varve/security";
 import { ExchangeError } from "../errors.ts";
 import { hasCode, retrying } from "../stores/group/failures.ts";
 import type { Topology } from "../topology/contract.ts";
-import type { Copy } from "./copies.ts";
+import { type Copy, recordOfCopy } from "./copies.ts";
 
 /** If the node dies during a commit, the readers of its queues wait this long, and a second for each 8 MB. */
 export const transactionMsMin = 3_000;
@@ -16,16 +16,20 @@ const bytesPerMs = 8_000;
 /** Another producer's open transaction may hide the records for much longer. */
 const visibleMsMax = 1_000;
 
+export interface PlacedCopy extends Copy {
+  readonly record: DirectRecord;
+}
+
 /** One partition keeps the order of the committed records without a key. */
-export function placed(copy: Copy): Copy {
-  return copy.record.key === null ? { target: copy.target, record: { ...copy.record, partition: 0 } } : copy;
+export function placed(copy: Copy, body: Uint8Array): PlacedCopy {
+  return { ...copy, record: recordOfCopy(copy.key === null ? { ...copy, partition: 0 } : copy, body) };
 }
 
 /** Repeats a transaction that a failover has aborted. @throws {ExchangeError} */
 export function storeAtomically(
   gateway: Gateway,
   topology: Topology,
-  copies: readonly Copy[],
+  copies: readonly PlacedCopy[],
   signal: AbortSignal,
 ): Promise<void> {
   const { clock } = gateway.ports;

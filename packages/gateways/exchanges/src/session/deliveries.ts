@@ -11,9 +11,13 @@ import type { Tasks } from "../topology/tasks.ts";
 type Stored = (failure: ExchangeError | undefined) => void;
 
 /** The verdicts between two calls of `settled`. */
-interface Generation {
-  pending: number;
+class Generation {
+  pending = 0;
   done: (() => void) | undefined;
+
+  readonly stored = (): void => {
+    if (--this.pending === 0) this.done?.();
+  };
 }
 
 /** Most deliveries need neither. */
@@ -22,10 +26,38 @@ interface Watch {
   readonly ended: (() => void) | undefined;
 }
 
+/** A node in its session's list of unsettled deliveries. */
+class TrackedDelivery implements Delivery {
+  readonly owner: Deliveries;
+  readonly inner: Delivery;
+  readonly watch: Watch | undefined;
+  previous: TrackedDelivery | undefined;
+  next: TrackedDelivery | undefined;
+
+  constructor(owner: Deliveries, inner: Delivery, watch: Watch | undefined) {
+    this.owner = owner;
+    this.inner = inner;
+    this.watch = watch;
+  }
+
+  get count(): number {
+    return this.inner.count;
+  }
+
+  get isRedelivered(): boolean {
+    return this.inner.isRedelivered;
+  }
+
+  settle(verdict: DeliveryEnd, stored?: Stored): void {
+    this.owner.settle(this, verdict, stored);
+  }
+}
+
 export class Deliveries {
   readonly #tasks: Tasks;
-  readonly #unsettled = new Map<Delivery, Watch | undefined>();
-  #generation: Generation = { pending: 0, done: undefined };
+  #first: TrackedDelivery | undefined;
+  #last: TrackedDelivery | undefined;
+  #generation = new Generation();
   #earlier: Promise<unknown> | undefined;
 
   constructor(tasks: Tasks) {
@@ -33,48 +65,60 @@ export class Deliveries {
   }
 
   get hasUnsettled(): boolean {
-    return this.#unsettled.size > 0;
+    return this.#first !== undefined;
   }
 
   /** @param ended called once its verdict is durable or has failed. */
   track(delivery: Delivery, queue: Queue, timedOut: (error: ExchangeError) => void, ended?: () => void): Delivery {
-    const timeoutMs = queue.rules.consumerTimeoutMs;
-    const timer =
-      timeoutMs === undefined ? undefined : this.#tasks.after(timeoutMs, () => timedOut(timeoutError(queue)));
-    this.#unsettled.set(delivery, timer || ended ? { timer, ended } : undefined);
-    const { count, isRedelivered } = delivery;
-    return { count, isRedelivered, settle: (verdict, stored) => this.#settle(delivery, verdict, stored) };
+    const timer = queue.rules.consumerTimeoutMs === undefined ? undefined : this.#startTimer(queue, timedOut);
+    const tracked = new TrackedDelivery(this, delivery, timer || ended ? { timer, ended } : undefined);
+    tracked.previous = this.#last;
+    if (this.#last === undefined) this.#first = tracked;
+    else this.#last.next = tracked;
+    this.#last = tracked;
+    return tracked;
   }
 
   /** In the order of their delivery. */
   abandonAll(): void {
-    for (const delivery of this.#unsettled.keys()) this.#settle(delivery, "abandon", undefined);
+    while (this.#first !== undefined) this.#first.settle("abandon");
   }
 
   async settled(): Promise<void> {
     const generation = this.#generation;
     if (generation.pending > 0) {
-      this.#generation = { pending: 0, done: undefined };
+      this.#generation = new Generation();
       const done = new Promise<void>((resolve) => (generation.done = resolve));
       this.#earlier = this.#earlier?.then(() => done) ?? done;
     }
     await this.#earlier;
   }
 
-  #settle(delivery: Delivery, verdict: DeliveryEnd, stored: Stored | undefined): void {
-    const watch = this.#unsettled.get(delivery);
+  /** `Delivery.settle`. */
+  settle(tracked: TrackedDelivery, verdict: DeliveryEnd, stored: Stored | undefined): void {
+    const { previous, next, watch } = tracked;
+    if (previous === undefined && tracked !== this.#first) return;
+    if (previous === undefined) this.#first = next;
+    else previous.next = next;
+    if (next === undefined) this.#last = previous;
+    else next.previous = previous;
+    tracked.previous = tracked.next = undefined;
     watch?.timer?.cancel();
-    if (!this.#unsettled.delete(delivery)) return;
     const generation = this.#generation;
     generation.pending += 1;
-    const ended: Stored = (failure) => {
-      generation.pending -= 1;
-      if (generation.pending === 0) generation.done?.();
-      watch?.ended?.();
-      stored?.(failure);
-    };
-    delivery.settle(verdict, ended, stored === undefined);
+    const ended = (watch?.ended ?? stored) ? inOrder(generation.stored, watch?.ended, stored) : generation.stored;
+    tracked.inner.settle(verdict, ended, stored === undefined);
   }
+
+  #startTimer(queue: Queue, timedOut: (error: ExchangeError) => void): Timer | undefined {
+    return this.#tasks.after(queue.rules.consumerTimeoutMs!, () => timedOut(timeoutError(queue)));
+  }
+}
+
+function inOrder(...callbacks: (Stored | undefined)[]): Stored {
+  return (failure) => {
+    for (const callback of callbacks) callback?.(failure);
+  };
 }
 
 /** It starts with RabbitMQ's words. */

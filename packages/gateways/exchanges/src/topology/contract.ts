@@ -61,6 +61,8 @@ export interface Route {
 /** This node's copy of the declarations. */
 export interface Topology {
   readonly topics: QueueTopics;
+  /** Rises with each change of the copy. */
+  readonly changes: number;
   /** Undefined while the copy is current. Otherwise await it before routing; it rejects after 30 s. */
   whenCurrent(): Promise<void> | undefined;
   /** Follows exchange bindings and alternate exchanges. @returns undefined if the exchange does not exist. */

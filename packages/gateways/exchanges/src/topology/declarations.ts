@@ -26,6 +26,8 @@ const deletedQueuesMax = 1_000;
 
 export class Declarations {
   readonly usage: UsageTable = new UsageTable();
+  /** How often an entry was set. */
+  changes = 0;
   readonly #entries = new Map<string, Entry>();
   readonly #hosts = new Map<string, VirtualHost>();
   readonly #byId = new Map<string, ExchangeEntry | QueueEntry>();
@@ -116,6 +118,7 @@ export class Declarations {
 
   /** Replaces or deletes the entry. @returns the earlier one. */
   set(key: string, entry: Entry | undefined): Entry | undefined {
+    this.changes += 1;
     const before = this.#entries.get(key);
     if (before !== undefined) this.#unindex(before);
     if (entry === undefined) this.#entries.delete(key);

@@ -76,6 +76,10 @@ export class Model implements Topology {
     return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
   }
 
+  get changes(): number {
+    return this.state.changes;
+  }
+
   whenCurrent(): Promise<void> | undefined {
     return this.leases.whenCurrent();
   }

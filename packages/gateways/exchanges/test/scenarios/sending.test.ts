@@ -210,3 +210,20 @@ test("a node that dies in a commit stores none of it, and holds up its queues on
     await pass(15_000);
     expect(consumer.texts).toEqual(["whole", "whole", "later"]);
   }));
+
+test("messages that differ only in their bodies follow a changed binding, and expire by their own arrival", () =>
+  inExchangesWorld(single, async ({ open, run, pass }) => {
+    const client = await open(1);
+    await run(Promise.all([client.queue("q"), client.queue("brief", {}, { "x-message-ttl": 5_000n })]));
+    const { properties, headers } = messageOf("", "", "");
+    const publish = (text: string) => run(client.publish("amq.direct", "key", text, { properties, headers }));
+    expect(await publish("unbound")).toBe("unroutable");
+    await run(client.bind("amq.direct", "q", "key"));
+    for (const text of ["first", "second"]) await publish(text);
+    await run(client.bind("amq.direct", "brief", "key"));
+    await publish("early");
+    await pass(6_000);
+    await publish("late");
+    expect(await run(getAll(client, "q"))).toEqual(["first", "second", "early", "late"]);
+    expect(await run(getAll(client, "brief"))).toEqual(["late"]);
+  }));

@@ -16,13 +16,10 @@ const delayMsMax = 2 ** 32 - 1;
 
 /** `Topology.route`. Each exchange is visited once, so cycles end. */
 export function route(state: Declarations, virtualHost: string, message: Message): Route | ExchangeError | undefined {
-  const queues = new Set<Queue>();
-  if (message.exchange === "") {
-    addNamedQueues(state, virtualHost, message, queues);
-    return { queues: [...queues], delayMs: 0 };
-  }
+  if (message.exchange === "") return { queues: namedQueues(state, virtualHost, message), delayMs: 0 };
   const first = state.exchange(virtualHost, message.exchange);
   if (first === undefined) return undefined;
+  const queues = new Set<Queue>();
   let delayMs = 0;
   let usesDefault = false;
   const budget = { steps: copyKeyStepsMax, characters: selectorCharactersMax };
@@ -47,17 +44,24 @@ export function route(state: Declarations, virtualHost: string, message: Message
     const alternate = state.exchange(virtualHost, exchange.alternate);
     if (alternate !== undefined) exchanges.set(alternate.id, alternate);
   }
-  if (usesDefault) addNamedQueues(state, virtualHost, message, queues);
+  if (usesDefault) for (const queue of namedQueues(state, virtualHost, message)) queues.add(queue);
   return { queues: [...queues], delayMs };
 }
 
 /** The default exchange. */
-function addNamedQueues(state: Declarations, virtualHost: string, message: Message, queues: Set<Queue>): void {
-  const { routingKey, moreRoutingKeys } = message;
-  for (const name of moreRoutingKeys === undefined ? [routingKey] : new Set([routingKey, ...moreRoutingKeys])) {
-    const queue = name.startsWith(replyPrefix) ? replyQueueOf(virtualHost, name) : state.queue(virtualHost, name);
-    if (queue !== undefined) queues.add(queue);
+function namedQueues(state: Declarations, virtualHost: string, { routingKey, moreRoutingKeys }: Message): Queue[] {
+  const first = queueNamed(state, virtualHost, routingKey);
+  const queues = first === undefined ? [] : [first];
+  if (moreRoutingKeys === undefined) return queues;
+  for (const name of new Set(moreRoutingKeys)) {
+    const queue = name === routingKey ? undefined : queueNamed(state, virtualHost, name);
+    if (queue !== undefined) queues.push(queue);
   }
+  return queues;
+}
+
+function queueNamed(state: Declarations, virtualHost: string, name: string): Queue | undefined {
+  return name.startsWith(replyPrefix) ? replyQueueOf(virtualHost, name) : state.queue(virtualHost, name);
 }
 
 function delayOf({ headers }: Message): number {
