@@ -265,6 +265,7 @@ export function createBroker(
     api: (listener) => clientApi(context, transactions.writeGate, listener),
     groupApi: (listener) => groupApi(context, groups, listener),
     transactionApi: transactions.api,
+    incarnation: options.incarnation,
     queueApi: queues.api,
     schedules: createSchedules(context, catalog.api, logger, metrics, options.schedules),
     catalog: catalog.api,
@@ -286,6 +287,7 @@ export function createBroker(
     get image() {
       return metadata.image;
     },
+    nextImage: (signal) => metadata.waitImage(metadata.index + 1, signal),
     get imageIndex() {
       return metadata.index;
     },

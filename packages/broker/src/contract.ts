@@ -2,7 +2,6 @@
 
 import type {
   BrokerApi,
-  BrokerQueueApi,
   BrokerRegistration,
   BrokerTransactionApi,
   Catalog,
@@ -14,6 +13,7 @@ import type {
   IntactBatchesQuery,
   IntactCopies,
   LeaderMessage,
+  LocalQueueApi,
   LogBounds,
   LogPosition,
   LogPositionQuery,
@@ -60,11 +60,13 @@ export interface BrokerOptions {
 export type AdvertisedAddresses = Pick<BrokerRegistration, "addresses" | "listeners" | "clusterAddress">;
 
 export interface Broker {
+  /** As in the options. */
+  readonly incarnation: string;
   /** The API for one client listener. Responses hold each broker's address on that listener. */
   api(listener: ListenerId): BrokerApi;
   groupApi(listener: ListenerId): CoordinatorApi;
   transactionApi(listener: ListenerId): BrokerTransactionApi;
-  readonly queueApi: BrokerQueueApi;
+  readonly queueApi: LocalQueueApi;
   readonly schedules: ScheduleStore;
   /** For code inside the node. It checks no permissions. */
   readonly catalog: Catalog;
@@ -120,4 +122,6 @@ export interface Broker {
   /** The applied metadata, and the index of its last entry. */
   readonly image: MetadataImage;
   readonly imageIndex: number;
+  /** Resolves when `image` is next replaced. @throws the signal's reason. */
+  nextImage(signal: AbortSignal): Promise<void>;
 }

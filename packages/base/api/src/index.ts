@@ -17,6 +17,7 @@ export * from "./inspection-api.ts";
 export * from "./job-delivery.ts";
 export * from "./job-peers.ts";
 export * from "./job-reports.ts";
+export * from "./job-subscription.ts";
 export * from "./jobs.ts";
 export * from "./link-peers.ts";
 export * from "./outcome.ts";

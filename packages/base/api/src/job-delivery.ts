@@ -81,6 +81,8 @@ export interface AcquiredJobs {
   readonly hasSuspects: boolean;
   /** The broker's Unix time when it had chosen the jobs. Absent from a broker that knows no expiry. */
   readonly timeMs?: number | undefined;
+  /** The group's `share.delivery.count.limit`. Absent from a released broker. */
+  readonly deliveryLimit?: number | undefined;
 }
 
 export type JobAction = JobVerb & JobReport;

@@ -4,7 +4,13 @@
 import type { Offset, PartitionId } from "@varve/model";
 import type { JobChange, JobPeerApi } from "./job-peers.ts";
 import type { Outcome } from "./outcome.ts";
-import type { ForwardedQueueApi, QueueConfig, QueuePage, QueuePartitionStatus } from "./queues.ts";
+import type {
+  ForwardedQueueApi,
+  QueueConfig,
+  QueueHeartbeatRequest,
+  QueuePage,
+  QueuePartitionStatus,
+} from "./queues.ts";
 import type { TickBatch } from "./schedules.ts";
 
 export interface QueueStateBlock {
@@ -92,6 +98,8 @@ export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
   loadQueueState(query: QueueStateQuery, signal: AbortSignal): Promise<QueueStatePage>;
   /** One outcome per write, once it is committed: the group's settings, or FENCED_STATE_EPOCH. */
   writeQueueState(writes: readonly QueueStateWrite[], signal: AbortSignal): Promise<readonly Outcome<QueueConfig>[]>;
+  /** Lists the members of the groups that the broker coordinates, and skips others. From `featureLevels.queueOwners`. */
+  queueHeartbeats(heartbeats: readonly QueueHeartbeatRequest[], signal: AbortSignal): Promise<void>;
   /** Responds once the permits are stored as used. From `featureLevels.jobs`. */
   takeQueuePermits(
     groupId: string,

@@ -3795,6 +3795,32 @@ export interface OpenTransaction {
   producer: ProducerIdentity | null;
 }
 
+/**
+ * From feature level 6. The server skips the groups that it does not coordinate.
+ */
+export interface QueueHeartbeatsRequestInput {
+  /**
+   * At most 1,000.
+   */
+  heartbeats?: readonly QueueHeartbeatRequestInput[] | undefined;
+}
+
+/**
+ * From feature level 6. The server skips the groups that it does not coordinate.
+ */
+export interface QueueHeartbeatsRequest {
+  /**
+   * At most 1,000.
+   */
+  heartbeats: readonly QueueHeartbeatRequest[];
+}
+
+export interface QueueHeartbeatsResponseInput {
+}
+
+export interface QueueHeartbeatsResponse {
+}
+
 export interface QueueReaderInput {
   groupId?: string | undefined;
   /**
@@ -7297,7 +7323,12 @@ export interface AcquireResultInput {
    * The broker's Unix time when it had chosen the jobs, against which their expiry counts.
    */
   timeMs?: number | undefined;
+  /**
+   * The group's share.delivery.count.limit. Absent from an older server.
+   */
+  deliveryLimit?: number | undefined;
   _timeMs?: "timeMs" | undefined;
+  _deliveryLimit?: "deliveryLimit" | undefined;
 }
 
 export interface AcquireResult {
@@ -7327,7 +7358,12 @@ export interface AcquireResult {
    * The broker's Unix time when it had chosen the jobs, against which their expiry counts.
    */
   timeMs?: number | undefined;
+  /**
+   * The group's share.delivery.count.limit. Absent from an older server.
+   */
+  deliveryLimit?: number | undefined;
   _timeMs?: "timeMs" | undefined;
+  _deliveryLimit?: "deliveryLimit" | undefined;
 }
 
 export interface AcquiredRangeInput {
@@ -7597,6 +7633,60 @@ export type JobActionInput =
 
 export type JobAction = typeof JobAction[keyof typeof JobAction]
 
+/**
+ * For one response. It replaces the limits of `terms`.
+ */
+export interface JobCreditInput {
+  maxRecords?: number | undefined;
+  maxBytes?: number | undefined;
+  /**
+   * Waits for jobs without a time limit. The response may be empty all the same.
+   */
+  mayWait?: boolean | undefined;
+}
+
+/**
+ * For one response. It replaces the limits of `terms`.
+ */
+export interface JobCredit {
+  maxRecords: number;
+  maxBytes: number;
+  /**
+   * Waits for jobs without a time limit. The response may be empty all the same.
+   */
+  mayWait: boolean;
+}
+
+/**
+ * For the gateways of other nodes. The member's locks in the partitions of `terms` last as long as the stream, and one
+ * lock duration more. The stream ends when the server stops serving one of those partitions.
+ */
+export interface JobHoldInput {
+  /**
+   * Rises with each stream of the member. A hold ends the streams with a lower one.
+   */
+  generation?: number | undefined;
+  /**
+   * One per partition. The member's other jobs there return to the queue.
+   */
+  received?: readonly ReceivedJobsInput[] | undefined;
+}
+
+/**
+ * For the gateways of other nodes. The member's locks in the partitions of `terms` last as long as the stream, and one
+ * lock duration more. The stream ends when the server stops serving one of those partitions.
+ */
+export interface JobHold {
+  /**
+   * Rises with each stream of the member. A hold ends the streams with a lower one.
+   */
+  generation: number;
+  /**
+   * One per partition. The member's other jobs there return to the queue.
+   */
+  received: readonly ReceivedJobs[];
+}
+
 export interface JobResultInput {
   /**
    * "json", "bytes", or "error" for a text that says why there is no result.
@@ -7617,6 +7707,84 @@ export interface JobResult {
    * At most 262,144 bytes.
    */
   content: Uint8Array;
+}
+
+/**
+ * It has one of `credit`, `acknowledge`, `hold` and `interrupt`.
+ */
+export interface JobSubscriptionRequestInput {
+  /**
+   * Copied to the response.
+   */
+  correlation?: number | undefined;
+  /**
+   * Applies to this request and later ones. Its `max_wait_ms` and `retry` must be 0.
+   */
+  terms?: AcquireRequestInput | null | undefined;
+  credit?: JobCreditInput | null | undefined;
+  /**
+   * An empty `group_id` stands for the group and member of `terms`.
+   */
+  acknowledge?: AcknowledgeRequestInput | null | undefined;
+  hold?: JobHoldInput | null | undefined;
+  /**
+   * Ends the wait of all credit so far. The responses may still have jobs.
+   */
+  interrupt?: boolean | undefined;
+}
+
+/**
+ * It has one of `credit`, `acknowledge`, `hold` and `interrupt`.
+ */
+export interface JobSubscriptionRequest {
+  /**
+   * Copied to the response.
+   */
+  correlation: number;
+  /**
+   * Applies to this request and later ones. Its `max_wait_ms` and `retry` must be 0.
+   */
+  terms: AcquireRequest | null;
+  credit: JobCredit | null;
+  /**
+   * An empty `group_id` stands for the group and member of `terms`.
+   */
+  acknowledge: AcknowledgeRequest | null;
+  hold: JobHold | null;
+  /**
+   * Ends the wait of all credit so far. The responses may still have jobs.
+   */
+  interrupt: boolean;
+}
+
+/**
+ * A request that fails as a whole has one result.
+ */
+export interface JobSubscriptionResponseInput {
+  correlation?: number | undefined;
+  /**
+   * For credit.
+   */
+  acquired?: AcquireResponseInput | null | undefined;
+  /**
+   * For acknowledgements, or a hold.
+   */
+  done?: AcknowledgeResponseInput | null | undefined;
+}
+
+/**
+ * A request that fails as a whole has one result.
+ */
+export interface JobSubscriptionResponse {
+  correlation: number;
+  /**
+   * For credit.
+   */
+  acquired: AcquireResponse | null;
+  /**
+   * For acknowledgements, or a hold.
+   */
+  done: AcknowledgeResponse | null;
 }
 
 export interface JobSummaryInput {
@@ -8141,6 +8309,20 @@ export interface QueueSummaryInput {
 export interface QueueSummary {
   groupId: string;
   memberCount: number;
+}
+
+export interface ReceivedJobsInput {
+  /**
+   * Ascending pairs of first and last offset. Packed.
+   */
+  bounds?: readonly number[] | undefined;
+}
+
+export interface ReceivedJobs {
+  /**
+   * Ascending pairs of first and last offset. Packed.
+   */
+  bounds: readonly number[];
 }
 
 export interface ResetQueueRequestInput {

@@ -25279,6 +25279,116 @@ return d;
 };
 return LoadQueueStateResponse;
 })();
+v1.QueueHeartbeatsRequest = (function() {
+function QueueHeartbeatsRequest(p) {
+this.heartbeats = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QueueHeartbeatsRequest.prototype.heartbeats = $util.emptyArray;
+QueueHeartbeatsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.heartbeats != null && m.heartbeats.length) {
+for (var i = 0; i < m.heartbeats.length; ++i)
+$root.varve.v1.QueueHeartbeatRequest.encode(m.heartbeats[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+QueueHeartbeatsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueHeartbeatsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.heartbeats && m.heartbeats.length))
+m.heartbeats = [];
+m.heartbeats.push($root.varve.v1.QueueHeartbeatRequest.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QueueHeartbeatsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.heartbeats = [];
+}
+if (m.heartbeats && m.heartbeats.length) {
+d.heartbeats = [];
+for (var j = 0; j < m.heartbeats.length; ++j) {
+d.heartbeats[j] = $root.varve.v1.QueueHeartbeatRequest.toObject(m.heartbeats[j], o, q + 1);
+}
+}
+return d;
+};
+return QueueHeartbeatsRequest;
+})();
+v1.QueueHeartbeatsResponse = (function() {
+function QueueHeartbeatsResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QueueHeartbeatsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+QueueHeartbeatsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueHeartbeatsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QueueHeartbeatsResponse.toObject = function toObject() {
+return {};
+};
+return QueueHeartbeatsResponse;
+})();
 v1.WriteQueueStateRequest = (function() {
 function WriteQueueStateRequest(p) {
 this.writes = [];
@@ -27599,10 +27709,16 @@ AcquireResult.prototype.lockMs = 0;
 AcquireResult.prototype.waitedMs = 0;
 AcquireResult.prototype.hasSuspects = false;
 AcquireResult.prototype.timeMs = null;
+AcquireResult.prototype.deliveryLimit = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(AcquireResult.prototype, "_timeMs", {
 get: $util.oneOfGetter($oneOfFields = ["timeMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(AcquireResult.prototype, "_deliveryLimit", {
+get: $util.oneOfGetter($oneOfFields = ["deliveryLimit"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 AcquireResult.encode = function encode(m, w, q) {
@@ -27628,6 +27744,8 @@ if (m.hasSuspects != null && Object.hasOwnProperty.call(m, "hasSuspects"))
 w.uint32(48).bool(m.hasSuspects);
 if (m.timeMs != null && Object.hasOwnProperty.call(m, "timeMs"))
 w.uint32(56).int64(m.timeMs);
+if (m.deliveryLimit != null && Object.hasOwnProperty.call(m, "deliveryLimit"))
+w.uint32(64).int32(m.deliveryLimit);
 return w;
 };
 AcquireResult.decode = function decode(r, l, e, n) {
@@ -27671,6 +27789,10 @@ break;
 }
 case 7: {
 m.timeMs = r.int64();
+break;
+}
+case 8: {
+m.deliveryLimit = r.int32();
 break;
 }
 default:
@@ -27734,6 +27856,11 @@ else
 d.timeMs = o.longs === String ? $util.Long.prototype.toString.call(m.timeMs) : o.longs === Number ? new $util.LongBits(m.timeMs.low >>> 0, m.timeMs.high >>> 0).toNumber() : m.timeMs;
 if (o.oneofs)
 d._timeMs = "timeMs";
+}
+if (m.deliveryLimit != null && Object.hasOwnProperty.call(m, "deliveryLimit")) {
+d.deliveryLimit = m.deliveryLimit;
+if (o.oneofs)
+d._deliveryLimit = "deliveryLimit";
 }
 return d;
 };
@@ -28435,6 +28562,460 @@ d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
 return d;
 };
 return AcknowledgeResult;
+})();
+v1.JobSubscriptionRequest = (function() {
+function JobSubscriptionRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+JobSubscriptionRequest.prototype.correlation = 0;
+JobSubscriptionRequest.prototype.terms = null;
+JobSubscriptionRequest.prototype.credit = null;
+JobSubscriptionRequest.prototype.acknowledge = null;
+JobSubscriptionRequest.prototype.hold = null;
+JobSubscriptionRequest.prototype.interrupt = false;
+JobSubscriptionRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.correlation != null && Object.hasOwnProperty.call(m, "correlation"))
+w.uint32(8).uint32(m.correlation);
+if (m.terms != null && Object.hasOwnProperty.call(m, "terms"))
+$root.varve.v1.AcquireRequest.encode(m.terms, w.uint32(18).fork(), q + 1).ldelim();
+if (m.credit != null && Object.hasOwnProperty.call(m, "credit"))
+$root.varve.v1.JobCredit.encode(m.credit, w.uint32(26).fork(), q + 1).ldelim();
+if (m.acknowledge != null && Object.hasOwnProperty.call(m, "acknowledge"))
+$root.varve.v1.AcknowledgeRequest.encode(m.acknowledge, w.uint32(34).fork(), q + 1).ldelim();
+if (m.hold != null && Object.hasOwnProperty.call(m, "hold"))
+$root.varve.v1.JobHold.encode(m.hold, w.uint32(42).fork(), q + 1).ldelim();
+if (m.interrupt != null && Object.hasOwnProperty.call(m, "interrupt"))
+w.uint32(48).bool(m.interrupt);
+return w;
+};
+JobSubscriptionRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobSubscriptionRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.correlation = r.uint32();
+break;
+}
+case 2: {
+m.terms = $root.varve.v1.AcquireRequest.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 3: {
+m.credit = $root.varve.v1.JobCredit.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 4: {
+m.acknowledge = $root.varve.v1.AcknowledgeRequest.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 5: {
+m.hold = $root.varve.v1.JobHold.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 6: {
+m.interrupt = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+JobSubscriptionRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.correlation = 0;
+d.terms = null;
+d.credit = null;
+d.acknowledge = null;
+d.hold = null;
+d.interrupt = false;
+}
+if (m.correlation != null && Object.hasOwnProperty.call(m, "correlation")) {
+d.correlation = m.correlation;
+}
+if (m.terms != null && Object.hasOwnProperty.call(m, "terms")) {
+d.terms = $root.varve.v1.AcquireRequest.toObject(m.terms, o, q + 1);
+}
+if (m.credit != null && Object.hasOwnProperty.call(m, "credit")) {
+d.credit = $root.varve.v1.JobCredit.toObject(m.credit, o, q + 1);
+}
+if (m.acknowledge != null && Object.hasOwnProperty.call(m, "acknowledge")) {
+d.acknowledge = $root.varve.v1.AcknowledgeRequest.toObject(m.acknowledge, o, q + 1);
+}
+if (m.hold != null && Object.hasOwnProperty.call(m, "hold")) {
+d.hold = $root.varve.v1.JobHold.toObject(m.hold, o, q + 1);
+}
+if (m.interrupt != null && Object.hasOwnProperty.call(m, "interrupt")) {
+d.interrupt = m.interrupt;
+}
+return d;
+};
+return JobSubscriptionRequest;
+})();
+v1.JobCredit = (function() {
+function JobCredit(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+JobCredit.prototype.maxRecords = 0;
+JobCredit.prototype.maxBytes = 0;
+JobCredit.prototype.mayWait = false;
+JobCredit.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.maxRecords != null && Object.hasOwnProperty.call(m, "maxRecords"))
+w.uint32(8).uint32(m.maxRecords);
+if (m.maxBytes != null && Object.hasOwnProperty.call(m, "maxBytes"))
+w.uint32(16).uint32(m.maxBytes);
+if (m.mayWait != null && Object.hasOwnProperty.call(m, "mayWait"))
+w.uint32(24).bool(m.mayWait);
+return w;
+};
+JobCredit.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobCredit();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.maxRecords = r.uint32();
+break;
+}
+case 2: {
+m.maxBytes = r.uint32();
+break;
+}
+case 3: {
+m.mayWait = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+JobCredit.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.maxRecords = 0;
+d.maxBytes = 0;
+d.mayWait = false;
+}
+if (m.maxRecords != null && Object.hasOwnProperty.call(m, "maxRecords")) {
+d.maxRecords = m.maxRecords;
+}
+if (m.maxBytes != null && Object.hasOwnProperty.call(m, "maxBytes")) {
+d.maxBytes = m.maxBytes;
+}
+if (m.mayWait != null && Object.hasOwnProperty.call(m, "mayWait")) {
+d.mayWait = m.mayWait;
+}
+return d;
+};
+return JobCredit;
+})();
+v1.JobHold = (function() {
+function JobHold(p) {
+this.received = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+JobHold.prototype.generation = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+JobHold.prototype.received = $util.emptyArray;
+JobHold.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.generation != null && Object.hasOwnProperty.call(m, "generation"))
+w.uint32(8).int64(m.generation);
+if (m.received != null && m.received.length) {
+for (var i = 0; i < m.received.length; ++i)
+$root.varve.v1.ReceivedJobs.encode(m.received[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+return w;
+};
+JobHold.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobHold();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.generation = r.int64();
+break;
+}
+case 2: {
+if (!(m.received && m.received.length))
+m.received = [];
+m.received.push($root.varve.v1.ReceivedJobs.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+JobHold.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.received = [];
+}
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.generation = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.generation = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.generation != null && Object.hasOwnProperty.call(m, "generation")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.generation = typeof m.generation === "number" ? BigInt(m.generation) : $util.Long.fromBits(m.generation.low >>> 0, m.generation.high >>> 0, false).toBigInt();
+else if (typeof m.generation === "number")
+d.generation = o.longs === String ? String(m.generation) : m.generation;
+else
+d.generation = o.longs === String ? $util.Long.prototype.toString.call(m.generation) : o.longs === Number ? new $util.LongBits(m.generation.low >>> 0, m.generation.high >>> 0).toNumber() : m.generation;
+}
+if (m.received && m.received.length) {
+d.received = [];
+for (var j = 0; j < m.received.length; ++j) {
+d.received[j] = $root.varve.v1.ReceivedJobs.toObject(m.received[j], o, q + 1);
+}
+}
+return d;
+};
+return JobHold;
+})();
+v1.ReceivedJobs = (function() {
+function ReceivedJobs(p) {
+this.bounds = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ReceivedJobs.prototype.bounds = $util.emptyArray;
+ReceivedJobs.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.bounds != null && m.bounds.length) {
+w.uint32(10).fork();
+for (var i = 0; i < m.bounds.length; ++i)
+w.int64(m.bounds[i]);
+w.ldelim();
+}
+return w;
+};
+ReceivedJobs.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReceivedJobs();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.bounds && m.bounds.length))
+m.bounds = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.bounds.push(r.int64());
+} else
+m.bounds.push(r.int64());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ReceivedJobs.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.bounds = [];
+}
+if (m.bounds && m.bounds.length) {
+d.bounds = [];
+for (var j = 0; j < m.bounds.length; ++j) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.bounds[j] = typeof m.bounds[j] === "number" ? BigInt(m.bounds[j]) : $util.Long.fromBits(m.bounds[j].low >>> 0, m.bounds[j].high >>> 0, false).toBigInt();
+else if (typeof m.bounds[j] === "number")
+d.bounds[j] = o.longs === String ? String(m.bounds[j]) : m.bounds[j];
+else
+d.bounds[j] = o.longs === String ? $util.Long.prototype.toString.call(m.bounds[j]) : o.longs === Number ? new $util.LongBits(m.bounds[j].low >>> 0, m.bounds[j].high >>> 0).toNumber() : m.bounds[j];
+}
+}
+return d;
+};
+return ReceivedJobs;
+})();
+v1.JobSubscriptionResponse = (function() {
+function JobSubscriptionResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+JobSubscriptionResponse.prototype.correlation = 0;
+JobSubscriptionResponse.prototype.acquired = null;
+JobSubscriptionResponse.prototype.done = null;
+JobSubscriptionResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.correlation != null && Object.hasOwnProperty.call(m, "correlation"))
+w.uint32(8).uint32(m.correlation);
+if (m.acquired != null && Object.hasOwnProperty.call(m, "acquired"))
+$root.varve.v1.AcquireResponse.encode(m.acquired, w.uint32(18).fork(), q + 1).ldelim();
+if (m.done != null && Object.hasOwnProperty.call(m, "done"))
+$root.varve.v1.AcknowledgeResponse.encode(m.done, w.uint32(26).fork(), q + 1).ldelim();
+return w;
+};
+JobSubscriptionResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobSubscriptionResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.correlation = r.uint32();
+break;
+}
+case 2: {
+m.acquired = $root.varve.v1.AcquireResponse.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 3: {
+m.done = $root.varve.v1.AcknowledgeResponse.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+JobSubscriptionResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.correlation = 0;
+d.acquired = null;
+d.done = null;
+}
+if (m.correlation != null && Object.hasOwnProperty.call(m, "correlation")) {
+d.correlation = m.correlation;
+}
+if (m.acquired != null && Object.hasOwnProperty.call(m, "acquired")) {
+d.acquired = $root.varve.v1.AcquireResponse.toObject(m.acquired, o, q + 1);
+}
+if (m.done != null && Object.hasOwnProperty.call(m, "done")) {
+d.done = $root.varve.v1.AcknowledgeResponse.toObject(m.done, o, q + 1);
+}
+return d;
+};
+return JobSubscriptionResponse;
 })();
 v1.AwaitRevocationRequest = (function() {
 function AwaitRevocationRequest(p) {

@@ -105,6 +105,7 @@ export const transactionMethods: {
 export const queueMethods: {
   readonly Acquire: MethodCodec<contract.AcquireRequestInput, contract.AcquireRequest, contract.AcquireResponseInput, contract.AcquireResponse>;
   readonly Acknowledge: MethodCodec<contract.AcknowledgeRequestInput, contract.AcknowledgeRequest, contract.AcknowledgeResponseInput, contract.AcknowledgeResponse>;
+  readonly Subscribe: MethodCodec<contract.JobSubscriptionRequestInput, contract.JobSubscriptionRequest, contract.JobSubscriptionResponseInput, contract.JobSubscriptionResponse>;
   readonly AwaitRevocation: MethodCodec<contract.AwaitRevocationRequestInput, contract.AwaitRevocationRequest, contract.AwaitRevocationResponseInput, contract.AwaitRevocationResponse>;
   readonly PeekQueue: MethodCodec<contract.PeekQueueRequestInput, contract.PeekQueueRequest, contract.PeekQueueResponseInput, contract.PeekQueueResponse>;
   readonly ListJobs: MethodCodec<contract.ListJobsRequestInput, contract.ListJobsRequest, contract.ListJobsResponseInput, contract.ListJobsResponse>;
@@ -122,6 +123,7 @@ export const queueMethods: {
 } = /* @__PURE__ */ methodCodecs("varve.v1.Queues", varveMessages, {
   Acquire: ["AcquireRequest", "AcquireResponse"],
   Acknowledge: ["AcknowledgeRequest", "AcknowledgeResponse"],
+  Subscribe: ["JobSubscriptionRequest", "JobSubscriptionResponse"],
   AwaitRevocation: ["AwaitRevocationRequest", "AwaitRevocationResponse"],
   PeekQueue: ["PeekQueueRequest", "PeekQueueResponse"],
   ListJobs: ["ListJobsRequest", "ListJobsResponse"],
@@ -327,6 +329,7 @@ export const coordinationMethods: {
   readonly CheckTransactions: MethodCodec<contract.CheckTransactionsRequestInput, contract.CheckTransactionsRequest, contract.CheckTransactionsResponseInput, contract.CheckTransactionsResponse>;
   readonly LoadQueueState: MethodCodec<contract.LoadQueueStateRequestInput, contract.LoadQueueStateRequest, contract.LoadQueueStateResponseInput, contract.LoadQueueStateResponse>;
   readonly WriteQueueState: MethodCodec<contract.WriteQueueStateRequestInput, contract.WriteQueueStateRequest, contract.WriteQueueStateResponseInput, contract.WriteQueueStateResponse>;
+  readonly QueueHeartbeats: MethodCodec<contract.QueueHeartbeatsRequestInput, contract.QueueHeartbeatsRequest, contract.QueueHeartbeatsResponseInput, contract.QueueHeartbeatsResponse>;
   readonly TakeQueuePermits: MethodCodec<contract.TakeQueuePermitsRequestInput, contract.TakeQueuePermitsRequest, contract.TakeQueuePermitsResponseInput, contract.TakeQueuePermitsResponse>;
   readonly ListShardQueues: MethodCodec<contract.ListShardQueuesRequestInput, contract.ListShardQueuesRequest, contract.ListShardQueuesResponseInput, contract.ListShardQueuesResponse>;
   readonly QueueReaders: MethodCodec<contract.QueueReadersRequestInput, contract.QueueReadersRequest, contract.QueueReadersResponseInput, contract.QueueReadersResponse>;
@@ -346,6 +349,7 @@ export const coordinationMethods: {
   CheckTransactions: ["CheckTransactionsRequest", "CheckTransactionsResponse"],
   LoadQueueState: ["LoadQueueStateRequest", "LoadQueueStateResponse"],
   WriteQueueState: ["WriteQueueStateRequest", "WriteQueueStateResponse"],
+  QueueHeartbeats: ["QueueHeartbeatsRequest", "QueueHeartbeatsResponse"],
   TakeQueuePermits: ["TakeQueuePermitsRequest", "TakeQueuePermitsResponse"],
   ListShardQueues: ["ListShardQueuesRequest", "ListShardQueuesResponse"],
   QueueReaders: ["QueueReadersRequest", "QueueReadersResponse"],

@@ -24,13 +24,17 @@ interface Choice {
   readonly jobs: number;
 }
 
-/** A request that may wait. */
-interface Poll {
+/** A request that may wait. After changing its deadline or aborting its signal, call `wake`. */
+export interface Poll {
+  /** Monotonic. May be Infinity. */
   deadlineMs: number;
+  readonly signal: AbortSignal;
+  /** Whether the member's locks now belong to a later request. */
+  readonly isSuperseded: () => boolean;
   /** Set while it waits. */
   wake: (() => void) | undefined;
-  /** Whether a retry of it has arrived. */
-  readonly isSuperseded: () => boolean;
+  /** It has its response. */
+  isOver: boolean;
 }
 
 /** Reads with which one request looks for jobs of a higher priority. The next request continues. */
@@ -65,11 +69,14 @@ export class Acquirer {
     if (retry > (this.#retries.get(key) ?? 0)) this.#supersede(key, retry);
     const isSuperseded = () => retry < (this.#retries.get(key) ?? 0);
     const deadlineMs = receivedMs + Math.min(maxWaitMs, acquireWaitMsMax);
-    const poll: Poll = { deadlineMs, wake: undefined, isSuperseded };
+    const poll: Poll = { deadlineMs, signal, isSuperseded, wake: undefined, isOver: false };
+    const wake = () => poll.wake?.();
     if (maxWaitMs > 0 && !isSuperseded()) this.#polls.set(key, poll);
+    signal.addEventListener("abort", wake);
     try {
-      return yield* this.#acquire(request, receivedMs, poll, signal);
+      return yield* this.serve(request, receivedMs, poll);
     } finally {
+      signal.removeEventListener("abort", wake);
       if (this.#polls.get(key) === poll) this.#polls.delete(key);
     }
   }
@@ -81,12 +88,8 @@ export class Acquirer {
     this.#polls.get(key)?.wake?.();
   }
 
-  *#acquire(
-    request: AcquireRequest,
-    receivedMs: number,
-    poll: Poll,
-    signal: AbortSignal,
-  ): Task<Outcome<AcquiredJobs>[]> {
+  *serve(request: AcquireRequest, receivedMs: number, poll: Poll): Task<Outcome<AcquiredJobs>[]> {
+    const { signal } = poll;
     const remoteWait: RemoteWait = {};
     for (let isRetry = false; ; isRetry = true) {
       const found = request.partitions.map((id) => this.#claim(request, id, poll, remoteWait));
@@ -97,9 +100,11 @@ export class Acquirer {
       const { chosenMs, spareBytes, jobs } = yield* this.#choose(request, parts, claims, poll, signal);
       const isLimited = jobs > 0 && rateLimitOf(claims) >= 0;
       const isDenied = isLimited && !(yield* awaited(this.#applyRateLimit(claims, jobs, signal)));
-      if (jobs === 0 || !deliversUnstored(request, claims))
+      // An empty response needs a write to prove that the leader is current, unless the worker has withdrawn its credit.
+      if (jobs === 0 ? poll.deadlineMs > 0 || request.maxWaitMs === 0 : !deliversUnstored(request, claims))
         for (const stored of claims.map((claim) => claim.commit())) yield stored;
-      if (poll.isSuperseded()) throw new ClusterError("INVALID_REQUEST", "the member has sent a later retry");
+      if (poll.isSuperseded())
+        throw signal.reason ?? new ClusterError("INVALID_REQUEST", "the member has sent a later retry");
       // Settings arrive with a write. Jobs chosen under older ones could violate a new order, pause or limit.
       const isOutdated = claims.some(
         ({ queue, settings }) => settings !== undefined && settings !== queue.jobs.settings,
@@ -175,14 +180,13 @@ export class Acquirer {
       if (signal.aborted || poll.isSuperseded()) return resolve();
       const wake = () => {
         poll.wake = undefined;
-        timer.cancel();
-        signal.removeEventListener("abort", wake);
+        timer?.cancel();
         for (const { queue } of claims) queue.waiters.delete(wake);
         resolve();
       };
-      const timer = this.#clock.setTimer(poll.deadlineMs - this.#clock.monotonicMs(), wake);
+      const waitMs = poll.deadlineMs - this.#clock.monotonicMs();
+      const timer = waitMs < Number.POSITIVE_INFINITY ? this.#clock.setTimer(waitMs, wake) : undefined;
       poll.wake = wake;
-      signal.addEventListener("abort", wake);
       for (const { queue, selection } of claims) queue.waiters.set(wake, selection.view);
     });
   }
@@ -244,5 +248,6 @@ function outcomeOf(
   const chunks = batches.chunksOf(records, queue.place.leadership.leaderEpoch);
   queue.delivered(taken);
   const lockMs = chosenLockMs ?? queue.jobs.settings["share.record.lock.duration.ms"];
-  return { kind: "ok", value: { ranges: taken.map(rangeOf), chunks, lockMs, ...times, hasSuspects } };
+  const deliveryLimit = queue.jobs.settings["share.delivery.count.limit"];
+  return { kind: "ok", value: { ranges: taken.map(rangeOf), chunks, lockMs, ...times, hasSuspects, deliveryLimit } };
 }

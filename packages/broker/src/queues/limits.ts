@@ -19,5 +19,7 @@ export const acknowledgedOffsetsMax = 250_000;
 export const peekJobsMax = 10_000;
 /** How long a request waits for a coordinator or a queue partition to load. */
 export const queueLoadWaitMsMax = 5_000;
+/** Every loaded queue partition is checked this often. It bounds how late a jump of the wall clock or the log start is noticed. */
+export const queueTickMs = 5_000;
 /** A queue partition without requests, locks or dead jobs is unloaded after this long. */
 export const queueIdleMsMax = 60_000;

@@ -13,7 +13,7 @@ import { FilterReader } from "./filter-reader.ts";
 import { FilterViews } from "./filter-views.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { withInherited } from "./inherited-config.ts";
-import { queueIdleMsMax } from "./limits.ts";
+import { queueIdleMsMax, queueTickMs } from "./limits.ts";
 import { instant, type QueueContext, type QueuePlace } from "./queue-context.ts";
 import { QueueSource, type Reading } from "./queue-source.ts";
 import { RecordCache } from "./record-cache.ts";
@@ -36,8 +36,6 @@ export interface LoadedQueueOptions {
 const readAheadStepsMax = 256;
 /** A long search stores its jobs after this many records, since a write encodes all of them in one step. */
 const unstoredRecordsMax = 16_384;
-/** Also bounds how late a jump of the wall clock or of the log start is noticed. */
-const tickMsMax = 5_000;
 /** How long a reserved job may go without a write, be it delivered or not. A short job's ack comes first. */
 const reservedStoreMs = 25;
 
@@ -157,6 +155,7 @@ export class LoadedQueue {
     this.place.signal.throwIfAborted();
     const now = instant(this.#context.broker.clock);
     this.source.followLogStart();
+    if (this.waiters.size > 0) this.jobs.times.noteUse(now);
     this.jobs.advance(now);
     return now;
   }
@@ -203,7 +202,11 @@ export class LoadedQueue {
   idleMs(now: Instant): number {
     const throttledMs = this.throttle.waitMs(now);
     const blockedMs = this.tracker.blockedUntilMs - now.monotonicMs;
-    return Math.min(this.jobs.idleMs(now), ...[throttledMs, blockedMs].filter((waitMs) => waitMs > 0));
+    return Math.min(
+      this.jobs.idleMs(now),
+      throttledMs > 0 ? throttledMs : Infinity,
+      blockedMs > 0 ? blockedMs : Infinity,
+    );
   }
 
   /** Whether to read more records for a worker. */
@@ -354,14 +357,20 @@ export class LoadedQueue {
     const { clock } = this.#context.broker;
     const now = instant(clock);
     const storeInMs = Math.max(0, this.#storeByMs - now.monotonicMs);
-    const delayMs = Math.ceil(Math.min(this.idleMs(now), storeInMs, tickMsMax));
-    if (this.#timer !== undefined && this.#timer.atMs <= now.monotonicMs + delayMs) return;
+    const delayMs = Math.ceil(Math.min(this.idleMs(now), storeInMs));
+    // For anything later, the registry's next tick is early enough to set the timer.
+    if (delayMs > 2 * queueTickMs || (this.#timer?.atMs ?? Infinity) <= now.monotonicMs + delayMs) return;
     this.#timer?.handle.cancel();
-    this.#timer = { handle: clock.setTimer(delayMs, () => this.#tick()), atMs: now.monotonicMs + delayMs };
+    const fire = () => {
+      this.#timer = undefined;
+      this.tick();
+    };
+    this.#timer = { handle: clock.setTimer(delayMs, fire), atMs: now.monotonicMs + delayMs };
   }
 
-  #tick(): void {
-    this.#timer = undefined;
+  /** Does what is due, and unloads the partition if it is idle. */
+  tick(): void {
+    if (this.place.signal.aborted) return;
     const { monotonicMs } = this.advance();
     const { locked, dead } = this.jobs.counts;
     this.filters.dropIdle(monotonicMs);

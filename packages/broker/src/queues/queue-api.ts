@@ -4,10 +4,12 @@ import type {
   AcknowledgeRequest,
   AcquiredJobs,
   AcquireRequest,
-  BrokerQueueApi,
   JobPage,
   JobQuery,
+  LocalQueueApi,
   Outcome,
+  QueueHeartbeatRequest,
+  QueueHeartbeatResponse,
   QueuePage,
   QueuePeerApi,
   QueueSummary,
@@ -20,6 +22,7 @@ import {
   type Failure,
   failureOf,
   featureLevels,
+  type PartitionId,
   partitionKey,
   requireFeature,
   validateGroupId,
@@ -29,16 +32,18 @@ import type { ShardHost } from "../coordinators/shard-host.ts";
 import { jobApi } from "../jobs/job-api.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import { acknowledge, lockFailure } from "./acknowledge.ts";
-import { Acquirer } from "./acquire.ts";
+import { Acquirer, type Poll } from "./acquire.ts";
 import { changeJobs, listJobs, purgeJobs } from "./job-admin.ts";
 import { prepareJobTopic } from "./job-topic.ts";
 import { jobsPerKeyMax } from "./limits.ts";
+import { LocalMembers } from "./local-members.ts";
 import { instant, type QueueContext } from "./queue-context.ts";
 import type { QueueRegistry } from "./queue-registry.ts";
 import { confirmLeaderships, unavailable } from "./queue-router.ts";
 import { RevocationWaits } from "./revocation-waits.ts";
+import { Subscription, type SubscriptionHost } from "./subscription.ts";
 
-export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, registry: QueueRegistry): BrokerQueueApi {
+export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, registry: QueueRegistry): LocalQueueApi {
   const { broker, router } = context;
   const acquirer = new Acquirer(context, registry);
   const revocations = new RevocationWaits(context, registry);
@@ -93,19 +98,18 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
     };
   }
 
-  function* acquireChecked(request: AcquireRequest, signal: AbortSignal): Task<Outcome<AcquiredJobs>[]> {
+  /** @param poll a subscription's. */
+  function* acquireChecked(request: AcquireRequest, signal: AbortSignal, poll?: Poll): Task<Outcome<AcquiredJobs>[]> {
     const receivedMs = broker.clock.monotonicMs();
-    validateMember(request);
-    const { maxRecords, maxBytes, maxWaitMs, partitions } = request;
-    if (!(Number.isInteger(maxRecords) && maxRecords >= 0 && maxBytes >= 0 && maxWaitMs >= 0)) {
-      throw new ClusterError("INVALID_REQUEST", "maxRecords, maxBytes and maxWaitMs must be whole numbers, 0 or more");
+    try {
+      validateAcquire(request, broker.metadata.image.featureLevel);
+      if (host.topic === undefined) yield ensureTopic(signal);
+      if (poll !== undefined) return yield* acquirer.serve(request, receivedMs, poll);
+      const limited = request.maxRecords === 0 ? { ...request, maxWaitMs: 0 } : request;
+      return yield* acquirer.acquire(limited, receivedMs, signal);
+    } finally {
+      if (poll !== undefined) poll.isOver = true;
     }
-    if (new Set(partitions.map(partitionKey)).size < partitions.length) {
-      throw new ClusterError("INVALID_REQUEST", "the request lists a partition twice");
-    }
-    validateSelection(request, broker.metadata.image.featureLevel);
-    if (host.topic === undefined) yield ensureTopic(signal);
-    return yield* acquirer.acquire(maxRecords === 0 ? { ...request, maxWaitMs: 0 } : request, receivedMs, signal);
   }
 
   function* acknowledgeChecked(request: AcknowledgeRequest, signal: AbortSignal): Task<Outcome<void>[]> {
@@ -114,10 +118,31 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
     return yield* acknowledge(registry, request, broker.metadata.image.featureLevel);
   }
 
+  async function queueHeartbeat(request: QueueHeartbeatRequest, signal: AbortSignal): Promise<QueueHeartbeatResponse> {
+    validateMember(request);
+    await ensureTopic(signal);
+    return forward(request.groupId, signal, (peer, within) => peer.queueHeartbeat(request, within));
+  }
+
+  const members = new LocalMembers(context, queueHeartbeat);
+  const subscriptionHost: SubscriptionHost = {
+    clock: broker.clock,
+    holds: registry.holds,
+    acquire: (request, poll) => promiseOf(acquireChecked(request, poll.signal, poll)),
+    acknowledge: (request, signal) => promiseOf(acknowledgeChecked(request, signal)),
+    async load(request, id, signal) {
+      validateMember(request);
+      await ensureTopic(signal);
+      return registry.get(request.groupId, id, request.from, request.ifOwner);
+    },
+  };
+
   return {
     ...jobApi(context, host, ensureTopic),
+    subscribe: (ended) => new Subscription(subscriptionHost, ended),
+    listMember: (member) => members.add(member),
     acquire: (request, signal) => promiseOf(acquireChecked(request, signal)),
-    acknowledge: (request, signal) => promiseOf(acknowledgeChecked(request, signal)),
+    acknowledge: subscriptionHost.acknowledge,
     async awaitRevocation(request, signal) {
       validateMember(request);
       return revocations.wait(request, signal);
@@ -160,11 +185,7 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
       return router.toLeader(id, signal, (peer, within) => peer.resetQueue(groupId, id, to, ifOwner, within));
     },
 
-    async queueHeartbeat(request, signal) {
-      validateMember(request);
-      await ensureTopic(signal);
-      return forward(request.groupId, signal, (peer, within) => peer.queueHeartbeat(request, within));
-    },
+    queueHeartbeat,
     async describeQueueConfig(groupId, signal) {
       validateGroupId(groupId);
       return (await hasTopic(signal))
@@ -206,13 +227,23 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
   };
 }
 
-function validateSelection({ lockMs, filter, jobsPerKey = 1 }: AcquireRequest, featureLevel: number): void {
+function validateAcquire(request: AcquireRequest, featureLevel: number): void {
+  const { maxRecords, maxBytes, maxWaitMs, partitions, lockMs, filter, jobsPerKey = 1 } = request;
+  validateMember(request);
+  if (!(Number.isInteger(maxRecords) && maxRecords >= 0 && maxBytes >= 0 && maxWaitMs >= 0))
+    throw new ClusterError("INVALID_REQUEST", "maxRecords, maxBytes and maxWaitMs must be whole numbers, 0 or more");
+  if (hasRepeat(partitions)) throw new ClusterError("INVALID_REQUEST", "the request lists a partition twice");
   const failure = lockMs === undefined ? undefined : lockFailure(lockMs, featureLevel);
   if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
   if (!(Number.isInteger(jobsPerKey) && jobsPerKey >= 1 && jobsPerKey <= jobsPerKeyMax))
     throw new ClusterError("INVALID_REQUEST", `jobsPerKey must be from 1 to ${jobsPerKeyMax}, not ${jobsPerKey}`);
   if (jobsPerKey > 1) requireFeature("acquiring several jobs of a key", featureLevels.jobs, featureLevel);
   if (filter !== undefined) compileJobFilter(filter);
+}
+
+function hasRepeat(partitions: readonly PartitionId[]): boolean {
+  if (partitions.every((id, at) => at === 0 || id.partition > partitions[at - 1]!.partition)) return false;
+  return new Set(partitions.map(partitionKey)).size < partitions.length;
 }
 
 function validateMember({ groupId, memberId }: { readonly groupId: string; readonly memberId: string }): void {

@@ -47,6 +47,8 @@ export class QueueMonitor {
   readonly #bounds: BoundsCache;
   /** By group. */
   #reports = new Map<string, readonly TopicReport[]>();
+  /** For the groups with members, their progress and pause before the last poll. */
+  #marks = new Map<string, string>();
 
   constructor(context: QueueContext, shards: () => readonly QueueShard[], bounds: BoundsCache) {
     this.#context = context;
@@ -139,10 +141,14 @@ export class QueueMonitor {
     const polled: StoredQueue[] = [];
     const resting: { readonly shard: QueueShard; readonly queue: StoredQueue }[] = [];
     const watched = new Map<string, PartitionId>();
+    const marks = new Map<string, string>();
     for (const shard of this.#shards()) {
       for (const queue of shard.queues()) {
         if (slicer.shouldYield) await slicer.yieldNow();
-        if (shard.hasMembers(queue.groupId) || !this.#wasEmpty(queue)) {
+        // A queue whose workers keep it empty can still have problems.
+        const mark = shard.hasMembers(queue.groupId) ? this.#markOf(shard, queue) : undefined;
+        if (mark !== undefined) marks.set(queue.groupId, mark);
+        if ((mark !== undefined && mark !== this.#marks.get(queue.groupId)) || !this.#wasEmpty(queue)) {
           polled.push(queue);
           continue;
         }
@@ -165,6 +171,12 @@ export class QueueMonitor {
       );
     }
     this.#reports = next;
+    this.#marks = marks;
+  }
+
+  #markOf(shard: QueueShard, queue: StoredQueue): string {
+    const starts = this.#partitionsOf(queue).map((id) => shard.startOf(queue.groupId, id));
+    return `${starts} ${shard.configOf(queue.groupId).get("share.paused")}`;
   }
 
   #wasEmpty({ groupId, topicIds }: StoredQueue): boolean {

@@ -2,7 +2,14 @@
 
 import type { QueuePeerApi } from "@varve/api";
 import type { QueueShard } from "@varve/coordinators";
-import { ClusterError, featureLevels, jobsLevelSetting, type QueueConfigKey, requireFeature } from "@varve/model";
+import {
+  ClusterError,
+  failureOf,
+  featureLevels,
+  jobsLevelSetting,
+  type QueueConfigKey,
+  requireFeature,
+} from "@varve/model";
 import type { ShardHost } from "../coordinators/shard-host.ts";
 import { jobPeerApi } from "../jobs/job-api.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
@@ -19,14 +26,6 @@ import { queueStatuses } from "./queue-statuses.ts";
 import { pushChange } from "./settings-push.ts";
 import { noUnusedPermits } from "./throttle.ts";
 
-/** A waiting worker makes no write, so these would not reach its leader. */
-const pushedSettings: readonly string[] = [
-  "share.paused",
-  "share.rate.limit.jobs",
-  "share.rate.limit.interval.ms",
-  "share.filter",
-  "share.expired.dead.letter",
-] satisfies QueueConfigKey[];
 const gatewayLevelSettings: readonly QueueConfigKey[] = ["share.retention.strict", "share.owner"];
 
 export function queuePeerApi(
@@ -57,6 +56,15 @@ export function queuePeerApi(
       );
       return { ...shard.heartbeat(request), problems: monitor.problemsOf(groupId, topicNames), missingTopic };
     },
+    async queueHeartbeats(heartbeats) {
+      for (const heartbeat of heartbeats) {
+        try {
+          shardOf(heartbeat.groupId).heartbeat(heartbeat);
+        } catch (error) {
+          failureOf(error);
+        }
+      }
+    },
     describeQueueConfig: async (groupId, signal) =>
       withInherited(broker, await (await confirmed(shardOf(groupId), signal)).config(groupId)),
     async alterQueueConfig(change, signal) {
@@ -70,8 +78,8 @@ export function queuePeerApi(
       const before = shard.configOf(groupId);
       const isReserved = shard.isReserved(groupId);
       await shard.alterConfig(change);
-      const changed = [...set.keys(), ...unset].filter((key) => before.get(key) !== shard.configOf(groupId).get(key));
-      if (changed.some((key) => isReserved || pushedSettings.includes(key)))
+      // A waiting worker makes no write, so the change would not reach its leader.
+      if ([...set.keys(), ...unset].some((key) => before.get(key) !== shard.configOf(groupId).get(key)))
         await pushChange(context, { groupId, topicIds: shard.topicIdsOf(groupId) }, isReserved, signal);
     },
     takeQueuePermits: async (groupId, wanted, unused = noUnusedPermits) =>

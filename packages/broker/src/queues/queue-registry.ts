@@ -13,10 +13,11 @@ import {
   type PartitionId,
   partitionKey,
 } from "@varve/model";
-import { TimeSlicer } from "@varve/runtime";
+import { type Timer, TimeSlicer } from "@varve/runtime";
 import { attempt } from "../attempt.ts";
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
-import { queueLoadWaitMsMax } from "./limits.ts";
+import { Holds } from "./holds.ts";
+import { queueLoadWaitMsMax, queueTickMs } from "./limits.ts";
 import { LoadedQueue } from "./loaded-queue.ts";
 import { instant, type QueueContext, type QueuePlace } from "./queue-context.ts";
 import { unavailable } from "./queue-router.ts";
@@ -44,17 +45,22 @@ export function isStale(error: unknown): boolean {
 }
 
 export class QueueRegistry {
+  readonly holds: Holds;
   readonly #context: QueueContext;
   readonly #catalog: CatalogApi;
   readonly #entries = new Map<string, Entry>();
   readonly #byGroup = new Map<string, Set<Entry>>();
   /** By shard. */
   readonly #throttledUntilMs = new Map<number, number>();
+  /** Set until a round of ticks has ended. */
+  #ticks: Timer | undefined;
 
   constructor(context: QueueContext, catalog: CatalogApi) {
+    this.holds = new Holds(context.broker);
     this.#context = context;
     this.#catalog = catalog;
     context.signal.addEventListener("abort", () => {
+      this.#ticks?.cancel();
       for (const { unload } of this.#entries.values()) unload(context.signal.reason);
     });
   }
@@ -145,6 +151,7 @@ export class QueueRegistry {
       group.delete(entry);
       if (group.size === 0) this.#byGroup.delete(groupId);
       lifetime.abort(this.#unloadError(place, failureOf(reason), entry.queue !== undefined));
+      if (entry.queue !== undefined) this.holds.unloaded(entry.queue);
     };
     const ended = () =>
       unload(new ClusterError("NOT_LEADER_OR_FOLLOWER", `broker ${broker.nodeId} no longer leads the partition`));
@@ -160,7 +167,25 @@ export class QueueRegistry {
     const entry: Entry = { ...terms, loading, unload, queue: undefined };
     this.#entries.set(key, entry);
     this.#byGroup.set(groupId, group.add(entry));
+    this.#scheduleTicks();
     return entry;
+  }
+
+  /** One timer serves all queues, so that an idle one needs none. */
+  #scheduleTicks(): void {
+    if (this.#entries.size > 0)
+      this.#ticks ??= this.#context.broker.clock.setTimer(queueTickMs, () => void this.#tick());
+  }
+
+  async #tick(): Promise<void> {
+    const slicer = new TimeSlicer(this.#context.broker.clock);
+    for (const queue of this.all()) {
+      if (slicer.shouldYield) await slicer.yieldNow();
+      if (this.holds.has(queue)) queue.markUsed();
+      queue.tick();
+    }
+    this.#ticks = undefined;
+    this.#scheduleTicks();
   }
 
   /** The error for the requests that are pending when a queue is unloaded. */
@@ -219,6 +244,7 @@ export class QueueRegistry {
       await this.#join(place);
       queue.reset(startsAtEarliest(queue, first, from) ? 0 : "latest");
     }
+    this.holds.loaded(queue);
     await queue.lockReserved();
     queue.activate();
     // Pins a new group's start before any request can observe it.

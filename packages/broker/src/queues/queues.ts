@@ -1,7 +1,7 @@
 // A broker's part in queues: it coordinates the groups of the queue topic's partitions that it
 // leads, and hands out the jobs of the other partitions that it leads.
 
-import type { BrokerQueueApi, CatalogApi, QueuePeerApi } from "@varve/api";
+import type { CatalogApi, LocalQueueApi, QueuePeerApi } from "@varve/api";
 import { QueueShard } from "@varve/coordinators";
 import type { ExpiryGate } from "@varve/log";
 import { ClusterError, failureOf, type PartitionId, queueTopicName, type TopicId } from "@varve/model";
@@ -29,7 +29,7 @@ import { TaggedReads } from "./tagged-reads.ts";
 const drainMsMax = 1_000;
 
 export interface Queues {
-  readonly api: BrokerQueueApi;
+  readonly api: LocalQueueApi;
   readonly backlogs: BacklogGuard;
   readonly peerApi: QueuePeerApi;
   /** See `LogStore.gateExpiry`. */
@@ -107,6 +107,7 @@ export function createQueues(
       );
       monitorLedgers(context, host, metrics);
       host.start(metadata);
+      registry.holds.followFencings(signal);
       monitor.run(metrics).catch(failureOf);
     },
     async drain(graceMs) {

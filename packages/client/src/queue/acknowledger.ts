@@ -132,12 +132,12 @@ export class Acknowledger {
     const request = { groupId, memberId, acknowledgements: ranges.map(acknowledgementOf) };
     const sentAtMs = context.ports.clock.monotonicMs();
     this.#busyLeaders.add(leader);
-    const outcomes = await partitions.call({
-      leader,
+    const outcomes = await partitions.subscriptionAt(leader).call({
       partitions: [...new Set(ranges.map((range) => range[0]!.lease.grant.partition))],
       outcomeCount: ranges.length,
-      waitMs: 0,
-      send: (queues, signal) => queues.acknowledge(request, signal),
+      throttleMs: 0,
+      isWaiting: false,
+      send: (subscription) => subscription.acknowledge(request),
     });
     this.#busyLeaders.delete(leader);
     const confirmation = { sentAtMs, receivedAtMs: context.ports.clock.monotonicMs() };

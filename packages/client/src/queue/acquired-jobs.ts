@@ -34,7 +34,7 @@ export function storedCodecsOf(compression: Compression): readonly Codec[] {
  * @throws {ClusterError} CORRUPT_MESSAGE
  */
 export function forEachJob(
-  { compression, heap }: ClientPorts,
+  { compression, heap }: Pick<ClientPorts, "compression" | "heap">,
   { topic, partition }: TopicPartition,
   { ranges, chunks }: AcquiredJobs,
   visit: (record: ConsumerRecord, deliveryCount: number) => void,

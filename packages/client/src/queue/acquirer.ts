@@ -1,13 +1,13 @@
 // Asks the partitions' leaders for as many jobs as the worker wants, with one request per broker in flight.
 //
 // Brokers with a backlog take turns, and their requests add up to what the worker wants. The other
-// brokers each get a long poll. If several of those respond at once, the surplus jobs go back.
+// brokers each have standing credit. If several of those respond at once, the surplus jobs go back.
 //
 // When a partition withholds a suspect, a job that may have killed workers, the worker finishes what it
 // holds and then asks that partition alone, one response at a time, until no suspect is left there.
 
 import type { AcquiredJobs, Outcome, QueueStart } from "@varve/api";
-import { acquireRecordsMax, ClusterError, type NodeId, toFailure } from "@varve/model";
+import { acquireRecordsMax, ClusterError, type NodeId, type PartitionId, toFailure } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { Alarm } from "../retries/alarm.ts";
@@ -22,8 +22,8 @@ import type { PrefetchBuffer } from "./prefetch-buffer.ts";
 import type { QueuePartition, QueuePartitions } from "./queue-partitions.ts";
 import type { SuspectTurns, TurnTaker } from "./suspect-turns.ts";
 
-/** Closing waits for long polls, since cancelling one could strand the jobs in its response. */
-const longPollMs = 500;
+/** Standing credit outlasts the demand for at most this long, so that short jobs need no interrupt. */
+const staleCreditMs = 100;
 /** A broker holds the request of a user over its quota for up to this much longer. */
 export const throttleMsMax = 5_000;
 /** The size limit of an acquire response. The first job may exceed it. */
@@ -57,6 +57,9 @@ interface Source {
   /** The last response was full, or may have been cut short by its size. */
   hasBacklog: boolean;
   request: { readonly sentAtMs: number; readonly reserved: number; readonly done: Promise<void> } | undefined;
+  /** The partitions of its last request, and their ids. */
+  asked: readonly QueuePartition[];
+  ids: readonly PartitionId[];
   /** Where the next request starts, if it cannot name all partitions. */
   rotation: number;
 }
@@ -110,13 +113,20 @@ export class Acquirer implements TurnTaker {
     this.#options.turns.takers.delete(this);
     this.#options.turns.pass(this);
     this.#alarm.cancel();
+    this.interrupt();
     await Promise.all([...this.#sources.values()].map(({ request }) => request?.done));
+  }
+
+  /** Withdraws the standing credit. The requests that follow find any lasting error. */
+  interrupt(): void {
+    for (const leader of this.#sources.keys()) this.#options.partitions.subscriptionAt(leader).interrupt();
   }
 
   #sendDue(): void {
     const { context, buffer, acks, turns } = this.#options;
     this.#isScheduled = false;
-    if (this.#isStopped || acks.unsettled >= unsettledAcksMax || turns.excludes(this)) return;
+    if (this.#isStopped) return;
+    if (acks.unsettled >= unsettledAcksMax || turns.excludes(this)) return this.interrupt();
     const nowMs = context.ports.clock.monotonicMs();
     const byLeader = this.#partitionsByLeader(nowMs);
     if (this.#focus !== undefined && this.#sendFocused(this.#focus, byLeader, nowMs)) return;
@@ -125,8 +135,14 @@ export class Acquirer implements TurnTaker {
     const backlogged = sources.filter(([, { hasBacklog }]) => hasBacklog).length;
     let free = wanted - this.#reserved(nowMs);
     for (const [leader, source] of sources) {
-      if (source.request !== undefined) continue;
       const partitions = byLeader.get(leader)!;
+      if (source.request !== undefined) {
+        const staleAtMs = source.request.sentAtMs + staleCreditMs;
+        if (wanted > 0 && isSameList(partitions, source.asked)) continue;
+        if (nowMs < staleAtMs) this.#alarm.at(staleAtMs);
+        else this.#options.partitions.subscriptionAt(leader).interrupt();
+        continue;
+      }
       const share = Math.ceil(Math.max(wanted, ahead) / (source.hasBacklog ? backlogged : sources.length));
       // Waiting until half a share is free keeps the batches large.
       const count = source.hasBacklog
@@ -138,7 +154,7 @@ export class Acquirer implements TurnTaker {
       if (count <= 0 && isPositioned) continue;
       const maxRecords = Math.min(Math.max(1, count), acquireRecordsMax);
       const reserved = source.hasBacklog ? maxRecords : 0;
-      const maxWaitMs = source.hasBacklog || !isPositioned ? 0 : longPollMs;
+      const maxWaitMs = source.hasBacklog || !isPositioned ? 0 : Number.POSITIVE_INFINITY;
       free -= reserved;
       source.request = {
         sentAtMs: nowMs,
@@ -161,6 +177,7 @@ export class Acquirer implements TurnTaker {
     focus.drainUntilMs ??= nowMs + drainMsMax;
     // The other workers do not wake this one.
     this.#alarm.at(nowMs + drainPollMs);
+    for (const taker of takers) taker.interrupt();
     if (takers.some(({ isUnsettled }) => isUnsettled)) return true;
     if (leader === undefined || !byLeader.get(leader)?.includes(partition)) {
       this.#endFocus();
@@ -197,7 +214,8 @@ export class Acquirer implements TurnTaker {
       if (nowMs < acquireRetry.retryAtMs) this.#alarm.at(acquireRetry.retryAtMs);
       else if (byLeader.has(leader)) byLeader.get(leader)!.push(partition);
       else byLeader.set(leader, [partition]);
-      if (!this.#sources.has(leader)) this.#sources.set(leader, { hasBacklog: false, request: undefined, rotation: 0 });
+      if (!this.#sources.has(leader))
+        this.#sources.set(leader, { hasBacklog: false, request: undefined, asked: [], ids: [], rotation: 0 });
     }
     return byLeader;
   }
@@ -228,14 +246,16 @@ export class Acquirer implements TurnTaker {
     const concurrency = isFocused ? 1 : Math.max(2, this.#options.concurrency);
     const limits = { maxRecords, maxBytes: acquireBytesMax, maxWaitMs, concurrency };
     const storedCodecs = storedCodecsOf(context.ports.compression);
-    const request = { groupId, memberId, partitions: asked.map(({ id }) => id), from, storedCodecs, ...limits };
+    // The subscription sends the list only when it is another object.
+    if (!isSameList(asked, source.asked)) Object.assign(source, { asked, ids: asked.map(({ id }) => id) });
+    const request = { groupId, memberId, partitions: source.ids, from, storedCodecs, ...limits };
     const sentAtMs = context.ports.clock.monotonicMs();
-    const outcomes = await partitions.call({
-      leader,
+    const outcomes = await partitions.subscriptionAt(leader).call({
       partitions: asked,
       outcomeCount: asked.length,
-      waitMs: maxWaitMs + throttleMsMax,
-      send: (queues, signal) => queues.acquire(request, signal),
+      throttleMs: throttleMsMax,
+      isWaiting: maxWaitMs > 0,
+      send: (subscription) => subscription.acquire(request),
     });
     const received = outcomes.flatMap((outcome, at) => this.#onOutcome(asked[at]!, outcome, sentAtMs, isFocused));
     // A response lists its jobs by partition and offset.
@@ -317,4 +337,8 @@ export class Acquirer implements TurnTaker {
     this.#options.onJobs(partition);
     return received;
   }
+}
+
+function isSameList<Item>(one: readonly Item[], other: readonly Item[]): boolean {
+  return one.length === other.length && one.every((item, at) => item === other[at]);
 }

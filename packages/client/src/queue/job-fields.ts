@@ -15,6 +15,13 @@ export function priorityOf(record: Headers): number {
   return integerOf(record, queueHeaders.priority) ?? 0;
 }
 
+/** The most urgent first. A response lists its jobs by partition and offset. */
+export function byPriority<Job extends { readonly record: Headers }>(jobs: readonly Job[]): readonly Job[] {
+  if (jobs.length < 2 || jobs.every(({ record }) => priorityOf(record) === 0)) return jobs;
+  const priorities = jobs.map(({ record }) => priorityOf(record));
+  return [...jobs.keys()].sort((one, other) => priorities[other]! - priorities[one]!).map((at) => jobs[at]!);
+}
+
 /** Milliseconds since the Unix epoch. */
 export function expiryOf(record: Headers): number | undefined {
   return integerOf(record, queueHeaders.expiresAt);

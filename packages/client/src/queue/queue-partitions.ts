@@ -1,7 +1,7 @@
 // The partitions of a worker's topics, with their current leaders. Sends calls to those leaders.
 
-import type { Outcome, QueueApi, TopicPartitions } from "@varve/api";
-import { ClusterError, type Failure, type NodeId, type PartitionId, toFailure } from "@varve/model";
+import type { QueueApi, TopicPartitions } from "@varve/api";
+import { ClusterError, type Failure, type NodeId, type PartitionId } from "@varve/model";
 import type { Backoff } from "@varve/runtime";
 import type { ClientContext } from "../client-context.ts";
 import type { TopicMetadata } from "../metadata/topic-metadata.ts";
@@ -9,6 +9,7 @@ import { withDeadline } from "../retries/deadline.ts";
 import { RetryState } from "../retries/retry-state.ts";
 import { isTransient } from "../routing/brokers.ts";
 import { type TopicPartition, whileLeaderUnchanged } from "../routing/leader-calls.ts";
+import { LeaderSubscription } from "./leader-subscription.ts";
 
 export interface QueuePartition extends TopicPartition {
   readonly id: PartitionId;
@@ -35,15 +36,12 @@ export interface LeaderCall<Response> {
   readonly send: (queues: QueueApi, signal: AbortSignal) => Promise<Response>;
 }
 
-export interface LeaderRequest<Value> extends LeaderCall<readonly Outcome<Value>[]> {
-  readonly outcomeCount: number;
-}
-
 export class QueuePartitions {
   readonly #context: ClientContext;
   readonly #backoff: Backoff;
   readonly #events: QueuePartitionEvents;
   readonly #byTopic: Map<string, readonly QueuePartition[]>;
+  readonly #subscriptions = new Map<NodeId, LeaderSubscription>();
   readonly #ended = new AbortController();
   #all: readonly QueuePartition[] = [];
   /** Since when a topic has been missing, or a partition has had no leader (monotonic). */
@@ -83,18 +81,13 @@ export class QueuePartitions {
     }
   }
 
-  /** Sends one request. If it fails as a whole, every outcome has that failure. */
-  async call<Value>(request: LeaderRequest<Value>): Promise<readonly Outcome<Value>[]> {
-    try {
-      const outcomes = await this.callLeader(request);
-      if (outcomes.length === request.outcomeCount) return outcomes;
-      throw new ClusterError(
-        "UNKNOWN_SERVER_ERROR",
-        `broker ${request.leader} sent ${outcomes.length} results for ${request.outcomeCount} entries`,
-      );
-    } catch (error) {
-      return new Array(request.outcomeCount).fill({ kind: "failed", failure: toFailure(error) });
+  subscriptionAt(leader: NodeId): LeaderSubscription {
+    let subscription = this.#subscriptions.get(leader);
+    if (subscription === undefined) {
+      subscription = new LeaderSubscription(this.#context, leader, this.#ended.signal);
+      this.#subscriptions.set(leader, subscription);
     }
+    return subscription;
   }
 
   /** Ends early if the leader is silent and has been replaced. @throws {ClusterError} */
@@ -127,7 +120,9 @@ export class QueuePartitions {
 
   /** Also cancels the calls in flight. */
   dispose(): void {
-    this.#ended.abort(new ClusterError("REQUEST_TIMED_OUT", "the worker closed before the leader responded"));
+    const closed = new ClusterError("REQUEST_TIMED_OUT", "the worker closed before the leader responded");
+    this.#ended.abort(closed);
+    for (const subscription of this.#subscriptions.values()) subscription.close(closed);
   }
 
   #update(): void {

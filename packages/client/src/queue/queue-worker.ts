@@ -242,7 +242,9 @@ export class QueueWorker {
       closing: this.closing,
       ended: this.#ended.signal,
       onResponse: (response) => {
-        if (response !== undefined) follow(response);
+        // Standing credit would not notice a permission that was revoked.
+        if (response === undefined) this.#acquirer.interrupt();
+        else follow(response);
         this.#hasSentHeartbeat = true;
         this.#checkReady();
       },

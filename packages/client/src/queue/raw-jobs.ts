@@ -1,8 +1,24 @@
 // `varve.raw.jobs`: takes and acknowledges jobs without a worker, for gateways. It keeps no state,
 // so any client can acknowledge a job that another took. Nothing renews the locks.
 
-import type { JobAction, JobPage, JobQuery, QueueConfig, QueueStart } from "@varve/api";
-import { hasOwnQueueSettings, type Offset, type PartitionId, type TopicId, uuidToText } from "@varve/model";
+import type {
+  JobAction,
+  JobPage,
+  JobQuery,
+  JobSubscription,
+  QueueConfig,
+  QueueStart,
+  SubscriptionEnded,
+} from "@varve/api";
+import {
+  ClusterError,
+  hasOwnQueueSettings,
+  type NodeId,
+  type Offset,
+  type PartitionId,
+  type TopicId,
+  uuidToText,
+} from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import type { CallOptions } from "../options/call-options.ts";
 import { describeQueue, type QueueState } from "../queue-admin/describe.ts";
@@ -10,8 +26,10 @@ import { inParallel } from "../queue-admin/in-parallel.ts";
 import { callQueueLeader } from "../queue-admin/leader-call.ts";
 import { jobStates, type PeekedJob, summariesOf, withRecords } from "../queue-admin/peek.ts";
 import type { TopicPartition } from "../routing/leader-calls.ts";
+import { forEachJob, storedCodecsOf } from "./acquired-jobs.ts";
 import { deadLetterKey, GroupSettings, newWorkGroup } from "./group-settings.ts";
 import { sendHeartbeats } from "./heartbeats.ts";
+import { byPriority } from "./job-fields.ts";
 import { type AckFailure, type AckOptions, acknowledgeJobs, type JobLocation } from "./raw-acks.ts";
 import { type TakenJob, type TakeOptions, takeJobs } from "./raw-take.ts";
 import { resolvePinned, type TopicPin } from "./topic-pin.ts";
@@ -38,6 +56,12 @@ export interface ListingOptions {
 const startKey = "share.auto.offset.reset";
 
 export class RawJobs {
+  /** For the responses of a subscription. */
+  readonly decoding: {
+    readonly storedCodecsOf: typeof storedCodecsOf;
+    readonly forEachJob: typeof forEachJob;
+    readonly byPriority: typeof byPriority;
+  } = { storedCodecsOf, forEachJob, byPriority };
   readonly #context: ClientContext;
 
   constructor(context: ClientContext) {
@@ -150,6 +174,15 @@ export class RawJobs {
     options: AckOptions = {},
   ): Promise<readonly (AckFailure | undefined)[]> {
     return acknowledgeJobs(this.#context, groupId, jobs, action, options);
+  }
+
+  /** @throws {ClusterError} LEADER_NOT_AVAILABLE until a lookup of the topic has found the broker's address. */
+  subscribe(topic: string, broker: NodeId, ended: SubscriptionEnded): JobSubscription {
+    const { brokers, metadata } = this.#context;
+    const address = brokers.addressOf(broker);
+    if (address !== undefined) return brokers.subscribe(address, ended);
+    void metadata.refresh(topic);
+    throw new ClusterError("LEADER_NOT_AVAILABLE", `the address of broker ${broker} is unknown`);
   }
 
   /** Settings, workers and each partition's status. Unlike `admin.queues.describe`, it reads no dead letters. */

@@ -11,7 +11,7 @@ import { isTransient } from "../routing/brokers.ts";
 import { entriesPerCallMax, type TopicPartition, whileLeaderUnchanged } from "../routing/leader-calls.ts";
 import { forEachJob, storedCodecsOf } from "./acquired-jobs.ts";
 import { acquireBytesMax, throttleMsMax } from "./acquirer.ts";
-import { priorityOf } from "./job-fields.ts";
+import { byPriority } from "./job-fields.ts";
 import type { JobLocation } from "./raw-acks.ts";
 import { resolvePinned, type TopicPin } from "./topic-pin.ts";
 
@@ -218,11 +218,4 @@ async function acquire(
     isOver = true;
     stopWaiting?.removeEventListener("abort", interrupt);
   }
-}
-
-/** A response lists its jobs by partition and offset. */
-function byPriority(jobs: readonly TakenJob[]): readonly TakenJob[] {
-  const priorities = jobs.map(({ record }) => priorityOf(record));
-  if (priorities.every((priority) => priority === priorities[0])) return jobs;
-  return [...jobs.keys()].sort((one, other) => priorities[other]! - priorities[one]!).map((at) => jobs[at]!);
 }

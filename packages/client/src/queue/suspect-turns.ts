@@ -7,6 +7,8 @@ export interface TurnTaker {
   /** Whether it has running or prefetched jobs. */
   readonly holdsJobs: boolean;
   wake(): void;
+  /** Withdraws its standing credit. */
+  interrupt(): void;
 }
 
 export class SuspectTurns {

@@ -1,7 +1,7 @@
 // Routes calls to brokers: hedged, retried lookups, changes that are sent once, and streams.
 // Partition leaders are tracked in metadata-cache.ts.
 
-import type { ClusterDescription } from "@varve/api";
+import type { ClusterDescription, JobSubscription, SubscriptionEnded } from "@varve/api";
 import { ClusterError, type ErrorCode, type NodeId } from "@varve/model";
 import { Backoff, type Clock, type Entropy, retry } from "@varve/runtime";
 import { type DataCallEvents, type FetchCall, isAccessError, type ProduceCall } from "@varve/transport-grpc";
@@ -89,6 +89,15 @@ export class Brokers {
     return this.#connections.openFetch(address, events, windowBytes);
   }
 
+  /** @throws as `openProduce`. */
+  subscribe(address: string, ended: SubscriptionEnded): JobSubscription {
+    return this.#connections.subscribe(address, (error) => {
+      this.failed(address, error);
+      this.#connections.closeIdle(address);
+      ended(error);
+    });
+  }
+
   /** A stream to `address` was lost, or could not be opened. */
   onStreamLost(address: string): void {
     this.#connections.closeIdle(address);
@@ -113,7 +122,7 @@ export class Brokers {
     return this.#silent.get(address);
   }
 
-  /** Records a response on a stream from `openProduce` or `openFetch`. */
+  /** Records a response on a stream from `openProduce`, `openFetch` or `subscribe`. */
   onResponse(stream: object, address: string): void {
     this.#unreachable.delete(address);
     this.#connections.onResponse(stream);

@@ -2,6 +2,7 @@
 // more when they are full or stalled. A call uses any of them, or dials a control connection. Queue
 // workers have connections of their own. Detects and closes half-open connections.
 
+import type { JobSubscription, SubscriptionEnded } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
 import {
@@ -40,6 +41,7 @@ export type Connection = Pick<
   | "receivedBytes"
   | "openProduce"
   | "openFetch"
+  | "subscribe"
   | "close"
 >;
 
@@ -67,7 +69,7 @@ export class Connections {
   readonly #dial: (address: string, isData: boolean) => Connection;
   readonly #pools = new Map<string, PooledConnection[]>();
   /** The connection of each open stream. */
-  readonly #byStream = new Map<Partial<Pick<ProduceCall, "uploadMsMax">>, PooledConnection>();
+  readonly #byStream = new Map<object & Partial<Pick<ProduceCall, "uploadMsMax">>, PooledConnection>();
   readonly #closing: AbortSignal;
 
   /** @param closing aborts before `close` is called. Later calls throw its reason. */
@@ -91,12 +93,38 @@ export class Connections {
 
   /** As `call`, for a request that the broker may hold for `waitMs`. Its silence is no sign of a stall. */
   async poll<T>(address: string, waitMs: number, work: (connection: Connection) => Promise<T>): Promise<T> {
-    const pooled = this.#acquire(address, "poll", ({ calls }) => calls < pollsPerConnectionMax);
+    const pooled = this.#acquire(address, "poll", hasRoomToPoll);
     return this.#run(pooled, waitMs, work);
   }
 
+  /** On the connections of `poll`. `onOverdue` takes the subscription as its stream. */
+  subscribe(address: string, ended: SubscriptionEnded): JobSubscription {
+    const pooled = this.#acquire(address, "poll", hasRoomToPoll);
+    const forget = () => {
+      if (!this.#byStream.delete(subscription)) return;
+      pooled.streams -= 1;
+      this.#closeIfSpare(pooled);
+    };
+    const open = pooled.connection.subscribe((error) => {
+      forget();
+      ended(error);
+    });
+    const subscription: JobSubscription = {
+      acquire: (request) => open.acquire(request),
+      interrupt: () => open.interrupt(),
+      acknowledge: (request) => open.acknowledge(request),
+      hold: (request) => open.hold(request),
+      close() {
+        open.close();
+        forget();
+      },
+    };
+    pooled.streams += 1;
+    this.#byStream.set(subscription, pooled);
+    return subscription;
+  }
+
   async #run<T>(pooled: PooledConnection, waitMs: number, work: (connection: Connection) => Promise<T>): Promise<T> {
-    const { address } = pooled.connection;
     const sinceMs = this.#clock.monotonicMs();
     const overdueTimer = this.#clock.setTimer(waitMs + overdueMs, () => this.#probeIfSilent(pooled, sinceMs));
     if (pooled.calls === 0) pooled.busySinceMs = sinceMs;
@@ -108,10 +136,15 @@ export class Connections {
     } finally {
       overdueTimer.cancel();
       pooled.calls -= 1;
-      // One idle connection is enough.
-      if (this.#pools.get(address)?.some((other) => other !== pooled && other.role === pooled.role))
-        this.#keep(address, (other) => other !== pooled || isInUse(pooled));
+      this.#closeIfSpare(pooled);
     }
+  }
+
+  /** One idle connection is enough. */
+  #closeIfSpare(pooled: PooledConnection): void {
+    const { address } = pooled.connection;
+    if (this.#pools.get(address)?.some((other) => other !== pooled && other.role === pooled.role))
+      this.#keep(address, (other) => other !== pooled || isInUse(pooled));
   }
 
   openProduce(address: string, events: DataCallEvents): ProduceCall {
@@ -260,6 +293,10 @@ export class Connections {
     this.#byStream.set(call, pooled);
     return call;
   }
+}
+
+function hasRoomToPoll({ calls, streams }: PooledConnection): boolean {
+  return calls + streams < pollsPerConnectionMax;
 }
 
 function isInUse({ calls, streams }: PooledConnection): boolean {

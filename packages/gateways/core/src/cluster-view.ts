@@ -1,7 +1,7 @@
 // What a gateway needs to know of its cluster before it acts as the node or creates a topic.
 
-import type { CatalogApi, OnceAppender } from "@varve/api";
-import type { Failure, TopicConfig, TopicId } from "@varve/model";
+import type { CatalogApi, LocalQueueApi, OnceAppender } from "@varve/api";
+import type { Failure, NodeId, TopicConfig, TopicId } from "@varve/model";
 
 export interface ReplicaCounts {
   /** `default.replication.factor`, or 1 on a node that no other can join. */
@@ -18,7 +18,20 @@ export interface LocalReplica {
   readonly bytes: number;
 }
 
+export interface TopicLeaders {
+  readonly topicId: TopicId;
+  readonly partitions: Iterable<readonly [number, { readonly leader: NodeId | undefined }]>;
+}
+
 export interface ClusterView {
+  /** This node's broker. */
+  readonly queues: Pick<LocalQueueApi, "subscribe" | "listMember">;
+  /** See `nodeMemberId`. */
+  readonly memberId: string;
+  /** The same object until the topic changes. */
+  leadersOf(topicName: string): TopicLeaders | undefined;
+  /** Resolves when this node's metadata has changed. @throws the signal's reason. */
+  nextImage(signal: AbortSignal): Promise<void>;
   readonly appender: OnceAppender;
   readonly catalog: CatalogApi;
   /** The share groups that read the topic. Linearizable. */

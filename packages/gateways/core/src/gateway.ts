@@ -20,6 +20,7 @@ import { BusTopics } from "./publishing/bus-topics.ts";
 import { OnceWriter } from "./publishing/once-writer.ts";
 import { Publisher } from "./publishing/publisher.ts";
 import type { GatewayQueues } from "./queues/contract.ts";
+import { QueueNode } from "./queues/queue-node.ts";
 import { Queues } from "./queues/queues.ts";
 import { QueueTopics } from "./queues/storage/queue-topics.ts";
 import { Decoders } from "./reading/decoders.ts";
@@ -43,6 +44,7 @@ export class Gateway {
   readonly busTopics: BusTopics;
   readonly publisher: Publisher;
   readonly onceWriter: OnceWriter;
+  readonly queueNode: QueueNode;
   readonly queues: GatewayQueues;
   readonly bus: SubjectBus;
   readonly interest: Interests;
@@ -81,7 +83,8 @@ export class Gateway {
     this.routes = new Routes(options.routes ?? []);
     this.publisher = new Publisher({ ports, node, busTopics, routes: this.routes, topicOf, catalog });
     this.onceWriter = new OnceWriter({ ports, routes: this.routes, cluster, ensure: (name) => busTopics.ensure(name) });
-    this.queues = new Queues({ ports, nodeId, cluster, node, busTopics });
+    this.queueNode = new QueueNode(ports, nodeId, cluster, node);
+    this.queues = new Queues({ ports, nodeId, cluster, queueNode: this.queueNode, node, busTopics });
     const { feeds } = this.subscriptions;
     this.bus = new SubjectBus({ ports, routes: this.routes, feeds, ensure: (name) => busTopics.ensure(name) });
     this.interest = new Interests({ ports, nodeId, links });

@@ -1,5 +1,6 @@
 // Gives a node's gateway its view of the cluster.
 
+import { nodeMemberId } from "@varve/api";
 import type { Broker } from "@varve/broker";
 import type { ClusterView } from "@varve/gateway";
 import type { LogStore } from "@varve/log";
@@ -10,13 +11,17 @@ import { growingTopicsTable } from "../topic-growth.ts";
 
 export function clusterView(
   config: ServerConfig,
-  broker: Pick<Broker, "image" | "catalog" | "appender" | "security" | "partition" | "backlogRejection" | "groupsOn">,
+  broker: Broker,
   disk: Pick<Disk, "space">,
   logs: Pick<LogStore, "identity" | "writeRejection">,
 ): ClusterView {
   const isAlone = config["controller.quorum.voters"].length === 0;
   const wanted = () => (isAlone ? 1 : effectiveSetting(broker.image, config, "default.replication.factor"));
   return {
+    queues: broker.queueApi,
+    memberId: nodeMemberId({ id: logs.identity.nodeId, incarnation: broker.incarnation }),
+    leadersOf: (topicName) => topicByName(broker.image, topicName),
+    nextImage: broker.nextImage,
     appender: broker.appender,
     catalog: broker.catalog,
     groupsOn: broker.groupsOn,

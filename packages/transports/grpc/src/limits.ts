@@ -66,6 +66,13 @@ export const heartbeatBytesInProcessMax = 67_108_864;
 /** Longer waits for jobs are clamped to this, which leaves time to respond within `unaryCallMsMax`. */
 export const acquireWaitMsMax = 30_000;
 
+/** Requests in progress on one subscription; further ones fail with THROTTLING_QUOTA_EXCEEDED. */
+export const subscriptionRequestsMax = 300;
+/** The same for the size of its acknowledgements and its hold. */
+export const subscriptionBytesMax = 12_582_912;
+/** Offsets with which a hold lists its jobs. */
+export const heldBoundsMax = 2_000_000;
+
 // Fair shares
 
 /**

@@ -79,6 +79,30 @@ export const coordinationRules: Rules<GrpcClient> = {
       return queues.acknowledge({ ...memberOf(target), acknowledgements: [accept] }, signal);
     },
   },
+  "Queues/Subscribe": [
+    {
+      needs: ["read group", "read topic"],
+      call(client, target) {
+        const limits = { maxRecords: 1, maxBytes: 1_000, maxWaitMs: 0 };
+        return client
+          .subscribe(() => {})
+          .acquire({ ...memberOf(target), partitions: [target.id], from: "earliest", ...limits });
+      },
+    },
+    {
+      needs: ["read group", "read topic"],
+      call(client, target) {
+        const accept = {
+          id: target.id,
+          firstOffset: start,
+          lastOffset: start,
+          action: { kind: "accept" },
+          deliveryCount: 1,
+        };
+        return client.subscribe(() => {}).acknowledge({ ...memberOf(target), acknowledgements: [accept] });
+      },
+    },
+  ],
   "Queues/AwaitRevocation": {
     needs: ["read group"],
     call: ({ queues }, target) => queues.awaitRevocation({ ...memberOf(target), maxWaitMs: 0 }, signal),

@@ -11,6 +11,7 @@ export const queuesPerPageMax = 1_000;
 /** Approximate memory for the members of one shard. */
 export const queueMemberBytesMax = 8_388_608;
 export const queueMemberIdLengthMax = 255;
+export const queueHeartbeatIntervalMs = 3_000;
 /** A member is listed for this long after its last heartbeat. */
 export const queueSessionTimeoutMs = 15_000;
 

@@ -1,6 +1,5 @@
 // One connection's share of a queue: its credit, tags, key ACL and fetch quota.
 
-import type { JobLocation, TakenJob } from "@varve/client";
 import { ClusterError, InvariantError } from "@varve/model";
 import type { Timer } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
@@ -9,8 +8,7 @@ import { RecordMessage } from "../bus/message.ts";
 import { quotaRecheckMs } from "../fairness/quota-wait.ts";
 import { consumedBytes } from "../records/record-size.ts";
 import type { QueueConsumer, QueueSubscriber, Verdict } from "./contract.ts";
-import type { DeliveryLimit } from "./delivery-limit.ts";
-import type { Stored } from "./held-jobs.ts";
+import type { HeldJob, ReceivedJob, Stored } from "./held-job.ts";
 import type { IsolatedConsumer, Isolation } from "./isolation.ts";
 import type { LoopConsumer, QueueLoop } from "./queue-loop.ts";
 
@@ -23,11 +21,10 @@ export class Consumer implements QueueConsumer, LoopConsumer, IsolatedConsumer {
   readonly #caller: BusCaller;
   readonly #subscriber: QueueSubscriber;
   readonly #quota: RateQuota;
-  readonly #limit: DeliveryLimit;
   readonly #isolation: Isolation;
   readonly #endClaim: ((keepMs: number | undefined) => Promise<void>) | undefined;
   /** By tag. Undefined while there are none. */
-  #jobs: Map<number, JobLocation> | undefined;
+  #jobs: Map<number, HeldJob> | undefined;
   #lastTag = 0;
   /** Runs while the quota is used up. */
   #delay: Timer | undefined;
@@ -36,7 +33,6 @@ export class Consumer implements QueueConsumer, LoopConsumer, IsolatedConsumer {
 
   constructor(
     loop: QueueLoop,
-    limit: DeliveryLimit,
     isolation: Isolation,
     caller: BusCaller,
     subscriber: QueueSubscriber,
@@ -44,7 +40,6 @@ export class Consumer implements QueueConsumer, LoopConsumer, IsolatedConsumer {
   ) {
     this.loop = loop;
     this.#isolation = isolation;
-    this.#limit = limit;
     this.#caller = caller;
     this.#subscriber = subscriber;
     this.#quota = caller.session.quotasOf(caller.clientId).fetchQuota;
@@ -61,12 +56,13 @@ export class Consumer implements QueueConsumer, LoopConsumer, IsolatedConsumer {
 
   /** @internal */
   get deliveryLimit(): number {
-    return this.#limit.count;
+    const { deliveryLimit } = this.loop.held;
+    return deliveryLimit > 0 ? deliveryLimit : Number.POSITIVE_INFINITY;
   }
 
   /** @internal */
   get suspectFrom(): number {
-    return Math.min(this.#limit.count, suspectDeliveryCount);
+    return Math.min(this.deliveryLimit, suspectDeliveryCount);
   }
 
   wake(): void {
@@ -103,21 +99,20 @@ export class Consumer implements QueueConsumer, LoopConsumer, IsolatedConsumer {
    * closes the consumer.
    * @internal
    */
-  deliver(job: TakenJob, nowMs: number): boolean {
+  deliver(job: ReceivedJob): boolean {
     const { record, location } = job;
     const { protocol, session, clientId } = this.#caller;
-    const message = new RecordMessage(protocol, location.topicId, record);
+    const message = new RecordMessage(protocol, location.id.topicId, record);
     const denial = session.permissions.checkKey("read", record.topic, message.key, clientId);
     if (denial !== undefined) {
       this.fail(new ClusterError(denial.code, denial.message));
       return false;
     }
-    const admission = this.#isolation.admit(this, job, nowMs);
+    const admission = this.#isolation.admit(this, job);
     if (admission !== "deliver") return admission === "set-aside";
     const tag = ++this.#lastTag;
     this.#jobs ??= new Map();
     this.#jobs.set(tag, location);
-    this.loop.held.hold(job, nowMs);
     this.#quota.charge(consumedBytes(record));
     try {
       this.#subscriber.deliver({ tag, deliveryCount: location.deliveryCount, message });

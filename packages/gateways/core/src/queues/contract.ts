@@ -39,7 +39,7 @@ export interface QueueJob {
 export interface QueueSubscriber {
   /** How many more jobs it takes now. It is asked before each one. After returning 0, call `wake`. */
   credit(): number;
-  /** The node renews the job's lock until it is settled. */
+  /** The node holds the job until it is settled. */
   deliver(job: QueueJob): void;
   /** The consumer has closed itself: its caller lost the permission, or the queue cannot be used any more. */
   failed(error: ClusterError): void;

@@ -4,9 +4,9 @@
 // consumer held nothing else. To get there, it delivers a suspect alone. That lasts a bounded time, because a
 // consumer may need more jobs before it acknowledges any.
 
-import type { JobLocation, TakenJob } from "@varve/client";
 import type { Clock, Timer } from "@varve/runtime";
 import type { Verdict } from "./contract.ts";
+import type { HeldJob, ReceivedJob } from "./held-job.ts";
 import { isolationMsMin, rotationMs } from "./limits.ts";
 import type { QueueLoop } from "./queue-loop.ts";
 import { Suspect, type Suspects } from "./suspects.ts";
@@ -38,7 +38,7 @@ export class Isolation {
   #unsettled = 0;
   #turn: Turn | undefined;
   /** Suspects that the node keeps locked during the turn, so that it can take those behind them. */
-  readonly #setAside = new Map<JobLocation, Suspect>();
+  readonly #setAside = new Map<HeldJob, Suspect>();
   /** The consumers that must be woken when the turn ends. */
   readonly #withheld = new Set<IsolatedConsumer>();
   /** Its last job was a suspect. More may follow, so the loop locks one job at a time for it. */
@@ -66,7 +66,7 @@ export class Isolation {
    * @returns "deliver", after which `settle` must follow; "decline" if the job stays with the loop; or "set-aside" if
    * this call has taken it over.
    */
-  admit(consumer: IsolatedConsumer, job: TakenJob, nowMs: number): "deliver" | "decline" | "set-aside" {
+  admit(consumer: IsolatedConsumer, job: ReceivedJob): "deliver" | "decline" | "set-aside" {
     const suspect = this.#isLifted ? undefined : this.#suspectOf(consumer, job.location);
     this.#cautious = suspect && consumer;
     if (suspect === undefined) {
@@ -77,7 +77,6 @@ export class Isolation {
       this.#startTurn(consumer, Math.min(suspect.isolationMs, rotationMs), undefined);
       return "decline";
     } else if (suspect.hasHadTurn) {
-      consumer.loop.held.hold(job, nowMs);
       this.#setAside.set(job.location, suspect);
       this.#startTurn(consumer, isolationMsMin, undefined);
       return "set-aside";
@@ -90,7 +89,7 @@ export class Isolation {
   }
 
   /** Call once for each delivered job. @returns the verdict to store. */
-  settle(consumer: IsolatedConsumer, location: JobLocation, end: DeliveryEnd): Verdict {
+  settle(consumer: IsolatedConsumer, location: HeldJob, end: DeliveryEnd): Verdict {
     const verdict = end === "abandon" ? this.#abandon(consumer, location) : end;
     if (end !== "abandon" && end !== "return" && location.deliveryCount >= consumer.suspectFrom)
       this.#suspects.delete(consumer.loop.groupId, location);
@@ -108,13 +107,13 @@ export class Isolation {
     if (this.#turn?.consumer === consumer) this.#endTurn();
   }
 
-  #suspectOf({ loop, suspectFrom }: IsolatedConsumer, location: JobLocation): Suspect | undefined {
+  #suspectOf({ loop, suspectFrom }: IsolatedConsumer, location: HeldJob): Suspect | undefined {
     if (location.deliveryCount < suspectFrom) return undefined;
     // With a limit of one delivery, there is no earlier one to learn from.
     return this.#suspects.find(loop.groupId, location) ?? (suspectFrom === 1 ? new Suspect() : undefined);
   }
 
-  #abandon({ loop, deliveryLimit, suspectFrom }: IsolatedConsumer, location: JobLocation): Verdict {
+  #abandon({ loop, deliveryLimit, suspectFrom }: IsolatedConsumer, location: HeldJob): Verdict {
     this.#hadNeighbours ||= this.#unsettled > 1;
     const isLast = location.deliveryCount >= deliveryLimit;
     if (isLast && !this.#hadNeighbours) {

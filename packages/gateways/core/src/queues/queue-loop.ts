@@ -1,51 +1,46 @@
-// Takes the jobs of one share group for all of a node's consumers, and deals them out in turn.
+// Deals the jobs of one share group out to a node's consumers in turn, and keeps the group open for them.
 
-import type { FailedAcquires, RawJobs, TakenJob } from "@varve/client";
-import { ClusterError, failureOf } from "@varve/model";
+import { ClusterError, uuidToText } from "@varve/model";
 import { sleep, ThrottledLogger } from "@varve/runtime";
 import { hasCode } from "../error-codes.ts";
 import type { GatewayPorts } from "../options.ts";
-import { HeldJobs, isOutage } from "./held-jobs.ts";
+import type { ReceivedJob } from "./held-job.ts";
+import { type HeldJobs, isOutage } from "./held-jobs.ts";
+import { type Demand, JobReader, outageMs } from "./job-reader.ts";
 import { bytesPerTakeMax, jobsPerTakeMax, readAheadBytesMax } from "./limits.ts";
+import type { QueueNode } from "./queue-node.ts";
 import { ReadAhead, type ReadAheadMode } from "./read-ahead.ts";
 
 export interface LoopConsumer {
   /** How many more jobs it takes now. After returning 0, it must be woken. */
   credit(): number;
-  /** Holds the job in the loop's `held`. @returns false if it does not take the job after all. */
-  deliver(job: TakenJob, nowMs: number): boolean;
+  /** It must settle the job with the loop's `held`. @returns false if it does not take the job after all. */
+  deliver(job: ReceivedJob): boolean;
   /** The queue cannot be used any more. It must remove itself from the loop. */
   fail(error: ClusterError): void;
 }
 
 export interface QueueLoopOptions {
-  readonly ports: GatewayPorts;
-  readonly jobs: RawJobs;
+  readonly node: QueueNode;
+  readonly groupId: string;
   readonly topic: string;
-  /** The group's, if it outlives the loop. */
-  readonly held?: HeldJobs;
   /** See read-ahead.ts. By default it locks no more jobs than its consumers have credit for. */
   readonly readAhead?: ReadAheadMode;
-  readonly groupId: string;
   /** Shown in the queue's description. */
   readonly clientId: string;
   /** A filter for what the consumers may read, if that is less than the group has. */
   readonly scope: string | undefined;
-  /** Aborts at shutdown. */
-  readonly signal: AbortSignal;
+  /** Called first, and after each failure. */
   ensureTopic(): Promise<unknown>;
   /**
-   * Makes sure that the group exists and reads the topic. Called first, and after a take has not found the group.
+   * Makes sure that the group exists and reads the topic. Called first, and after a leader has not found the group.
    * @returns its `share.owner`. @throws if the queue was deleted.
    */
   open(): Promise<string>;
-  /** False once this node may have lost its claim on the queue. */
-  isClaimed(): boolean;
   /** The last consumer has left. */
   stopped(): void;
 }
 
-const pollMs = 5_000;
 const retryMs = 250;
 const warningIntervalMs = 10_000;
 
@@ -62,33 +57,41 @@ export class QueueLoop {
   /** Those that may have credit, in the order of their turns. */
   readonly #ready = new Set<LoopConsumer>();
   readonly #ahead: ReadAhead;
+  readonly #stopping = new AbortController();
+  readonly #warnings: ThrottledLogger;
+  /** Calls of `drain`. */
+  readonly #drains = new Set<{
+    readonly consumer: LoopConsumer;
+    end(): void;
+    cancelCheck?: (() => void) | undefined;
+  }>();
   #scope: string | undefined;
   /** Undefined while the group is not known to exist. */
-  #owner: string | undefined;
+  #reader: JobReader | undefined;
+  /** Ends the reader, with the reason if it has failed. */
+  #endReading: ((error?: unknown) => void) | undefined;
   #isDealDue = false;
-  readonly #stopping = new AbortController();
-  /** Calls of `drain` that no take has served yet. */
-  #drains: { readonly consumer: LoopConsumer; readonly resolve: () => void }[] = [];
-  /** Ends the wait of the current take. */
-  #polling = new AbortController();
-  #wakeUp: (() => void) | undefined;
-  readonly #warnings: ThrottledLogger;
+  #isEnsuring = false;
 
   constructor(options: QueueLoopOptions) {
-    const { ports, jobs, groupId, signal } = options;
-    this.ports = ports;
-    this.#warnings = new ThrottledLogger(ports, { intervalMs: warningIntervalMs });
-    this.groupId = groupId;
-    this.held = options.held ?? new HeldJobs(ports.clock, jobs, groupId, signal);
-    this.#ahead = new ReadAhead(ports.clock, this.held, options.readAhead ?? "off");
+    const { node } = options;
+    const held = node.heldJobsOf(options.groupId, options.topic);
+    const retained = held.retain();
+    this.ports = node.ports;
+    this.#warnings = new ThrottledLogger(node.ports, { intervalMs: warningIntervalMs });
+    this.groupId = held.groupId;
+    this.held = held;
+    this.#ahead = new ReadAhead(node.ports.clock, held, options.readAhead ?? "off");
     this.#options = options;
     this.#scope = options.scope;
-    const started = this.#start();
+    const started = this.#open();
     this.started = started;
-    this.ended = started.then(
-      () => Promise.all([this.#run(), this.#stayListed()]),
-      () => {},
-    );
+    this.ended = started
+      .then(
+        (owner) => this.#run(owner),
+        () => {},
+      )
+      .finally(() => retained[Symbol.dispose]());
   }
 
   /** It gets no job until it is woken. */
@@ -98,14 +101,13 @@ export class QueueLoop {
 
   wake(consumer: LoopConsumer): void {
     if (this.#consumers.has(consumer)) this.#ready.add(consumer);
-    if (this.#ahead.size > 0) this.#dealSoon();
-    this.#wakeUp?.();
+    this.#dealSoon();
   }
 
-  /** Replaces the options' `scope`, from the next take on. */
+  /** Replaces the options' `scope`, from the next credit on. */
   setScope(scope: string | undefined): void {
+    if (scope !== this.#scope) this.#reader?.setFilter(scope);
     this.#scope = scope;
-    this.#polling.abort();
   }
 
   /** Returns the jobs that it has read ahead. Not to be called from inside a delivery. */
@@ -113,12 +115,17 @@ export class QueueLoop {
     this.#ahead.giveBack();
   }
 
-  /** Resolves once the consumer has no credit or has left, or a take that began after the call has found nothing. */
+  /** Resolves once the consumer has no credit or has left, or the queue was found empty after the call. */
   drain(consumer: LoopConsumer): Promise<void> {
     if (!this.#consumers.has(consumer)) return Promise.resolve();
     return new Promise((resolve) => {
-      this.#drains.push({ consumer, resolve });
-      this.#polling.abort();
+      const end = () => {
+        this.#drains.delete(drain);
+        drain.cancelCheck?.();
+        resolve();
+      };
+      const drain = { consumer, end, cancelCheck: this.#reader?.whenEmpty(end) };
+      this.#drains.add(drain);
       this.wake(consumer);
     });
   }
@@ -126,11 +133,11 @@ export class QueueLoop {
   /** @returns whether it was the last, which stops the loop. */
   remove(consumer: LoopConsumer): boolean {
     this.#ready.delete(consumer);
-    if (!this.#consumers.delete(consumer) || this.#consumers.size > 0) return false;
-    this.#stopping.abort();
-    this.#polling.abort();
+    if (!this.#consumers.delete(consumer)) return false;
     this.#dealSoon();
-    this.#wakeUp?.();
+    if (this.#consumers.size > 0) return false;
+    this.#stopping.abort();
+    this.#endReading?.();
     this.#options.stopped();
     return true;
   }
@@ -139,104 +146,104 @@ export class QueueLoop {
     for (const consumer of [...this.#consumers]) consumer.fail(error);
   }
 
-  /** Waits while the cluster is unavailable, unless every consumer gives up. */
-  async #start(): Promise<void> {
+  /** Waits while the cluster is unavailable, unless every consumer gives up. @returns the group's owner. */
+  async #open(): Promise<string> {
+    const { node, ensureTopic, open } = this.#options;
     for (;;) {
       try {
-        await this.#options.ensureTopic();
-        this.#owner = await this.#options.open();
-        return;
+        await ensureTopic();
+        return await open();
       } catch (error) {
-        if (this.#stopping.signal.aborted || !(await this.#backOff(error))) throw error;
+        if (!(error instanceof ClusterError) || !isOutage(error) || node.signal.aborted) throw error;
+        this.#warn(error);
+        await sleep(this.ports.clock, retryMs, this.#stopping.signal).catch(() => Promise.reject(error));
       }
     }
   }
 
-  #stayListed(): Promise<void> {
-    const { jobs, groupId, topic, clientId, signal } = this.#options;
-    return jobs.stayListed(groupId, topic, { clientId, leaving: this.#stopping.signal, signal });
+  async #run(firstOwner: string): Promise<void> {
+    const { node, clientId } = this.#options;
+    const { groupId, topic } = this.held;
+    const memberId = uuidToText(this.ports.entropy.bytes(16));
+    const leave = node.cluster.queues.listMember({ groupId, memberId, topicNames: [topic], clientId, clientHost: "" });
+    const left = new Promise<void>((resolve) => {
+      if (this.#stopping.signal.aborted) resolve();
+      else this.#stopping.signal.addEventListener("abort", () => resolve());
+    }).then(leave);
+    try {
+      for (let owner = firstOwner; !this.#stopping.signal.aborted; owner = await this.#open()) {
+        const error = await this.#read(owner);
+        if (error === undefined) break;
+        if (!hasCode(error, "GROUP_ID_NOT_FOUND")) throw error;
+      }
+    } catch (error) {
+      if (!(error instanceof ClusterError)) throw error;
+      this.fail(error);
+    }
+    await Promise.all([this.held.stored(), left]);
   }
 
-  async #run(): Promise<void> {
-    const { jobs, groupId, topic, signal } = this.#options;
-    const failed: FailedAcquires = new Map();
-    // The start is fixed, so `from` applies only to new partitions and a recreated topic, whose records are all later.
-    const fixed = { from: "earliest", pollMs, failed, signal } as const;
-    while (!this.#stopping.signal.aborted) {
-      try {
-        await this.#options.ensureTopic();
-        this.#owner ??= await this.#options.open();
-        if (this.held.isRequeueing) await this.held.requeued();
-        if (!this.#options.isClaimed())
-          this.fail(new ClusterError("BROKER_NOT_AVAILABLE", "this node has lost contact with the cluster"));
-        if (this.#polling.signal.aborted) this.#polling = new AbortController();
-        const credit = this.#credit();
-        const extra = this.#stopping.signal.aborted ? 0 : this.#ahead.wanted();
-        const limit = credit + extra;
-        const maxBytes = extra > 0 ? readAheadBytesMax / 2 : bytesPerTakeMax;
-        const { requeues } = this.held;
-        const isAhead = extra > 0 || this.#ahead.size > 0;
-        const drains = this.#drains.length;
-        const mayWait = drains === 0 && (extra === 0 || this.#ahead.mayWait);
-        const waiting = { waitMs: mayWait ? pollMs : 0, stopWaiting: this.#polling.signal };
-        const wanted = { limit, maxBytes, filter: this.#scope, ifOwner: this.#owner };
-        const taken = limit === 0 ? [] : await jobs.take(groupId, topic, { ...fixed, ...waiting, ...wanted });
-        this.#ahead.add(this.held.withoutRepeats(taken), limit);
-        // They would overtake the jobs that went back meanwhile.
-        if (isAhead && this.held.requeues !== requeues) this.#ahead.giveBack();
-        this.#deal();
-        if (this.#drains.length > 0) this.#endDrains(taken.length === 0 ? drains : 0);
-        if (limit === 0 && !this.#stopping.signal.aborted) await this.#sleep();
-      } catch (error) {
-        if (this.#owner !== undefined && hasCode(error, "GROUP_ID_NOT_FOUND")) this.#owner = undefined;
-        else if (!(await this.#backOff(error))) this.fail(error as ClusterError);
-      }
-    }
-    this.#ahead.giveBack();
-    this.#endDrains(this.#drains.length);
-    await this.held.stored();
-    if (failed.size === 0 || signal.aborted || this.#owner === undefined) return;
-    // The queue's next consumer would otherwise get these jobs only when their locks expire.
-    await this.#options
+  /** @returns why it has ended, unless the loop has stopped. */
+  async #read(owner: string): Promise<unknown> {
+    const ended = Promise.withResolvers<unknown>();
+    const reader = new JobReader(
+      this.ports,
+      this.held,
+      {
+        demand: () => this.#demand(),
+        receive: (jobs, isFull, requeues) => this.#receive(jobs, isFull, requeues),
+        failed: (error, failingMs) => this.#failed(error, failingMs),
+      },
+      this.#scope,
+    );
+    this.#reader = reader;
+    this.#endReading = (error) => {
+      this.#reader = undefined;
+      this.#endReading = undefined;
+      void reader.close().then(() => ended.resolve(error));
+    };
+    for (const drain of this.#drains) drain.cancelCheck = reader.whenEmpty(drain.end);
+    reader.start(owner);
+    return ended.promise;
+  }
+
+  #failed(error: ClusterError, failingMs: number): void {
+    if (!isOutage(error) || this.#options.node.signal.aborted) return this.#endReading?.(error);
+    if (failingMs >= outageMs) this.#warn(error);
+    if (this.#isEnsuring) return;
+    this.#isEnsuring = true;
+    void this.#options
       .ensureTopic()
-      .then(() => jobs.take(groupId, topic, { ...fixed, ifOwner: this.#owner, limit: 0, waitMs: 0 }))
-      .catch((error) => signal.aborted || failureOf(error));
+      .catch((cause) => (cause instanceof ClusterError && isOutage(cause)) || this.#endReading?.(cause))
+      .finally(() => {
+        this.#isEnsuring = false;
+      });
   }
 
-  /** Ends the first `count`, and those whose consumer takes no more. */
-  #endDrains(count: number): void {
-    this.#drains = this.#drains.filter(({ consumer, resolve }, at) => {
-      const isOver = at < count || !this.#consumers.has(consumer) || consumer.credit() === 0;
-      if (isOver) resolve();
-      return !isOver;
-    });
+  #warn({ message }: ClusterError): void {
+    this.#warnings.warn("gateway clients are waiting for their queue", { queue: this.groupId, cause: message });
   }
 
-  async #sleep(): Promise<void> {
-    await new Promise<void>((resolve) => {
-      this.#wakeUp = resolve;
-    });
-    this.#wakeUp = undefined;
-  }
-
-  /** @returns false if a retry cannot help. */
-  async #backOff(error: unknown): Promise<boolean> {
-    if (!(error instanceof ClusterError)) throw error;
-    if (this.#options.signal.aborted || !isOutage(error)) return false;
-    this.#warnings.warn("gateway clients are waiting for their queue", { queue: this.groupId, cause: error.message });
-    await sleep(this.ports.clock, retryMs, this.#stopping.signal).catch(() => {});
-    return true;
-  }
-
-  #credit(): number {
-    let total = 0;
+  #demand(): Demand {
+    let credit = 0;
     for (const consumer of this.#ready) {
-      const credit = consumer.credit();
-      if (credit === 0) this.#ready.delete(consumer);
-      total += credit;
-      if (total >= jobsPerTakeMax) return jobsPerTakeMax;
+      const own = consumer.credit();
+      if (own === 0) this.#ready.delete(consumer);
+      credit += own;
+      if (credit >= jobsPerTakeMax) break;
     }
-    return total;
+    const extra = this.#ahead.wanted();
+    const jobs = Math.max(0, Math.min(credit, jobsPerTakeMax) - this.#ahead.size) + extra;
+    const bytes = extra > 0 ? readAheadBytesMax / 2 : bytesPerTakeMax;
+    return { jobs, bytes, mayWait: extra === 0 || this.#ahead.mayWait };
+  }
+
+  #receive(jobs: readonly ReceivedJob[], isFull: boolean, requeues: number): void {
+    const isAhead = this.#ahead.isActive;
+    this.#ahead.add(jobs, isFull);
+    // They would overtake the jobs that went back meanwhile.
+    if (isAhead && this.held.requeues !== requeues) this.#ahead.giveBack();
+    this.#deal();
   }
 
   #deal(): void {
@@ -246,11 +253,16 @@ export class QueueLoop {
       const job = ahead.first;
       if (job === undefined) break;
       this.#ready.delete(consumer);
-      if (consumer.credit() === 0 || !consumer.deliver(job, ahead.firstTakenMs)) continue;
+      job.location.consumer = consumer;
+      if (consumer.credit() === 0 || !consumer.deliver(job)) {
+        job.location.consumer = undefined;
+        continue;
+      }
       ahead.shift();
       if (this.#consumers.has(consumer)) this.#ready.add(consumer);
     }
     ahead.keepRest();
+    for (const { consumer, end } of this.#drains) if (!this.#consumers.has(consumer) || consumer.credit() === 0) end();
   }
 
   #dealSoon(): void {
@@ -260,7 +272,8 @@ export class QueueLoop {
       this.#isDealDue = false;
       // A job that goes back to the queue must come first.
       if (this.held.isRequeueing || this.#consumers.size === 0) this.#ahead.giveBack();
-      else this.#deal();
+      this.#deal();
+      this.#reader?.pump();
     });
   }
 }

@@ -1,7 +1,7 @@
 // Consumes share groups for the connections of all protocols. Design: docs/decisions/0025-gateway.md.
 
 import type { Catalog, CatalogService, HostedTable } from "@varve/api";
-import { invariant, parseQueueConfig, temporaryQueueOwner } from "@varve/model";
+import { ClusterError, featureLevels, invariant, parseQueueConfig, temporaryQueueOwner } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
 import type { BusCaller } from "../bus/contract.ts";
 import { hasCode } from "../error-codes.ts";
@@ -10,22 +10,24 @@ import type { GatewayOptions } from "../options.ts";
 import type { BusTopics } from "../publishing/bus-topics.ts";
 import { Consumer } from "./consumer.ts";
 import type { ConsumeOptions, GatewayQueues, QueueConsumer, QueueSpec, QueueSubscriber } from "./contract.ts";
-import { DeliveryLimit } from "./delivery-limit.ts";
 import { Isolation } from "./isolation.ts";
 import { groupFilterOf, scopeOf } from "./job-filters.ts";
 import { QueueLoop } from "./queue-loop.ts";
+import type { QueueNode } from "./queue-node.ts";
 import { QueueReaper } from "./reaper.ts";
 import { type Claim, QueueRegistry } from "./registry.ts";
 import { Suspects } from "./suspects.ts";
 
 export interface QueuesOptions extends Pick<GatewayOptions, "ports" | "nodeId" | "cluster"> {
+  readonly queueNode: QueueNode;
   readonly node: NodeClient;
   readonly busTopics: BusTopics;
 }
 
 interface RunningQueue {
   readonly loop: QueueLoop;
-  readonly limit: DeliveryLimit;
+  /** Of the claims on a temporary queue. */
+  readonly epoch: number | undefined;
 }
 
 const defaultSettings = {
@@ -51,8 +53,10 @@ export class Queues implements GatewayQueues {
   }
 
   attach(catalog: Catalog): void {
-    const { ports, node } = this.#options;
-    this.#registry ??= new QueueRegistry(ports, catalog, node.signal);
+    const { ports, node, queueNode } = this.#options;
+    if (this.#registry !== undefined) return;
+    this.#registry = new QueueRegistry(ports, catalog, node.signal);
+    queueNode.watch(() => this.#endLostClaims());
   }
 
   reap(table: HostedTable): CatalogService {
@@ -71,25 +75,32 @@ export class Queues implements GatewayQueues {
     await untilAborted(busTopics.ensure(queue.topic), signal);
     const claim = queue.isTemporary ? await this.#attached().claim(caller, queue, keeper) : undefined;
     node.signal.throwIfAborted();
-    const { loop, limit } = this.#loopOf(caller, queue, settings, scope, claim);
+    const { loop } = this.#loopOf(caller, queue, settings, scope, claim);
     const endClaim = claim && ((keepMs = keeper?.keepMs ?? 0) => claim.end(keepMs));
     const isolation = this.#isolations.get(caller) ?? new Isolation(ports.clock, this.#suspects);
     this.#isolations.set(caller, isolation);
-    const consumer = new Consumer(loop, limit, isolation, caller, subscriber, endClaim);
+    const consumer = new Consumer(loop, isolation, caller, subscriber, endClaim);
     loop.add(consumer);
     try {
       await untilAborted(loop.started, signal);
-      await untilAborted(limit.load(), signal);
     } catch (error) {
       void consumer.close();
       throw error;
     }
-    ports.clock.defer(() => consumer.wake());
+    ports.clock.defer(() =>
+      claim === undefined || claim.epoch === this.#attached().epoch ? consumer.wake() : loop.fail(lostContact()),
+    );
     return consumer;
   }
 
   forget(protocol: BusCaller["protocol"], queue: QueueSpec, keeperId: string, signal: AbortSignal): Promise<void> {
     return this.#attached().forget(protocol, queue, keeperId, signal);
+  }
+
+  #endLostClaims(): void {
+    const current = this.#attached().epoch;
+    for (const { loop, epoch } of this.#loops.values())
+      if (epoch !== undefined && epoch !== current) loop.fail(lostContact());
   }
 
   #attached(): QueueRegistry {
@@ -104,35 +115,37 @@ export class Queues implements GatewayQueues {
     scope: string | undefined,
     claim: Claim | undefined,
   ): RunningQueue {
-    const { ports, node, nodeId, busTopics } = this.#options;
+    const { node, nodeId, busTopics } = this.#options;
     const groupId = claim?.groupId ?? queue.name;
     const key = JSON.stringify([groupId, queue.topic, scope, claim?.epoch]);
     const running = this.#loops.get(key);
     if (running !== undefined) return running;
-    const limit = new DeliveryLimit(ports.clock, async () =>
-      (await node.client()).admin.queues.config(groupId, { signal: node.signal }),
-    );
-    const { jobs } = node.connected!.raw;
+    const { raw, admin } = node.connected!;
     const { topic, from, isTemporary } = queue;
-    const create = () => jobs.create(groupId, topic, { settings, from, isSoleTopic: isTemporary, signal: node.signal });
-    const loop = new QueueLoop({
-      ports,
-      jobs,
+    const create = () =>
+      raw.jobs.create(groupId, topic, { settings, from, isSoleTopic: isTemporary, signal: node.signal });
+    const loop: QueueLoop = new QueueLoop({
+      node: this.#options.queueNode,
       topic,
       groupId,
       clientId: `${protocol} gateway of node ${nodeId}`,
       scope,
-      signal: node.signal,
-      ensureTopic() {
-        limit.refresh();
-        return busTopics.ensure(queue.topic);
+      ensureTopic: () => busTopics.ensure(queue.topic),
+      open: async () => {
+        const owner = await (claim === undefined
+          ? create()
+          : this.#attached().createGroup(protocol, queue, groupId, create));
+        // A released leader does not send it with the jobs.
+        if (node.featureLevel < featureLevels.queueOwners) {
+          const config = await admin.queues.config(groupId, { signal: node.signal });
+          loop.held.deliveryLimit = Number(config["share.delivery.count.limit"] ?? -1);
+        }
+        return owner;
       },
-      open: () => (claim === undefined ? create() : this.#attached().createGroup(protocol, queue, groupId, create)),
-      isClaimed: () => claim === undefined || claim.epoch === this.#attached().epoch,
       stopped: () => this.#loops.delete(key),
     });
-    this.#loops.set(key, { loop, limit });
-    return { loop, limit };
+    this.#loops.set(key, { loop, epoch: claim?.epoch });
+    return this.#loops.get(key)!;
   }
 
   async #delete(groupId: string, signal: AbortSignal): Promise<void> {
@@ -142,6 +155,10 @@ export class Queues implements GatewayQueues {
       if (!hasCode(error, "GROUP_ID_NOT_FOUND")) throw error;
     }
   }
+}
+
+function lostContact(): ClusterError {
+  return new ClusterError("BROKER_NOT_AVAILABLE", "this node has lost contact with the cluster");
 }
 
 /** @throws {ClusterError} INVALID_CONFIG */

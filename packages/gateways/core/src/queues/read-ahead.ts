@@ -4,8 +4,8 @@
 // A node reads ahead only while its consumers keep accepting jobs quickly, and returns what they leave.
 // For slower consumers it takes only a backlog, which no other node is waiting for.
 
-import type { TakenJob } from "@varve/client";
 import type { Clock, Timer } from "@varve/runtime";
+import type { ReceivedJob } from "./held-job.ts";
 import type { HeldJobs } from "./held-jobs.ts";
 import {
   backlogReadAheadRateMin,
@@ -22,7 +22,7 @@ const periodMs = readAheadMsMax / 2;
 export type ReadAheadMode = "off" | "fast" | "backlog";
 
 interface Take {
-  readonly jobs: readonly TakenJob[];
+  readonly jobs: readonly ReceivedJob[];
   readonly bytes: number;
   /** Monotonic. */
   readonly takenMs: number;
@@ -49,13 +49,14 @@ export class ReadAhead {
     this.#restart();
   }
 
-  get first(): TakenJob | undefined {
+  /** Passes over the jobs that the node has lost meanwhile. */
+  get first(): ReceivedJob | undefined {
+    while (this.size > 0 && !this.#takes[0]!.jobs[this.#next]!.location.isHeld) this.shift();
     return this.#takes[0]?.jobs[this.#next];
   }
 
-  /** When `first` was taken. */
-  get firstTakenMs(): number {
-    return this.#takes[0]!.takenMs;
+  get isActive(): boolean {
+    return this.size + this.#target > 0;
   }
 
   /** Whether a take with the jobs of `wanted` may wait for new ones. */
@@ -81,9 +82,9 @@ export class ReadAhead {
     return bytes < readAheadBytesMax && this.size < 0.75 * this.#target ? this.#target - this.size : 0;
   }
 
-  /** @param limit how many the take asked for. */
-  add(jobs: readonly TakenJob[], limit: number): void {
-    if (limit > 0) this.#hasBacklog = jobs.length === limit;
+  /** @param isFull the take got all that it asked for. */
+  add(jobs: readonly ReceivedJob[], isFull: boolean): void {
+    this.#hasBacklog = isFull;
     if (jobs.length === 0) return;
     const bytes = jobs.reduce((sum, { record }) => sum + (record.value?.length ?? 0), 0);
     this.#takes.push({ jobs, bytes, takenMs: this.#clock.monotonicMs() });
@@ -102,8 +103,7 @@ export class ReadAhead {
   /** Call once the credit is used up. Keeps the other jobs for a moment, or returns them. */
   keepRest(): void {
     if (this.size === 0) return;
-    // Nothing renews their locks.
-    const leftMs = this.firstTakenMs + Math.min(readAheadMsMax, this.first!.lockMs / 4) - this.#clock.monotonicMs();
+    const leftMs = this.#takes[0]!.takenMs + readAheadMsMax - this.#clock.monotonicMs();
     if (this.#target === 0 || leftMs <= 0) return this.giveBack();
     this.#timer ??= this.#clock.setTimer(Math.ceil(leftMs), () => {
       this.#timer = undefined;
@@ -114,7 +114,7 @@ export class ReadAhead {
   /** Returns the jobs, and reads no more until the consumers have proved fast again. */
   giveBack(): void {
     if (this.size === 0) return;
-    for (; this.size > 0; this.shift()) this.#held.settle(this.first!.location, "return");
+    for (; this.first !== undefined; this.shift()) this.#held.settle(this.first.location, "return");
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#restart();

@@ -3,7 +3,7 @@
 // The memory is only a hint. A node that does not know a suspect delivers it with other jobs, and learns of it
 // when that consumer closes.
 
-import type { JobLocation } from "@varve/client";
+import type { HeldJob } from "./held-job.ts";
 import { isolationMsMax, isolationMsMin, rotationMs, suspectsMax } from "./limits.ts";
 
 export class Suspect {
@@ -29,12 +29,12 @@ export class Suspects {
   /** The least recently abandoned first. Jobs that another node has finished stay until they are evicted. */
   readonly #suspects = new Map<string, Suspect>();
 
-  find(groupId: string, location: JobLocation): Suspect | undefined {
+  find(groupId: string, location: HeldJob): Suspect | undefined {
     return this.#suspects.get(keyOf(groupId, location));
   }
 
   /** Records that the job's consumer has closed. */
-  add(groupId: string, location: JobLocation): void {
+  add(groupId: string, location: HeldJob): void {
     const key = keyOf(groupId, location);
     const known = this.#suspects.get(key);
     known?.abandoned();
@@ -43,11 +43,11 @@ export class Suspects {
     if (this.#suspects.size > suspectsMax) this.#suspects.delete(this.#suspects.keys().next().value!);
   }
 
-  delete(groupId: string, location: JobLocation): void {
+  delete(groupId: string, location: HeldJob): void {
     if (this.#suspects.size > 0) this.#suspects.delete(keyOf(groupId, location));
   }
 }
 
-function keyOf(groupId: string, { topicId, partition, offset }: JobLocation): string {
-  return `${topicId} ${partition} ${offset} ${groupId}`;
+function keyOf(groupId: string, { id, offset }: HeldJob): string {
+  return `${id.topicId} ${id.partition} ${offset} ${groupId}`;
 }

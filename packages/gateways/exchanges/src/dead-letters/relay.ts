@@ -7,8 +7,8 @@
 // An at-least-once letter that a target does not store waits in the topic as a delayed job. So it takes no
 // memory here, holds up no other letter, and survives this node.
 
-import type { ConsumerRecord, TakenJob } from "@varve/client";
-import { type Gateway, type LoopConsumer, QueueLoop, rejectedJobCause } from "@varve/gateway";
+import type { ConsumerRecord } from "@varve/client";
+import { type Gateway, type LoopConsumer, QueueLoop, type ReceivedJob, rejectedJobCause } from "@varve/gateway";
 import { ClusterError, deadLetterHeaderPrefix, expiredJobCause, failureOf, type NodeId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { ExchangeError } from "../errors.ts";
@@ -76,10 +76,8 @@ export class Relay implements LoopConsumer {
     return this.#inFlight.credit();
   }
 
-  deliver(job: TakenJob, nowMs: number): boolean {
-    const loop = this.#loop!;
-    loop.held.hold(job, nowMs);
-    void this.#relay(loop, job);
+  deliver(job: ReceivedJob): boolean {
+    void this.#relay(this.#loop!, job);
     return true;
   }
 
@@ -109,22 +107,19 @@ export class Relay implements LoopConsumer {
   }
 
   async #review(): Promise<void> {
-    const { ports, node, nodeId, links, busTopics } = this.#gateway;
+    const { node, nodeId, links, busTopics } = this.#gateway;
     for (const other of links.liveNodes()) if (other < nodeId && (await this.#relays(other))) return this.#stop();
     if (this.#loop !== undefined) return;
     const { jobs } = (await node.client()).raw;
     const settings = new Map(Object.entries(baseSettings));
     const loop = new QueueLoop({
-      ports,
-      jobs,
+      node: this.#gateway.queueNode,
       topic: stagingTopic,
       groupId: stagingTopic,
       clientId: `dead-letter relay of node ${nodeId}`,
       scope: this.#inFlight.filter,
-      signal: node.signal,
       ensureTopic: () => busTopics.ensure(stagingTopic, stagingTopicConfig),
       open: () => jobs.create(stagingTopic, stagingTopic, { settings, from: "earliest", signal: node.signal }),
-      isClaimed: () => true,
       stopped() {},
     });
     this.#loop = loop;
@@ -151,7 +146,7 @@ export class Relay implements LoopConsumer {
     this.#loop = undefined;
   }
 
-  async #relay(loop: QueueLoop, { record, location }: TakenJob): Promise<void> {
+  async #relay(loop: QueueLoop, { record, location }: ReceivedJob): Promise<void> {
     const { ports, node } = this.#gateway;
     const groupId = record.header(groupHeader) ?? "";
     const ended = this.#inFlight.add(groupId, record.value?.length ?? 0);

@@ -1,15 +1,15 @@
 // Queues that are share groups: on a topic of their own, or filtering a common one.
 
-import type { FailedAcquires, TakenJob, TopicId, Varve } from "@varve/client";
+import type { TopicId, Varve } from "@varve/client";
 import {
   awaitQuota,
   type BusCaller,
   consumedBytes,
   type Gateway,
-  HeldJobs,
   type ProtocolContext,
   QueueLoop,
   Suspects,
+  takeOne,
 } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
@@ -38,13 +38,6 @@ export interface QueueTopic {
   readonly isNew: boolean;
 }
 
-/** A queue that this node reads. */
-interface OpenQueue {
-  readonly held: HeldJobs;
-  /** By job filter, or "". */
-  readonly loops: Map<string, QueueLoop>;
-}
-
 const { placeOf } = layout;
 /** How long a get searches the shared topic for a message that it knows to be there. */
 const searchMs = 1_000;
@@ -60,19 +53,16 @@ function readAheadOf({ rules }: Queue): "off" | "fast" | "backlog" {
 export class GroupStore {
   readonly #gateway: Gateway;
   readonly #topology: Topology;
-  readonly #open: PerQueue<OpenQueue>;
+  /** By job filter, or "". */
+  readonly #loops: PerQueue<Map<string, QueueLoop>>;
   readonly #suspects = new Suspects();
   /** The `share.owner` of each group that was found to be a worker's or an operator's. */
   readonly #foreignOwners = new WeakMap<Queue, string>();
 
   constructor({ context: { gateway }, topology }: GroupStoreOptions) {
-    const { ports, node } = gateway;
     this.#gateway = gateway;
     this.#topology = topology;
-    this.#open = new PerQueue(topology, (queue) => ({
-      held: new HeldJobs(ports.clock, node.connected!.raw.jobs, placeOf(queue).groupId, node.signal),
-      loops: new Map(),
-    }));
+    this.#loops = new PerQueue(topology, () => new Map());
   }
 
   /** @returns the topic of a lasting queue, which it creates if it is missing. */
@@ -165,22 +155,20 @@ export class GroupStore {
     queue: Queue,
     signal: AbortSignal,
   ): Promise<{ message: Message; delivery: Delivery } | undefined> {
-    const { ports, node } = this.#gateway;
+    const { ports, node, queueNode } = this.#gateway;
     const place = placeOf(queue);
     const { fetchQuota } = caller.session.quotasOf(caller.clientId);
     await awaitQuota(ports.clock, fetchQuota, Infinity, signal);
-    const failed: FailedAcquires = new Map();
     return this.#use(queue, signal, async ({ raw: { jobs } }, ifOwner) => {
-      // Only a shutdown cancels the request, since that could strand a locked job.
-      const options = { limit: 1, from: "earliest", ifOwner, failed, signal: node.signal } as const;
-      const take = async (waitMs: number): Promise<TakenJob | undefined> =>
-        (await jobs.take(place.groupId, place.topic, { ...options, waitMs, stopWaiting: signal }))[0];
+      const held = queueNode.heldJobsOf(place.groupId, place.topic);
+      using _retained = held.retain();
+      const take = (waitMs: number) => takeOne(ports, held, { ifOwner, waitMs }, signal);
       let job = await take(0);
       if (job === undefined && place.isShared && (await new Sizes(jobs, place, signal).count()) > 0)
         job = await take(searchMs);
       if (job === undefined) return undefined;
       node.signal.throwIfAborted();
-      const delivery = new JobDelivery(this.#open.of(queue).held, job, ports.clock.monotonicMs());
+      const delivery = new JobDelivery(held, job.location);
       const message = readMessage(this.#topology, caller, queue, job.record);
       if (message instanceof ExchangeError || signal.aborted) {
         delivery.settle("return");
@@ -199,9 +187,9 @@ export class GroupStore {
   ): Promise<Result> {
     return retrying(this.#gateway.ports.clock, signal, async () => {
       const varve = await this.#client(signal);
-      const open = this.#open.find(queue);
-      for (const loop of open?.loops.values() ?? []) loop.giveBack();
-      if (open !== undefined) await untilAborted(open.held.stored(), signal);
+      const { groupId, topic } = placeOf(queue);
+      for (const loop of this.#loops.find(queue)?.values() ?? []) loop.giveBack();
+      await untilAborted(this.#gateway.queueNode.stored(groupId, topic), signal);
       if (this.#topology.queueById(queue.id) === undefined) throw deletedError(queue);
       try {
         return await work(varve, this.#foreignOwners.get(queue) ?? queue.id);
@@ -258,25 +246,21 @@ export class GroupStore {
   }
 
   #loopOf(queue: Queue, filter: string | undefined): QueueLoop {
-    const { ports, node, nodeId } = this.#gateway;
+    const { queueNode, node, nodeId } = this.#gateway;
     const { topic, groupId } = placeOf(queue);
-    const { held, loops } = this.#open.of(queue);
+    const loops = this.#loops.of(queue);
     const running = loops.get(filter ?? "");
     if (running !== undefined) return running;
     const deleted = () => Promise.reject(new ClusterError("GROUP_ID_NOT_FOUND", deletedError(queue).message));
     const loop: QueueLoop = new QueueLoop({
-      ports,
-      jobs: node.connected!.raw.jobs,
+      node: queueNode,
       topic,
       groupId,
-      held,
       readAhead: readAheadOf(queue),
       clientId: `amqp gateway of node ${nodeId}`,
       scope: filter,
-      signal: node.signal,
       ensureTopic: async () => this.#topology.queueById(queue.id) ?? deleted(),
       open: async () => (await this.#restore(queue, node.signal)) ?? deleted(),
-      isClaimed: () => true,
       stopped: () => loops.delete(filter ?? ""),
     });
     loops.set(filter ?? "", loop);

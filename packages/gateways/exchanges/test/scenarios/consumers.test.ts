@@ -279,22 +279,31 @@ test("x-consumer-timeout cancels only a consumer whose ack is late", () =>
     expect(consumer.cancels).toMatchObject([{ kind: "precondition" }]);
   }));
 
-test("a node whose locks expire delivers no message again that its consumer holds or has acked", () =>
+test("a node that cannot store acks delivers no message again that its consumer holds or has acked", () =>
   inExchangesWorld(single, async ({ open, run, pass, gateway, varve }) => {
+    const { queues } = gateway(1).cluster;
+    const { subscribe } = queues;
+    let isFailing = false;
+    vi.spyOn(queues, "subscribe").mockImplementation((ended) => {
+      const subscription = subscribe(ended);
+      const acknowledge = subscription.acknowledge.bind(subscription);
+      const failure = { code: "REQUEST_TIMED_OUT", message: "overloaded" } as const;
+      subscription.acknowledge = async (request) =>
+        isFailing ? request.acknowledgements.map(() => ({ kind: "failed", failure })) : acknowledge(request);
+      return subscription;
+    });
     const client = await open(1);
     await run(client.queue("q"));
     const consumer = await run(client.consume("q", { accepts: false }));
     await run(sendAll(client, "q", ["held", "acked", "confirmed", "requeued"]));
     await pass(100);
     const [held, acked, confirmed, requeued] = consumer.received.map(({ delivery }) => delivery);
-    const timedOut = { code: "REQUEST_TIMED_OUT", message: "overloaded", outcome: "unknown" } as const;
-    const acks = vi.spyOn(gateway(1).node.connected!.raw.jobs, "acknowledge");
-    acks.mockImplementation(async (_, jobs) => jobs.map(() => timedOut));
+    isFailing = true;
     acked!.settle("accept");
     // Its client learns that the ack has failed, and expects the message again.
     confirmed!.settle("accept", () => {});
     await pass(20_000);
-    acks.mockRestore();
+    isFailing = false;
     await pass(20_000);
     expect(consumer.texts.slice(4)).toEqual(["confirmed"]);
 

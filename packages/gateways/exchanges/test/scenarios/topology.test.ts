@@ -261,13 +261,17 @@ test("a get that is overtaken by its queue's deletion does not recreate the shar
   inExchangesWorld({ shape: [bothRoles] }, async ({ run, open, varve, gateway }) => {
     const client = await open(1);
     await run(client.queue("gone", autoDelete));
-    const { node, ports } = gateway(1);
-    const { jobs } = node.connected!.raw;
-    const take = jobs.take.bind(jobs);
-    vi.spyOn(jobs, "take").mockImplementationOnce(async (...args) => {
-      await client.deleteQueue("gone");
-      await sleep(ports.clock, 1_000);
-      return take(...args);
+    const { cluster, ports } = gateway(1);
+    const { subscribe } = cluster.queues;
+    vi.spyOn(cluster.queues, "subscribe").mockImplementationOnce((ended) => {
+      const subscription = subscribe(ended);
+      const hold = subscription.hold.bind(subscription);
+      subscription.hold = async (request) => {
+        await client.deleteQueue("gone");
+        await sleep(ports.clock, 1_000);
+        return hold(request);
+      };
+      return subscription;
     });
     await expect(run(client.session.get("gone"))).rejects.toThrow("was deleted");
     expect(await run(varve.admin.queues.list())).toEqual([]);

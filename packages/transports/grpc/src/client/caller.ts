@@ -6,10 +6,12 @@ import type {
   ExchangeApi,
   GroupApi,
   JobApi,
+  JobSubscription,
   QueueApi,
   ScheduleApi,
   SchemaServiceApi,
   SecurityApi,
+  SubscriptionEnded,
   TransactionApi,
 } from "@varve/api";
 import { healthMethods, servingStatus } from "@varve/proto";
@@ -29,6 +31,7 @@ import { securityOperations } from "../operations/security.ts";
 import { callerOf } from "../operations/table.ts";
 import { transactionOperations } from "../operations/transactions.ts";
 import { openProduceCall, type ProduceCall } from "../produce/produce-call.ts";
+import { SubscriptionCall } from "../queues/subscription-call.ts";
 import { TopicIds } from "../wire/topic-ids.ts";
 import { callUnary, operationCaller, type UnaryCalls } from "./call-unary.ts";
 import type { DataCallEvents } from "./data-call.ts";
@@ -73,6 +76,8 @@ export interface GrpcCaller {
   readonly schemas: SchemaServiceApi;
   /** See `MessageConnection`. */
   receivedBytes(): number;
+  /** Its requests reject as `admin` does, but have no timeout. */
+  subscribe(ended: SubscriptionEnded): JobSubscription;
   openProduce(events: DataCallEvents): ProduceCall;
   /** @param windowBytes see `openFetchCall`. */
   openFetch(events: DataCallEvents, windowBytes?: number): FetchCall;
@@ -92,6 +97,7 @@ export function grpcCaller(options: GrpcCallerOptions): GrpcCaller {
   const timeoutMs = options.callTimeoutMs ?? callerCallMsDefault;
   const calls: UnaryCalls = { connection, clock, timeoutMs, timeoutCode: "REQUEST_TIMED_OUT" };
   const call = operationCaller(calls);
+  const queues = callerOf(queueOperations, call);
   let heartbeats: HeartbeatCall | undefined;
   return {
     address,
@@ -104,7 +110,8 @@ export function grpcCaller(options: GrpcCallerOptions): GrpcCaller {
       },
     },
     transactions: callerOf(transactionOperations, call),
-    queues: callerOf(queueOperations, call),
+    queues,
+    subscribe: (ended) => new SubscriptionCall(connection, queues, ended),
     jobs: callerOf(jobOperations, call),
     schedules: callerOf(scheduleOperations, call),
     security: callerOf(securityOperations, call),

@@ -5,7 +5,7 @@ import { mapOutcomes, onePerItem } from "../admin/values.ts";
 import { entriesMax, groupPartitionsMax } from "../limits.ts";
 import { toProducer, toProtocol, toTransactionOutcome } from "../transactions/values.ts";
 import { jobPeerOperations } from "./job-coordination.ts";
-import { queueOperations } from "./queues.ts";
+import { fromQueueHeartbeat, queueOperations, toQueueHeartbeat } from "./queues.ts";
 import { defineOperations, forwarded, type Operations } from "./table.ts";
 import { type CoordinationService, coordinationService } from "./values.gen.ts";
 
@@ -85,6 +85,19 @@ export const queuePeerOperations: Operations<QueuePeerApi> = {
       },
       large: "request",
       send: inBatches,
+    },
+    queueHeartbeats: {
+      route: "coordinator",
+      request: {
+        decode: ({ heartbeats }) => [heartbeats.map(toQueueHeartbeat)],
+        encode: (heartbeats) => ({ heartbeats: heartbeats.map(fromQueueHeartbeat) }),
+      },
+      bounds: { heartbeats: entriesMax, topicNames: entriesMax },
+      result: "nothing",
+      large: "request",
+      async send(call, heartbeats) {
+        for (let at = 0; at < heartbeats.length; at += entriesMax) await call(heartbeats.slice(at, at + entriesMax));
+      },
     },
     takeQueuePermits: { route: "coordinator", request: ["groupId", "wanted", "unused"], result: "*" },
     listShardQueues: { route: "leader", request: ["partition", "after"], result: "*" },

@@ -1,6 +1,13 @@
 // The rows of the Queues service. See table.ts.
 
-import type { AcquireRequest, JobChangeRequest, JobState, QueueApi, QueuePeerApi } from "@varve/api";
+import type {
+  AcquireRequest,
+  JobChangeRequest,
+  JobState,
+  QueueApi,
+  QueueHeartbeatRequest,
+  QueuePeerApi,
+} from "@varve/api";
 import { acknowledgementsMax, acquireRecordsMax, changedJobsMax, codecs, revocationWaitMsMax } from "@varve/model";
 import { atLeast, invalidRequest, mapOutcomes, onePerItem, required } from "../admin/values.ts";
 import { checkPartitions } from "../groups/values.ts";
@@ -129,10 +136,7 @@ export const queueOperations: Operations<QueueApi> = defineOperations<QueueApi, 
     listQueues: { route: "any", request: ["after"], result: "*" },
     queueHeartbeat: {
       route: "forward to coordinator",
-      request: {
-        decode: ({ groupId, member, isLeaving }) => [{ groupId, ...required(member, "member"), isLeaving }],
-        encode: (request) => ({ ...request, member: request }),
-      },
+      request: { decode: (request) => [toQueueHeartbeat(request)], encode: fromQueueHeartbeat },
       bounds: { topicNames: groupTopicsMax },
       result: {
         decode: (response) => ({ ...response, assignment: checkPartitions(response.assignment) }),
@@ -176,6 +180,14 @@ function oneOf<Choice extends string>(choices: readonly Choice[], text: string, 
 
 function toJobState(text: string): JobState {
   return oneOf(jobStates, text, "a state");
+}
+
+export function toQueueHeartbeat({ groupId, member, isLeaving }: values.QueueHeartbeatRequest): QueueHeartbeatRequest {
+  return { groupId, ...required(member, "member"), isLeaving };
+}
+
+export function fromQueueHeartbeat(request: QueueHeartbeatRequest): values.QueueHeartbeatRequestInput {
+  return { ...request, member: request };
 }
 
 function toAcquireRequest(request: values.AcquireRequest): AcquireRequest {

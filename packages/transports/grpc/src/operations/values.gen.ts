@@ -362,6 +362,7 @@ export interface CoordinationService {
   readonly checkTransactions: Rpc<ValueCodec<CheckTransactionsRequestInput, CheckTransactionsRequest, "transactions">, ValueCodec<CheckTransactionsResponseInput, CheckTransactionsResponse, "results">>;
   readonly loadQueueState: Rpc<ValueCodec<LoadQueueStateRequestInput, LoadQueueStateRequest, never>, ValueCodec<LoadQueueStateResponseInput, LoadQueueStateResponse, "blocks">>;
   readonly writeQueueState: Rpc<ValueCodec<WriteQueueStateRequestInput, WriteQueueStateRequest, "writes" | "blocks" | "changes">, ValueCodec<WriteQueueStateResponseInput, WriteQueueStateResponse, "results">>;
+  readonly queueHeartbeats: Rpc<ValueCodec<QueueHeartbeatsRequestInput, QueueHeartbeatsRequest, "heartbeats" | "topicNames">, ValueCodec<QueueHeartbeatsResponseInput, QueueHeartbeatsResponse, never>>;
   readonly takeQueuePermits: Rpc<ValueCodec<TakeQueuePermitsRequestInput, TakeQueuePermitsRequest, never>, ValueCodec<TakeQueuePermitsResponseInput, TakeQueuePermitsResponse, never>>;
   readonly listShardQueues: Rpc<ValueCodec<ListShardQueuesRequestInput, ListShardQueuesRequest, never>, ValueCodec<ListShardQueuesResponseInput, ListShardQueuesResponse, "queues">>;
   readonly queueReaders: Rpc<ValueCodec<QueueReadersRequestInput, QueueReadersRequest, never>, ValueCodec<QueueReadersResponseInput, QueueReadersResponse, "readers">>;
@@ -383,6 +384,7 @@ return {
   checkTransactions: rpc(proto.coordinationMethods.CheckTransactions, toCheckTransactionsRequest, fromCheckTransactionsRequest, toCheckTransactionsResponse, fromCheckTransactionsResponse),
   loadQueueState: rpc(proto.coordinationMethods.LoadQueueState, toLoadQueueStateRequest, fromLoadQueueStateRequest, toLoadQueueStateResponse, fromLoadQueueStateResponse),
   writeQueueState: rpc(proto.coordinationMethods.WriteQueueState, toWriteQueueStateRequest, fromWriteQueueStateRequest, toWriteQueueStateResponse, fromWriteQueueStateResponse),
+  queueHeartbeats: rpc(proto.coordinationMethods.QueueHeartbeats, toQueueHeartbeatsRequest, fromQueueHeartbeatsRequest, toQueueHeartbeatsResponse, fromQueueHeartbeatsResponse),
   takeQueuePermits: rpc(proto.coordinationMethods.TakeQueuePermits, toTakeQueuePermitsRequest, fromTakeQueuePermitsRequest, toTakeQueuePermitsResponse, fromTakeQueuePermitsResponse),
   listShardQueues: rpc(proto.coordinationMethods.ListShardQueues, toListShardQueuesRequest, fromListShardQueuesRequest, toListShardQueuesResponse, fromListShardQueuesResponse),
   queueReaders: rpc(proto.coordinationMethods.QueueReaders, toQueueReadersRequest, fromQueueReadersRequest, toQueueReadersResponse, fromQueueReadersResponse),
@@ -3546,6 +3548,7 @@ export type AcquireResult = api.Outcome<{
   readonly waitedMs: number;
   readonly hasSuspects: boolean;
   readonly timeMs: number | undefined;
+  readonly deliveryLimit: number | undefined;
 }>;
 export type AcquireResultInput = api.Outcome<{
   readonly ranges?: readonly AcquiredRangeInput[] | undefined;
@@ -3554,6 +3557,7 @@ export type AcquireResultInput = api.Outcome<{
   readonly waitedMs?: number | undefined;
   readonly hasSuspects?: boolean | undefined;
   readonly timeMs?: number | undefined;
+  readonly deliveryLimit?: number | undefined;
 }>;
 export function toAcquireResult(message: contract.AcquireResult, bounds: Bounds): AcquireResult {
 return toOutcome(message, () => ({
@@ -3563,6 +3567,7 @@ return toOutcome(message, () => ({
   waitedMs: message.waitedMs,
   hasSuspects: message.hasSuspects,
   timeMs: message.timeMs != null ? toSafeInteger(message.timeMs, "time_ms") : undefined,
+  deliveryLimit: message.deliveryLimit != null ? message.deliveryLimit : undefined,
 }));
 }
 export function fromAcquireResult(value: AcquireResultInput): contract.AcquireResultInput {
@@ -3573,6 +3578,7 @@ return fromOutcome(value, (value) => ({
   waitedMs: value.waitedMs,
   hasSuspects: value.hasSuspects,
   timeMs: value.timeMs,
+  deliveryLimit: value.deliveryLimit,
 }));
 }
 
@@ -9273,6 +9279,36 @@ return {
   cause: value.cause,
   result: value.result === undefined ? undefined : fromJobResult(value.result),
   progress: value.progress,
+};
+}
+
+export type QueueHeartbeatsResponse = {
+};
+export type QueueHeartbeatsResponseInput = {
+};
+export function toQueueHeartbeatsResponse(_message: contract.QueueHeartbeatsResponse, _bounds: Bounds): QueueHeartbeatsResponse {
+return {
+};
+}
+export function fromQueueHeartbeatsResponse(_value: QueueHeartbeatsResponseInput): contract.QueueHeartbeatsResponseInput {
+return {
+};
+}
+
+export type QueueHeartbeatsRequest = {
+  readonly heartbeats: readonly QueueHeartbeatRequest[];
+};
+export type QueueHeartbeatsRequestInput = {
+  readonly heartbeats?: readonly QueueHeartbeatRequestInput[] | undefined;
+};
+export function toQueueHeartbeatsRequest(message: contract.QueueHeartbeatsRequest, bounds: Bounds): QueueHeartbeatsRequest {
+return {
+  heartbeats: withinBound(message.heartbeats, "heartbeats", bounds.heartbeats).map((item) => toQueueHeartbeatRequest(item, bounds)),
+};
+}
+export function fromQueueHeartbeatsRequest(value: QueueHeartbeatsRequestInput): contract.QueueHeartbeatsRequestInput {
+return {
+  heartbeats: value.heartbeats === undefined ? undefined : value.heartbeats.map((item) => fromQueueHeartbeatRequest(item)),
 };
 }
 

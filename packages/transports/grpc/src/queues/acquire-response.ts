@@ -1,43 +1,82 @@
 // Encodes an AcquireResponse without copying its batches.
 
-import type { AcquiredJobs, Outcome } from "@varve/api";
+import type { AcquiredJobs, AcquiredRange, Outcome } from "@varve/api";
 import { queueOperations } from "../operations/queues.ts";
-import { copiedSize, type EncodedMessage, lengthSize, WireWriter } from "../wire/wire-writer.ts";
+import { copiedSize, type EncodedMessage, int64Size, lengthSize, WireWriter } from "../wire/wire-writer.ts";
 
 const resultsTag = 0x0a;
-const batchesTag = 0x1a;
+const tags = {
+  ranges: 0x12,
+  batches: 0x1a,
+  lockMs: 0x20,
+  waitedMs: 0x28,
+  hasSuspects: 0x30,
+  timeMs: 0x38,
+  deliveryLimit: 0x40,
+};
+const rangeTags = { firstOffset: 0x08, lastOffset: 0x10, deliveryCount: 0x18 };
 
-export function encodeAcquireResponse(outcomes: readonly Outcome<AcquiredJobs>[]): EncodedMessage {
+/** @param start returns a writer with room for `copiedSize` more bytes. */
+export function encodeAcquireResponse(
+  outcomes: readonly Outcome<AcquiredJobs>[],
+  start: (size: number, copiedSize: number) => WireWriter = (_, copiedSize) => new WireWriter(copiedSize),
+): EncodedMessage {
   let byteLength = 0;
   let attachedBytes = 0;
-  const results = outcomes.map((outcome) => {
-    const chunks = outcome.kind === "ok" ? outcome.value.chunks : [];
-    const fields = otherFields(outcome);
-    let batchesBytes = 0;
-    for (const { length } of chunks) {
-      batchesBytes += length;
-      attachedBytes += length - copiedSize(length);
-    }
-    const size = fields.length + (batchesBytes === 0 ? 0 : 1 + lengthSize(batchesBytes));
-    byteLength += 1 + lengthSize(size);
-    return { fields, chunks, batchesBytes, size };
-  });
-  const writer = new WireWriter(byteLength - attachedBytes);
-  for (const { fields, chunks, batchesBytes, size } of results) {
-    writer.tag(resultsTag);
-    writer.uint32(size);
-    writer.raw(fields);
-    if (batchesBytes === 0) continue;
-    writer.tag(batchesTag);
-    writer.uint32(batchesBytes);
-    for (const chunk of chunks) writer.attach(chunk);
+  for (const outcome of outcomes) {
+    byteLength += outcome.kind === "ok" ? 1 + lengthSize(jobsSize(outcome.value)) : failureBytes(outcome).length;
+    if (outcome.kind === "ok")
+      for (const { length } of outcome.value.chunks) attachedBytes += length - copiedSize(length);
+  }
+  const writer = start(byteLength, byteLength - attachedBytes);
+  for (const outcome of outcomes) {
+    if (outcome.kind === "ok") writeJobs(writer, outcome.value);
+    else writer.raw(failureBytes(outcome));
   }
   return { message: writer.finish(), byteLength };
 }
 
-/** The AcquireResult without `batches`: a response of one result, less that result's tag and length. */
-function otherFields(outcome: Outcome<AcquiredJobs>): Uint8Array {
-  const response = queueOperations.acquire.encodeResult([outcome]);
-  const lengthEnd = response.findIndex((byte, at) => at > 0 && byte < 0x80);
-  return response.subarray(lengthEnd + 1);
+function failureBytes(outcome: Outcome<AcquiredJobs>): Uint8Array {
+  return queueOperations.acquire.encodeResult([outcome]);
+}
+
+function batchesSize(chunks: readonly Uint8Array[]): number {
+  let size = 0;
+  for (const { length } of chunks) size += length;
+  return size;
+}
+
+function rangeSize({ firstOffset, lastOffset, deliveryCount }: AcquiredRange): number {
+  return 3 + int64Size(firstOffset) + int64Size(lastOffset) + int64Size(deliveryCount);
+}
+
+function jobsSize({ ranges, chunks, lockMs, waitedMs, timeMs, deliveryLimit }: AcquiredJobs): number {
+  let size = 5 + lengthSize(batchesSize(chunks)) + int64Size(lockMs) + int64Size(waitedMs >>> 0);
+  for (const range of ranges) size += 1 + lengthSize(rangeSize(range));
+  if (deliveryLimit !== undefined) size += 1 + int64Size(deliveryLimit);
+  return size + (timeMs === undefined ? 0 : 1 + int64Size(timeMs));
+}
+
+function writeJobs(writer: WireWriter, jobs: AcquiredJobs): void {
+  writer.tag(resultsTag);
+  writer.uint32(jobsSize(jobs));
+  for (const range of jobs.ranges) {
+    writer.tag(tags.ranges);
+    writer.uint32(rangeSize(range));
+    writeNumber(writer, rangeTags.firstOffset, range.firstOffset);
+    writeNumber(writer, rangeTags.lastOffset, range.lastOffset);
+    writeNumber(writer, rangeTags.deliveryCount, range.deliveryCount);
+  }
+  writeNumber(writer, tags.lockMs, jobs.lockMs);
+  writeNumber(writer, tags.waitedMs, jobs.waitedMs >>> 0);
+  writeNumber(writer, tags.hasSuspects, jobs.hasSuspects ? 1 : 0);
+  if (jobs.timeMs !== undefined) writeNumber(writer, tags.timeMs, jobs.timeMs);
+  if (jobs.deliveryLimit !== undefined) writeNumber(writer, tags.deliveryLimit, jobs.deliveryLimit);
+  writeNumber(writer, tags.batches, batchesSize(jobs.chunks));
+  for (const chunk of jobs.chunks) writer.attach(chunk);
+}
+
+function writeNumber(writer: WireWriter, tag: number, value: number): void {
+  writer.tag(tag);
+  writer.int64(value);
 }

@@ -2,7 +2,7 @@
 
 import type { ForwardedQueueApi } from "@varve/api";
 import { hostOf } from "@varve/model";
-import { fetchMethod, groupMethods, produceMethod } from "@varve/proto";
+import { fetchMethod, groupMethods, produceMethod, queueMethods } from "@varve/proto";
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
 import { FetchStream } from "../fetch/fetch-stream.ts";
 import { HeartbeatStream } from "../groups/heartbeat-stream.ts";
@@ -19,6 +19,8 @@ import { invoke, type Operation } from "../operations/table.ts";
 import { transactionOperations } from "../operations/transactions.ts";
 import { ProduceStream } from "../produce/produce-stream.ts";
 import { AcquireCall } from "../queues/acquire-call.ts";
+import { AcquireLimits } from "../queues/acquire-limits.ts";
+import { SubscriptionStream } from "../queues/subscription-stream.ts";
 import { UnaryCall } from "./serve-unary.ts";
 import type { GrpcSession, ServedContext, ServedStream } from "./served-stream.ts";
 import type { ServedMethod } from "./transport-metrics.ts";
@@ -51,7 +53,12 @@ function routeTable(): ReadonlyMap<string, Route> {
     [
       acquire.path,
       (stream, context, { services: { queues }, fetchQuota }, onClosed) =>
-        queues && new AcquireCall(stream, context, onClosed, queues, context.throttles.of(fetchQuota)),
+        queues && new AcquireCall(stream, context, onClosed, queues, limitsOf(context, fetchQuota)),
+    ],
+    [
+      queueMethods.Subscribe.path,
+      (stream, context, { services: { queues }, fetchQuota }, onClosed) =>
+        queues && new SubscriptionStream(stream, context, onClosed, queues, limitsOf(context, fetchQuota)),
     ],
     ...unaryRoutes(jobOperations, "queues", ({ services }) => services.queues),
     ...unaryRoutes(otherQueueOperations, "queues", ({ services }) => services.queues),
@@ -86,6 +93,10 @@ export function serveMethod(
 ): ServedStream | StreamStatus {
   const served = routeTable().get(stream.method)?.(stream, context, session, onClosed);
   return served ?? { status: "UNIMPLEMENTED", message: `unknown method ${stream.method.slice(0, 100)}` };
+}
+
+function limitsOf(context: ServedContext, quota: GrpcSession["fetchQuota"]): AcquireLimits {
+  return new AcquireLimits(context, context.throttles.of(quota));
 }
 
 /** A member's host comes from its connection, whatever the request claims. */

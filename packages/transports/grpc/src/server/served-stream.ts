@@ -1,6 +1,7 @@
 // The interface between the listener and its stream handlers.
 
 import type {
+  BrokerQueueApi,
   ClusterApi,
   ConnectionApi,
   GroupApi,
@@ -32,7 +33,7 @@ export interface GrpcServices {
   readonly api: ClusterApi;
   readonly groups?: GroupApi | undefined;
   readonly transactions?: TransactionApi | undefined;
-  readonly queues?: (QueueApi & JobApi) | undefined;
+  readonly queues?: (QueueApi & JobApi & Pick<BrokerQueueApi, "subscribe">) | undefined;
   readonly schedules?: ScheduleApi | undefined;
   readonly security?: SecurityApi | undefined;
   readonly connections?: ConnectionApi | undefined;

@@ -70,7 +70,12 @@ export class Caller implements Permissions, Requester {
   get isUnrestricted(): boolean {
     const { mode, authorizer } = this.policy;
     if (mode !== "enforce") return true;
-    return !this.#isRevoked && authorizer.isSuperUser(this.user) && !isNodePrincipal(this.#connection.relayed);
+    return !this.#isRevoked && authorizer.isSuperUser(this.user) && !this.isNode;
+  }
+
+  /** A node's gateway, which acts for all its clients. */
+  get isNode(): boolean {
+    return isNodePrincipal(this.#connection.relayed);
   }
 
   describe(): CallerDescription {

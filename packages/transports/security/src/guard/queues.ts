@@ -1,9 +1,10 @@
 // The permission that each queue operation needs. A share group is a `group` resource (KIP-932).
 
-import type { AcquiredJobs, AcquireRequest, BrokerQueueApi, Outcome, QueueDescription, QueueSummary } from "@varve/api";
+import type { BrokerQueueApi, QueueDescription, QueueSummary } from "@varve/api";
 import { type AclOperation, clusterResource, failureOf, type PartitionId, type QueueConfigKey } from "@varve/model";
 import { type Caller, throwIfFailed } from "../acl/caller.ts";
-import { auditOne, describeSettings, runAllowed } from "./batches.ts";
+import { auditOne, describeSettings } from "./batches.ts";
+import { guardDeliveries } from "./deliveries.ts";
 import { guardJobs } from "./jobs.ts";
 import type { TopicAccess } from "./topic-access.ts";
 import { visiblePage } from "./visible-page.ts";
@@ -35,49 +36,9 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
     for (const id of sources) throwIfFailed(topics.check("read", id));
   }
 
-  /** A permission may have been revoked during the long poll. Its jobs then go back to the queue. */
-  async function acquireIfStillAllowed(
-    request: AcquireRequest,
-    signal: AbortSignal,
-  ): Promise<readonly Outcome<AcquiredJobs>[]> {
-    const { groupId, memberId, partitions } = request;
-    const outcomes = [...(await queues.acquire(request, signal))];
-    if (caller.isUnrestricted) return outcomes;
-    for (const [at, outcome] of outcomes.entries()) {
-      if (outcome.kind === "failed" || outcome.value.ranges.length === 0) continue;
-      const id = partitions[at]!;
-      const failure = caller.check("read", { type: "group", name: groupId }) ?? topics.check("read", id);
-      if (failure === undefined) continue;
-      outcomes[at] = { kind: "failed", failure };
-      const acknowledgements = outcome.value.ranges.map((range) => ({
-        ...range,
-        id,
-        action: { kind: "return" } as const,
-      }));
-      await queues.acknowledge({ groupId, memberId, acknowledgements }, signal);
-    }
-    return outcomes;
-  }
-
   return {
     ...guardJobs(queues, caller, topics),
-    async acquire(request, signal) {
-      requireGroup("read", request.groupId);
-      return runAllowed(
-        request.partitions,
-        (id) => topics.check("read", id),
-        (partitions, hasDenials) =>
-          acquireIfStillAllowed({ ...request, partitions, maxWaitMs: hasDenials ? 0 : request.maxWaitMs }, signal),
-      );
-    },
-    async acknowledge(request, signal) {
-      requireGroup("read", request.groupId);
-      return runAllowed(
-        request.acknowledgements,
-        ({ id }) => topics.check("read", id),
-        (acknowledgements) => queues.acknowledge({ ...request, acknowledgements }, signal),
-      );
-    },
+    ...guardDeliveries(queues, caller, topics),
     async awaitRevocation(request, signal) {
       requireGroup("read", request.groupId);
       return queues.awaitRevocation(request, signal);

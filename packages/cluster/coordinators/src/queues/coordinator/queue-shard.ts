@@ -29,7 +29,7 @@ import type { Timer } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../../shard/index.ts";
 import { JobLedger } from "../ledger/job-ledger.ts";
 import type { LedgerOptions } from "../ledger/ledger-keeper.ts";
-import { queuesPerPageMax } from "../limits.ts";
+import { queueHeartbeatIntervalMs as heartbeatIntervalMs, queuesPerPageMax } from "../limits.ts";
 import {
   alterConfig,
   configOf,
@@ -54,8 +54,6 @@ export interface StoredQueue {
   readonly groupId: string;
   readonly topicIds: readonly TopicId[];
 }
-
-const heartbeatIntervalMs = 3_000;
 
 export class QueueShard {
   /** Jobs with ids. */

@@ -199,7 +199,7 @@ export class JobQueue {
     this.times.advance(now);
     const { locks, revoked } = this.#index;
     if (locks.nextScanMs <= now.monotonicMs) {
-      const expired = locks.expired(now.monotonicMs);
+      const expired = locks.expired(now.monotonicMs, this.#holders);
       this.#acks.expire(expired, undefined, "the job's lock expired", now);
       if (expired.length > 0) this.#observer.count("expired", expired.length);
     }

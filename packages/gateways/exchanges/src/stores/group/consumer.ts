@@ -1,13 +1,15 @@
 // A subscriber's share of the jobs that its node takes from a queue.
 
-import type { ConsumerRecord, JobLocation, TakenJob } from "@varve/client";
+import type { ConsumerRecord } from "@varve/client";
 import {
   type DeliveryEnd,
+  type HeldJob,
   type HeldJobs,
   type IsolatedConsumer,
   Isolation,
   type LoopConsumer,
   type QueueLoop,
+  type ReceivedJob,
   type Suspects,
 } from "@varve/gateway";
 import { type ClusterError, queueHeaders } from "@varve/model";
@@ -19,23 +21,21 @@ import { type LinkOptions, SubscriberLink } from "./subscriber-link.ts";
 /** A cancel waits this long for the node's last request, which an unreachable leader may keep. */
 const leaveMsMax = 2_000;
 
-/** The node renews its lock until it is settled. */
+/** The node holds it until it is settled. */
 export class JobDelivery implements Delivery {
   readonly count: number;
   isRedelivered: boolean;
   readonly #held: HeldJobs;
   /** Undefined for a get. */
   readonly #consumer: GroupConsumer | undefined;
-  #location: JobLocation | undefined;
+  #location: HeldJob | undefined;
 
-  constructor(held: HeldJobs, job: TakenJob, nowMs: number, consumer?: GroupConsumer) {
-    const { location } = job;
+  constructor(held: HeldJobs, location: HeldJob, consumer?: GroupConsumer) {
     this.count = location.deliveryCount;
     this.isRedelivered = this.count > 1;
     this.#consumer = consumer;
     this.#held = held;
     this.#location = location;
-    held.hold(job, nowMs);
   }
 
   settle(end: DeliveryEnd, stored?: (failure: ExchangeError | undefined) => void, isFinal?: boolean): void {
@@ -83,12 +83,12 @@ export class GroupConsumer extends SubscriberLink implements Consumer, LoopConsu
     return this.loop.drain(this);
   }
 
-  deliver(job: TakenJob, nowMs: number): boolean {
+  deliver(job: ReceivedJob): boolean {
     const message = this.read(job.record);
     if (message === undefined) return false;
-    const admission = this.isolation?.admit(this, job, nowMs) ?? "deliver";
+    const admission = this.isolation?.admit(this, job) ?? "deliver";
     if (admission !== "deliver") return admission === "set-aside";
-    const delivery = new JobDelivery(this.loop.held, job, nowMs, this);
+    const delivery = new JobDelivery(this.loop.held, job.location, this);
     if (this.#wasOvertaken(job.record)) delivery.isRedelivered = true;
     this.send(job.record, message, delivery);
     return true;

@@ -1,0 +1,43 @@
+// A lasting link between a consumer and one broker: credit and acks go up, and jobs come down as they are committed.
+
+import type { ClusterError, NodeId, PartitionId } from "@varve/model";
+import type { AcknowledgeRequest, AcquiredJobs, AcquireRequest } from "./job-delivery.ts";
+import type { Outcome } from "./outcome.ts";
+
+export interface HoldRequest extends Pick<AcquireRequest, "groupId" | "memberId" | "from" | "ifOwner"> {
+  /** Rises with each subscription of the member. A hold ends the subscriptions with a lower one. */
+  readonly generation: number;
+  readonly partitions: readonly PartitionId[];
+  /** For each partition, the jobs that the member has got and not finished: ascending pairs of first and last offset. */
+  readonly received: readonly (readonly number[])[];
+}
+
+/** Requests take effect in the order of the calls. Once it has ended, all of them reject. */
+export interface JobSubscription {
+  /**
+   * Grants credit for one response. As `QueueApi.acquire`, but `maxWaitMs` is 0 or Infinity, and there is no `retry`.
+   * The response may be empty in either case.
+   */
+  acquire(request: AcquireRequest): Promise<readonly Outcome<AcquiredJobs>[]>;
+  /** Withdraws the credit so far. Each `acquire` still gets its response, which may have jobs. */
+  interrupt(): void;
+  /** As `QueueApi.acknowledge`. */
+  acknowledge(request: AcknowledgeRequest): Promise<readonly Outcome<void>[]>;
+  /**
+   * Makes the member's locks last as long as the subscription, and one lock duration more. Its jobs that are
+   * not in `received` return to the queue. The subscription ends when the broker stops serving one of the partitions.
+   * Call it at most once.
+   * @returns one outcome per partition; undefined from a released broker, whose locks must be renewed.
+   */
+  hold(request: HoldRequest): Promise<readonly Outcome<void>[] | undefined>;
+  /** Jobs that are on their way stay locked. */
+  close(): void;
+}
+
+/** Called once, unless `close` comes first, and never from inside a call to the subscription. */
+export type SubscriptionEnded = (error: ClusterError) => void;
+
+/** The member id with which a node's gateways hold jobs. Its holds end when the node is fenced. */
+export function nodeMemberId({ id, incarnation }: { readonly id: NodeId; readonly incarnation: string }): string {
+  return `node-${id}-${incarnation}`;
+}

@@ -1,0 +1,120 @@
+// The broker's end of a subscription. A gateway on this node calls it directly, and others through a stream.
+
+import type {
+  AcknowledgeRequest,
+  AcquiredJobs,
+  AcquireRequest,
+  HoldRequest,
+  JobSubscription,
+  Outcome,
+  SubscriptionEnded,
+} from "@varve/api";
+import { ClusterError, type PartitionId } from "@varve/model";
+import type { Clock } from "@varve/runtime";
+import type { Poll } from "./acquire.ts";
+import type { Hold, Holds } from "./holds.ts";
+import type { LoadedQueue } from "./loaded-queue.ts";
+import { outcomeOf } from "./outcomes.ts";
+
+/** Each call checks its request. */
+export interface SubscriptionHost {
+  readonly clock: Clock;
+  readonly holds: Holds;
+  acquire(request: AcquireRequest, poll: Poll): Promise<readonly Outcome<AcquiredJobs>[]>;
+  acknowledge(request: AcknowledgeRequest, signal: AbortSignal): Promise<readonly Outcome<void>[]>;
+  load(request: HoldRequest, id: PartitionId, signal: AbortSignal): Promise<LoadedQueue>;
+}
+
+export class Subscription implements JobSubscription {
+  readonly #host: SubscriptionHost;
+  readonly #lifetime = new AbortController();
+  /** Of the requests that may still wait. */
+  #polls: Poll[] = [];
+  #ended: SubscriptionEnded | undefined;
+  #hold: Hold | undefined;
+  /** The member's next hold returns the jobs that it never got. Returning them here could hit a later lock. */
+  readonly #isSuperseded = () => this.#hold !== undefined && this.#lifetime.signal.aborted;
+
+  constructor(host: SubscriptionHost, ended: SubscriptionEnded) {
+    this.#host = host;
+    this.#ended = ended;
+  }
+
+  acquire(request: AcquireRequest): Promise<readonly Outcome<AcquiredJobs>[]> {
+    const { signal } = this.#lifetime;
+    if (signal.aborted) return Promise.reject(signal.reason);
+    const deadlineMs = request.maxWaitMs > 0 ? Number.POSITIVE_INFINITY : 0;
+    const poll: Poll = { deadlineMs, signal, isSuperseded: this.#isSuperseded, wake: undefined, isOver: false };
+    const free = this.#polls.findIndex(isOver);
+    this.#polls[free < 0 ? this.#polls.length : free] = poll;
+    return this.#host.acquire(request, poll);
+  }
+
+  interrupt(): void {
+    for (const poll of this.#polls.splice(0)) {
+      poll.deadlineMs = 0;
+      poll.wake?.();
+    }
+  }
+
+  acknowledge(request: AcknowledgeRequest): Promise<readonly Outcome<void>[]> {
+    const { signal } = this.#lifetime;
+    return signal.aborted ? Promise.reject(signal.reason) : this.#host.acknowledge(request, signal);
+  }
+
+  async hold(request: HoldRequest): Promise<readonly Outcome<void>[]> {
+    const { signal } = this.#lifetime;
+    const { memberId, generation, partitions, received } = request;
+    signal.throwIfAborted();
+    if (this.#hold !== undefined || received.length !== partitions.length || !received.every(isAscending))
+      throw new ClusterError(
+        "INVALID_REQUEST",
+        "a subscription has one hold, with ascending ranges for each partition",
+      );
+    const hold: Hold = { memberId, generation, queues: [], end: (error) => this.#end(error) };
+    this.#hold = hold;
+    const holdOne = async (id: PartitionId, bounds: readonly number[]) => {
+      const queue = await this.#host.load(request, id, signal);
+      signal.throwIfAborted();
+      this.#host.holds.add(hold, queue);
+      queue.jobs.returnAll(memberId, queue.advance(), (offset) => isWithin(bounds, offset));
+      if (queue.jobs.hasChanges) await queue.commit();
+    };
+    const outcomes = await Promise.all(partitions.map((id, at) => outcomeOf(holdOne(id, received[at]!))));
+    signal.throwIfAborted();
+    return outcomes;
+  }
+
+  close(): void {
+    this.#ended = undefined;
+    this.#end(closed);
+  }
+
+  #end(error: ClusterError): void {
+    if (this.#lifetime.signal.aborted) return;
+    this.#lifetime.abort(error);
+    if (this.#hold !== undefined) this.#host.holds.delete(this.#hold);
+    this.interrupt();
+    if (this.#ended !== undefined) this.#host.clock.defer(() => this.#ended?.(error));
+  }
+}
+
+const closed = new ClusterError("NETWORK_EXCEPTION", "the subscription is closed");
+
+function isOver(poll: Poll): boolean {
+  return poll.isOver;
+}
+
+function isAscending(bounds: readonly number[]): boolean {
+  return bounds.length % 2 === 0 && bounds.every((bound, at) => bound >= (bounds[at - 1] ?? 0));
+}
+
+function isWithin(bounds: readonly number[], offset: number): boolean {
+  let low = 0;
+  for (let high = bounds.length / 2; low < high; ) {
+    const middle = (low + high) >> 1;
+    if (bounds[2 * middle + 1]! < offset) low = middle + 1;
+    else high = middle;
+  }
+  return offset >= (bounds[2 * low] ?? Number.POSITIVE_INFINITY);
+}

@@ -1,0 +1,117 @@
+// A node's subscription to one queue at one leader. After any doubt it subscribes again and says which jobs it
+// has, so that no job stays locked without a holder, and none is overtaken because its response was lost.
+
+import type { JobSubscription, Outcome } from "@varve/api";
+import { ClusterError, type Failure, failureOf, type NodeId, type PartitionId } from "@varve/model";
+import type { Clock, Timer } from "@varve/runtime";
+
+/** The queue's held jobs, as their links see them. */
+export interface LinkOwner {
+  readonly clock: Clock;
+  /** @throws {ClusterError} */
+  subscribe(leader: NodeId, ended: (error: ClusterError) => void): JobSubscription;
+  hold(subscription: JobSubscription, partitions: readonly PartitionId[]): ReturnType<JobSubscription["hold"]>;
+  /** Renews the jobs of these partitions, and gives up those that another member has. @throws {ClusterError} */
+  renew(subscription: JobSubscription, partitions: readonly PartitionId[], isHeld: boolean): Promise<void>;
+  /** The link has become ready, or may be opened again. */
+  changed(): void;
+  /** @param id set if only this partition has failed. */
+  failed(link: LeaderLink, error: ClusterError, id?: PartitionId): void;
+}
+
+const backoffMsMin = 50;
+const backoffMsMax = 1_000;
+
+export class LeaderLink {
+  /** Undefined for the partitions without one. */
+  readonly leader: NodeId | undefined;
+  readonly partitions: readonly PartitionId[];
+  /** Those that the subscription serves. Empty until it has their locks. */
+  ready: readonly PartitionId[] = [];
+  subscription: JobSubscription | undefined;
+  /** A released broker has no holds. */
+  needsRenewals = false;
+  /** The leader may have locked jobs that never arrived. */
+  isInDoubt = false;
+  /** Monotonic. Undefined after a success. */
+  failingSinceMs: number | undefined;
+  readonly #owner: LinkOwner;
+  readonly #noLeader: () => ClusterError;
+  #backoff: Timer | undefined;
+
+  constructor(
+    owner: LinkOwner,
+    leader: NodeId | undefined,
+    partitions: readonly PartitionId[],
+    noLeader: () => ClusterError,
+  ) {
+    this.#owner = owner;
+    this.leader = leader;
+    this.partitions = partitions;
+    this.#noLeader = noLeader;
+  }
+
+  /** Does nothing if it is open, or backs off. */
+  open(): void {
+    if (this.subscription !== undefined || this.#backoff !== undefined) return;
+    try {
+      if (this.leader === undefined) throw this.#noLeader();
+      const subscription = this.#owner.subscribe(this.leader, (error) => this.fail(subscription, error));
+      this.subscription = subscription;
+      this.#hold(subscription).catch((error) => this.fail(subscription, error));
+    } catch (error) {
+      this.#backOff();
+      this.#owner.clock.defer(() => this.#owner.failed(this, errorOf(failureOf(error))));
+    }
+  }
+
+  /** Ends that subscription, unless it has ended already. */
+  fail(subscription: JobSubscription, error: unknown): void {
+    const failure = failureOf(error);
+    if (this.subscription !== subscription) return;
+    this.isInDoubt ||= this.ready.length > 0;
+    this.close();
+    this.#backOff();
+    this.#owner.failed(this, errorOf(failure));
+  }
+
+  close(): void {
+    this.subscription?.close();
+    this.subscription = undefined;
+    this.ready = [];
+    this.#backoff?.cancel();
+    this.#backoff = undefined;
+  }
+
+  async #hold(subscription: JobSubscription): Promise<void> {
+    const outcomes: readonly Outcome<void>[] | undefined = await this.#owner.hold(subscription, this.partitions);
+    const ready = this.partitions.filter((_, at) => outcomes?.[at]?.kind !== "failed");
+    if (this.subscription === subscription) await this.#owner.renew(subscription, ready, outcomes !== undefined);
+    if (this.subscription !== subscription) return;
+    this.needsRenewals = outcomes === undefined;
+    this.isInDoubt = false;
+    this.ready = ready;
+    if (ready.length === 0) this.close();
+    // The other partitions are served meanwhile.
+    if (ready.length < this.partitions.length) this.#backOff();
+    for (const [at, outcome] of outcomes?.entries() ?? [])
+      if (outcome.kind === "failed") this.#owner.failed(this, errorOf(outcome.failure), this.partitions[at]);
+    this.#owner.changed();
+  }
+
+  /** The delay grows with the outage. */
+  #backOff(): void {
+    const { clock } = this.#owner;
+    this.failingSinceMs ??= clock.monotonicMs();
+    const delayMs = Math.min(backoffMsMin + (clock.monotonicMs() - this.failingSinceMs) / 10, backoffMsMax);
+    this.#backoff = clock.setTimer(Math.ceil(delayMs), () => {
+      this.isInDoubt ||= this.ready.length > 0;
+      this.close();
+      this.#owner.changed();
+    });
+  }
+}
+
+export function errorOf({ code, message }: Failure): ClusterError {
+  return new ClusterError(code, message);
+}

@@ -1,0 +1,116 @@
+import { expect, test, vi } from "vitest";
+import { leaderOf, sendAll, single } from "./steps.ts";
+import { type ExchangesWorld, inExchangesWorld } from "./world.ts";
+
+/** One consumer holds a message, on the queue's leader or another node. A second one waits on a third node. */
+async function holdOne(fixture: ExchangesWorld, place: string) {
+  const { open, run, pass } = fixture;
+  await run((await open(1)).queue("q"));
+  const leader = await leaderOf(fixture, "q");
+  const node = place === "leader" ? leader : (leader % 3) + 1;
+  const first = await run((await open(node)).consume("q", { accepts: false }));
+  const other = await open(((leader + 1) % 3) + 1);
+  await run(sendAll(other, "q", ["held"]));
+  await pass(500);
+  const second = await run(other.consume("q"));
+  expect(first.texts).toEqual(["held"]);
+  return { node, leader, first, second, other };
+}
+
+const places = ["leader", "follower"];
+
+test.each(places)("a %s that stalls for 10 s keeps its consumer's message", (place) =>
+  inExchangesWorld({}, async (fixture) => {
+    const { world, pass, run, varve } = fixture;
+    const { node, first, second } = await holdOne(fixture, place);
+    world.node(`n${node}`).pause(10_000);
+    await pass(60_000);
+    expect(second.texts).toEqual([]);
+    expect(first.texts).toEqual(["held"]);
+    expect(first.cancels).toEqual([]);
+    first.received[0]!.delivery.settle("accept");
+    await pass(500);
+    expect((await run(varve.admin.queues.describe("q"))).counts).toMatchObject({ accepted: 1, depth: 0 });
+  }),
+);
+
+test.each(places)("a %s that stalls for long loses the message, and closes the consumer that had it", (place) =>
+  inExchangesWorld({}, async (fixture) => {
+    const { node, first, second } = await holdOne(fixture, place);
+    second.accepts = false;
+    fixture.world.node(`n${node}`).pause(25_000);
+    await fixture.pass(20_000);
+    expect(second.texts).toEqual(["held"]);
+    await fixture.pass(15_000);
+    expect(first.cancels).toMatchObject([{ kind: "unavailable" }]);
+    expect(first.texts).toEqual(["held"]);
+    expect(second.cancels).toEqual([]);
+  }),
+);
+
+test.each(places)("the message of a %s that dies goes to another consumer after one lock duration", (place) =>
+  inExchangesWorld({}, async (fixture) => {
+    const { node, second } = await holdOne(fixture, place);
+    fixture.kill(node);
+    await fixture.pass(11_000);
+    expect(second.received.map(({ delivery }) => delivery.isRedelivered)).toEqual([true]);
+  }),
+);
+
+test("a hold follows the queue to its next leader", () =>
+  inExchangesWorld({}, async (fixture) => {
+    const { leader, first, second, other } = await holdOne(fixture, "follower");
+    fixture.kill(leader);
+    await fixture.pass(60_000);
+    expect(second.texts).toEqual([]);
+    first.received[0]!.delivery.settle("release");
+    await fixture.run(first.handle.cancel());
+    await fixture.run(sendAll(other, "q", ["next"]));
+    await fixture.pass(500);
+    expect(second.texts).toEqual(["held", "next"]);
+  }));
+
+test("messages whose response is lost come next, as first deliveries", () =>
+  inExchangesWorld(single, async ({ open, run, pass, gateway }) => {
+    const { queues } = gateway(1).cluster;
+    const { subscribe } = queues;
+    let losses = 1;
+    vi.spyOn(queues, "subscribe").mockImplementation((ended) => {
+      const subscription = subscribe(ended);
+      const acquire = subscription.acquire.bind(subscription);
+      const lost = { kind: "failed", failure: { code: "NETWORK_EXCEPTION", message: "lost" } } as const;
+      subscription.acquire = async (request) => {
+        const outcomes = await acquire(request);
+        const hasJobs = outcomes.some((outcome) => outcome.value?.ranges[0]?.firstOffset > 0);
+        return hasJobs && losses-- > 0 ? [lost] : outcomes;
+      };
+      return subscription;
+    });
+    const client = await open(1);
+    await run(client.queue("q"));
+    const consumer = await run(client.consume("q", { accepts: false }));
+    for (const text of ["received", "lost", "later"]) await run(sendAll(client, "q", [text]));
+    await pass(30_000);
+    expect(losses).toBeLessThan(1);
+    expect(consumer.texts).toEqual(["received", "lost", "later"]);
+    expect(consumer.received.map(({ delivery }) => delivery.count)).toEqual([1, 1, 1]);
+  }));
+
+test("more idle consumers set no more timers", () =>
+  inExchangesWorld({}, async ({ open, run, pass, gateway, varve }) => {
+    const client = await open(1);
+    const timers = [1, 2, 3].map((node) => vi.spyOn(gateway(node).ports.clock, "setTimer"));
+    const timersWith = async (from: number, to: number) => {
+      for (let at = from; at < to; at += 1) {
+        await run(client.queue(`q${at}`));
+        await run(client.consume(`q${at}`, { accepts: false }));
+      }
+      await pass(70_000);
+      for (const spy of timers) spy.mockClear();
+      await pass(30_000);
+      return timers.reduce((sum, spy) => sum + spy.mock.calls.length, 0);
+    };
+    const few = await timersWith(0, 6);
+    expect(await timersWith(6, 36)).toBeLessThan(few + 30);
+    expect((await run(varve.admin.queues.describe("q0"))).members).toHaveLength(1);
+  }));

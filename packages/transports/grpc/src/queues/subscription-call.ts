@@ -1,0 +1,181 @@
+// The client's end of a Subscribe stream. With a released broker, which lacks it, each request is a unary call.
+
+import type {
+  AcknowledgeRequest,
+  AcquiredJobs,
+  AcquireRequest,
+  HoldRequest,
+  JobSubscription,
+  Outcome,
+  QueueApi,
+  SubscriptionEnded,
+} from "@varve/api";
+import { ClusterError } from "@varve/model";
+import { queueMethods } from "@varve/proto";
+import type { MessageConnection, OutgoingMessage, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
+import { onePerItem } from "../admin/values.ts";
+import { fromStatus, toClusterError } from "../wire/status.ts";
+import { withinRequestLimits } from "./acknowledgements.ts";
+import {
+  decodeSubscriptionResponse,
+  encodeAcknowledge,
+  encodeCredit,
+  encodeHold,
+  interruptRequest,
+} from "./subscription-codec.ts";
+
+interface Pending {
+  readonly items: readonly unknown[];
+  readonly resolve: (outcomes: never) => void;
+  readonly reject: (error: unknown) => void;
+  /** Makes the request again, as a unary call. */
+  readonly fallBack: () => Promise<unknown>;
+}
+
+/** A released broker cannot be interrupted. */
+const pollMs = 500;
+const limitFields: ReadonlySet<string> = new Set(["maxRecords", "maxBytes", "maxWaitMs"]);
+
+export class SubscriptionCall implements JobSubscription, StreamEvents {
+  readonly #address: string;
+  readonly #unary: Pick<QueueApi, "acquire" | "acknowledge">;
+  readonly #stream: OutgoingStream;
+  readonly #pending = new Map<number, Pending>();
+  readonly #lifetime = new AbortController();
+  #ended: SubscriptionEnded | undefined;
+  /** As the server has them. */
+  #terms: AcquireRequest | undefined;
+  #lastCorrelation = 0;
+  #isUnary = false;
+  /** Why the stream was cancelled here. */
+  #cause: ClusterError | undefined;
+
+  constructor(
+    connection: MessageConnection,
+    unary: Pick<QueueApi, "acquire" | "acknowledge">,
+    ended: SubscriptionEnded,
+  ) {
+    this.#address = connection.address;
+    this.#unary = unary;
+    this.#ended = ended;
+    this.#stream = connection.open(queueMethods.Subscribe.path, this);
+  }
+
+  acquire(request: AcquireRequest): Promise<readonly Outcome<AcquiredJobs>[]> {
+    const terms = this.#terms !== undefined && hasSameTerms(this.#terms, request) ? undefined : request;
+    this.#terms = request;
+    return this.#send(request.partitions, encodeCredit(this.#nextCorrelation(), terms, request), () =>
+      this.#call((signal) =>
+        this.#unary.acquire({ ...request, maxWaitMs: Math.min(request.maxWaitMs, pollMs) }, signal),
+      ),
+    );
+  }
+
+  interrupt(): void {
+    if (!this.#isUnary && !this.#lifetime.signal.aborted) this.#stream.write(interruptRequest);
+  }
+
+  acknowledge(request: AcknowledgeRequest): Promise<readonly Outcome<void>[]> {
+    const parts = [...withinRequestLimits(request.acknowledgements)];
+    return parts.length === 1 ? this.#acknowledge(request) : this.#acknowledgeInTurn(request, parts);
+  }
+
+  hold(request: HoldRequest): Promise<readonly Outcome<void>[] | undefined> {
+    const { groupId, memberId, from, ifOwner, partitions } = request;
+    this.#terms = { groupId, memberId, from, ifOwner, partitions, maxRecords: 0, maxBytes: 0, maxWaitMs: 0 };
+    return this.#send(partitions, encodeHold(this.#nextCorrelation(), this.#terms, request), async () => undefined);
+  }
+
+  close(): void {
+    this.#ended = undefined;
+    this.#end(new ClusterError("NETWORK_EXCEPTION", `${this.#address}: the subscription is closed`));
+    this.#stream.cancel();
+  }
+
+  message(bytes: Uint8Array): void {
+    try {
+      const { correlation, outcomes } = decodeSubscriptionResponse(bytes);
+      const pending = this.#pending.get(correlation);
+      if (pending === undefined) return;
+      const isWhole = outcomes.length === 1 && outcomes[0]!.kind === "failed";
+      pending.resolve((isWhole ? pending.items.map(() => outcomes[0]) : onePerItem(pending.items, outcomes)) as never);
+      this.#pending.delete(correlation);
+    } catch (error) {
+      const { message } = toClusterError(error);
+      this.#cause ??= new ClusterError("NETWORK_EXCEPTION", `${this.#address}: invalid response: ${message}`);
+      this.#stream.cancel();
+    }
+  }
+
+  /** Its owner bounds the requests in flight, so writes need no backpressure. */
+  room(): void {}
+
+  ended(): void {}
+
+  closed(status: StreamStatus): void {
+    const error = this.#cause ?? fromStatus(status, this.#address);
+    if (error.details?.reason !== "unknown-method") return this.#end(error);
+    this.#isUnary = true;
+    for (const { fallBack, resolve, reject } of this.#pending.values()) fallBack().then(resolve as never, reject);
+    this.#pending.clear();
+  }
+
+  #acknowledge(request: AcknowledgeRequest): Promise<readonly Outcome<void>[]> {
+    const isOfTerms = this.#terms?.groupId === request.groupId && this.#terms.memberId === request.memberId;
+    const sent = isOfTerms ? { groupId: "", memberId: "", acknowledgements: request.acknowledgements } : request;
+    return this.#send(request.acknowledgements, encodeAcknowledge(this.#nextCorrelation(), sent), () =>
+      this.#call((signal) => this.#unary.acknowledge(request, signal)),
+    );
+  }
+
+  async #acknowledgeInTurn(
+    request: AcknowledgeRequest,
+    parts: readonly AcknowledgeRequest["acknowledgements"][],
+  ): Promise<readonly Outcome<void>[]> {
+    const outcomes = [];
+    for (const acknowledgements of parts) outcomes.push(await this.#acknowledge({ ...request, acknowledgements }));
+    return outcomes.flat();
+  }
+
+  #nextCorrelation(): number {
+    this.#lastCorrelation = (this.#lastCorrelation + 1) & 0x3fff_ffff;
+    return this.#lastCorrelation;
+  }
+
+  #send<Result>(items: readonly unknown[], message: OutgoingMessage, fallBack: () => Promise<Result>): Promise<Result> {
+    const { signal } = this.#lifetime;
+    if (signal.aborted) return Promise.reject(signal.reason);
+    if (this.#isUnary) return fallBack();
+    this.#stream.write(message);
+    return new Promise((resolve, reject) => {
+      this.#pending.set(this.#lastCorrelation, { items, resolve, reject, fallBack });
+    });
+  }
+
+  /** A lost connection ends the subscription, so that the next one finds an upgraded broker. */
+  #call<Result>(call: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+    return call(AbortSignal.any([this.#lifetime.signal])).catch((error) => {
+      if (error instanceof ClusterError && error.code === "NETWORK_EXCEPTION") this.#end(error);
+      throw error;
+    });
+  }
+
+  #end(error: ClusterError): void {
+    if (this.#lifetime.signal.aborted) return;
+    this.#lifetime.abort(error);
+    for (const { reject } of this.#pending.values()) reject(error);
+    this.#pending.clear();
+    this.#ended?.(error);
+  }
+}
+
+/** Lists must be the same object. */
+function hasSameTerms(one: AcquireRequest, other: AcquireRequest): boolean {
+  const covers = (some: AcquireRequest, rest: AcquireRequest) => {
+    for (const field in some)
+      if (some[field as keyof AcquireRequest] !== rest[field as keyof AcquireRequest] && !limitFields.has(field))
+        return false;
+    return true;
+  };
+  return covers(one, other) && covers(other, one);
+}

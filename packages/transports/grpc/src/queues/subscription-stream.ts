@@ -1,0 +1,207 @@
+// The server's end of a Subscribe stream.
+
+import type { AcquiredJobs, AcquireRequest, BrokerQueueApi, JobSubscription, Outcome } from "@varve/api";
+import { acquireRecordsMax, ClusterError } from "@varve/model";
+import type { IncomingStream, StreamStatus } from "@varve/runtime";
+import { atLeast, invalidRequest } from "../admin/values.ts";
+import { subscriptionBytesMax, subscriptionRequestsMax } from "../limits.ts";
+import { queueOperations } from "../operations/queues.ts";
+import { drainingStatus, type ServedContext, type ServedStream } from "../server/served-stream.ts";
+import { errorStatus, failedStatus, okStatus, toClusterError } from "../wire/status.ts";
+import type { EncodedMessage } from "../wire/wire-writer.ts";
+import type { AcquireLimits } from "./acquire-limits.ts";
+import {
+  type Credit,
+  decodeSubscriptionRequest,
+  encodeAcquired,
+  encodeDone,
+  type SubscriptionRequest,
+} from "./subscription-codec.ts";
+
+/** As for the unary calls. */
+const acquireLabels = { method: "acquire" } as const;
+const otherLabels = { method: "queues" } as const;
+
+export class SubscriptionStream implements ServedStream {
+  readonly #stream: IncomingStream;
+  readonly #context: ServedContext;
+  readonly #onClosed: (stream: ServedStream) => void;
+  readonly #limits: AcquireLimits;
+  readonly #subscription: JobSubscription;
+  readonly #acquire = (request: AcquireRequest) => this.#subscription.acquire(request);
+  /** Aborts once the stream takes no more requests. */
+  readonly #closing = new AbortController();
+  #terms: AcquireRequest | undefined;
+  #credits = 0;
+  /** Acknowledgements and holds without a response, and their size. */
+  #changes = 0;
+  #changeBytes = 0;
+  #hasHold = false;
+  /** Of the responses since the transport became full. */
+  #unsentBytes = 0;
+  #activeAtMs: number;
+  #fullSinceMs: number | undefined;
+  /** The stream finishes with it after the last change. */
+  #finalStatus: StreamStatus | undefined;
+  #isFinished = false;
+
+  constructor(
+    stream: IncomingStream,
+    context: ServedContext,
+    onClosed: (stream: ServedStream) => void,
+    queues: Pick<BrokerQueueApi, "subscribe">,
+    limits: AcquireLimits,
+  ) {
+    this.#stream = stream;
+    this.#context = context;
+    this.#onClosed = onClosed;
+    this.#limits = limits;
+    this.#subscription = queues.subscribe((error) => this.drain(errorStatus(error)));
+    this.#activeAtMs = context.clock.monotonicMs();
+  }
+
+  message(bytes: Uint8Array): void {
+    if (this.#finalStatus !== undefined) return;
+    const { metrics } = this.#context;
+    let request: SubscriptionRequest;
+    try {
+      request = decodeSubscriptionRequest(bytes);
+    } catch (error) {
+      metrics.rejections.add(1, { reason: "malformed" });
+      return this.drain(errorStatus(error));
+    }
+    const labels = request.credit === undefined ? otherLabels : acquireLabels;
+    metrics.receivedBytes.add(bytes.length, labels);
+    if (request.interrupt) return this.#subscription.interrupt();
+    metrics.requests.add(1, labels);
+    if (request.credit !== undefined) void this.#serveCredit(request, request.credit);
+    else void this.#serveChange(request, bytes.length);
+  }
+
+  room(): void {
+    this.#fullSinceMs = undefined;
+    this.#forgetUnsent();
+    this.#stream.resume();
+  }
+
+  ended(): void {
+    this.drain(okStatus);
+  }
+
+  closed(): void {
+    this.#isFinished = true;
+    this.drain(okStatus);
+    this.#forgetUnsent();
+    this.#onClosed(this);
+  }
+
+  /** Acknowledgements in progress get their responses. Credit gets none, and the broker returns its jobs. */
+  drain(status: StreamStatus = drainingStatus): void {
+    this.#finalStatus ??= status;
+    this.#subscription.close();
+    this.#closing.abort(streamEnded);
+    this.#finishIfComplete();
+  }
+
+  sweep(nowMs: number): void {
+    if (this.#finalStatus !== undefined) return;
+    const { limits, metrics } = this.#context;
+    const isIdle = this.#credits + this.#changes === 0 && !this.#hasHold;
+    if (nowMs - (this.#fullSinceMs ?? nowMs) >= limits.streamStallMsMax) {
+      metrics.rejections.add(1, { reason: "stalled" });
+      const cause = `the client read no responses for ${limits.streamStallMsMax} ms`;
+      this.drain(failedStatus("THROTTLING_QUOTA_EXCEEDED", cause));
+    } else if (isIdle && nowMs - this.#activeAtMs >= limits.streamIdleMsMax) {
+      metrics.rejections.add(1, { reason: "idle" });
+      this.drain({ status: "UNAVAILABLE", message: `the stream was idle for ${limits.streamIdleMsMax} ms` });
+    }
+  }
+
+  /** Rejects only with errors that must end the process, like `#serveChange`. */
+  async #serveCredit(request: SubscriptionRequest, { maxRecords, maxBytes, maxWaitMs }: Credit): Promise<void> {
+    let outcomes: readonly Outcome<AcquiredJobs>[];
+    this.#credits += 1;
+    try {
+      const terms = this.#admit(request);
+      if (terms === undefined) throw invalidRequest("credit needs terms");
+      const records = Math.min(atLeast(1, maxRecords, "max_records"), acquireRecordsMax);
+      const granted = { ...terms, maxRecords: records, maxBytes, maxWaitMs };
+      outcomes = await this.#limits.run(granted, this.#closing.signal, this.#acquire);
+    } catch (error) {
+      outcomes = failedAsWhole(error);
+    }
+    this.#credits -= 1;
+    if (this.#finalStatus === undefined) this.#write(encodeAcquired(request.correlation, outcomes), acquireLabels);
+  }
+
+  async #serveChange(request: SubscriptionRequest, byteLength: number): Promise<void> {
+    let outcomes: readonly Outcome<void>[];
+    this.#changes += 1;
+    this.#changeBytes += byteLength;
+    try {
+      outcomes = (await this.#change(request, this.#admit(request)))!;
+    } catch (error) {
+      outcomes = failedAsWhole(error);
+    }
+    this.#changes -= 1;
+    this.#changeBytes -= byteLength;
+    if (!this.#isFinished) this.#write(encodeDone(request.correlation, outcomes), otherLabels);
+    this.#finishIfComplete();
+  }
+
+  #change({ acknowledge, hold }: SubscriptionRequest, terms: AcquireRequest | undefined) {
+    if (acknowledge !== undefined) {
+      const [request] = queueOperations.acknowledge.decodeRequest(acknowledge);
+      const { groupId, memberId } = request.groupId === "" && terms !== undefined ? terms : request;
+      return this.#subscription.acknowledge({ groupId, memberId, acknowledgements: request.acknowledgements });
+    }
+    if (hold === undefined || terms === undefined) throw invalidRequest("the request is empty, or a hold lacks terms");
+    this.#hasHold = true;
+    return this.#subscription.hold({ ...terms, ...hold });
+  }
+
+  /** @returns the request's terms. @throws {ClusterError} */
+  #admit({ terms }: SubscriptionRequest): AcquireRequest | undefined {
+    if (terms !== undefined) {
+      // Invalid terms must not leave the earlier ones in force.
+      this.#terms = undefined;
+      const [decoded] = queueOperations.acquire.decodeRequest(terms);
+      if (decoded.retry !== undefined || decoded.partitions.length === 0)
+        throw invalidRequest("terms need partitions, and have no retry");
+      this.#terms = { ...decoded, bytesMaxNow: this.#limits.bytesMaxNow };
+    }
+    if (this.#credits + this.#changes <= subscriptionRequestsMax && this.#changeBytes <= subscriptionBytesMax)
+      return this.#terms;
+    this.#context.metrics.rejections.add(1, { reason: "in-flight" });
+    throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", "the subscription has too many requests in progress");
+  }
+
+  #write({ message, byteLength }: EncodedMessage, labels: typeof acquireLabels | typeof otherLabels): void {
+    const { metrics, clock, fetches } = this.#context;
+    metrics.sentBytes.add(byteLength, labels);
+    this.#activeAtMs = clock.monotonicMs();
+    if (this.#stream.write(message)) return;
+    this.#unsentBytes += byteLength;
+    fetches.unsentBytes += byteLength;
+    this.#fullSinceMs ??= this.#activeAtMs;
+    this.#stream.pause();
+  }
+
+  #forgetUnsent(): void {
+    this.#context.fetches.unsentBytes -= this.#unsentBytes;
+    this.#unsentBytes = 0;
+  }
+
+  #finishIfComplete(): void {
+    if (this.#finalStatus === undefined || this.#changes > 0 || this.#isFinished) return;
+    this.#isFinished = true;
+    this.#stream.finish(this.#finalStatus);
+  }
+}
+
+const streamEnded = new ClusterError("NETWORK_EXCEPTION", "the subscription's stream has ended");
+
+function failedAsWhole(error: unknown): readonly Outcome<never>[] {
+  const { code, message } = toClusterError(error);
+  return [{ kind: "failed", failure: { code, message } }];
+}
