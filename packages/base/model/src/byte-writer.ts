@@ -1,14 +1,36 @@
 // Writes big-endian primitives in sequence, into one growing buffer.
 
-import { writeInt16, writeInt32, writeUint64 } from "./integers.ts";
+import { uuidFromText } from "./ids.ts";
+import { writeInt16, writeInt32, writeInt64, writeUint64 } from "./integers.ts";
+
+const float = /* @__PURE__ */ new DataView(/* @__PURE__ */ new ArrayBuffer(8));
 
 export class ByteWriter {
-  #buffer = new Uint8Array(64);
-  #length = 0;
+  readonly #chunkBytes: number;
+  #buffer: Uint8Array;
+  /** The current output is `#buffer[#start, #end)`. */
+  #start = 0;
+  #end = 0;
 
-  /** A copy of what was written. */
+  /** @param chunkBytes the smallest buffer that it allocates. */
+  constructor(chunkBytes = 64) {
+    this.#chunkBytes = chunkBytes;
+    this.#buffer = new Uint8Array(chunkBytes);
+  }
+
+  /** Begins a new output. Earlier ones are never overwritten, so many small ones can share a buffer. */
+  restart(): void {
+    this.#start = this.#end;
+  }
+
+  /** The output, without a copy. It pins the whole buffer. */
+  view(): Uint8Array {
+    return this.#buffer.subarray(this.#start, this.#end);
+  }
+
+  /** A copy of the output. */
   toBytes(): Uint8Array {
-    return this.#buffer.slice(0, this.#length);
+    return this.#buffer.slice(this.#start, this.#end);
   }
 
   /** Like `int16` and `int32`, it also takes the unsigned range. */
@@ -32,6 +54,25 @@ export class ByteWriter {
     this.int32(Number(value & 0xffff_ffffn));
   }
 
+  /** An int64 from a number. @throws {RangeError} unless it is an integer. */
+  long(value: number): void {
+    if (!Number.isInteger(value)) throw new RangeError(`${value} is not an integer`);
+    const at = this.#reserve(8);
+    writeInt64(this.#buffer, at, value);
+  }
+
+  float64(value: number): void {
+    float.setFloat64(0, value);
+    this.int32(float.getInt32(0));
+    this.int32(float.getInt32(4));
+  }
+
+  /** @throws {RangeError} as `uuidFromText`. */
+  uuid(text: string): void {
+    const at = this.#reserve(16);
+    uuidFromText(text, this.#buffer, at);
+  }
+
   /** @param value up to 2^53 - 1. */
   uint64(value: number): void {
     const at = this.#reserve(8);
@@ -51,13 +92,14 @@ export class ByteWriter {
 
   /** Call it before reading `#buffer`, which it may replace. @returns where the reserved bytes start. */
   #reserve(length: number): number {
-    const at = this.#length;
-    this.#length += length;
-    if (this.#length > this.#buffer.length) {
-      const grown = new Uint8Array(2 * at + length);
-      grown.set(this.#buffer);
-      this.#buffer = grown;
+    if (this.#end + length > this.#buffer.length) {
+      const output = this.view();
+      this.#buffer = new Uint8Array(Math.max(this.#chunkBytes, 2 * output.length + length));
+      this.#buffer.set(output);
+      this.#start = 0;
+      this.#end = output.length;
     }
-    return at;
+    this.#end += length;
+    return this.#end - length;
   }
 }

@@ -19,36 +19,40 @@ export function partitionKey(id: PartitionId): string {
 }
 
 const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-const digitOf: ReadonlyMap<string, number> = new Map([...alphabet].map((letter, digit) => [letter, digit]));
+const digitOf: ReadonlyMap<number, number> = new Map(
+  [...alphabet].map((letter, digit) => [letter.charCodeAt(0), digit]),
+);
+/** Scratch space. Concatenation would allocate a string per character. */
+const letters: number[] = [];
 
 /** 16 bytes → 22 characters of unpadded base64url, as Kafka prints a UUID. @throws {RangeError} on another length. */
 export function uuidToText(bytes: Uint8Array): string {
   if (bytes.length !== 16) throw new RangeError(`a UUID has 16 bytes, not ${bytes.length}`);
-  let text = "";
-  for (let at = 0; at < 16; at += 3) {
-    const [a, b, c] = [bytes[at]!, bytes[at + 1] ?? 0, bytes[at + 2] ?? 0];
-    text += alphabet[a >> 2]! + alphabet[((a & 3) << 4) | (b >> 4)]!;
-    if (at + 1 < 16) text += alphabet[((b & 15) << 2) | (c >> 6)]! + alphabet[c & 63]!;
+  for (let index = 0; index < 22; index++) {
+    const bit = 6 * index;
+    const pair = (bytes[bit >> 3]! << 8) | (bytes[(bit >> 3) + 1] ?? 0);
+    letters[index] = alphabet.charCodeAt((pair >> (10 - (bit & 7))) & 63);
   }
-  return text;
+  return String.fromCharCode.apply(undefined, letters);
 }
 
-/** The inverse of `uuidToText`. @throws {RangeError} when the text is not 22 characters of base64url for 16 bytes. */
-export function uuidFromText(text: string): Uint8Array {
+/**
+ * The inverse of `uuidToText`. Writes into `bytes` from `start`, by default into a new array.
+ * @throws {RangeError} when the text is not 22 characters of base64url for 16 bytes.
+ */
+export function uuidFromText(text: string, bytes: Uint8Array = new Uint8Array(16), start = 0): Uint8Array {
   if (text.length !== 22) throw new RangeError(`a UUID has 22 characters, not ${text.length}`);
-  const bytes = new Uint8Array(16);
   let bits = 0;
   let bitCount = 0;
-  let at = 0;
-  for (const letter of text) {
-    const digit = digitOf.get(letter);
-    if (digit === undefined) throw new RangeError(`"${letter}" is not a character of base64url`);
+  for (let index = 0, at = start; index < 22; index++) {
+    const digit = digitOf.get(text.charCodeAt(index));
+    if (digit === undefined)
+      throw new RangeError(`"${String.fromCodePoint(text.codePointAt(index)!)}" is not a character of base64url`);
     bits = ((bits & 0xffff) << 6) | digit;
     bitCount += 6;
     if (bitCount >= 8) {
       bitCount -= 8;
-      bytes[at] = (bits >> bitCount) & 0xff;
-      at += 1;
+      bytes[at++] = (bits >> bitCount) & 0xff;
     }
   }
   if ((bits & 0xf) !== 0) throw new RangeError(`"${text}" has non-zero bits after its 16 bytes`);

@@ -1,7 +1,7 @@
 // Declarative codecs for the keys and values of Kafka's internal topics. Keys use the classic
 // encoding; values use the flexible one, with compact lengths and tagged fields (KIP-482).
 
-import { ByteReader, ByteWriter, ClusterError, type TopicId, uuidFromText, uuidToText } from "@varve/model";
+import { ByteReader, ByteWriter, ClusterError, type TopicId, uuidToText } from "@varve/model";
 
 export interface Schema<T> {
   write(writer: ByteWriter, value: T): void;
@@ -16,6 +16,9 @@ type Fields<T> = { readonly [Name in keyof T]: Schema<T[Name]> };
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+const nonAscii = /[\u0080-\uffff]/;
+/** Shared by all calls of `encode`. */
+const output = new ByteWriter(8_192);
 
 class StoredReader extends ByteReader {
   error(problem: string): ClusterError {
@@ -36,21 +39,22 @@ export const int64: Schema<bigint> = {
 
 /** An int64 that is a safe integer. */
 export const long: Schema<number> = {
-  write: (writer, value) => writer.int64(BigInt(value)),
+  write: (writer, value) => writer.long(value),
   read: (reader) => reader.int64(),
 };
 
 export const topicId: Schema<TopicId> = {
-  write: (writer, value) => writer.raw(uuidFromText(value)),
+  write: (writer, value) => writer.uuid(value),
   read: (reader) => uuidToText(reader.view(16)) as TopicId,
 };
 
 /** A string with an int16 length. */
 export const keyString: Schema<string> = {
   write(writer, value) {
-    const bytes = encoder.encode(value);
-    writer.int16(bytes.length);
-    writer.raw(bytes);
+    const bytes = nonAscii.test(value) ? encoder.encode(value) : undefined;
+    writer.int16((bytes ?? value).length);
+    if (bytes !== undefined) writer.raw(bytes);
+    else for (let at = 0; at < value.length; at++) writer.int8(value.charCodeAt(at));
   },
   read: (reader) => decoder.decode(reader.view(reader.int16())),
 };
@@ -122,7 +126,7 @@ export function keyStruct<T>(fields: Fields<T>): Schema<T> {
   const names = (Object.keys(fields) as (keyof T)[]).filter((name) => !("tag" in fields[name]));
   return {
     write(writer, value) {
-      for (const name of names) fields[name].write(writer, value[name]);
+      for (let at = 0; at < names.length; at++) fields[names[at]!].write(writer, value[names[at]!]);
     },
     read(reader) {
       const value = {} as T;
@@ -142,6 +146,7 @@ export function struct<T>(fields: Fields<T>): Schema<T> {
   return {
     write(writer, value) {
       required.write(writer, value);
+      if (tags.size === 0) return writer.unsignedVarint(0);
       const present = [...tags].filter(([, name]) => value[name] !== undefined);
       writer.unsignedVarint(present.length);
       for (const [tag, name] of present) {
@@ -165,12 +170,15 @@ export function struct<T>(fields: Fields<T>): Schema<T> {
   };
 }
 
-/** @param prefix the record type of a key, or the version of a value. */
+/**
+ * @param prefix the record type of a key, or the version of a value.
+ * @returns a view of a shared buffer. Copy it to keep it for long.
+ */
 export function encode<T>(prefix: number, schema: Schema<T>, value: T): Uint8Array {
-  const writer = new ByteWriter();
-  writer.int16(prefix);
-  schema.write(writer, value);
-  return writer.toBytes();
+  output.restart();
+  output.int16(prefix);
+  schema.write(output, value);
+  return output.view();
 }
 
 /** @throws {ClusterError} INVALID_RECORD */

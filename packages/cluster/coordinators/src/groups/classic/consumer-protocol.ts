@@ -79,5 +79,5 @@ function tryDecode<T>(protocolType: string, layout: schema.Schema<T>, bytes: Uin
 }
 
 function encodeVersion0<T>(layout: schema.Schema<T>, topics: T): Uint8Array {
-  return schema.encode(0, keyStruct({ topics: layout, userDataLength }), { topics, userDataLength: 0 });
+  return schema.encode(0, keyStruct({ topics: layout, userDataLength }), { topics, userDataLength: 0 }).slice();
 }

@@ -2,7 +2,7 @@
 // unfinished jobs. Layout: docs/formats/queue-state.md.
 
 import type { JobState, QueueStateBlock } from "@varve/api";
-import { ClusterError, deadLetterCauseLengthMax, type Revocation } from "@varve/model";
+import { ByteWriter, ClusterError, type Revocation } from "@varve/model";
 import type { LetterTarget } from "./dead-letter.ts";
 import type { JobFailure } from "./job-index.ts";
 import { blockOffsets, type Job } from "./job-table.ts";
@@ -124,11 +124,12 @@ const markMask = 224;
 const revocationMarks: Readonly<Record<Revocation, number>> = { cancelled: 32, purged: 64 };
 const acceptedMark = 96;
 const targetMark = 32;
-const entryBytesMax = 45 + 3 * deadLetterCauseLengthMax;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-let scratch: Uint8Array | undefined;
+/** Encoded blocks are views of its buffers. */
+const writer = new ByteWriter(16_384);
+const noBytes = new Uint8Array(0);
 
 export function encodeHead(
   { floor, readOffset, readEpoch }: Head,
@@ -137,15 +138,14 @@ export function encodeHead(
 ): QueueStateBlock {
   const version = history.reservedEnd > 0 ? 2 : versionMin;
   const fields = historyFields[version];
-  const lapsedAt = historyAt + 8 * fields.length;
-  const view = new DataView(new ArrayBuffer(lapsedAt + 8 * history.lapsed.length));
-  view.setUint8(0, version);
-  view.setFloat64(1, floor);
-  view.setFloat64(9, readOffset);
-  view.setInt32(17, readEpoch);
-  for (const [at, field] of fields.entries()) view.setFloat64(historyAt + 8 * at, history[field]);
-  for (const [at, offset] of history.lapsed.entries()) view.setFloat64(lapsedAt + 8 * at, offset);
-  return { index: headIndex, bytes: new Uint8Array(view.buffer) };
+  writer.restart();
+  writer.int8(version);
+  writer.float64(floor);
+  writer.float64(readOffset);
+  writer.int32(readEpoch);
+  for (let at = 0; at < fields.length; at++) writer.float64(history[fields[at]!]);
+  for (const offset of history.lapsed) writer.float64(offset);
+  return { index: headIndex, bytes: writer.view() };
 }
 
 /** @throws {ClusterError} INVALID_RECORD */
@@ -164,61 +164,48 @@ export function decodeHead(block: QueueStateBlock): { readonly head: Head; reado
 
 /** Empty bytes if there are no jobs, which deletes the block. The version is 0 unless a job needs 1. */
 export function encodeJobs(block: number, jobs: readonly Job[], details: JobDetails): QueueStateBlock {
-  const { lockOf, failureOf } = details;
-  scratch ??= new Uint8Array(1 + blockOffsets * entryBytesMax);
-  const view = new DataView(scratch.buffer);
-  const traitsOf = ({ offset, state, priority, expiresMs, isTracked, isInRun }: Job) =>
-    (priority !== 0 ? hasPriority : 0) |
-    (expiresMs > 0 ? hasExpiry : 0) |
-    (isTracked ? tracked : 0) |
-    (isInRun ? inRun : 0) |
-    (state === "locked" ? lockTraitsOf(offset, details) : 0) |
-    (state === "dead" && failureOf(offset).target !== undefined ? targetMark : 0);
-  const version = Number(jobs.some((job) => traitsOf(job) !== 0));
-  view.setUint8(0, version);
-  let at = 1;
+  if (jobs.length === 0) return { index: block + 1, bytes: noBytes };
+  const version = Number(jobs.some((job) => traitsOf(job, details) !== 0));
+  writer.restart();
+  writer.int8(version);
   let previousDueMs = 0;
   for (const job of jobs) {
     const { offset, state, deliveryCount, excused, dueMs, keyHash } = job;
     const fields =
       (deliveryCount > 0 ? hasCount : 0) | (dueMs !== previousDueMs ? hasDueTime : 0) | (keyHash !== 0 ? hasKey : 0);
-    view.setUint8(at, offset % blockOffsets);
-    view.setUint8(at + 1, (excused << excusedShift) | fields | states.indexOf(state === "blocked" ? "ready" : state));
-    at += 2;
-    if (version > 0) at = encodeTraits(view, at, traitsOf(job), job, lockOf);
-    if (fields & hasCount) {
-      view.setUint16(at, deliveryCount);
-      at += 2;
-    }
-    if (fields & hasDueTime) {
-      view.setFloat64(at, dueMs);
-      at += 8;
-    }
-    if (fields & hasKey) {
-      view.setInt32(at, keyHash);
-      at += 4;
-    }
-    if (state === "locked") {
-      view.setInt32(at, lockOf(offset).owner);
-      at += 4;
-    } else if (state === "dead") {
-      const { cause, target } = failureOf(offset);
-      if (target !== undefined) at = encodeTarget(view, at, target);
-      const { written } = encoder.encodeInto(cause, scratch.subarray(at + 2));
-      view.setUint16(at, written);
-      at += 2 + written;
-    }
+    writer.int8(offset % blockOffsets);
+    writer.int8((excused << excusedShift) | fields | states.indexOf(state === "blocked" ? "ready" : state));
+    if (version > 0) writeTraits(job, details);
+    if (fields & hasCount) writer.int16(deliveryCount);
+    if (fields & hasDueTime) writer.float64(dueMs);
+    if (fields & hasKey) writer.int32(keyHash);
+    if (state === "locked") writer.int32(details.lockOf(offset).owner);
+    else if (state === "dead") writeFailure(details.failureOf(offset));
     previousDueMs = dueMs;
   }
-  return { index: block + 1, bytes: scratch.slice(0, jobs.length === 0 ? 0 : at) };
+  return { index: block + 1, bytes: writer.view() };
 }
 
-/** @returns the position after it. */
-function encodeTarget(view: DataView, at: number, { topicHash, partition, searchFrom }: LetterTarget): number {
-  view.setInt32(at, topicHash);
-  view.setInt32(at + 4, partition);
-  view.setFloat64(at + 8, searchFrom);
-  return at + 16;
+function writeFailure({ cause, target }: JobFailure): void {
+  if (target !== undefined) {
+    writer.int32(target.topicHash);
+    writer.int32(target.partition);
+    writer.float64(target.searchFrom);
+  }
+  const bytes = encoder.encode(cause);
+  writer.int16(bytes.length);
+  writer.raw(bytes);
+}
+
+function traitsOf({ offset, state, priority, expiresMs, isTracked, isInRun }: Job, details: JobDetails): number {
+  return (
+    (priority !== 0 ? hasPriority : 0) |
+    (expiresMs > 0 ? hasExpiry : 0) |
+    (isTracked ? tracked : 0) |
+    (isInRun ? inRun : 0) |
+    (state === "locked" ? lockTraitsOf(offset, details) : 0) |
+    (state === "dead" && details.failureOf(offset).target !== undefined ? targetMark : 0)
+  );
 }
 
 function lockTraitsOf(offset: number, { lockOf, revocationOf }: JobDetails): number {
@@ -228,30 +215,16 @@ function lockTraitsOf(offset: number, { lockOf, revocationOf }: JobDetails): num
   return mark | (lockOf(offset).wallDeadlineMs === undefined ? 0 : hasChosenLock);
 }
 
-/** @returns the position after them. */
-function encodeTraits(
-  view: DataView,
-  start: number,
-  traits: number,
-  job: Job,
-  lockOf: (offset: number) => Lock,
-): number {
-  view.setUint8(start, traits);
-  let at = start + 1;
-  if (traits & hasPriority) {
-    view.setInt16(at, job.priority);
-    at += 2;
-  }
-  if (traits & hasExpiry) {
-    view.setFloat64(at, job.expiresMs);
-    at += 8;
-  }
+function writeTraits(job: Job, details: JobDetails): void {
+  const traits = traitsOf(job, details);
+  writer.int8(traits);
+  if (traits & hasPriority) writer.int16(job.priority);
+  if (traits & hasExpiry) writer.float64(job.expiresMs);
   if (traits & hasChosenLock) {
-    view.setUint32(at, lockOf(job.offset).durationMs);
-    view.setFloat64(at + 4, lockOf(job.offset).wallDeadlineMs!);
-    at += 12;
+    const { durationMs, wallDeadlineMs } = details.lockOf(job.offset);
+    writer.int32(durationMs);
+    writer.float64(wallDeadlineMs!);
   }
-  return at;
 }
 
 /** @throws {ClusterError} INVALID_RECORD */

@@ -35,6 +35,11 @@ export class JobStore {
   #storedHistory = noHistory;
   /** The head as of the last reset, until it is stored. */
   #resetHead: Head | undefined;
+  readonly #details: JobDetails = {
+    lockOf: (offset) => this.index.locks.get(offset) ?? this.index.revoked.locks.get(offset)!,
+    failureOf: (offset) => this.index.dead.get(offset)!,
+    revocationOf: (offset) => this.index.revoked.get(offset)?.ending,
+  };
 
   get isStarted(): boolean {
     return this.head !== unstarted;
@@ -101,14 +106,9 @@ export class JobStore {
 
   /** The head of a reset comes first and voids the old blocks. The current head comes last. */
   takeChanges(): QueueStateBlock[] {
-    const { locks, dead, revoked } = this.index;
-    const details: JobDetails = {
-      lockOf: (offset) => locks.get(offset) ?? revoked.locks.get(offset)!,
-      failureOf: (offset) => dead.get(offset)!,
-      revocationOf: (offset) => revoked.get(offset)?.ending,
-    };
-    const blocks = [...this.#dirtyBlocks].map((block) => encodeJobs(block, this.#jobsIn(block), details));
-    if (this.#resetHead !== undefined) blocks.unshift(encodeHead(this.#resetHead, this.history, this.headVersion));
+    const blocks: QueueStateBlock[] = [];
+    if (this.#resetHead !== undefined) blocks.push(encodeHead(this.#resetHead, this.history, this.headVersion));
+    for (const block of this.#dirtyBlocks) blocks.push(encodeJobs(block, this.#jobsIn(block), this.#details));
     if (this.head !== (this.#resetHead ?? this.#storedHead) || this.history !== this.#storedHistory)
       blocks.push(encodeHead(this.head, this.history, this.headVersion));
     this.#dirtyBlocks.clear();
