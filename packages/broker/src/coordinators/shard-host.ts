@@ -201,7 +201,10 @@ export class ShardHost<Shard extends HostedShard> {
     const fields = { partition: partition.id.partition, leaderEpoch: leadership.leaderEpoch };
     const { entries, count } = this.#source;
     const unload = new AbortController();
-    const signal = AbortSignal.any([unload.signal, this.#lifetime.signal]);
+    const { signal } = unload;
+    // Every write reads `signal.aborted`, which is slow on the result of `AbortSignal.any`.
+    const abort = () => unload.abort(this.#lifetime.signal.reason);
+    this.#lifetime.signal.addEventListener("abort", abort);
     let shard: Shard | undefined;
     const ended = () => {
       const reason = `broker ${this.#context.nodeId} no longer leads ${this.#source.topic.name}-${fields.partition}`;
@@ -238,6 +241,7 @@ export class ShardHost<Shard extends HostedShard> {
     } finally {
       ended();
       stopListening();
+      this.#lifetime.signal.removeEventListener("abort", abort);
       this.#slots.delete(partition);
       this.#reconcileLater();
     }

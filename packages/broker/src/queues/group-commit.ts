@@ -6,7 +6,7 @@ export class GroupCommit {
   readonly #clock: Clock;
   readonly #write: () => Promise<void>;
   #next: PromiseWithResolvers<void> | undefined;
-  #isWriting = false;
+  #running: PromiseWithResolvers<void> | undefined;
 
   /** @param write stores the changes made so far. After it has failed, it must fail every time. */
   constructor(clock: Clock, write: () => Promise<void>) {
@@ -18,25 +18,25 @@ export class GroupCommit {
   commit(): Promise<void> {
     if (this.#next === undefined) {
       this.#next = Promise.withResolvers();
-      if (!this.#isWriting) this.#startSoon();
+      // Deferred, so that requests that arrived together join the same write.
+      if (this.#running === undefined) this.#clock.defer(this.#start);
     }
     return this.#next.promise;
   }
 
-  /** Requests that arrived together join the same write. */
-  #startSoon(): void {
-    this.#clock.defer(() => {
-      const { resolve, reject } = this.#next!;
-      const ending =
-        <Value>(settle: (value: Value) => void) =>
-        (value: Value) => {
-          this.#isWriting = false;
-          if (this.#next !== undefined) this.#startSoon();
-          settle(value);
-        };
-      this.#next = undefined;
-      this.#isWriting = true;
-      this.#write().then(ending(resolve), ending(reject));
-    });
+  readonly #start = (): void => {
+    this.#running = this.#next;
+    this.#next = undefined;
+    this.#write().then(this.#succeeded, this.#failed);
+  };
+
+  readonly #succeeded = (): void => this.#end().resolve();
+  readonly #failed = (error: unknown): void => this.#end().reject(error);
+
+  #end(): PromiseWithResolvers<void> {
+    const ended = this.#running!;
+    this.#running = undefined;
+    if (this.#next !== undefined) this.#clock.defer(this.#start);
+    return ended;
   }
 }

@@ -23,7 +23,7 @@ const recordsPerClockCheck = 128;
 
 interface PendingBatch {
   readonly outcome: PromiseWithResolvers<void>;
-  readonly timeout: Timer;
+  readonly deadlineMs: number;
 }
 
 export class ReplicatedState<State, Record> {
@@ -37,6 +37,8 @@ export class ReplicatedState<State, Record> {
   /** Uncommitted batches, oldest first. The last is still open if the builder has records. */
   readonly #pending: PendingBatch[] = [];
   #uncommittedBytes = 0;
+  /** Due no later than the oldest pending batch. A commit leaves it running. */
+  #timeout: Timer | undefined;
 
   private constructor(
     ports: CoordinatorPorts,
@@ -83,13 +85,15 @@ export class ReplicatedState<State, Record> {
   }
 
   /** Decides at once. The response, or the decision's error, is held until it is committed. */
-  async execute<Response>(decide: (state: State) => Decision<Record, Response>): Promise<Response> {
+  execute<Response>(decide: (state: State) => Decision<Record, Response>): Promise<Response> {
     try {
       const { records, response, canSplit } = decide(this.state);
       this.accept(records, canSplit);
-      return response;
-    } finally {
-      await this.committed();
+      return this.committed().then(() => response);
+    } catch (error) {
+      return this.committed().then(() => {
+        throw error;
+      });
     }
   }
 
@@ -107,13 +111,14 @@ export class ReplicatedState<State, Record> {
     this.signal.throwIfAborted();
     if (records.length === 0) return;
     this.requireWritable();
-    const stored = records.map((record) => this.#machine.encode(record));
-    const units = canSplit ? stored.map((record) => [record]) : [stored];
-    if (units.some((unit) => batchHeaderBytes + sizeOf(unit) > batchBytesMax)) {
+    const stored = records.map(this.#machine.encode);
+    const largest = canSplit ? stored.reduce((most, record) => Math.max(most, sizeOf([record])), 0) : sizeOf(stored);
+    if (batchHeaderBytes + largest > batchBytesMax) {
       throw new ClusterError("MESSAGE_TOO_LARGE", `the change does not fit into a batch of ${batchBytesMax} bytes`);
     }
     for (const record of records) this.#machine.replay(this.state, record);
-    for (const unit of units) this.#enqueue(unit);
+    if (canSplit) for (const record of stored) this.#enqueue([record]);
+    else this.#enqueue(stored);
   }
 
   /** @throws {ClusterError} NOT_COORDINATOR or COORDINATOR_NOT_AVAILABLE, if `accept` would now. */
@@ -135,8 +140,8 @@ export class ReplicatedState<State, Record> {
   close(reason: string): void {
     if (this.signal.aborted) return;
     const error = new ClusterError("NOT_COORDINATOR", reason);
-    for (const { outcome, timeout } of this.#pending.splice(0)) {
-      timeout.cancel();
+    this.#timeout?.cancel();
+    for (const { outcome } of this.#pending.splice(0)) {
       // A batch may have no waiter.
       outcome.promise.catch(failureOf);
       outcome.reject(error);
@@ -150,17 +155,25 @@ export class ReplicatedState<State, Record> {
     if (this.#builder.sizeBytes + sizeOf(records) > batchBytesTarget) this.#flush();
     this.signal.throwIfAborted();
     if (this.#builder.recordCount === 0) {
-      const timeout = clock.setTimer(commitTimeoutMs, () =>
-        this.close(`a write did not commit within ${commitTimeoutMs} ms`),
-      );
-      this.#pending.push({ outcome: Promise.withResolvers(), timeout });
-      clock.defer(() => this.#flush());
+      this.#pending.push({ outcome: Promise.withResolvers(), deadlineMs: clock.monotonicMs() + commitTimeoutMs });
+      this.#timeout ??= clock.setTimer(commitTimeoutMs, this.#checkTimeout);
+      clock.defer(this.#flush);
     }
     const nowMs = clock.wallMs();
     for (const { key, value } of records) this.#builder.append(nowMs, key, value);
   }
 
-  #flush(): void {
+  readonly #checkTimeout = (): void => {
+    const { clock } = this.#ports;
+    const oldest = this.#pending[0];
+    this.#timeout = undefined;
+    if (oldest === undefined) return;
+    const leftMs = oldest.deadlineMs - clock.monotonicMs();
+    if (leftMs > 0) this.#timeout = clock.setTimer(leftMs, this.#checkTimeout);
+    else this.close(`a write did not commit within ${commitTimeoutMs} ms`);
+  };
+
+  readonly #flush = (): void => {
     if (this.signal.aborted || this.#builder.recordCount === 0) return;
     const batch = this.#builder.finish();
     this.#uncommittedBytes += batch.length;
@@ -169,10 +182,9 @@ export class ReplicatedState<State, Record> {
       this.#uncommittedBytes -= batch.length;
       const committed = this.#pending.shift();
       invariant(committed !== undefined || this.signal.aborted, "a batch committed that no response waits for");
-      committed?.timeout.cancel();
       committed?.outcome.resolve();
     });
-  }
+  };
 }
 
 function sizeOf(records: readonly StoredRecord[]): number {

@@ -12,7 +12,7 @@ export interface StateMachine<State, Record> {
   initial(): State;
   /** Applies a record in place. Must reach the same state after compaction drops superseded records. */
   replay(state: State, record: Record): void;
-  encode(record: Record): StoredRecord;
+  readonly encode: (record: Record) => StoredRecord;
   /** @throws {ClusterError} if the record is malformed or of an unknown type. */
   decode(stored: StoredRecord): Record;
 }

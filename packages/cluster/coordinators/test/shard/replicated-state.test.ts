@@ -79,6 +79,24 @@ test(
 );
 
 test(
+  "each write has the whole commit timeout, and an idle state stays open",
+  withStore(async ({ store, appends, write, pass }) => {
+    write(["a"]);
+    await pass();
+    appends[0].done();
+    await pass(2 * commitTimeoutMs);
+    write(["b"]);
+    await pass(commitTimeoutMs / 2);
+    write(["c"]);
+    appends[1].done();
+    await pass(commitTimeoutMs - 10);
+    expect(store.signal.aborted).toBe(false);
+    await pass(20);
+    expect(store.signal.aborted).toBe(true);
+  }),
+);
+
+test(
   "an unwritable log rejects writes and still serves reads",
   withStore(async ({ store, log, settled, write }) => {
     log.unwritable = { code: "NOT_ENOUGH_REPLICAS", message: "1 of 2" };

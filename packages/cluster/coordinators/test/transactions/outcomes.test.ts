@@ -96,7 +96,7 @@ test.each([1, 2])(
       await rig.add(producer, 0);
       await rig.end(producer, "commit", 1);
       await rig.add(producer, 0);
-      await rig.pass(timeoutMs);
+      await rig.pass(timeoutMs + 1);
       expect(await codeOf(rig.end(producer, "commit", protocol))).toBe("INVALID_PRODUCER_EPOCH");
       expect(await rig.end(producer, "abort", protocol)).toMatchObject({ producerEpoch: 1 });
       expect(await codeOf(rig.add(await rig.init(producer), 0))).toBe("ok");

@@ -218,8 +218,8 @@ export class QueueShard {
   writeState(write: QueueStateWrite): Promise<QueueConfig> {
     return this.ledger.write(write, (ledgerRecords) =>
       this.#replicated.execute((state) => {
-        const { records, response } = writeState(state, write);
-        return { records: [...ledgerRecords, ...records], response };
+        const decision = writeState(state, write);
+        return ledgerRecords.length === 0 ? decision : { ...decision, records: ledgerRecords.concat(decision.records) };
       }),
     );
   }
