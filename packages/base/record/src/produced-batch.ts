@@ -10,7 +10,6 @@ import {
   type Failure,
   failureOf,
   isTransactionalProducerId,
-  runAtOnce,
   type Steps,
 } from "@varve/model";
 import { decompressedBytesMax, recordsBytesBound } from "./decompressed-size.ts";
@@ -102,7 +101,7 @@ export function checkCompressedRecords(
  * A compressed batch passes, since `checkCompressedRecords` checks it in steps.
  */
 export function checkKeys(batch: Uint8Array, compression: Compression): Failure | undefined {
-  return isCompressed(batch) ? undefined : runAtOnce(checkRecords(batch, compression, keyRule));
+  return isCompressed(batch) ? undefined : checkUncompressed(batch, compression, keyRule);
 }
 
 /** Judges the reader's current record. */
@@ -135,6 +134,20 @@ export function* checkRecords(
   }
 }
 
+/** As `checkRecords`, in one step. */
+function checkUncompressed(bytes: Uint8Array, compression: Compression, rule: RecordRule): Failure | undefined {
+  const reader = new RecordReader(compression);
+  let failure: Failure | undefined;
+  try {
+    reader.open(bytes, 0, { verify: false });
+    if (reader.decompressedBytes > decompressedBytesMax) return tooLargeDecompressed;
+    while (failure === undefined && reader.next()) failure = rule(reader);
+    return failure;
+  } catch (error) {
+    return failureOf(error);
+  }
+}
+
 function isCompressed(bytes: Uint8Array): boolean {
   return (header.attributesOf(bytes, 0) & layout.codecMask) !== 0;
 }
@@ -146,7 +159,7 @@ function fitsUnopened(bytes: Uint8Array, compression: Compression): boolean {
 }
 
 function keyRule(reader: RecordReader): Failure | undefined {
-  if (reader.key !== null) return undefined;
+  if (reader.hasKey) return undefined;
   const record = `record ${reader.offset + 1} of ${reader.recordCount}`;
   const message = `${record} in the batch has no key; a topic with cleanup.policy=compact requires one`;
   return { code: "INVALID_RECORD", message, details: { reason: "cleanup.policy" } };
@@ -229,7 +242,7 @@ function checkTimes(
   if (bounds.timestampType === "LogAppendTime") return undefined;
   const failure = checkTime("maxTimestamp", header.maxTimestampOf(bytes, 0), bounds, nowMs);
   const rule = isCompressed(bytes) ? undefined : timeRule(bounds, nowMs);
-  return failure ?? (rule && runAtOnce(checkRecords(bytes, compression, rule)));
+  return failure ?? (rule && checkUncompressed(bytes, compression, rule));
 }
 
 function checkTime(field: string, time: number, bounds: ProduceBounds, nowMs: number): Failure | undefined {

@@ -85,6 +85,10 @@ export class RecordReader {
     return this.#recordCount;
   }
 
+  get hasKey(): boolean {
+    return this.#keyLength >= 0;
+  }
+
   /** A view of the current record's key. */
   get key(): Uint8Array | null {
     return this.#keyLength < 0 ? null : this.#cursor.bytes.subarray(this.#keyAt, this.#keyAt + this.#keyLength);
