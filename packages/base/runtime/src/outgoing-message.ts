@@ -22,8 +22,12 @@ export function copyParts(
   target: Uint8Array = new Uint8Array(byteLengthOf(message)),
   start = 0,
 ): Uint8Array {
+  if (message instanceof Uint8Array) {
+    target.set(message, start);
+    return target;
+  }
   let at = start;
-  for (const part of partsOf(message)) {
+  for (const part of message) {
     target.set(part, at);
     at += part.length;
   }

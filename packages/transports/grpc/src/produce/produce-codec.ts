@@ -235,14 +235,8 @@ export function encodeProduceResponse(response: ProduceResponse): {
   readonly byteLength: number;
 } {
   const credit = response.creditBytes === 0 ? 0 : 1 + int64Size(response.creditBytes);
-  const sizes: number[] = [];
-  let size = credit;
-  for (const answer of response.answers) {
-    let answerSize = 1 + uint32Size(answer.correlation);
-    for (const result of answer.results) answerSize += 1 + lengthSize(resultSize(result));
-    sizes.push(answerSize);
-    size += 1 + lengthSize(answerSize);
-  }
+  const sizes = response.answers.map(answerSize);
+  const size = sizes.reduce(addField, credit);
   const writer = new WireWriter(size);
   for (let index = 0; index < sizes.length; index += 1) {
     const answer = response.answers[index]!;
@@ -261,6 +255,15 @@ export function encodeProduceResponse(response: ProduceResponse): {
     writer.int64(response.creditBytes);
   }
   return { message: writer.finish(), byteLength: size };
+}
+
+/** Adds a length-delimited field and its tag to a size. */
+function addField(size: number, length: number): number {
+  return size + 1 + lengthSize(length);
+}
+
+function answerSize({ correlation, results }: ProduceAnswer): number {
+  return results.map(resultSize).reduce(addField, 1 + uint32Size(correlation));
 }
 
 function resultSize(result: ProduceResult): number {

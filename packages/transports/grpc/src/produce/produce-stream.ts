@@ -3,13 +3,12 @@
 // A user over its quota gets no credit. Requests that arrive far over it wait outside the memory pool.
 
 import type { Acks, ProduceRequest, ProduceResult } from "@varve/api";
-import { invariant } from "@varve/model";
+import { InvariantError } from "@varve/model";
 import type { MemoryShare, StreamStatus } from "@varve/runtime";
-import { produceInFlightMax } from "../limits.ts";
+import { produceInFlightMax, resultsPerResponseMax } from "../limits.ts";
 import { DataStream, type DataStreamOptions, failures } from "../server/data-stream.ts";
 import { toClusterError } from "../wire/status.ts";
 import { decodeProduceRequest, encodeProduceResponse, type ProduceAnswer } from "./produce-codec.ts";
-import { splitResponses } from "./produce-responses.ts";
 
 export class ProduceStream extends DataStream {
   readonly borrowsMessages = true;
@@ -117,10 +116,8 @@ export class ProduceStream extends DataStream {
     // Invariant and corruption errors stay unhandled on purpose, to end the process.
     void this.api.produce(request, this.signal).then(
       (results) => {
-        invariant(
-          acks === "none" || results.length === entryCount,
-          () => `${entryCount} produce entries had ${results.length} results`,
-        );
+        if (acks !== "none" && results.length !== entryCount)
+          throw new InvariantError(`${entryCount} produce entries had ${results.length} results`);
         this.#respond(correlation, acks, byteLength, results);
       },
       (error: unknown) => this.#respond(correlation, acks, byteLength, failures(entryCount, toClusterError(error))),
@@ -162,7 +159,7 @@ export class ProduceStream extends DataStream {
     if (isBlocked) this.throttle.wait(this.#onQuota);
     if (isBlocked && this.#inFlight === 0) this.#share.rest();
     const grantedBytes = isBlocked ? 0 : this.#grant();
-    for (const part of splitResponses(answers)) this.#write(part.answers, part.isLast ? grantedBytes : 0);
+    this.#writeInParts(answers, grantedBytes);
     this.#updateReading();
     this.finishIfComplete();
   }
@@ -176,6 +173,21 @@ export class ProduceStream extends DataStream {
     const grantedBytes = Math.max(0, targetBytes - this.creditBytes);
     this.creditBytes += grantedBytes;
     return grantedBytes;
+  }
+
+  /** Sends messages of bounded size. The last one carries the credit. */
+  #writeInParts(answers: readonly ProduceAnswer[], creditBytes: number): void {
+    let begin = 0;
+    for (let index = 0, results = 0; index < answers.length; index += 1) {
+      const count = answers[index]!.results.length;
+      if (results + count > resultsPerResponseMax && index > begin) {
+        this.#write(answers.slice(begin, index), 0);
+        begin = index;
+        results = 0;
+      }
+      results += count;
+    }
+    this.#write(begin === 0 ? answers : answers.slice(begin), creditBytes);
   }
 
   #write(answers: readonly ProduceAnswer[], creditBytes: number): void {

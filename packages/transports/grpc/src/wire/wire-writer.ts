@@ -1,7 +1,7 @@
 // Writes the protobuf wire format into one buffer, presized with the `…Size` functions. Large byte
 // fields are not copied; they become separate parts of the outgoing message.
 
-import { InvariantError, invariant } from "@varve/model";
+import { InvariantError } from "@varve/model";
 import type { OutgoingMessage } from "@varve/runtime";
 
 /** Smallest size attached by reference. Below it, a copy is cheaper than a separate part. */
@@ -124,10 +124,8 @@ export class WireWriter {
 
   /** Returns the message. The buffer must be exactly full. */
   finish(): OutgoingMessage {
-    invariant(
-      this.#position === this.#bytes.length,
-      () => `a message of ${this.#bytes.length} bytes was written with ${this.#position}`,
-    );
+    if (this.#position !== this.#bytes.length)
+      throw new InvariantError(`a message of ${this.#bytes.length} bytes was written with ${this.#position}`);
     if (this.#parts.length === 0) return this.#bytes;
     this.#endPart();
     return this.#parts;
