@@ -4,7 +4,7 @@
 import type { AppendResult, PartitionLog, ReplicaCleaning, WriteClass } from "@varve/log";
 import { effectiveMinInSync } from "@varve/metadata";
 import type { Failure, NodeId, Offset, TopicConfig } from "@varve/model";
-import { invariant, offsetZero, partitionKey } from "@varve/model";
+import { InvariantError, invariant, offsetZero, partitionKey } from "@varve/model";
 import { type CommitCallback, type CommitWait, CommitWaiters } from "./commit-waiters.ts";
 import { DeletionWaiters } from "./deletion-waiters.ts";
 import type { FollowerEnds, FollowerReport } from "./follower-report.ts";
@@ -167,7 +167,8 @@ export class Leadership {
 
   /** As `PartitionLog.appendAsLeader`, in this epoch. */
   append(batch: Uint8Array, nowMs: number, writeClass?: WriteClass): AppendResult {
-    invariant(this.#resigned === undefined, () => `an append in epoch ${this.leaderEpoch} after the leadership ended`);
+    if (this.#resigned !== undefined)
+      throw new InvariantError(`an append in epoch ${this.leaderEpoch} after the leadership ended`);
     const result = this.#log.appendAsLeader(batch, this.leaderEpoch, nowMs, writeClass);
     if (result.kind !== "appended") return result;
     for (const listener of this.#listeners)

@@ -3,7 +3,7 @@
 
 import { close, fdatasync, fstatSync, ftruncate, read, write, writeSync } from "node:fs";
 import { promisify } from "node:util";
-import { InvariantError, invariant } from "@varve/model";
+import { InvariantError } from "@varve/model";
 import { type DiskError, type DiskFile, syncWriteBytesMax } from "../disk.ts";
 import { diskError, readError, syncError } from "./disk-error.ts";
 
@@ -36,7 +36,7 @@ export class NodeFile implements DiskFile {
   // descriptor.
   #running = 0;
   #whenIdle: (() => void) | undefined;
-  #isSyncing = false;
+  #currentSync: PromiseWithResolvers<void> | undefined;
   /** The queued fsync, shared by all callers since the running one started. */
   #nextSync: PromiseWithResolvers<void> | undefined;
   #syncFailure: DiskError | undefined;
@@ -64,10 +64,8 @@ export class NodeFile implements DiskFile {
   writeSync(bytes: Uint8Array, position: number): void {
     this.#requireOpen();
     const length = bytes.byteLength;
-    invariant(
-      length <= syncWriteBytesMax,
-      () => `${this.path}: a synchronous write of ${length} bytes, at most ${syncWriteBytesMax}`,
-    );
+    if (length > syncWriteBytesMax)
+      throw new InvariantError(`${this.path}: a synchronous write of ${length} bytes, at most ${syncWriteBytesMax}`);
     let done = 0;
     try {
       while (done < length)
@@ -119,12 +117,12 @@ export class NodeFile implements DiskFile {
    */
   sync(): Promise<void> {
     if (this.#state !== "open") return Promise.reject(this.#closedError());
-    if (this.#nextSync === undefined) {
-      this.#nextSync = Promise.withResolvers();
-      this.#running += 1;
-      if (!this.#isSyncing) queueMicrotask(() => this.#startSync());
-    }
-    return this.#nextSync.promise;
+    if (this.#nextSync !== undefined) return this.#nextSync.promise;
+    this.#nextSync = Promise.withResolvers();
+    const { promise } = this.#nextSync;
+    this.#running += 1;
+    if (this.#currentSync === undefined) this.#startSync();
+    return promise;
   }
 
   async close(): Promise<void> {
@@ -139,20 +137,21 @@ export class NodeFile implements DiskFile {
   }
 
   #startSync(): void {
-    const { resolve, reject } = this.#nextSync!;
+    this.#currentSync = this.#nextSync;
     this.#nextSync = undefined;
-    this.#isSyncing = true;
-    const ended = (error: Error | null) => {
-      if (error !== null) this.#syncFailure ??= syncError(error, this.path);
-      this.#isSyncing = false;
-      if (this.#syncFailure === undefined) resolve();
-      else reject(this.#syncFailure);
-      this.#callEnded();
-      if (this.#nextSync !== undefined) this.#startSync();
-    };
-    if (this.#syncFailure === undefined) fdatasync(this.#descriptor, ended);
-    else ended(null);
+    if (this.#syncFailure === undefined) fdatasync(this.#descriptor, this.#syncEnded);
+    else this.#syncEnded(null);
   }
+
+  readonly #syncEnded = (error: Error | null): void => {
+    const { resolve, reject } = this.#currentSync!;
+    if (error !== null) this.#syncFailure ??= syncError(error, this.path);
+    this.#currentSync = undefined;
+    if (this.#syncFailure === undefined) resolve();
+    else reject(this.#syncFailure);
+    this.#callEnded();
+    if (this.#nextSync !== undefined) this.#startSync();
+  };
 
   async #run<Value>(action: string, call: () => Promise<Value>): Promise<Value> {
     this.#requireOpen();

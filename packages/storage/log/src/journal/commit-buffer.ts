@@ -22,11 +22,11 @@ export class CommitBuffer {
   /** Whether a commit is needed. Recovery points alone do not set this. */
   isDue = false;
   /** Partitions that have an append or control frame here. */
-  readonly members: JournalPartition[] = [];
+  members: JournalPartition[] = [];
   readonly recoveryPoints: { readonly partition: JournalPartition; readonly recoveryPoint: RecoveryPoint }[] = [];
   /** Log starts that take effect once the commit is durable. */
   readonly starts: { readonly partition: JournalPartition; readonly offset: Offset; readonly lsn: number }[] = [];
-  readonly waiters: CommitWaiter[] = [];
+  waiters: CommitWaiter[] = [];
 
   /**
    * Reserves a frame and writes its header; the caller writes the payload.
@@ -64,10 +64,10 @@ export class CommitBuffer {
     this.frames = 0;
     this.firstLsn = 0;
     this.isDue = false;
-    this.members.length = 0;
+    this.members = [];
     this.recoveryPoints.length = 0;
     this.starts.length = 0;
-    this.waiters.length = 0;
+    this.waiters = [];
   }
 
   /** Releases memory left over from large commits. */

@@ -24,11 +24,13 @@ export class Committer {
   readonly #options: CommitterOptions;
   readonly #pendingRecoveryPoints = new Set<JournalPartition>();
   #collecting = new CommitBuffer();
+  /** The buffer of the running commit, otherwise empty. */
   #spare = new CommitBuffer();
   #nextLsn: number;
   #state: "idle" | "scheduled" | "running" | "starved" | "failed" = "idle";
   /** The I/O of the current or most recent commit. */
   #inFlight: Promise<void> = Promise.resolve();
+  #startedMs = 0;
   #recoveryPointTimer: Timer | undefined;
   readonly #capacity: CapacityWaiters;
 
@@ -207,12 +209,14 @@ export class Committer {
     buffer.isDue = true;
     if (this.#state !== "idle") return;
     this.#state = "scheduled";
-    this.#options.clock.defer(() => {
-      if (this.#state !== "scheduled") return;
-      this.#state = "idle";
-      this.#startCommit();
-    });
+    this.#options.clock.defer(this.#startScheduled);
   }
+
+  readonly #startScheduled = (): void => {
+    if (this.#state !== "scheduled") return;
+    this.#state = "idle";
+    this.#startCommit();
+  };
 
   #waitUntilDurable(buffer: CommitBuffer): Promise<void> {
     this.#schedule(buffer);
@@ -232,7 +236,7 @@ export class Committer {
     if (!buffer.isDue) return;
     const { ring, stallDetector } = this.#options;
     stallDetector.commitStarted(this);
-    this.#putRecoveryPoints(buffer);
+    if (this.#pendingRecoveryPoints.size > 0) this.#putRecoveryPoints(buffer);
     const slot = buffer.length === 0 ? undefined : ring.allocate(buffer.length, buffer.firstLsn);
     if (slot === undefined && buffer.length > 0) {
       this.#state = "starved";
@@ -251,42 +255,47 @@ export class Committer {
     this.#recoveryPointTimer?.cancel();
     this.#recoveryPointTimer = undefined;
     if (this.#pendingRecoveryPoints.size > 0) this.#startRecoveryPointTimer();
-    const { metrics, clock, generation, compression } = this.#options;
+    const { metrics, clock, generation, compression, onFailure } = this.#options;
     metrics.commits.add(1);
     metrics.framesPerCommit.observe(buffer.frames);
     metrics.bytesPerCommit.observe(buffer.length);
     const bytes = buffer.seal(generation, compression);
-    const startedMs = clock.monotonicMs();
-    this.#inFlight = this.#write(bytes, slot).then(
-      () => {
-        metrics.syncSeconds.observe((clock.monotonicMs() - startedMs) / 1000);
-        this.#complete(buffer);
-      },
-      (error: unknown) => this.#options.onFailure(error),
-    );
+    this.#startedMs = clock.monotonicMs();
+    const written = slot === undefined ? Promise.resolve() : this.#write(bytes, slot, 0);
+    this.#inFlight = written.then(this.#complete, onFailure);
   }
 
-  async #write(bytes: Uint8Array, slot: RingSlot | undefined): Promise<void> {
-    if (slot === undefined) return;
+  /** Writes `bytes` from `from` on, and syncs the file. */
+  #write(bytes: Uint8Array, slot: RingSlot, from: number): Promise<void> {
     const { file } = slot.file;
     const { clock, metrics } = this.#options;
-    // Writing whole pages to the page cache synchronously is cheaper than using the thread pool.
-    for (let at = 0, budgetEndsMs = clock.monotonicMs() + stepBudgetMs; at < bytes.length; at += syncWriteBytesMax) {
-      if (clock.monotonicMs() >= budgetEndsMs) {
-        await turn(clock);
-        if (this.#state === "failed") return;
-        budgetEndsMs = clock.monotonicMs() + stepBudgetMs;
+    try {
+      // Writing whole pages to the page cache synchronously is cheaper than using the thread pool.
+      const budgetEndsMs = clock.monotonicMs() + stepBudgetMs;
+      for (let at = from; at < bytes.length; at += syncWriteBytesMax) {
+        if (at > from && clock.monotonicMs() >= budgetEndsMs) return this.#writeNextTurn(bytes, slot, at);
+        const piece = bytes.length > syncWriteBytesMax ? bytes.subarray(at, at + syncWriteBytesMax) : bytes;
+        file.writeSync(piece, slot.position + at);
       }
-      file.writeSync(bytes.subarray(at, at + syncWriteBytesMax), slot.position + at);
+      metrics.syncs.add(1);
+      return file.sync();
+    } catch (error) {
+      return Promise.reject(error);
     }
-    metrics.syncs.add(1);
-    await file.sync();
   }
 
-  #complete(buffer: CommitBuffer): void {
+  async #writeNextTurn(bytes: Uint8Array, slot: RingSlot, from: number): Promise<void> {
+    await turn(this.#options.clock);
+    if (this.#state !== "failed") await this.#write(bytes, slot, from);
+  }
+
+  /** The running commit is durable. */
+  readonly #complete = (): void => {
+    const { metrics, clock } = this.#options;
+    metrics.syncSeconds.observe((clock.monotonicMs() - this.#startedMs) / 1000);
     if (this.#state === "failed") return;
-    const members = [...buffer.members];
-    const waiters = [...buffer.waiters];
+    const buffer = this.#spare;
+    const { members, waiters } = buffer;
     for (const partition of members) partition.completeCommit();
     // Must precede the callbacks, which could otherwise checkpoint stale log starts.
     for (const { partition, offset, lsn } of buffer.starts) partition.start = { offset, lsn };
@@ -299,7 +308,7 @@ export class Committer {
     for (const { segments } of members) segments.notifyDurable();
     for (const { resolve } of waiters) resolve();
     this.#options.onCommit();
-  }
+  };
 
   #swap(): void {
     const taken = this.#collecting;

@@ -64,7 +64,7 @@ export class Flusher {
   markDirty(partition: JournalPartition, bytes: number): void {
     if (!this.#dirty.has(partition)) {
       this.#dirty.set(partition, this.#options.clock.monotonicMs());
-      this.#timer ??= this.#options.clock.setTimer(this.#options.tuning.unsyncedMsMax, () => this.#onTimer());
+      this.#timer ??= this.#options.clock.setTimer(this.#options.tuning.unsyncedMsMax, this.#onTimer);
     }
     if (partition.writesFrames) return;
     partition.unjournaledBytes += bytes;
@@ -125,11 +125,11 @@ export class Flusher {
     partition.unjournaledBytes = 0;
   }
 
-  #onTimer(): void {
+  readonly #onTimer = (): void => {
     this.#timer = undefined;
     this.check();
     this.#setTimer();
-  }
+  };
 
   /** Sets the timer for the oldest unsynced partition. */
   #setTimer(): void {
@@ -141,7 +141,7 @@ export class Flusher {
     if (oldest.done === true || this.#state === "stopped") return onIdle();
     const waitMs = oldest.value + tuning.unsyncedMsMax - clock.monotonicMs();
     if (waitMs <= 0 && this.#state === "running") this.#isTimerPaused = true;
-    else this.#timer = clock.setTimer(Math.max(1, waitMs), () => this.#onTimer());
+    else this.#timer = clock.setTimer(Math.max(1, waitMs), this.#onTimer);
   }
 
   #failed(error: unknown): void {
@@ -161,10 +161,11 @@ export class Flusher {
   }
 
   #hasPressure(): boolean {
+    const oldest = this.#dirty.keys().next().value;
     return (
       this.#ringIsFull() ||
       this.#unjournaledBytes > this.#options.tuning.unsyncedBytesMax ||
-      this.#agedPartitions().next().done !== true
+      (oldest !== undefined && this.#isAged(oldest))
     );
   }
 

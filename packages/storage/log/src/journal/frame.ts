@@ -151,22 +151,18 @@ export const joinedBatchBytesMin = 4096;
 /** Trusts the batches' own CRCs, which were verified on append. */
 function checksumOf(bytes: Uint8Array, at: number, end: number, compression: Compression): number {
   let done = at + lengthAt;
+  if (bytes[at + kindAt] !== frameKinds.append || end - at < joinedBatchBytesMin)
+    return crc32c(bytes, done, end, compression);
   let checksum = 0;
-  const checksumUpTo = (to: number) => {
-    if (to > done) checksum = joinedCrc32c(checksum, crc32c(bytes, done, to, compression), to - done);
-    done = to;
-  };
-  if (bytes[at + kindAt] === frameKinds.append && end - at >= joinedBatchBytesMin) {
-    for (let batch = at + frameHeaderBytes + appendHeaderBytes; batch < end; batch += batchSize(bytes, batch)) {
-      const size = batchSize(bytes, batch);
-      if (size < joinedBatchBytesMin) continue;
-      checksumUpTo(batch + checksummedAt);
-      checksum = joinedCrc32c(checksum, crcOf(bytes, batch), size - checksummedAt);
-      done = batch + size;
-    }
+  for (let batch = at + frameHeaderBytes + appendHeaderBytes; batch < end; batch += batchSize(bytes, batch)) {
+    const size = batchSize(bytes, batch);
+    if (size < joinedBatchBytesMin) continue;
+    const covered = batch + checksummedAt;
+    checksum = joinedCrc32c(checksum, crc32c(bytes, done, covered, compression), covered - done);
+    checksum = joinedCrc32c(checksum, crcOf(bytes, batch), size - checksummedAt);
+    done = batch + size;
   }
-  checksumUpTo(end);
-  return checksum;
+  return done === end ? checksum : joinedCrc32c(checksum, crc32c(bytes, done, end, compression), end - done);
 }
 
 /** Header fields whose checksum has not been verified yet. */

@@ -1,7 +1,7 @@
 // One partition's journal state: its newest frames, durable end and recovery point. No I/O; the
 // committer and the flusher drive it. docs/formats/journal.md defines frames and LSNs.
 
-import { invariant, type Offset, type PartitionId } from "@varve/model";
+import { InvariantError, invariant, type Offset, type PartitionId } from "@varve/model";
 import type { LogPosition, SyncScope } from "../segments/position.ts";
 import { CommitLoad } from "./commit-load.ts";
 import { partitionBytes, type RecoveryPoint } from "./frame.ts";
@@ -152,7 +152,8 @@ export class JournalPartition {
     if (this.drop?.state === "put" && this.buffer === undefined) this.drop = { lsn: this.drop.lsn, state: "durable" };
     if (this.committing === undefined) return;
     const { offset } = this.committing.position;
-    invariant(offset >= this.durableEnd, () => `durable end moved back from ${this.durableEnd} to ${offset}`);
+    if (offset < this.durableEnd)
+      throw new InvariantError(`durable end moved back from ${this.durableEnd} to ${offset}`);
     this.durable = this.committing;
     this.committing = undefined;
   }

@@ -1,7 +1,7 @@
 // Writes batches to the active segment and updates indexes, epochs, producer state and tail cache.
 // This hot path is synchronous and avoids allocation.
 
-import { invariant } from "@varve/model";
+import { InvariantError } from "@varve/model";
 import { baseOffsetOf, batchHeaderBytes, batchSize, lastOffsetOf, leaderEpochOf, producerIdOf } from "@varve/record";
 import { syncWriteBytesMax } from "@varve/runtime";
 import type { LogState } from "./state.ts";
@@ -9,14 +9,10 @@ import type { LogState } from "./state.ts";
 /** See `SegmentedLog.appendStamped`. */
 export function appendStamped(state: LogState, batches: Uint8Array): void {
   const { active } = state;
-  invariant(
-    state.residue === undefined,
-    () => `${active.path}: bytes past the log end were neither adopted nor truncated`,
-  );
-  invariant(
-    batches.length >= batchHeaderBytes && baseOffsetOf(batches, 0) === active.end,
-    () => `${active.path}: an append does not continue at ${active.end}`,
-  );
+  if (state.residue !== undefined)
+    throw new InvariantError(`${active.path}: bytes past the log end were neither adopted nor truncated`);
+  if (batches.length < batchHeaderBytes || baseOffsetOf(batches, 0) !== active.end)
+    throw new InvariantError(`${active.path}: an append does not continue at ${active.end}`);
   const { unsynced } = state;
   unsynced.active = true;
   unsynced.contentBytes += batches.length;
@@ -47,10 +43,8 @@ function noteAppended(state: LogState, batches: Uint8Array): void {
   for (let at = 0; at < batches.length; ) {
     const sizeBytes = batchSize(batches, at);
     const baseOffset = baseOffsetOf(batches, at);
-    invariant(
-      sizeBytes >= batchHeaderBytes && baseOffset === active.end,
-      () => `${active.path}: a batch at ${baseOffset} was appended at ${active.end}`,
-    );
+    if (sizeBytes < batchHeaderBytes || baseOffset !== active.end)
+      throw new InvariantError(`${active.path}: a batch at ${baseOffset} was appended at ${active.end}`);
     if (state.epochs.note(leaderEpochOf(batches, at), baseOffset)) state.unsynced.epochs = true;
     if (producerIdOf(batches, at) >= 0) state.producers.note(batches, at, state.context.ports.clock.monotonicMs());
     active.note(batches, at, sizeBytes, indexIntervalBytes);

@@ -1,7 +1,7 @@
 // Implements `SegmentedLog` by delegating to one module per operation, and asserts that changes to
 // the same end of the log never overlap.
 
-import { invariant, type Offset, type ReadMemory, type TopicConfig } from "@varve/model";
+import { InvariantError, invariant, type Offset, type ReadMemory, type TopicConfig } from "@varve/model";
 import type { CleanerState } from "../compaction/cleaner-state.ts";
 import { compactIfDue, type PassHost, type PassResult } from "../compaction/pass.ts";
 import type { CommittedReadResult, EpochEnd, ProducerState, ReadResult } from "../log.ts";
@@ -291,7 +291,8 @@ class DiskSegmentedLog implements SegmentedLog {
   }
 
   #assertNotChanging(side: LogSide): void {
-    invariant(!this.#state.changing.has(side), () => `${this.#state.directory}: concurrent changes to the log ${side}`);
+    if (this.#state.changing.has(side))
+      throw new InvariantError(`${this.#state.directory}: concurrent changes to the log ${side}`);
   }
 }
 
