@@ -33,6 +33,11 @@ export interface TcpSocket {
    * @param done called once, asynchronously, when the kernel has taken them or the socket has closed.
    */
   write(chunks: readonly Uint8Array[], done: () => void): void;
+  /**
+   * Sends a few small chunks at once if that needs no waiting, which costs less than `write`.
+   * @returns how many bytes the kernel has taken, perhaps none. Pass the rest to `write`.
+   */
+  tryWrite?(chunks: readonly Uint8Array[]): number;
   /** Stops `data` events, so that TCP flow control slows the peer down. */
   pause(): void;
   resume(): void;

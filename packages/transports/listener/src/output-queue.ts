@@ -1,5 +1,6 @@
 // A connection's output: collects a turn's frames for one write, and tracks how far behind the reader is.
 
+import { copyParts } from "@varve/runtime";
 import {
   behindBytes,
   connectionOutputBytesMax,
@@ -76,15 +77,20 @@ export class OutputQueue {
   flush(socket: HostSocket): void {
     const frames = this.#frames;
     if (frames === undefined) return;
-    const { outputMemory, clock, totals } = this.#services;
     const bytes = this.#frameBytes;
-    const chunks = outputMemory.join(frames, this.#writingBytes > 0);
     this.#frames = undefined;
     this.#frameBytes = 0;
+    this.#owner.labels.sentBytes += bytes;
+    this.#services.totals.sentBytes += bytes;
+    const taken = this.#writingBytes > 0 || this.#isBehind ? 0 : (socket.tryWrite?.(frames) ?? 0);
+    if (taken < bytes) this.#write(socket, taken === 0 ? frames : [copyParts(frames).subarray(taken)], bytes - taken);
+  }
+
+  #write(socket: HostSocket, frames: readonly Uint8Array[], bytes: number): void {
+    const { outputMemory, clock } = this.#services;
+    const chunks = outputMemory.join(frames, this.#writingBytes > 0);
     if (this.#writingBytes === 0) this.#progressMs = clock.monotonicMs();
     this.#writingBytes += bytes + writeOverheadBytes;
-    this.#owner.labels.sentBytes += bytes;
-    totals.sentBytes += bytes;
     const write: Write = { chunks, bytes: bytes + writeOverheadBytes, next: undefined };
     if (this.#lastWrite === undefined) this.#firstWrite = write;
     else this.#lastWrite.next = write;

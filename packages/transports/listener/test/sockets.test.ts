@@ -48,6 +48,22 @@ test("the error reaches a client that is still sending", async () => {
   expect(await exchange(connect(target), input)).toMatch(/^-too-large/);
 });
 
+test("small writes keep their order and bytes when the socket fills up", async () => {
+  const { target, protocol } = await serve();
+  const socket = connect(target).pause();
+  await vi.waitFor(() => expect(protocol.connections).toHaveLength(1));
+  const connection = protocol.connections[0];
+  const sent: string[] = [];
+  const sendLine = () => {
+    sent.push(`${sent.length}\n`.padStart(4_001));
+    connection.send(Buffer.from(sent.at(-1)!));
+    connection.flush();
+  };
+  while (connection.queuedBytes === 0) sendLine();
+  sendLine();
+  expect((await exchange(socket, "")) === sent.join("")).toBe(true);
+});
+
 test("TLS first takes a password or a client certificate, and no plaintext", async () => {
   const { target, rejections } = await serve("first");
   expect(await exchange(connectTls({ ...target, ca }), "LOGIN alice secret\n")).toBe("hello alice over TLS\n");

@@ -1,6 +1,7 @@
 // The output of a TCP socket. It retains leased chunks until the kernel has taken them, and sends
 // views of mapped files with sendfile.
 
+import { writeSync } from "node:fs";
 import type { Socket } from "node:net";
 import { releaseAll, retainAll } from "../leases.ts";
 import { isMapped } from "../mappings.ts";
@@ -8,6 +9,8 @@ import { type FileMapping, mappingOf } from "./file-mapping.ts";
 
 /** Node has no event for a writable socket, so an ordinary write of this size waits for one. */
 const waitingWriteBytes = 4096;
+/** Joins the chunks of a `tryWrite`, and limits their size. */
+const joined = new Uint8Array(4096);
 
 export class SocketWriter {
   readonly #raw: Socket;
@@ -40,6 +43,25 @@ export class SocketWriter {
       finish();
     });
     this.#lastQueued = queued;
+  }
+
+  /** See `TcpSocket.tryWrite`. It skips Node's stream, with its request object and its callback in the next tick. */
+  tryWrite(chunks: readonly Uint8Array[]): number {
+    const isIdle = this.#lastQueued === undefined && this.#raw.writableLength === 0;
+    const descriptor = this.#isPlaintext && isIdle && !this.#isEnding ? this.#descriptor : undefined;
+    if (descriptor === undefined) return 0;
+    let length = 0;
+    for (const chunk of chunks) {
+      if (length + chunk.length > joined.length) return 0;
+      joined.set(chunk, length);
+      length += chunk.length;
+    }
+    try {
+      return writeSync(descriptor, joined, 0, length);
+    } catch {
+      // `write` waits if the socket is full, and closes it if it has failed.
+      return 0;
+    }
   }
 
   /** See `TcpSocket.end`. */

@@ -160,6 +160,10 @@ class NodeSocket implements TcpSocket {
     this.#output.write(chunks, done);
   }
 
+  tryWrite(chunks: readonly Uint8Array[]): number {
+    return this.#output.tryWrite(chunks);
+  }
+
   pause(): void {
     if (this.#output.isOpen) (this.#input ?? this.#raw).pause();
   }
