@@ -47,6 +47,19 @@ export function subjectOfBytes(bytes: Uint8Array): Subject {
   return subject;
 }
 
+/** By length, arrays for the arguments of `String.fromCharCode`. */
+const codeArrays: number[][] = [];
+const codeArrayLengthMax = 64;
+
+/** As `subjectOfBytes` for `bytes[start, start + length)`. A short one allocates only the result. */
+export function subjectAt(bytes: Uint8Array, start: number, length: number): Subject {
+  if (length > codeArrayLengthMax) return subjectOfBytes(bytes.subarray(start, start + length));
+  codeArrays[length] ??= Array.from({ length }, () => 0);
+  const codes = codeArrays[length];
+  for (let at = 0; at < length; at += 1) codes[at] = bytes[start + at]!;
+  return String.fromCharCode.apply(null, codes);
+}
+
 export function bytesOfSubject(subject: Subject): Uint8Array {
   const bytes = new Uint8Array(subject.length);
   for (let at = 0; at < subject.length; at += 1) bytes[at] = subject.charCodeAt(at);

@@ -57,7 +57,8 @@ export class Assembly {
     this.#buffers.take(pooledBytes);
     this.#pooledBytes = pooledBytes;
     // A view would keep the whole read in memory.
-    this.#properties = new Uint8Array(this.#properties);
+    lastProperties = own(lastProperties);
+    this.#properties = lastProperties;
     return undefined;
   }
 
@@ -116,6 +117,9 @@ export function bufferedBytesOf({ properties, body }: Publication): number {
 
 /** A copy that keeps no read in memory. */
 export function detached(publication: Publication): Publication {
-  const own = (bytes: Uint8Array) => (bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes));
   return { ...publication, properties: own(publication.properties), body: own(publication.body) };
+}
+
+function own(bytes: Uint8Array): Uint8Array {
+  return bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes);
 }

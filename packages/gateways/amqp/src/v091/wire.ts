@@ -1,6 +1,6 @@
 // Reads and writes the integers, strings and frames of AMQP 0-9-1.
 
-import { ByteReader } from "@varve/model";
+import { ByteReader, subjectAt } from "@varve/model";
 import { AmqpError } from "./errors.ts";
 
 export const frameTypes = { method: 1, header: 2, body: 3, heartbeat: 8 } as const;
@@ -11,7 +11,7 @@ export const frameEnd = 0xce;
 
 const shortStringBytesMax = 255;
 /** Up to this length, a loop is faster than TextEncoder or TextDecoder. */
-const loopLengthMax = 24;
+const loopLengthMax = 40;
 const slabBytes = 16_384;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -77,11 +77,9 @@ export class Reader extends ByteReader {
       while (same < length && bytes[start + same]! < 0x80 && bytes[start + same] === likely.charCodeAt(same)) same += 1;
       if (same === length) return likely;
     }
-    if (length <= loopLengthMax) {
-      let text = "";
-      for (let at = start; at < start + length && bytes[at]! < 0x80; at += 1) text += String.fromCharCode(bytes[at]!);
-      if (text.length === length) return text;
-    }
+    let ascii = 0;
+    if (length <= loopLengthMax) while (ascii < length && bytes[start + ascii]! < 0x80) ascii += 1;
+    if (ascii === length) return subjectAt(bytes, start, length);
     return decoder.decode(bytes.subarray(start, start + length));
   }
 }

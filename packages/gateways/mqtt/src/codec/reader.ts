@@ -1,6 +1,6 @@
 // Reads the fields of one packet (MQTT 5, section 1.5), checking each length against the packet's end.
 
-import { ByteReader, type Subject, subjectOfBytes } from "@varve/model";
+import { ByteReader, type Subject, subjectAt } from "@varve/model";
 import { malformed, type PacketError } from "../errors.ts";
 import { isMqttString, textOfBytes } from "./strings.ts";
 
@@ -37,7 +37,8 @@ export class PacketReader extends ByteReader {
   }
 
   subject(what: string): Subject {
-    const subject = subjectOfBytes(this.binary());
+    const length = this.uint16();
+    const subject = subjectAt(this.source, this.advance(length), length);
     if (!isMqttString(subject)) throw invalidString(what);
     return subject;
   }
