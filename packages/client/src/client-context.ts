@@ -3,7 +3,7 @@
 import type { Hashing, Ports } from "@varve/runtime";
 import type { MetadataCache } from "./metadata/metadata-cache.ts";
 import type { WaitWarnings } from "./retries/wait-warnings.ts";
-import type { Brokers } from "./routing/brokers.ts";
+import type { Brokers, BrokersOptions } from "./routing/brokers.ts";
 import type { CoordinatorCalls } from "./routing/coordinator-calls.ts";
 import type { ClientLog, LogFields } from "./telemetry/client-log.ts";
 import type { Tracing } from "./telemetry/tracing.ts";
@@ -15,6 +15,11 @@ export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compres
   readonly heap?: Heap | undefined;
   /** Returns what the application has registered through `@opentelemetry/api`. Needed for tracing. */
   readonly openTelemetry?: (() => object | undefined) | undefined;
+  /**
+   * For a client inside a broker's process.
+   * @internal
+   */
+  readonly openLocalProduce?: BrokersOptions["openLocalProduce"];
 };
 
 export interface Heap {

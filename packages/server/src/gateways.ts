@@ -18,6 +18,7 @@ import { hostProtocolServices } from "./protocol-services.ts";
 import { clusterView } from "./relay/cluster-view.ts";
 import type { RelayEndpoint } from "./relay/endpoint.ts";
 import { localBroker } from "./relay/local-broker.ts";
+import { LocalProduceCall } from "./relay/local-produce-call.ts";
 import { RelayDialler } from "./relay/network.ts";
 import type { ServerPorts } from "./server-ports.ts";
 import { hostTopicGrowth } from "./topic-growth.ts";
@@ -149,11 +150,14 @@ export class Gateways {
       streamsMax: this.#config["connection.streams"],
       image: () => broker.image,
     });
+    const local = { clock: ports.clock, broker: broker.api(0), isServing: () => relay.isServing };
     return new Gateway({
       ports: { ...ports, hashing: ports.security?.hashing ?? ports.hashing },
       nodeId: relay.nodeId,
       bootstrap: relayAddress(relay.nodeId),
       networkOf: (principal) => dialler.networkOf(principal),
+      openLocalProduce: (address, events) =>
+        address === relayAddress(relay.nodeId) ? new LocalProduceCall(local, events) : undefined,
       links,
       routes: this.#config["gateway.routes"],
       cluster: clusterView(this.#config, broker, ports.disk, this.#served.logs),

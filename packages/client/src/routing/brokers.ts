@@ -23,6 +23,8 @@ export interface BrokersOptions {
   readonly entropy: Entropy;
   /** @param address `host:port` */
   readonly dial: (address: string, isData?: boolean) => Connection;
+  /** Opens a produce stream that needs no connection, if the broker at `address` is in this process. */
+  readonly openLocalProduce?: ((address: string, events: DataCallEvents) => ProduceCall | undefined) | undefined;
   /** Must not be empty. */
   readonly bootstrap: readonly string[];
   readonly requestTimeoutMs: number;
@@ -81,7 +83,8 @@ export class Brokers {
 
   /** @throws {ClusterError} INVALID_REQUEST when closed. */
   openProduce(address: string, events: DataCallEvents): ProduceCall {
-    return this.#connections.openProduce(address, events);
+    this.#closing.signal.throwIfAborted();
+    return this.#options.openLocalProduce?.(address, events) ?? this.#connections.openProduce(address, events);
   }
 
   /** @throws as `openProduce`. */

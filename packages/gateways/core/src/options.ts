@@ -25,6 +25,8 @@ export interface GatewayOptions {
   readonly bootstrap: string;
   /** A network on which every broker treats each connection as `principal`. */
   readonly networkOf: (principal: Principal) => MessageNetwork;
+  /** For the node's own client only, since it checks no permissions. */
+  readonly openLocalProduce?: ClientPorts["openLocalProduce"];
   readonly links: NodeLinks;
   readonly cluster: ClusterView;
   /** The setting `gateway.routes`. */

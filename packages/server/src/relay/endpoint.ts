@@ -29,6 +29,10 @@ export class RelayEndpoint {
     this.nodeId = nodeId;
   }
 
+  get isServing(): boolean {
+    return this.#server !== undefined;
+  }
+
   /** The network for the gRPC server, on which the address `relayListener` is this endpoint. */
   clientNetwork(network: MessageNetwork): MessageNetwork {
     return {
