@@ -11,7 +11,6 @@ import {
   jobLockMsMax,
   partitionKey,
 } from "@varve/model";
-import { awaited, runTask, type Task } from "@varve/runtime";
 import { reportFailure } from "../jobs/job-changes.ts";
 import { acknowledgedOffsetsMax } from "./limits.ts";
 import type { LoadedQueue } from "./loaded-queue.ts";
@@ -20,63 +19,57 @@ import type { QueueRegistry } from "./queue-registry.ts";
 
 const done: Outcome<void> = { kind: "ok", value: undefined };
 
+type Outcomes = Promise<readonly Outcome<void>[]>;
+
 /** @throws {ClusterError} INVALID_REQUEST if the request is too large. */
-export function* acknowledge(
-  registry: QueueRegistry,
-  request: AcknowledgeRequest,
-  featureLevel: number,
-): Task<Outcome<void>[]> {
+export function acknowledge(registry: QueueRegistry, request: AcknowledgeRequest, featureLevel: number): Outcomes {
   const { acknowledgements } = request;
-  const offsets = acknowledgements.reduce(
-    (sum, { firstOffset, lastOffset }) => sum + Math.max(0, lastOffset - firstOffset) + 1,
-    0,
-  );
+  const first = acknowledgements[0]?.id;
+  let offsets = 0;
+  let isOnePartition = first !== undefined;
+  for (let at = 0; at < acknowledgements.length; at += 1) {
+    const { id, firstOffset, lastOffset } = acknowledgements[at]!;
+    offsets += Math.max(0, lastOffset - firstOffset) + 1;
+    isOnePartition &&= id.partition === first!.partition && id.topicId === first!.topicId;
+  }
   if (acknowledgements.length > acknowledgementsMax || offsets > acknowledgedOffsetsMax) {
     const limit = `${acknowledgementsMax} ranges with ${acknowledgedOffsetsMax} offsets`;
     throw new ClusterError("INVALID_REQUEST", `a request may acknowledge at most ${limit}`);
   }
-  const byPartition = new Map<string, number[]>();
-  for (const [at, { id }] of acknowledgements.entries()) {
-    const key = partitionKey(id);
-    if (byPartition.get(key)?.push(at) === undefined) byPartition.set(key, [at]);
-  }
-  const outcomes = new Array<Outcome<void>>(acknowledgements.length);
-  function* acknowledgeAll(positions: readonly number[]): Task<void> {
-    const ranges = positions.map((at) => acknowledgements[at]!);
-    const failures = yield* applyAll(registry, request, ranges, featureLevel);
-    for (const [at, failure] of failures.entries())
-      outcomes[positions[at]!] = failure === undefined ? done : failed(failure);
-  }
-  if (byPartition.size === 1) yield* acknowledgeAll(byPartition.values().next().value!);
-  else yield Promise.all([...byPartition.values()].map((positions) => runTask(acknowledgeAll(positions))));
+  return isOnePartition ? inPartition(registry, request, featureLevel) : byPartition(registry, request, featureLevel);
+}
+
+async function byPartition(registry: QueueRegistry, request: AcknowledgeRequest, featureLevel: number): Outcomes {
+  const all = request.acknowledgements;
+  const outcomes = new Array<Outcome<void>>(all.length);
+  const some = async (positions: readonly number[]) => {
+    const acknowledgements = positions.map((at) => all[at]!);
+    const own = await inPartition(registry, { ...request, acknowledgements }, featureLevel);
+    for (const [at, position] of positions.entries()) outcomes[position] = own[at]!;
+  };
+  await Promise.all([...Map.groupBy(all.keys(), (at) => partitionKey(all[at]!.id)).values()].map(some));
   return outcomes;
 }
 
-/**
- * Never retried here: after a failed write, a second attempt could wrongly report that nothing changed.
- * @param ranges of one partition.
- */
-function* applyAll(
-  registry: QueueRegistry,
-  { groupId, memberId }: AcknowledgeRequest,
-  ranges: readonly Acknowledgement[],
-  featureLevel: number,
-): Task<(Failure | undefined)[]> {
+/** Never retried here: after a failed write, a second attempt could wrongly report that nothing changed. */
+async function inPartition(registry: QueueRegistry, request: AcknowledgeRequest, featureLevel: number): Outcomes {
+  const { groupId, memberId, acknowledgements: ranges } = request;
   try {
     const { id } = ranges[0]!;
-    const queue = registry.loaded(groupId, id) ?? (yield* awaited(registry.get(groupId, id, undefined)));
+    const queue = registry.loaded(groupId, id) ?? (await registry.get(groupId, id, undefined));
     const now = queue.advance();
-    const failures = ranges.map(
-      (range) =>
+    const outcomes = ranges.map((range) => {
+      const failure =
         check(queue, range, featureLevel) ??
         reportFailure(range, featureLevel) ??
-        applyOne(queue, memberId, range, now),
-    );
-    yield queue.commit();
-    return failures;
+        applyOne(queue, memberId, range, now);
+      return failure === undefined ? done : failed(failure);
+    });
+    await queue.commit();
+    return outcomes;
   } catch (error) {
     const { code, message } = failureOf(error);
-    return ranges.map(() => ({ code: code === "GROUP_ID_NOT_FOUND" ? "INVALID_RECORD_STATE" : code, message }));
+    return ranges.map(() => failed({ code: code === "GROUP_ID_NOT_FOUND" ? "INVALID_RECORD_STATE" : code, message }));
   }
 }
 
@@ -96,7 +89,6 @@ function check(
   { firstOffset, lastOffset, action }: Acknowledgement,
   featureLevel: number,
 ): Failure | undefined {
-  const invalid = (message: string): Failure => ({ code: "INVALID_REQUEST", message });
   if (!(firstOffset >= 0 && firstOffset <= lastOffset))
     return invalid(`offsets ${firstOffset} to ${lastOffset} are not a range`);
   if (action.kind === "accept" && action.isInOrder) {
@@ -114,6 +106,10 @@ function check(
     return invalid(`the delay is ${delayMs} ms; it must be 0 or more`);
   if (delayMs <= source.delayMsMax) return undefined;
   return invalid(`the delay of ${delayMs} ms exceeds the ${source.delayMsMax} ms for which retention keeps a job`);
+}
+
+function invalid(message: string): Failure {
+  return { code: "INVALID_REQUEST", message };
 }
 
 /** Why a worker may not choose this duration for a lock. */

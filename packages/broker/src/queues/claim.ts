@@ -42,11 +42,14 @@ export class Claim {
   /** Those under which the jobs were chosen. */
   settings: QueueSettings | undefined;
   error: unknown;
+  /** Of its next job, in the current round of `takeShares`. */
+  level = 0;
   readonly selection: Selection;
   readonly #request: AcquireRequest;
   readonly #clock: Clock;
   readonly #isSuperseded: () => boolean;
   readonly #remoteWait: RemoteWait;
+  #isClosed = false;
 
   /**
    * Call `close` afterwards.
@@ -84,7 +87,8 @@ export class Claim {
 
   close(): void {
     const { filter } = this.#request;
-    if (filter !== undefined) this.queue.filters.close(filter, this.#clock.monotonicMs());
+    if (filter !== undefined && !this.#isClosed) this.queue.filters.close(filter, this.#clock.monotonicMs());
+    this.#isClosed = true;
   }
 
   /** Reads on while an unread job may outrank the next one. @throws {ClusterError} */
@@ -228,29 +232,40 @@ export function rangeOf({ firstOffset, lastOffset, deliveryCount }: TakenRun): A
  * beginning with the one that was served longest ago, and a second pass spends what is left.
  */
 export function* takeShares(claims: readonly Claim[], allowance: Allowance): Task<void> {
-  let level = { priority: Number.POSITIVE_INFINITY, passes: 0, taken: 0 };
-  while (allowance.records > 0) {
+  let level = Number.POSITIVE_INFINITY;
+  for (let passes = 0, taken = -1; allowance.records > 0; passes += 1) {
     const open = claims.filter(isOpen);
-    if (open.length === 0) return;
-    open.sort((one, other) => one.queue.lastServedMs - other.queue.lastServedMs);
-    const priorities: number[] = [];
-    for (const claim of open) priorities.push(yield* priorityOf(claim, allowance));
-    const priority = Math.max(...priorities);
-    if (priority < level.priority) level = { priority, passes: 0, taken: -1 };
-    if (priority === Number.NEGATIVE_INFINITY || level.passes === 2 || level.taken === allowance.taken) return;
-    level = { priority: level.priority, passes: level.passes + 1, taken: allowance.taken };
-    const best = open.filter((_, at) => priorities[at] === priority);
-    for (let at = 0; at < best.length && allowance.records > 0; at += 1) {
+    if (open.length > 1) open.sort(byLastService);
+    let priority = Number.NEGATIVE_INFINITY;
+    let sharers = 0;
+    for (let at = 0; at < open.length; at += 1) {
+      const own = yield* priorityOf(open[at]!, allowance);
+      open[at]!.level = own;
+      if (own >= priority) sharers = own > priority ? 1 : sharers + 1;
+      priority = Math.max(priority, own);
+    }
+    if (priority === Number.NEGATIVE_INFINITY) return;
+    if (priority < level) passes = 0;
+    else if (passes === 2 || taken === allowance.taken) return;
+    level = Math.min(level, priority);
+    taken = allowance.taken;
+    for (let at = 0; at < open.length && allowance.records > 0; at += 1) {
+      if (open[at]!.level !== priority) continue;
       try {
-        yield* best[at]!.take(Math.ceil(allowance.records / (best.length - at)), priority, allowance);
+        yield* open[at]!.take(Math.ceil(allowance.records / sharers--), priority, allowance);
       } catch (error) {
-        fail(best[at]!, error);
+        fail(open[at]!, error);
       }
     }
   }
 }
 
-function isOpen(claim: Claim): boolean {
+function byLastService(one: Claim, other: Claim): number {
+  return one.queue.lastServedMs - other.queue.lastServedMs;
+}
+
+/** Whether it may yield a job or an error now. */
+export function isOpen(claim: Claim): boolean {
   return claim.error === undefined && (claim.queue.place.signal.aborted || claim.hasWork);
 }
 

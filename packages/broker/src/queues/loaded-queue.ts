@@ -64,6 +64,9 @@ export class LoadedQueue {
   /** When a suspect last limited a response (monotonic). */
   suspectMs: number = Number.NEGATIVE_INFINITY;
   #config: QueueConfig;
+  /** What `#config` was last derived from. */
+  #ownConfig: QueueConfig | undefined;
+  #configImage: object | undefined;
   #timer: { readonly handle: Timer; readonly atMs: number } | undefined;
   #lastUseMs = 0;
   /** When a write is due although no request waits for one (monotonic). */
@@ -180,7 +183,9 @@ export class LoadedQueue {
 
   /** Wakes the longest waiting poll for which there may be a job. That poll passes the turn on. */
   wakeNext(): void {
-    for (const [wake, view] of this.waiters) {
+    if (this.waiters.size === 0 || (this.jobs.views.size === 0 && !this.hasWork())) return;
+    for (const wake of this.waiters.keys()) {
+      const view = this.waiters.get(wake);
       if (this.hasWork(view)) return wake();
       if (view === undefined) return;
     }
@@ -333,6 +338,10 @@ export class LoadedQueue {
   }
 
   #configure(own: QueueConfig): void {
+    const { image } = this.#context.broker.metadata;
+    if (own === this.#ownConfig && image === this.#configImage) return;
+    this.#ownConfig = own;
+    this.#configImage = image;
     const config = withInherited(this.#context.broker, own);
     if (config.size === this.#config.size && [...config].every(([key, value]) => this.#config.get(key) === value))
       return;

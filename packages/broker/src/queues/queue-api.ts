@@ -2,7 +2,6 @@
 
 import type {
   AcknowledgeRequest,
-  AcquiredJobs,
   AcquireRequest,
   JobPage,
   JobQuery,
@@ -27,12 +26,11 @@ import {
   requireFeature,
   validateGroupId,
 } from "@varve/model";
-import { promiseOf, type Task } from "@varve/runtime";
 import type { ShardHost } from "../coordinators/shard-host.ts";
 import { jobApi } from "../jobs/job-api.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import { acknowledge, lockFailure } from "./acknowledge.ts";
-import { Acquirer, type Poll } from "./acquire.ts";
+import { Dispatch, type Grantor } from "./dispatch.ts";
 import { changeJobs, listJobs, purgeJobs } from "./job-admin.ts";
 import { prepareJobTopic } from "./job-topic.ts";
 import { jobsPerKeyMax } from "./limits.ts";
@@ -42,10 +40,11 @@ import type { QueueRegistry } from "./queue-registry.ts";
 import { confirmLeaderships, unavailable } from "./queue-router.ts";
 import { RevocationWaits } from "./revocation-waits.ts";
 import { Subscription, type SubscriptionHost } from "./subscription.ts";
+import { UnaryAcquires } from "./unary-acquires.ts";
 
 export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, registry: QueueRegistry): LocalQueueApi {
   const { broker, router } = context;
-  const acquirer = new Acquirer(context, registry);
+  const acquires = new UnaryAcquires(dispatch);
   const revocations = new RevocationWaits(context, registry);
 
   /** Another broker may be creating the topic at the same time. */
@@ -98,24 +97,21 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
     };
   }
 
-  /** @param poll a subscription's. */
-  function* acquireChecked(request: AcquireRequest, signal: AbortSignal, poll?: Poll): Task<Outcome<AcquiredJobs>[]> {
-    const receivedMs = broker.clock.monotonicMs();
-    try {
-      validateAcquire(request, broker.metadata.image.featureLevel);
-      if (host.topic === undefined) yield ensureTopic(signal);
-      if (poll !== undefined) return yield* acquirer.serve(request, receivedMs, poll);
-      const limited = request.maxRecords === 0 ? { ...request, maxWaitMs: 0 } : request;
-      return yield* acquirer.acquire(limited, receivedMs, signal);
-    } finally {
-      if (poll !== undefined) poll.isOver = true;
-    }
+  function dispatch(request: AcquireRequest, grantor: Grantor): Dispatch {
+    validateAcquire(request, broker.metadata.image.featureLevel);
+    const ready = host.topic === undefined ? ensureTopic(grantor.signal) : undefined;
+    return new Dispatch(context, registry, request, grantor, ready);
   }
 
-  function* acknowledgeChecked(request: AcknowledgeRequest, signal: AbortSignal): Task<Outcome<void>[]> {
-    validateMember(request);
-    if (host.topic === undefined) yield ensureTopic(signal);
-    return yield* acknowledge(registry, request, broker.metadata.image.featureLevel);
+  function acknowledgeChecked(request: AcknowledgeRequest, signal: AbortSignal): Promise<readonly Outcome<void>[]> {
+    try {
+      validateMember(request);
+      const { featureLevel } = broker.metadata.image;
+      if (host.topic !== undefined) return acknowledge(registry, request, featureLevel);
+      return ensureTopic(signal).then(() => acknowledge(registry, request, featureLevel));
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   async function queueHeartbeat(request: QueueHeartbeatRequest, signal: AbortSignal): Promise<QueueHeartbeatResponse> {
@@ -128,8 +124,8 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
   const subscriptionHost: SubscriptionHost = {
     clock: broker.clock,
     holds: registry.holds,
-    acquire: (request, poll) => promiseOf(acquireChecked(request, poll.signal, poll)),
-    acknowledge: (request, signal) => promiseOf(acknowledgeChecked(request, signal)),
+    dispatch,
+    acknowledge: acknowledgeChecked,
     async load(request, id, signal) {
       validateMember(request);
       await ensureTopic(signal);
@@ -141,8 +137,8 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
     ...jobApi(context, host, ensureTopic),
     subscribe: (ended) => new Subscription(subscriptionHost, ended),
     listMember: (member) => members.add(member),
-    acquire: (request, signal) => promiseOf(acquireChecked(request, signal)),
-    acknowledge: subscriptionHost.acknowledge,
+    acquire: (request, signal) => acquires.acquire(request, signal),
+    acknowledge: acknowledgeChecked,
     async awaitRevocation(request, signal) {
       validateMember(request);
       return revocations.wait(request, signal);

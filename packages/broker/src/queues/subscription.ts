@@ -11,7 +11,7 @@ import type {
 } from "@varve/api";
 import { ClusterError, type PartitionId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
-import type { Poll } from "./acquire.ts";
+import type { Dispatch, Grantor } from "./dispatch.ts";
 import type { Hold, Holds } from "./holds.ts";
 import type { LoadedQueue } from "./loaded-queue.ts";
 import { outcomeOf } from "./outcomes.ts";
@@ -20,7 +20,8 @@ import { outcomeOf } from "./outcomes.ts";
 export interface SubscriptionHost {
   readonly clock: Clock;
   readonly holds: Holds;
-  acquire(request: AcquireRequest, poll: Poll): Promise<readonly Outcome<AcquiredJobs>[]>;
+  /** @throws {ClusterError} */
+  dispatch(request: AcquireRequest, grantor: Grantor): Dispatch;
   acknowledge(request: AcknowledgeRequest, signal: AbortSignal): Promise<readonly Outcome<void>[]>;
   load(request: HoldRequest, id: PartitionId, signal: AbortSignal): Promise<LoadedQueue>;
 }
@@ -28,12 +29,15 @@ export interface SubscriptionHost {
 export class Subscription implements JobSubscription {
   readonly #host: SubscriptionHost;
   readonly #lifetime = new AbortController();
-  /** Of the requests that may still wait. */
-  #polls: Poll[] = [];
+  /** The credit that may still wait. A new one takes the place of one that is over. */
+  readonly #dispatches: Dispatch[] = [];
   #ended: SubscriptionEnded | undefined;
   #hold: Hold | undefined;
   /** The member's next hold returns the jobs that it never got. Returning them here could hit a later lock. */
-  readonly #isSuperseded = () => this.#hold !== undefined && this.#lifetime.signal.aborted;
+  readonly #grantor: Grantor = {
+    signal: this.#lifetime.signal,
+    isSuperseded: () => this.#hold !== undefined && this.#lifetime.signal.aborted,
+  };
 
   constructor(host: SubscriptionHost, ended: SubscriptionEnded) {
     this.#host = host;
@@ -41,20 +45,19 @@ export class Subscription implements JobSubscription {
   }
 
   acquire(request: AcquireRequest): Promise<readonly Outcome<AcquiredJobs>[]> {
-    const { signal } = this.#lifetime;
-    if (signal.aborted) return Promise.reject(signal.reason);
-    const deadlineMs = request.maxWaitMs > 0 ? Number.POSITIVE_INFINITY : 0;
-    const poll: Poll = { deadlineMs, signal, isSuperseded: this.#isSuperseded, wake: undefined, isOver: false };
-    const free = this.#polls.findIndex(isOver);
-    this.#polls[free < 0 ? this.#polls.length : free] = poll;
-    return this.#host.acquire(request, poll);
+    try {
+      this.#lifetime.signal.throwIfAborted();
+      const dispatch = this.#host.dispatch(request, this.#grantor);
+      const free = this.#dispatches.findIndex(isOver);
+      this.#dispatches[free < 0 ? this.#dispatches.length : free] = dispatch;
+      return dispatch.response;
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   interrupt(): void {
-    for (const poll of this.#polls.splice(0)) {
-      poll.deadlineMs = 0;
-      poll.wake?.();
-    }
+    for (const dispatch of this.#dispatches.splice(0)) dispatch.interrupt();
   }
 
   acknowledge(request: AcknowledgeRequest): Promise<readonly Outcome<void>[]> {
@@ -101,8 +104,8 @@ export class Subscription implements JobSubscription {
 
 const closed = new ClusterError("NETWORK_EXCEPTION", "the subscription is closed");
 
-function isOver(poll: Poll): boolean {
-  return poll.isOver;
+function isOver(dispatch: Dispatch): boolean {
+  return dispatch.isOver;
 }
 
 function isAscending(bounds: readonly number[]): boolean {

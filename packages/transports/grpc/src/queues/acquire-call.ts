@@ -1,6 +1,6 @@
 // Server side of Acquire.
 
-import type { QueueApi } from "@varve/api";
+import type { AcquiredJobs, Outcome, QueueApi } from "@varve/api";
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
 import { queueOperations } from "../operations/queues.ts";
 import { UnaryCall } from "../server/serve-unary.ts";
@@ -46,7 +46,12 @@ export class AcquireCall extends UnaryCall {
   async #serve(bytes: Uint8Array, signal: AbortSignal): Promise<StreamStatus> {
     const { fetches, metrics } = this.#context;
     const request = { ...queueOperations.acquire.decodeRequest(bytes)[0], bytesMaxNow: this.#limits.bytesMaxNow };
-    const outcomes = await this.#limits.run(request, signal, (limited) => this.#queues.acquire(limited, signal));
+    let outcomes: readonly Outcome<AcquiredJobs>[] = [];
+    try {
+      outcomes = await this.#limits.start(request, signal, (limited) => this.#queues.acquire(limited, signal));
+    } finally {
+      this.#limits.end(outcomes);
+    }
     const { message, byteLength } = encodeAcquireResponse(outcomes);
     signal.throwIfAborted();
     this.#unsentBytes = byteLength;

@@ -3,12 +3,14 @@
 
 import type { AcquiredJobs, AcquireRequest, Outcome } from "@varve/api";
 import { ClusterError } from "@varve/model";
+import { byteLengthOf } from "@varve/runtime";
 import { fetchBytesMaxNow } from "../fetch/fetch-responses.ts";
 import { throttledFetchMsMax } from "../limits.ts";
 import type { ServedContext } from "../server/served-stream.ts";
 import type { Throttle } from "../server/throttle.ts";
 
 type Outcomes = readonly Outcome<AcquiredJobs>[];
+type Acquire = (request: AcquireRequest) => Promise<Outcomes>;
 
 const noJobs: Outcome<AcquiredJobs> = {
   kind: "ok",
@@ -26,39 +28,29 @@ export class AcquireLimits {
   }
 
   /**
+   * Call `end` once it has settled.
    * @param request has this object's `bytesMaxNow`.
-   * @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED; as `acquire`.
    */
-  async run(
-    request: AcquireRequest,
-    signal: AbortSignal,
-    acquire: (request: AcquireRequest) => Promise<Outcomes>,
-  ): Promise<Outcomes> {
+  start(request: AcquireRequest, signal: AbortSignal, acquire: Acquire): Promise<Outcomes> {
     const { fetches, limits, metrics } = this.#context;
-    if (fetches.count >= limits.fetchesInProcessMax) {
-      metrics.rejections.add(1, { reason: "in-flight" });
-      throw new ClusterError(
-        "THROTTLING_QUOTA_EXCEEDED",
-        `the server holds ${limits.fetchesInProcessMax} fetch and acquire requests, which is the limit`,
-      );
-    }
     fetches.count += 1;
-    try {
-      const outcomes = await (this.#throttle.isBlocked ? this.#afterQuota(request, signal, acquire) : acquire(request));
-      for (const outcome of outcomes)
-        if (outcome.kind === "ok") for (const { length } of outcome.value.chunks) this.#throttle.quota.charge(length);
-      return outcomes;
-    } finally {
-      fetches.count -= 1;
+    if (fetches.count <= limits.fetchesInProcessMax)
+      return this.#throttle.isBlocked ? this.#afterQuota(request, signal, acquire) : acquire(request);
+    metrics.rejections.add(1, { reason: "in-flight" });
+    const held = `the server holds ${limits.fetchesInProcessMax} fetch and acquire requests, which is the limit`;
+    return Promise.reject(new ClusterError("THROTTLING_QUOTA_EXCEEDED", held));
+  }
+
+  end(outcomes: Outcomes): void {
+    this.#context.fetches.count -= 1;
+    for (let at = 0; at < outcomes.length; at += 1) {
+      const outcome = outcomes[at]!;
+      if (outcome.kind === "ok") this.#throttle.quota.charge(byteLengthOf(outcome.value.chunks));
     }
   }
 
   /** A request without a time limit then does not wait for jobs, since it may have missed an interrupt. */
-  async #afterQuota(
-    request: AcquireRequest,
-    signal: AbortSignal,
-    acquire: (request: AcquireRequest) => Promise<Outcomes>,
-  ): Promise<Outcomes> {
+  async #afterQuota(request: AcquireRequest, signal: AbortSignal, acquire: Acquire): Promise<Outcomes> {
     const { clock } = this.#context;
     const receivedMs = clock.monotonicMs();
     const maxWaitMs = Number.isFinite(request.maxWaitMs) ? request.maxWaitMs : 0;

@@ -1,6 +1,7 @@
 // Encodes an AcquireResponse without copying its batches.
 
 import type { AcquiredJobs, AcquiredRange, Outcome } from "@varve/api";
+import { byteLengthOf } from "@varve/runtime";
 import { queueOperations } from "../operations/queues.ts";
 import { copiedSize, type EncodedMessage, int64Size, lengthSize, WireWriter } from "../wire/wire-writer.ts";
 
@@ -23,27 +24,26 @@ export function encodeAcquireResponse(
 ): EncodedMessage {
   let byteLength = 0;
   let attachedBytes = 0;
-  for (const outcome of outcomes) {
+  for (let at = 0; at < outcomes.length; at += 1) {
+    const outcome = outcomes[at]!;
     byteLength += outcome.kind === "ok" ? 1 + lengthSize(jobsSize(outcome.value)) : failureBytes(outcome).length;
-    if (outcome.kind === "ok")
-      for (const { length } of outcome.value.chunks) attachedBytes += length - copiedSize(length);
+    if (outcome.kind === "ok") attachedBytes = outcome.value.chunks.reduce(addAttached, attachedBytes);
   }
   const writer = start(byteLength, byteLength - attachedBytes);
-  for (const outcome of outcomes) {
+  for (let at = 0; at < outcomes.length; at += 1) {
+    const outcome = outcomes[at]!;
     if (outcome.kind === "ok") writeJobs(writer, outcome.value);
     else writer.raw(failureBytes(outcome));
   }
   return { message: writer.finish(), byteLength };
 }
 
-function failureBytes(outcome: Outcome<AcquiredJobs>): Uint8Array {
-  return queueOperations.acquire.encodeResult([outcome]);
+function addAttached(sum: number, { length }: Uint8Array): number {
+  return sum + length - copiedSize(length);
 }
 
-function batchesSize(chunks: readonly Uint8Array[]): number {
-  let size = 0;
-  for (const { length } of chunks) size += length;
-  return size;
+function failureBytes(outcome: Outcome<AcquiredJobs>): Uint8Array {
+  return queueOperations.acquire.encodeResult([outcome]);
 }
 
 function rangeSize({ firstOffset, lastOffset, deliveryCount }: AcquiredRange): number {
@@ -51,8 +51,8 @@ function rangeSize({ firstOffset, lastOffset, deliveryCount }: AcquiredRange): n
 }
 
 function jobsSize({ ranges, chunks, lockMs, waitedMs, timeMs, deliveryLimit }: AcquiredJobs): number {
-  let size = 5 + lengthSize(batchesSize(chunks)) + int64Size(lockMs) + int64Size(waitedMs >>> 0);
-  for (const range of ranges) size += 1 + lengthSize(rangeSize(range));
+  let size = 5 + lengthSize(byteLengthOf(chunks)) + int64Size(lockMs) + int64Size(waitedMs >>> 0);
+  for (let at = 0; at < ranges.length; at += 1) size += 1 + lengthSize(rangeSize(ranges[at]!));
   if (deliveryLimit !== undefined) size += 1 + int64Size(deliveryLimit);
   return size + (timeMs === undefined ? 0 : 1 + int64Size(timeMs));
 }
@@ -60,7 +60,8 @@ function jobsSize({ ranges, chunks, lockMs, waitedMs, timeMs, deliveryLimit }: A
 function writeJobs(writer: WireWriter, jobs: AcquiredJobs): void {
   writer.tag(resultsTag);
   writer.uint32(jobsSize(jobs));
-  for (const range of jobs.ranges) {
+  for (let at = 0; at < jobs.ranges.length; at += 1) {
+    const range = jobs.ranges[at]!;
     writer.tag(tags.ranges);
     writer.uint32(rangeSize(range));
     writeNumber(writer, rangeTags.firstOffset, range.firstOffset);
@@ -72,8 +73,8 @@ function writeJobs(writer: WireWriter, jobs: AcquiredJobs): void {
   writeNumber(writer, tags.hasSuspects, jobs.hasSuspects ? 1 : 0);
   if (jobs.timeMs !== undefined) writeNumber(writer, tags.timeMs, jobs.timeMs);
   if (jobs.deliveryLimit !== undefined) writeNumber(writer, tags.deliveryLimit, jobs.deliveryLimit);
-  writeNumber(writer, tags.batches, batchesSize(jobs.chunks));
-  for (const chunk of jobs.chunks) writer.attach(chunk);
+  writeNumber(writer, tags.batches, byteLengthOf(jobs.chunks));
+  for (let at = 0; at < jobs.chunks.length; at += 1) writer.attach(jobs.chunks[at]!);
 }
 
 function writeNumber(writer: WireWriter, tag: number, value: number): void {

@@ -122,7 +122,7 @@ export class SubscriptionCall implements JobSubscription, StreamEvents {
 
   #acknowledge(request: AcknowledgeRequest): Promise<readonly Outcome<void>[]> {
     const isOfTerms = this.#terms?.groupId === request.groupId && this.#terms.memberId === request.memberId;
-    const sent = isOfTerms ? { groupId: "", memberId: "", acknowledgements: request.acknowledgements } : request;
+    const sent = isOfTerms ? ({ acknowledgements: request.acknowledgements } as AcknowledgeRequest) : request;
     return this.#send(request.acknowledgements, encodeAcknowledge(this.#nextCorrelation(), sent), () =>
       this.#call((signal) => this.#unary.acknowledge(request, signal)),
     );

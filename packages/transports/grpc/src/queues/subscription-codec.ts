@@ -27,6 +27,7 @@ export interface SubscriptionRequest {
   interrupt: boolean;
 }
 
+const emptyResult = Uint8Array.of(0x0a, 0);
 export const interruptRequest: Uint8Array = Uint8Array.of(tags.interrupt, 1);
 
 /** @param terms undefined if they are the stream's. */
@@ -173,10 +174,16 @@ export function encodeAcquired(correlation: number, outcomes: readonly Outcome<A
 }
 
 export function encodeDone(correlation: number, outcomes: readonly Outcome<void>[]): EncodedMessage {
-  const bytes = queueOperations.acknowledge.encodeResult(outcomes);
-  const writer = startResponse(correlation, responseTags.done, bytes.length, bytes.length);
-  writer.raw(bytes);
-  return { message: writer.finish(), byteLength: bytes.length };
+  const failures = outcomes.some(isFailed) ? queueOperations.acknowledge.encodeResult(outcomes) : undefined;
+  const byteLength = failures?.length ?? emptyResult.length * outcomes.length;
+  const writer = startResponse(correlation, responseTags.done, byteLength, byteLength);
+  if (failures !== undefined) writer.raw(failures);
+  else for (let count = 0; count < outcomes.length; count += 1) writer.raw(emptyResult);
+  return { message: writer.finish(), byteLength };
+}
+
+function isFailed({ kind }: Outcome<void>): boolean {
+  return kind === "failed";
 }
 
 /** @param copiedSize the part of `size` that is not attached by reference. */

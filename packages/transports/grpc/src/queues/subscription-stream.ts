@@ -10,6 +10,7 @@ import { drainingStatus, type ServedContext, type ServedStream } from "../server
 import { errorStatus, failedStatus, okStatus, toClusterError } from "../wire/status.ts";
 import type { EncodedMessage } from "../wire/wire-writer.ts";
 import type { AcquireLimits } from "./acquire-limits.ts";
+import { decodePlainAcknowledgements } from "./plain-acknowledgements.ts";
 import {
   type Credit,
   decodeSubscriptionRequest,
@@ -74,8 +75,14 @@ export class SubscriptionStream implements ServedStream {
     metrics.receivedBytes.add(bytes.length, labels);
     if (request.interrupt) return this.#subscription.interrupt();
     metrics.requests.add(1, labels);
-    if (request.credit !== undefined) void this.#serveCredit(request, request.credit);
-    else void this.#serveChange(request, bytes.length);
+    try {
+      const terms = this.#admit(request);
+      if (request.credit !== undefined) this.#serveCredit(request.correlation, terms, request.credit);
+      else this.#serveChange(request.correlation, this.#change(request, terms), bytes.length);
+    } catch (error) {
+      const encode = request.credit === undefined ? encodeDone : encodeAcquired;
+      this.#write(encode(request.correlation, failedAsWhole(error)), labels);
+    }
   }
 
   room(): void {
@@ -117,43 +124,48 @@ export class SubscriptionStream implements ServedStream {
     }
   }
 
-  /** Rejects only with errors that must end the process, like `#serveChange`. */
-  async #serveCredit(request: SubscriptionRequest, { maxRecords, maxBytes, maxWaitMs }: Credit): Promise<void> {
-    let outcomes: readonly Outcome<AcquiredJobs>[];
+  /** @throws {ClusterError} */
+  #serveCredit(
+    correlation: number,
+    terms: AcquireRequest | undefined,
+    { maxRecords, maxBytes, maxWaitMs }: Credit,
+  ): void {
+    if (terms === undefined) throw invalidRequest("credit needs terms");
+    const records = Math.min(atLeast(1, maxRecords, "max_records"), acquireRecordsMax);
+    const respond = (outcomes: readonly Outcome<AcquiredJobs>[]) => {
+      this.#credits -= 1;
+      this.#limits.end(outcomes);
+      if (this.#finalStatus === undefined) this.#write(encodeAcquired(correlation, outcomes), acquireLabels);
+    };
     this.#credits += 1;
-    try {
-      const terms = this.#admit(request);
-      if (terms === undefined) throw invalidRequest("credit needs terms");
-      const records = Math.min(atLeast(1, maxRecords, "max_records"), acquireRecordsMax);
-      const granted = { ...terms, maxRecords: records, maxBytes, maxWaitMs };
-      outcomes = await this.#limits.run(granted, this.#closing.signal, this.#acquire);
-    } catch (error) {
-      outcomes = failedAsWhole(error);
-    }
-    this.#credits -= 1;
-    if (this.#finalStatus === undefined) this.#write(encodeAcquired(request.correlation, outcomes), acquireLabels);
+    this.#limits
+      .start({ ...terms, maxRecords: records, maxBytes, maxWaitMs }, this.#closing.signal, this.#acquire)
+      .then(respond, (error) => respond(failedAsWhole(error)));
   }
 
-  async #serveChange(request: SubscriptionRequest, byteLength: number): Promise<void> {
-    let outcomes: readonly Outcome<void>[];
+  #serveChange(correlation: number, change: Promise<readonly Outcome<void>[] | undefined>, byteLength: number): void {
+    const respond = (outcomes: readonly Outcome<void>[] = []) => {
+      this.#changes -= 1;
+      this.#changeBytes -= byteLength;
+      if (!this.#isFinished) this.#write(encodeDone(correlation, outcomes), otherLabels);
+      this.#finishIfComplete();
+    };
     this.#changes += 1;
     this.#changeBytes += byteLength;
-    try {
-      outcomes = (await this.#change(request, this.#admit(request)))!;
-    } catch (error) {
-      outcomes = failedAsWhole(error);
-    }
-    this.#changes -= 1;
-    this.#changeBytes -= byteLength;
-    if (!this.#isFinished) this.#write(encodeDone(request.correlation, outcomes), otherLabels);
-    this.#finishIfComplete();
+    change.then(respond, (error) => respond(failedAsWhole(error)));
   }
 
+  /** @throws {ClusterError} */
   #change({ acknowledge, hold }: SubscriptionRequest, terms: AcquireRequest | undefined) {
     if (acknowledge !== undefined) {
-      const [request] = queueOperations.acknowledge.decodeRequest(acknowledge);
-      const { groupId, memberId } = request.groupId === "" && terms !== undefined ? terms : request;
-      return this.#subscription.acknowledge({ groupId, memberId, acknowledgements: request.acknowledgements });
+      const plain = terms && decodePlainAcknowledgements(acknowledge, this.#context.topicIds);
+      const request = plain === undefined ? queueOperations.acknowledge.decodeRequest(acknowledge)[0] : undefined;
+      const { groupId, memberId } = request?.groupId || terms === undefined ? request! : terms;
+      return this.#subscription.acknowledge({
+        groupId,
+        memberId,
+        acknowledgements: plain ?? request!.acknowledgements,
+      });
     }
     if (hold === undefined || terms === undefined) throw invalidRequest("the request is empty, or a hold lacks terms");
     this.#hasHold = true;
@@ -170,7 +182,7 @@ export class SubscriptionStream implements ServedStream {
         throw invalidRequest("terms need partitions, and have no retry");
       this.#terms = { ...decoded, bytesMaxNow: this.#limits.bytesMaxNow };
     }
-    if (this.#credits + this.#changes <= subscriptionRequestsMax && this.#changeBytes <= subscriptionBytesMax)
+    if (this.#credits + this.#changes < subscriptionRequestsMax && this.#changeBytes < subscriptionBytesMax)
       return this.#terms;
     this.#context.metrics.rejections.add(1, { reason: "in-flight" });
     throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", "the subscription has too many requests in progress");

@@ -1,0 +1,48 @@
+// Acquire as a single call: a grant of credit with a time limit. Other calls of its member can interrupt or repeat it.
+
+import type { AcquiredJobs, AcquireRequest, Outcome } from "@varve/api";
+import type { Dispatch, Grantor } from "./dispatch.ts";
+import { acquireWaitMsMax } from "./limits.ts";
+
+/** Members whose last retry is remembered, in case the network delivers an earlier request after it. */
+const retriedMembersMax = 4_096;
+
+export class UnaryAcquires {
+  readonly #dispatch: (request: AcquireRequest, grantor: Grantor) => Dispatch;
+  /** The latest of each member that may wait. */
+  readonly #waiting = new Map<string, Dispatch>();
+  /** The highest `retry` of each member, oldest first. */
+  readonly #retries = new Map<string, number>();
+
+  constructor(dispatch: (request: AcquireRequest, grantor: Grantor) => Dispatch) {
+    this.#dispatch = dispatch;
+  }
+
+  async acquire(request: AcquireRequest, signal: AbortSignal): Promise<readonly Outcome<AcquiredJobs>[]> {
+    const { groupId, memberId, partitions, maxRecords, retry = 0 } = request;
+    const key = `${memberId.length} ${memberId}${groupId}`;
+    if (partitions.length === 0 && maxRecords === 0) {
+      this.#waiting.get(key)?.interrupt();
+      return [];
+    }
+    if (retry > (this.#retries.get(key) ?? 0)) this.#supersede(key, retry);
+    const isSuperseded = () => retry < (this.#retries.get(key) ?? 0);
+    const maxWaitMs = maxRecords === 0 ? 0 : Math.min(request.maxWaitMs, acquireWaitMsMax);
+    const dispatch = this.#dispatch({ ...request, maxWaitMs }, { signal, isSuperseded });
+    if (maxWaitMs > 0 && !isSuperseded()) this.#waiting.set(key, dispatch);
+    signal.addEventListener("abort", dispatch.wake);
+    try {
+      return await dispatch.response;
+    } finally {
+      signal.removeEventListener("abort", dispatch.wake);
+      if (this.#waiting.get(key) === dispatch) this.#waiting.delete(key);
+    }
+  }
+
+  #supersede(key: string, retry: number): void {
+    this.#retries.delete(key);
+    this.#retries.set(key, retry);
+    if (this.#retries.size > retriedMembersMax) this.#retries.delete(this.#retries.keys().next().value!);
+    this.#waiting.get(key)?.wake();
+  }
+}
