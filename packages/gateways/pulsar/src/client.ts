@@ -13,6 +13,8 @@ export interface Client {
   readonly dialect: ErrorDialect;
   /** Its library numbers messages before it queues them, so a skipped sequence id may still come. */
   readonly reordersSends: boolean;
+  /** Its library acknowledges single messages of a batch by default. Others wait until the whole batch is done. */
+  readonly acksBatchIndexes: boolean;
   reply<Name extends CommandName>(name: Name, command: Command<Name>): void;
   /** Sends whole frames. */
   send(frames: Uint8Array): void;

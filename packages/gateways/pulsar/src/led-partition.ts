@@ -108,7 +108,8 @@ export class LedPartition {
     for (const chunk of chunks) {
       for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
         if (filter?.drops(chunk, at)) continue;
-        reader.open(chunk, at);
+        // The log verifies checksums when it appends a batch and when it reads one from disk.
+        reader.open(chunk, at, { verify: false });
         while (reader.next()) {
           if (reader.offset < from) continue;
           const { offset, timestamp, key, value } = reader;

@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import { FrameError } from "@varve/listener";
 import type { TopicId } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
@@ -49,7 +50,13 @@ test("a batch is restored only while all of its records are there", () => {
     messageOf({ offset, timestamp: 1, key: null, value: bytesOf(value), headers: [] }),
   );
   const origin = { producerName, sequenceId: 0, highestSequenceId: 2 };
-  const { records } = recordsOf(batchOf(messages), origin, 10_000, nodeCompression);
+  const { metadata, payload } = batchOf(messages);
+  const { records } = recordsOf(
+    { metadata, payload: Buffer.concat([payload].flat()) },
+    origin,
+    10_000,
+    nodeCompression,
+  );
   const stored = [...records, ...records].map(({ key, value, headers }, offset) => {
     const encoded = headers.map((header) => ({ key: header.key, value: header.value as Uint8Array }));
     return { offset, timestamp: 1, key, value, headers: encoded };

@@ -9,6 +9,7 @@ import type { Command, SubscriptionType } from "../wire/commands.ts";
 import type { Candidate } from "./assignment.ts";
 import { Outbox } from "./outbox.ts";
 import type { Receiver } from "./receiver.ts";
+import { SentBatches } from "./sent-batches.ts";
 
 export interface ConsumerRequest {
   readonly client: Client;
@@ -33,6 +34,9 @@ export interface ConsumerHost {
   remove(consumer: Consumer): Promise<void>;
 }
 
+/** A consumer without a receiver queue fails on a batch. It shows by granting its permits one at a time. */
+const batchGrantMin = 10;
+
 export class Consumer implements Receiver, Candidate {
   readonly outbox: Outbox;
   readonly name: string;
@@ -46,6 +50,7 @@ export class Consumer implements Receiver, Candidate {
   readonly authorize: SubscriptionActions["authorize"];
   /** The hash of each message by its offset, in the order of delivery. */
   readonly unacked = new Map<number, number | undefined>();
+  readonly batches: SentBatches = new SentBatches((offset) => this.unacked.has(offset));
   /** What a Failover consumer was last told. */
   isActive: boolean | undefined;
   readonly #dispatcher: ConsumerHost;
@@ -77,21 +82,27 @@ export class Consumer implements Receiver, Candidate {
     return Math.min(this.outbox.credit, this.#unackedMax - this.unacked.size);
   }
 
+  get takesBatches(): boolean {
+    return this.outbox.client.acksBatchIndexes && this.outbox.largestGrant >= batchGrantMin;
+  }
+
   wake(): void {
     this.#dispatcher.wake();
   }
 
   async acknowledge({ isCumulative, messageIds = [] }: Command<"ack">): Promise<void> {
     this.authorize();
-    if (messageIds.some(({ ackSet }) => ackSet !== undefined))
+    const isIndexed = !isCumulative && this.outbox.client.acksBatchIndexes;
+    if (!isIndexed && messageIds.some(({ ackSet }) => ackSet !== undefined))
       throw notAllowed("acknowledge a message by the id that the consumer received, not by that of its batch");
-    const offsets = this.#ids.deliveredOffsetsOf(messageIds);
+    const offsets = this.batches.acknowledged(this.#ids.own(messageIds));
     if (!isCumulative) return this.#dispatcher.acknowledge(this, offsets);
     if (offsets.length > 0) return this.#dispatcher.acknowledgeUpTo(this, offsets[0]!);
   }
 
-  redeliver(offsets: readonly number[] | undefined): void {
-    this.#dispatcher.redeliver(this, offsets);
+  redeliver(entries: readonly number[] | undefined): void {
+    if (entries === undefined) this.batches.clear();
+    this.#dispatcher.redeliver(this, entries && this.batches.take(entries));
   }
 
   close(): Promise<void> {

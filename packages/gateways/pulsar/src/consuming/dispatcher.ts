@@ -7,6 +7,7 @@ import type { Timer } from "@varve/runtime";
 import { notAllowed } from "../errors.ts";
 import type { LedPartition } from "../led-partition.ts";
 import { pulsarLookAheadBytesMax, pulsarLookAheadMax, pulsarUnackedMax } from "../limits.ts";
+import { continuesBatch, fitsFrame, type Message } from "../mapping/outgoing.ts";
 import type { SubscriptionType } from "../wire/commands.ts";
 import { Assignment } from "./assignment.ts";
 import type { Consumer } from "./consumer.ts";
@@ -38,13 +39,17 @@ export class Dispatcher {
   #cancelledUpTo = -1;
   /** Follows the last job that was taken. */
   #nextOffset = 0;
+  /** No consumer has had a message from here on. Only those go in batches, so that a late ack has one meaning. */
+  #unsentFrom: number;
   #watched: Promise<void> | undefined;
   #isDealDue = false;
   #wakeUp: (() => void) | undefined;
   #renewal: Timer;
   #idle: Timer | undefined;
 
-  constructor(partition: LedPartition, queue: QueuePartition, type: SubscriptionType) {
+  /** @param unsentFrom Infinity to send every message singly. */
+  constructor(partition: LedPartition, queue: QueuePartition, type: SubscriptionType, unsentFrom: number) {
+    this.#unsentFrom = unsentFrom;
     this.partition = partition;
     this.assignment = new Assignment(type, partition.place.partition);
     this.signal = this.#stopping.signal;
@@ -235,7 +240,13 @@ export class Dispatcher {
       this.#idle?.cancel();
       this.#idle = undefined;
       this.#disconnectDenied();
-      this.#waiting = this.#waiting.filter((job) => !this.#deliver(job));
+      const jobs = this.#waiting;
+      this.#waiting = [];
+      for (let at = 0; at < jobs.length; ) {
+        const count = this.#deliver(jobs, at);
+        if (count === 0) this.#waiting.push(jobs[at]!);
+        at += Math.max(1, count);
+      }
       for (const { outbox } of assignment.consumers) outbox.flush();
     }
     if (this.#waiting.length === 0 || assignment.credit > 0) return;
@@ -245,15 +256,23 @@ export class Dispatcher {
     });
   }
 
-  #deliver({ message, redeliveryCount, hash }: WaitingJob): boolean {
+  /** Sends one entry, which starts with the job at `at`. @returns how many jobs it holds; 0 if that job must wait. */
+  #deliver(jobs: readonly WaitingJob[], at: number): number {
+    const { message, redeliveryCount, hash } = jobs[at]!;
     const consumer = this.assignment.choose(message, hash);
-    if (consumer === undefined) return false;
-    // It has the message already if an operator has reset the queue.
-    this.#forget(consumer, message.offset);
-    consumer.unacked.set(message.offset, hash);
+    if (consumer === undefined) return 0;
+    const isBatched = consumer.takesBatches && message.offset >= this.#unsentFrom && hash === undefined;
+    const messages = batchAt(jobs, at, isBatched ? consumer.credit : 1);
+    for (const { offset } of messages) {
+      // It has the message already if an operator has reset the queue.
+      this.#forget(consumer, offset);
+      consumer.unacked.set(offset, hash);
+    }
+    this.#unsentFrom = Math.max(this.#unsentFrom, message.offset + messages.length);
     this.assignment.hold(hash, consumer);
-    consumer.outbox.add(message, redeliveryCount);
-    return true;
+    consumer.batches.sent(message.offset, messages.length);
+    consumer.outbox.addBatch(messages, redeliveryCount);
+    return messages.length;
   }
 
   #disconnectDenied(): void {
@@ -288,4 +307,17 @@ export class Dispatcher {
       this.#renewal = this.#scheduleRenewal();
     });
   }
+}
+
+/** The message at `at`, and those that followed it in its producer's batch, as far as they fit into one frame. */
+function batchAt(jobs: readonly WaitingJob[], at: number, countMax: number): Message[] {
+  const messages = [jobs[at]!.message];
+  for (let { bytes } = messages[0]!; messages.length < countMax; ) {
+    const next = jobs[at + messages.length];
+    if (next === undefined || next.hash !== undefined || !continuesBatch(messages.at(-1)!, next.message)) break;
+    bytes += next.message.bytes;
+    if (!fitsFrame(bytes)) break;
+    messages.push(next.message);
+  }
+  return messages;
 }

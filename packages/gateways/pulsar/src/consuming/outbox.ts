@@ -7,7 +7,7 @@ import type { Client } from "../client.ts";
 import type { LedPartition } from "../led-partition.ts";
 import { batchOf, chunksOf, fitsFrame, type Message } from "../mapping/outgoing.ts";
 import { type Command, commandTable } from "../wire/commands.ts";
-import { type Entry, writeEntry } from "../wire/frames.ts";
+import { type OutgoingEntry, writeEntry } from "../wire/frames.ts";
 import { type Long, Writer } from "../wire/protobuf.ts";
 
 const flushBytes = 131_072;
@@ -20,12 +20,14 @@ export class Outbox {
   readonly consumerId: Long;
   /** The client drops messages of an earlier one. It raises it when it asks for all of them again. */
   epoch: Long | undefined;
+  /** The most permits that one command has granted. */
+  largestGrant = 0;
   readonly #partition: LedPartition;
   readonly #quota: RateQuota;
   readonly #wake: () => void;
   #permits = 0;
   #throttle: Timer | undefined;
-  #pending: { readonly entry: Entry; readonly offset: number; readonly redeliveryCount: number }[] = [];
+  #pending: { readonly entry: OutgoingEntry; readonly offset: number; readonly redeliveryCount: number }[] = [];
   #pendingBytes = 0;
 
   /** @param wake called when the quota may allow more. */
@@ -44,6 +46,7 @@ export class Outbox {
   }
 
   grant(permits: number): void {
+    this.largestGrant = Math.max(this.largestGrant, permits);
     this.#permits = Math.min(permitsMax, this.#permits + Math.max(0, permits));
     // The user's other consumers, or earlier ones, may have used the quota up.
     this.#checkQuota();
@@ -59,14 +62,14 @@ export class Outbox {
     this.#count(bytes);
   }
 
-  /** As `add`, for a group of `groupByBatch`. */
+  /** As `add`, for consecutive messages of one batch that fit into a frame. */
   addBatch(messages: readonly Message[], redeliveryCount: number): void {
     const first = messages[0]!;
     if (messages.length === 1) return this.add(first, redeliveryCount);
     const entry = batchOf(messages);
     this.#pending.push({ entry, offset: first.offset, redeliveryCount });
     this.#permits -= messages.length;
-    this.#count(entry.payload.length);
+    this.#count(entry.metadata.uncompressedSize!);
   }
 
   flush(): void {
@@ -76,7 +79,8 @@ export class Outbox {
     const { messageIds, place } = this.#partition;
     for (const { entry, offset, redeliveryCount } of this.#pending) {
       // The C++ client compares the partition with the last message id's, to tell whether a reader is at the end.
-      const messageId = { ...messageIds.idOf(offset), partition: place.partition };
+      const messageId = messageIds.idOf(offset);
+      messageId.partition = place.partition;
       const message = { consumerId, messageId, redeliveryCount, epoch };
       writeEntry(writer, { type: commandTable.message[0], message }, entry, compression);
     }

@@ -62,18 +62,35 @@ export class QueuePartition {
     }
   }
 
+  /** The offset from which the queue has read no record, and so has delivered none. @throws {ClusterError} */
+  async unreadOffset(signal: AbortSignal): Promise<number> {
+    const query = { groupId: this.#groupId, id: this.#partition.id, limit: 0, states: ["locked"] } as const;
+    let low = 0;
+    for (let high = await this.#partition.end(signal); low < high; ) {
+      const middle = Math.floor((low + high) / 2) as Offset;
+      // A listing of locks ends at the read position.
+      const { nextOffset } = await this.#queues.listJobs({ ...query, fromOffset: middle }, signal);
+      if (nextOffset === undefined) high = middle;
+      else low = middle + 1;
+    }
+    return low;
+  }
+
   /** Waits for jobs, and locks them. They ascend by offset. @throws {ClusterError} */
   async take(limit: number, signal: AbortSignal): Promise<Job[]> {
     const partitions = [this.#partition.id];
     const limits = { maxRecords: Math.min(limit, acquireRecordsMax), maxBytes: takeBytesMax, maxWaitMs: pollMs };
     const group = { groupId: this.#groupId, ifOwner: this.#owner, from: "earliest" } as const;
-    const request = { ...group, memberId, partitions, lockMs, ...limits };
+    const request = { ...group, memberId, partitions, lockMs, storedCodecs: ["none"] as const, ...limits };
     const { ranges, chunks } = unwrap((await this.#queues.acquire(request, signal))[0]);
     const jobs: Job[] = [];
     let range = 0;
-    for (const record of this.#partition.recordsOf(chunks, 0)) {
-      while (ranges[range]!.lastOffset < record.offset) range += 1;
-      jobs.push({ message: messageOf(record), redeliveryCount: ranges[range]!.deliveryCount - 1 });
+    for (const record of this.#partition.recordsOf(chunks, ranges[0]?.firstOffset ?? 0)) {
+      while (range < ranges.length && ranges[range]!.lastOffset < record.offset) range += 1;
+      if (range === ranges.length) break;
+      // A stored batch also holds records that were not acquired.
+      const { firstOffset, deliveryCount } = ranges[range]!;
+      if (record.offset >= firstOffset) jobs.push({ message: messageOf(record), redeliveryCount: deliveryCount - 1 });
     }
     return jobs;
   }

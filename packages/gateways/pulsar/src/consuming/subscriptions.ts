@@ -113,8 +113,9 @@ export class Subscriptions {
     }
     const queue = new QueuePartition(partition, groupId, this.#registry.ownerOf(subscription));
     await queue.recall(signal);
+    const unsentFrom = type === "Shared" ? await queue.unreadOffset(signal) : Number.POSITIVE_INFINITY;
     const { jobs } = (await node.client()).raw;
-    const dispatcher = new Dispatcher(partition, queue, type);
+    const dispatcher = new Dispatcher(partition, queue, type, unsentFrom);
     const listing = {
       clientId: `pulsar gateway of node ${gateway.nodeId}`,
       leaving: dispatcher.signal,

@@ -38,11 +38,15 @@ export class MessageIds {
     return entry + 64 * word + (bits & -bits).toString(2).length - 1;
   }
 
-  /** Leaves out ids that no subscription has delivered, which has no batches. */
+  /** Leaves out the ids that name no entry of this topic. */
+  own(ids: readonly MessageId[]): MessageId[] {
+    return ids.filter(
+      ({ ledgerId, entryId }) => ledgerId === this.#ledgerId && entryId >= 0 && Number.isSafeInteger(entryId),
+    );
+  }
+
+  /** The offsets of the entries that these ids name as a whole. */
   deliveredOffsetsOf(ids: readonly MessageId[]): number[] {
-    return ids
-      .filter(({ ledgerId, entryId, ackSet }) => ledgerId === this.#ledgerId && entryId >= 0 && ackSet === undefined)
-      .map(({ entryId }) => entryId)
-      .filter(Number.isSafeInteger);
+    return this.own(ids).flatMap(({ entryId, ackSet }) => (ackSet === undefined ? entryId : []));
   }
 }

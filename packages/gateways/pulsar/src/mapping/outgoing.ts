@@ -4,7 +4,7 @@ import { FrameError } from "@varve/listener";
 import { isQueueHeader, subjectOfBytes } from "@varve/model";
 import type { LogRecord } from "@varve/record";
 import { pulsarFramePaddingBytes, pulsarHeadBytesMax, pulsarMessageBytesMax, pulsarPropertiesMax } from "../limits.ts";
-import type { Entry } from "../wire/frames.ts";
+import type { Entry, OutgoingEntry } from "../wire/frames.ts";
 import { type EntryMetadata, memberMetadata, type StoredMetadata, storedMetadata } from "../wire/metadata.ts";
 import { decode, Writer } from "../wire/protobuf.ts";
 import { isOpaque, metadataHeader } from "./incoming.ts";
@@ -30,6 +30,7 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const strictDecoder = new TextDecoder("utf-8", { fatal: true });
 const foreignProducer = encoder.encode("varve");
+const memberWriter = new Writer(65_536);
 const noBytes = new Uint8Array(0);
 
 /** Undefined if the record has none, or a malformed one. */
@@ -109,17 +110,40 @@ export function* chunksOf({ metadata, payload, offset }: Message): Generator<Ent
   }
 }
 
-/** Restores a producer's batch, without its compression. */
-export function batchOf(messages: readonly Message[]): Entry {
-  const writer = new Writer(messages.reduce((sum, { bytes }) => sum + bytes, 0));
+/** Restores a producer's batch, or a part of one, without its compression. */
+export function batchOf(messages: readonly Message[]): OutgoingEntry {
+  const parts: Uint8Array[] = [];
+  let uncompressedSize = 0;
   for (const { metadata, payload } of messages) {
-    writer.sized(memberMetadata, { ...metadata, payloadSize: payload.length });
-    writer.raw(payload);
+    const { properties, key, eventTime, isKeyBase64, orderingKey, sequenceId, isValueNull, isKeyNull } = metadata;
+    const payloadSize = payload.length;
+    memberWriter.sized(memberMetadata, {
+      properties,
+      key,
+      payloadSize,
+      eventTime,
+      isKeyBase64,
+      orderingKey,
+      sequenceId,
+      isValueNull,
+      isKeyNull,
+    });
+    uncompressedSize += memberWriter.length + payloadSize;
+    parts.push(memberWriter.take(), payload);
   }
-  const payload = writer.take();
   const { producerName, sequenceId, publishTime, schemaVersion } = messages[0]!.metadata;
-  const sizes = { messageCount: messages.length, uncompressedSize: payload.length };
-  return { metadata: { producerName, sequenceId, publishTime, schemaVersion, ...sizes }, payload };
+  const messageCount = messages.length;
+  return {
+    metadata: { producerName, sequenceId, publishTime, schemaVersion, messageCount, uncompressedSize },
+    payload: parts,
+  };
+}
+
+/** Whether `next` followed `last` in its producer's batch. */
+export function continuesBatch(last: Message, next: Message): boolean {
+  return (
+    next.offset === last.offset + 1 && next.batchIndex === last.batchIndex + 1 && next.batchSize === last.batchSize
+  );
 }
 
 /** Groups the messages of each batch that is whole and fits into a frame. Every other message comes alone. */

@@ -22,6 +22,12 @@ export interface Entry {
   readonly payload: Uint8Array;
 }
 
+/** Its payload may come in parts, which saves joining them. */
+export interface OutgoingEntry {
+  readonly metadata: EntryMetadata;
+  readonly payload: Uint8Array | Uint8Array[];
+}
+
 const checksumMagic = 0x0e01;
 const commandWriter = new Writer(16_384);
 
@@ -62,12 +68,13 @@ export function encodeCommand<Name extends CommandName>(name: Name, command: Com
 }
 
 /** Appends a frame with a payload. */
-export function writeEntry(writer: Writer, command: Envelope, entry: Entry, compression: Compression): void {
+export function writeEntry(writer: Writer, command: Envelope, entry: OutgoingEntry, compression: Compression): void {
   const start = writer.skip(4);
   writer.sized(envelope, command);
   const magic = writer.skip(6);
   writer.sized(entryMetadata, entry.metadata);
-  writer.raw(entry.payload);
+  if (Array.isArray(entry.payload)) for (const part of entry.payload) writer.raw(part);
+  else writer.raw(entry.payload);
   writer.setUint(start, 4, writer.length - start - 4);
   writer.setUint(magic, 2, checksumMagic);
   const checksum = crc32c(writer.bytes, writer.indexOf(magic + 6), writer.indexOf(writer.length), compression);

@@ -231,6 +231,18 @@ public class Scenarios {
     return List.of(take(consumer, 1), ids.get(1).equals(two.getMessageId()));
   }
 
+  public static Object ackInBatch(String topic) throws Exception {
+    var consumer = consumer(topic, SubscriptionType.Shared).negativeAckRedeliveryDelay(10, TimeUnit.MILLISECONDS).subscribe();
+    batch(producer(topic), "a", "b", "c");
+    batch(producer(topic), "d", "e");
+    var messages = List.of(next(consumer), next(consumer), next(consumer), next(consumer), next(consumer));
+    for (int at : List.of(0, 2, 3, 4)) consumer.acknowledge(messages.get(at));
+    consumer.negativeAcknowledge(messages.get(1));
+    var again = take(consumer, 1);
+    consumer.close();
+    return List.of(again, take(consumer(topic, SubscriptionType.Shared).subscribe(), 1));
+  }
+
   public static Object delay(String topic) throws Exception {
     var shared = consumer(topic, SubscriptionType.Shared).subscribe();
     var exclusive = consumer(topic, SubscriptionType.Exclusive).subscriptionName("e").subscribe();

@@ -12,6 +12,8 @@ const common = {
   stickyRanges: "[[a, eeeee, ggggggg, hhhhhhhh], [bb, ccc, dddd, ffffff], ConsumerAssignException]",
   deadLetters: "[[0, 1, 2], [poison], []]",
   retryTopic: "[a, 1]",
+  nackInBatch: "[[a, b], true]",
+  ackInBatch: "[[b], [b]]",
   ackTimeout: "[0, 1]",
   delay: "[[later, now], true, [never, later, now]]",
   readers: "[false, true, false, [b, c, d, e], [e], [], [d, e], [e], [d, e]]",
@@ -26,13 +28,10 @@ export const expectations = {
     ...common,
     seek: "[[b, c, d], [d], [c, d], [a, b, c, d], [c, d]]",
     unsubscribe: "[BrokerMetadataException, [new]]",
-    nackInBatch: "[[a, b], true]",
     unsupported: "[none, none, true]",
   },
   Varve: {
     ...common,
-    // A subscription delivers the messages of a batch singly, each under its own id.
-    nackInBatch: "[[a], false]",
     seek: "[[b, c, d], [c, d], [c, d], [a, b, c, d], [c, d]]",
     unsubscribe: "[ConsumerBusyException, [new]]",
     unsupported: "[NotAllowedException, NotAllowedException, true]",
