@@ -94,6 +94,16 @@ export class RecordReader {
     return this.#keyLength < 0 ? null : this.#cursor.bytes.subarray(this.#keyAt, this.#keyAt + this.#keyLength);
   }
 
+  /** Where the current record's key starts in `window`. */
+  get keyAt(): number {
+    return this.#keyAt;
+  }
+
+  /** -1 for a null key. */
+  get keyLength(): number {
+    return this.#keyLength;
+  }
+
   /** A view of the current record's value. */
   get value(): Uint8Array | null {
     return this.#valueLength < 0 ? null : this.#cursor.bytes.subarray(this.#valueAt, this.#valueAt + this.#valueLength);
@@ -224,9 +234,9 @@ export class RecordReader {
    */
   *scan(visit: () => unknown): Steps<boolean> {
     for (;;) {
-      while (this.#needsWindow) {
+      while (this.needsWindow) {
         yield;
-        this.#nextWindow();
+        this.nextWindow();
       }
       if (!this.next()) return false;
       if (visit() === true) return true;
@@ -241,7 +251,7 @@ export class RecordReader {
    */
   next(): boolean {
     if (this.#read === this.#recordCount) return false;
-    while (this.#needsWindow) this.#nextWindow();
+    while (this.needsWindow) this.nextWindow();
     try {
       this.#advance();
     } catch (error) {
@@ -254,13 +264,15 @@ export class RecordReader {
     return true;
   }
 
-  get #needsWindow(): boolean {
+  /** Whether `next` would first decompress more of a large batch. */
+  get needsWindow(): boolean {
     return (
       this.#windows !== undefined && this.#cursor.at === this.#cursor.bytes.length && this.#read < this.#recordCount
     );
   }
 
-  #nextWindow(): void {
+  /** Decompresses one piece, while `needsWindow`. @throws {ClusterError} INVALID_RECORD */
+  nextWindow(): void {
     const window = this.#pull();
     if (window === undefined) {
       const error = this.#malformed("the data ends before it");

@@ -1,7 +1,7 @@
 // One partition's part of an acquire request: finds the best jobs for the worker, and locks them.
 
 import type { AcquiredRange, AcquireRequest } from "@varve/api";
-import { concurrencyMaxOf, type Selection } from "@varve/coordinators";
+import { concurrencyMaxOf, type Instant, type Selection } from "@varve/coordinators";
 import { failureOf, type Offset, type QueueSettings } from "@varve/model";
 import { type Clock, type Task, turn } from "@varve/runtime";
 import type { LoadedQueue } from "./loaded-queue.ts";
@@ -42,8 +42,8 @@ export class Claim {
   /** Those under which the jobs were chosen. */
   settings: QueueSettings | undefined;
   error: unknown;
-  /** Of its next job, in the current round of `takeShares`. */
-  level = 0;
+  /** Of its next job, as of the last `lookAhead`. -Infinity if it has none to offer. */
+  priority = 0;
   readonly selection: Selection;
   readonly #request: AcquireRequest;
   readonly #clock: Clock;
@@ -80,32 +80,39 @@ export class Claim {
     return this.queue.hasWork(this.selection.view);
   }
 
-  /** Of the next job; 0 if that is not known yet. @throws {ClusterError} */
-  get priority(): number {
-    return this.queue.jobs.next(this.queue.advance(), this.selection)?.priority ?? 0;
-  }
-
   close(): void {
     const { filter } = this.#request;
     if (filter !== undefined && !this.#isClosed) this.queue.filters.close(filter, this.#clock.monotonicMs());
     this.#isClosed = true;
   }
 
-  /** Reads on while an unread job may outrank the next one. @throws {ClusterError} */
+  /** Reads on while an unread job may outrank the next one, and sets `priority`. */
   *lookAhead(allowance: Allowance): Task<void> {
     const { queue } = this;
-    const { jobs, source } = queue;
-    for (let step = 0; allowance.reads > 0 && source.hasUnread; step += 1, allowance.reads -= 1) {
-      if (step > 1) yield turn(this.#clock);
-      const isEmpty = !jobs.hasCandidates(queue.advance(), this.selection.view);
-      if (queue.canScan && (isEmpty || this.priority < 0)) yield* this.#read(queue.slowRead, () => queue.scan());
-      else if (!queue.canReadAhead) return;
-      else if (jobs.head.readOffset < source.scout.priorityEnd)
-        yield* this.#read(queue.slowRead, () => queue.scan({ isAhead: true }));
-      else if (source.scout.hasUnread) yield* this.#read(queue.slowScouting, () => source.scout.step());
-      else return;
-      if (queue.slowRead.isPending || queue.slowScouting.isPending) return;
+    this.settings ??= queue.jobs.settings;
+    try {
+      try {
+        for (let step = 0; allowance.reads > 0 && queue.source.hasUnread; step += 1, allowance.reads -= 1) {
+          if (step > 1) yield turn(this.#clock);
+          const reading = this.#readAhead();
+          if (reading === false) break;
+          if (reading !== undefined) yield reading;
+          if (queue.slowRead.isPending || queue.slowScouting.isPending) break;
+        }
+      } catch (error) {
+        // The jobs before an unreadable record are still delivered.
+        failureOf(error);
+      }
+      this.priority = this.#nextPriority(queue.advance());
+    } catch (error) {
+      this.fail(error);
     }
+  }
+
+  /** Jobs that were locked before a failed read are delivered; the next request meets the error. */
+  fail(error: unknown): void {
+    this.priority = Number.NEGATIVE_INFINITY;
+    if (this.taken.length === 0) this.error = error;
   }
 
   /** Locks up to `count` jobs of at least `priorityMin`, and keeps them also if it then throws. @throws {ClusterError} */
@@ -146,9 +153,8 @@ export class Claim {
       const offset = job?.offset;
       if (offset === undefined && !this.hasWork) return;
       if (step > 1) yield turn(this.#clock);
-      if (offset !== undefined) yield* this.#read(queue.slowRead, () => source.fetch(offset));
-      else if (!jobs.hasCandidates(queue.advance(), selection.view) && queue.canScan)
-        yield* this.#read(queue.slowRead, () => queue.scan());
+      const reading = this.#readFor(offset);
+      if (reading !== undefined) yield reading;
       if (queue.slowRead.isPending) return;
     }
   }
@@ -186,17 +192,39 @@ export class Claim {
     queue.commit().catch(failureOf);
   }
 
-  /** Waits for a read, but only briefly while the queue has jobs in the object store. */
-  *#read(slow: SlowRead, start: () => Reading): Task<void> {
+  /** 0 if it is not known yet. */
+  #nextPriority(now: Instant): number {
+    return this.queue.jobs.next(now, this.selection)?.priority ?? 0;
+  }
+
+  /** @returns false if no unread job can outrank the next one, or none can be read. */
+  #readAhead(): Reading | false {
+    const { queue } = this;
+    const { jobs, source } = queue;
+    const now = queue.advance();
+    if (queue.canScan && (!jobs.hasCandidates(now, this.selection.view) || this.#nextPriority(now) < 0))
+      return this.#read(queue.slowRead, () => queue.scan());
+    if (!queue.canReadAhead) return false;
+    if (jobs.head.readOffset < source.scout.priorityEnd)
+      return this.#read(queue.slowRead, () => queue.scan({ isAhead: true }));
+    return source.scout.hasUnread && this.#read(queue.slowScouting, () => source.scout.step());
+  }
+
+  /** Reads a job's record, or without an offset new jobs. */
+  #readFor(offset: number | undefined): Reading {
+    const { queue } = this;
+    if (offset !== undefined) return this.#read(queue.slowRead, () => queue.source.fetch(offset));
+    if (queue.jobs.hasCandidates(queue.advance(), this.selection.view) || !queue.canScan) return undefined;
+    return this.#read(queue.slowRead, () => queue.scan());
+  }
+
+  /** Starts a read. The wait for it is brief while the queue has jobs in the object store. */
+  #read(slow: SlowRead, start: () => Reading): Reading {
     const { config, log } = this.queue.place.partition;
-    if (!config["remote.storage.enable"] || this.queue.jobs.head.floor >= log.logStart) {
-      const reading = start();
-      if (reading !== undefined) yield reading;
-      return;
-    }
+    if (!config["remote.storage.enable"] || this.queue.jobs.head.floor >= log.logStart) return start();
     const nowMs = this.#clock.monotonicMs();
     this.#remoteWait.untilMs ??= nowMs + remoteWaitMsMax;
-    yield slow.run(async () => start(), Math.max(0, this.#remoteWait.untilMs - nowMs));
+    return slow.run(async () => start(), Math.max(0, this.#remoteWait.untilMs - nowMs));
   }
 
   #add(run: RecordRun, deliveryCount: number, place: number): void {
@@ -239,8 +267,8 @@ export function* takeShares(claims: readonly Claim[], allowance: Allowance): Tas
     let priority = Number.NEGATIVE_INFINITY;
     let sharers = 0;
     for (let at = 0; at < open.length; at += 1) {
-      const own = yield* priorityOf(open[at]!, allowance);
-      open[at]!.level = own;
+      yield* open[at]!.lookAhead(allowance);
+      const own = open[at]!.priority;
       if (own >= priority) sharers = own > priority ? 1 : sharers + 1;
       priority = Math.max(priority, own);
     }
@@ -250,11 +278,11 @@ export function* takeShares(claims: readonly Claim[], allowance: Allowance): Tas
     level = Math.min(level, priority);
     taken = allowance.taken;
     for (let at = 0; at < open.length && allowance.records > 0; at += 1) {
-      if (open[at]!.level !== priority) continue;
+      if (open[at]!.priority !== priority) continue;
       try {
         yield* open[at]!.take(Math.ceil(allowance.records / sharers--), priority, allowance);
       } catch (error) {
-        fail(open[at]!, error);
+        open[at]!.fail(error);
       }
     }
   }
@@ -267,26 +295,4 @@ function byLastService(one: Claim, other: Claim): number {
 /** Whether it may yield a job or an error now. */
 export function isOpen(claim: Claim): boolean {
   return claim.error === undefined && (claim.queue.place.signal.aborted || claim.hasWork);
-}
-
-/** -Infinity if the claim has failed. */
-function* priorityOf(claim: Claim, allowance: Allowance): Task<number> {
-  claim.settings ??= claim.queue.jobs.settings;
-  try {
-    try {
-      yield* claim.lookAhead(allowance);
-    } catch (error) {
-      // The jobs before an unreadable record are still delivered.
-      failureOf(error);
-    }
-    return claim.priority;
-  } catch (error) {
-    fail(claim, error);
-    return Number.NEGATIVE_INFINITY;
-  }
-}
-
-/** Jobs that were locked before a failed read are delivered; the next request meets the error. */
-function fail(claim: Claim, error: unknown): void {
-  if (claim.taken.length === 0) claim.error = error;
 }

@@ -12,9 +12,11 @@ import {
 } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import {
+  attributesOf,
   baseOffsetOf,
   batchSize,
   CommittedFilter,
+  codecOf,
   lastOffsetOf,
   leaderEpochOf,
   maxTimestampOf,
@@ -108,10 +110,19 @@ class RunScanner {
 
   *scan(chunks: readonly Uint8Array[], filter: CommittedFilter): Steps<CommittedRecords> {
     const result = this.#result;
-    for (const chunk of chunks) {
+    for (let index = 0; index < chunks.length; index += 1) {
+      const chunk = chunks[index]!;
       for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
         this.#bytesMax = result.bytes + batchBytesMax;
-        if (!filter.drops(chunk, at)) yield* this.#scanBatch(chunk.subarray(at, at + batchSize(chunk, at)));
+        if (!filter.drops(chunk, at)) {
+          const size = batchSize(chunk, at);
+          const batch = {
+            bytes: size === chunk.length ? chunk : chunk.subarray(at, at + size),
+            recordsBytes: undefined,
+          };
+          for (let isFirst = true; !this.#scanPiece(batch, isFirst); isFirst = false) yield;
+          this.#reader.close();
+        }
         if (!this.#isFull) result.nextOffset = lastOffsetOf(chunk, at) + 1;
         result.leaderEpoch = leaderEpochOf(chunk, at);
         if (result.bytes >= decodedBytesTarget) return result;
@@ -124,47 +135,48 @@ class RunScanner {
     return this.#result.bytes >= this.#bytesMax;
   }
 
-  *#scanBatch(bytes: Uint8Array): Steps<void> {
+  /** Reads a batch, or one piece of a large one. @returns whether the batch is done, or the step is full. */
+  #scanPiece(batch: StoredBatch, isFirst: boolean): boolean {
     const reader = this.#reader;
-    const result = this.#result;
-    const batch: StoredBatch = { bytes, recordsBytes: undefined };
+    const { bytes } = batch;
     try {
       // The log verifies checksums when it appends a batch and when it reads one from disk.
-      reader.open(bytes, 0, unverified);
-      for (let isDone = false; !isDone; ) {
-        try {
-          const isPartial = yield* reader.scan(() => this.#addCurrent(batch));
-          if (!isPartial && reader.decompressedBytes <= storedRecordsBytesMax)
-            batch.recordsBytes = reader.decompressedBytes;
-          isDone = true;
-        } catch (error) {
-          if (!(error instanceof OversizedRecordError)) throw error;
-          isDone = error.offset >= result.nextOffset && this.#addUnreadable(batch, error.offset, error.message);
+      if (isFirst) reader.open(bytes, 0, unverified);
+      else if (reader.needsWindow) reader.nextWindow();
+      while (!reader.needsWindow) {
+        if (!reader.next()) {
+          if (reader.decompressedBytes <= storedRecordsBytesMax) batch.recordsBytes = reader.decompressedBytes;
+          return true;
         }
+        if (this.#addCurrent(batch)) return true;
       }
+      return false;
     } catch (error) {
+      const { nextOffset } = this.#result;
+      if (error instanceof OversizedRecordError)
+        return error.offset >= nextOffset && this.#addUnreadable(batch, error.offset, error.message);
       const { code, message } = failureOf(error);
       if (code === "UNSUPPORTED_COMPRESSION_TYPE") throw error;
-      let offset = Math.max(result.nextOffset, baseOffsetOf(bytes, 0));
+      let offset = Math.max(nextOffset, baseOffsetOf(bytes, 0));
       while (offset <= lastOffsetOf(bytes, 0) && !this.#addUnreadable(batch, offset, message)) offset += 1;
+      return true;
     }
-    reader.close();
   }
 
   /** @returns whether the step is full. */
   #addCurrent(batch: StoredBatch): boolean {
     const reader = this.#reader;
-    const { offset, window, key, headerCount } = reader;
+    const { offset, window, keyAt, keyLength, headerCount } = reader;
     if (offset < this.#result.nextOffset) return false;
     if (this.#records?.bytes !== window) {
       // A record keeps its whole decompressed buffer alive.
-      if (window.buffer !== batch.bytes.buffer && window.buffer !== this.#records?.bytes.buffer)
-        this.#result.bytes += window.buffer.byteLength;
+      const isCompressed = codecOf(attributesOf(batch.bytes, 0)) !== "none";
+      if (isCompressed && window.buffer !== this.#records?.bytes.buffer) this.#result.bytes += window.buffer.byteLength;
       this.#records = { batch, bytes: window, bounds: [reader.recordAt] };
       this.#open = undefined;
     }
     const index = this.#records.bounds.push(reader.recordEnd) - 2;
-    const keyHash = key === null ? 0 : hashBytes(key);
+    const keyHash = keyLength < 0 ? 0 : hashBytes(window, keyAt, keyAt + keyLength);
     const defect = defectOf(headerCount, reader.recordEnd - reader.recordAt);
     const rules = headerCount === 0 || headerCount > jobHeadersMax ? noRules : reader.headers(ruleHeaders);
     const isPlain = rules.length === 0 && defect === undefined;

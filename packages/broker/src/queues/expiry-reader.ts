@@ -41,7 +41,15 @@ export class ExpiryReader {
 
   /** Call whenever the log or the queue has changed. */
   schedule(): void {
-    if (this.#isReading || !this.isEnabled || !this.#queue.canReadAhead) return;
+    if (!this.#isReading && this.isEnabled && this.#queue.canReadAhead) this.#setTimer();
+  }
+
+  stop(): void {
+    this.#timer?.handle.cancel();
+    this.#timer = undefined;
+  }
+
+  #setTimer(): void {
     const { scout } = this.#queue.source;
     const nowMs = this.#clock.monotonicMs();
     const dueInMs = Math.min(scout.firstExpiryMs - this.#clock.wallMs(), scout.hasUnread ? searchDelayMs : Infinity);
@@ -49,11 +57,6 @@ export class ExpiryReader {
     if (dueInMs === Infinity || (this.#timer !== undefined && this.#timer.atMs <= atMs)) return;
     this.stop();
     this.#timer = { handle: this.#clock.setTimer(Math.ceil(atMs - nowMs), () => void this.#read()), atMs };
-  }
-
-  stop(): void {
-    this.#timer?.handle.cancel();
-    this.#timer = undefined;
   }
 
   async #read(): Promise<void> {

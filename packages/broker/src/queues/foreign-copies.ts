@@ -14,14 +14,14 @@ export function hasRedriveMark({ rules }: RecordRun): boolean {
 }
 
 /** @throws {ClusterError} COORDINATOR_NOT_AVAILABLE */
-export function* withoutForeignCopies(
+export function* withoutForeignCopies<Read extends { readonly runs: readonly RecordRun[] }>(
   { broker, router }: QueueContext,
   { groupId, partition: { id }, signal }: QueuePlace,
-  runs: readonly RecordRun[],
-): Task<readonly RecordRun[]> {
+  read: Read,
+): Task<Read> {
   const copies = new Set<RecordRun>();
   const readers = new Map<string, boolean>();
-  for (const run of runs.filter(hasRedriveMark)) {
+  for (const run of read.runs.filter(hasRedriveMark)) {
     const mark = redriveMarkOf(run.record(), id.topicId);
     if (mark === undefined || mark.groupId === groupId) continue;
     // A mark without a scope has been forwarded from another topic if its group does not read this one.
@@ -35,5 +35,5 @@ export function* withoutForeignCopies(
     }
     if (isCertain || readers.get(mark.groupId)) copies.add(run);
   }
-  return runs.filter((run) => !copies.has(run));
+  return { ...read, runs: read.runs.filter((run) => !copies.has(run)) };
 }

@@ -135,7 +135,7 @@ export class QueueSource {
 
   /** What one read's records, at or above the read position, would become. */
   async peekUnread(from: number): Promise<{ readonly jobs: JobSummary[]; readonly nextOffset: number }> {
-    const { runs, nextOffset } = await runTask(this.#readRuns(from, this.#filter.tag));
+    const { runs, nextOffset } = await this.#readRuns(from, this.#filter.tag);
     this.#place.signal.throwIfAborted();
     const nowMs = this.#context.broker.clock.wallMs();
     const added = this.#toJobs(runs.flatMap((run) => run.split()));
@@ -192,8 +192,8 @@ export class QueueSource {
     const claimed = this.#tracker.claim(runs, this.#toJobs(runs));
     const jobs = claimed instanceof Promise ? yield* awaited(claimed) : claimed;
     if (jobs === undefined || this.#jobs.head.readOffset !== from) return;
-    const isSoon = ({ isDelayed, ending, priority = 0 }: NewJob) => !isDelayed && !ending && (!isAhead || priority > 0);
-    const soon = runs.filter((_, at) => isSoon(jobs[at]!));
+    const isSoon = isAhead ? isUrgent : isDue;
+    const soon = jobs.every(isSoon) ? runs : runs.filter((_, at) => isSoon(jobs[at]!));
     this.#reservation.exclude(jobs);
     this.#jobs.append(jobs, nextOffset, leaderEpoch);
     this.#jobs.countFiltered(skipped);
@@ -218,7 +218,8 @@ export class QueueSource {
   *#read(from: number, tag: JobTag | undefined): Task<TaggedRecords> {
     let read: TaggedRecords;
     try {
-      read = yield* this.#readRuns(from, tag);
+      const reading = this.#readRuns(from, tag);
+      read = reading instanceof Promise ? yield* awaited(reading) : reading;
     } catch (error) {
       this.#failedRead = { from, message: failureOf(error).message };
       throw error;
@@ -229,15 +230,25 @@ export class QueueSource {
     return read;
   }
 
-  *#readRuns(from: number, tag: JobTag | undefined): Task<TaggedRecords> {
+  #readRuns(from: number, tag: JobTag | undefined): TaggedRecords | Promise<TaggedRecords> {
     const { partition, leadership } = this.#place;
     const { clock, compression } = this.#context.broker;
     const reading =
       tag === undefined
         ? readCommittedRecords(partition, leadership, from, compression, clock)
         : this.#context.taggedReads.read(this.#place, from, tag);
-    const read = reading instanceof Promise ? yield* awaited(reading) : reading;
-    if (!read.runs.some(hasRedriveMark)) return read;
-    return { ...read, runs: yield* withoutForeignCopies(this.#context, this.#place, read.runs) };
+    return reading instanceof Promise ? reading.then((read) => this.#ownOf(read)) : this.#ownOf(reading);
   }
+
+  #ownOf(read: TaggedRecords): TaggedRecords | Promise<TaggedRecords> {
+    return read.runs.some(hasRedriveMark) ? runTask(withoutForeignCopies(this.#context, this.#place, read)) : read;
+  }
+}
+
+function isDue({ isDelayed, ending }: NewJob): boolean {
+  return !isDelayed && ending === undefined;
+}
+
+function isUrgent(job: NewJob): boolean {
+  return isDue(job) && (job.priority ?? 0) > 0;
 }

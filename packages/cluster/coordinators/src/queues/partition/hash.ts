@@ -4,9 +4,9 @@
 const encoder = new TextEncoder();
 
 /** A non-zero int32. */
-export function hashBytes(bytes: Uint8Array): number {
+export function hashBytes(bytes: Uint8Array, from = 0, end: number = bytes.length): number {
   let hash = 0x811c_9dc5 | 0;
-  for (let at = 0; at < bytes.length; at += 1) hash = Math.imul(hash ^ bytes[at]!, 0x0100_0193);
+  for (let at = from; at < end; at += 1) hash = Math.imul(hash ^ bytes[at]!, 0x0100_0193);
   return hash || 1;
 }
 

@@ -19,6 +19,8 @@ import { blockOf, type Job } from "./job-table.ts";
 import { type Lock, newLock, unclaimedLock, unknownOwner } from "./locks.ts";
 
 const unstarted: Head = { floor: 0, readOffset: 0, readEpoch: -1 };
+/** The jobs of the block that is being encoded. */
+const encodedJobs: Job[] = [];
 
 export class JobStore {
   /** After changing the stored fields of a job, call `touch`. */
@@ -121,7 +123,7 @@ export class JobStore {
 
   #jobsIn(block: number): Job[] {
     const { table, revoked } = this.index;
-    const jobs = table.inBlock(block);
+    const jobs = table.inBlock(block, encodedJobs);
     if (!this.storesRevoked || revoked.locks.size === 0) return jobs;
     return [...jobs, ...revoked.inBlock(block).map(({ job }) => job)].sort((one, other) => one.offset - other.offset);
   }

@@ -151,12 +151,16 @@ export class JobTable {
     } else if (2 * block.size * stride < block.entries.length) dropFinished(block.entries);
   }
 
-  inBlock(block: number): Job[] {
+  /** @param reused objects to overwrite instead of allocating. It grows as needed. */
+  inBlock(block: number, reused: Job[] = []): Job[] {
     const entries = this.#blocks.get(block)?.entries ?? [];
-    const jobs: Job[] = [];
-    for (let at = 0; at < entries.length; at += stride)
-      if (stateCode(entries[at]!) !== finished) jobs.push(read(block, entries, at));
-    return jobs;
+    let count = 0;
+    for (let at = 0; at < entries.length; at += stride) {
+      if (stateCode(entries[at]!) === finished) continue;
+      reused[count] = read(block, entries, at, reused[count]);
+      count += 1;
+    }
+    return reused.slice(0, count);
   }
 
   /** Ascending. The caller may update or delete jobs meanwhile. */
@@ -212,21 +216,36 @@ function stateCode(packed: number): number {
   return (packed >> stateShift) & 7;
 }
 
-function read(block: number, entries: readonly number[], at: number): Job {
+function blankJob(): Job {
+  return {
+    offset: 0,
+    state: "ready",
+    deliveryCount: 0,
+    excused: 0,
+    dueMs: 0,
+    keyHash: 0,
+    priority: 0,
+    expiresMs: 0,
+    isTracked: false,
+    isInRun: false,
+  };
+}
+
+function read(block: number, entries: readonly number[], at: number, into: Job = blankJob()): Job {
+  const job: { -readonly [Field in keyof Job]: Job[Field] } = into;
   const packed = entries[at]!;
   const traits = Math.floor(entries[at + 2]! / traitsFactor);
-  return {
-    offset: block * blockOffsets + positionOf(packed),
-    state: states[stateCode(packed)]!,
-    deliveryCount: packed >> countShift,
-    excused: (packed >> excusedShift) & 7,
-    dueMs: entries[at + 1]!,
-    keyHash: entries[at + 2]! | 0,
-    priority: traits >> 2,
-    expiresMs: entries[at + 3]!,
-    isTracked: (traits & 1) !== 0,
-    isInRun: (traits & 2) !== 0,
-  };
+  job.offset = block * blockOffsets + positionOf(packed);
+  job.state = states[stateCode(packed)]!;
+  job.deliveryCount = packed >> countShift;
+  job.excused = (packed >> excusedShift) & 7;
+  job.dueMs = entries[at + 1]!;
+  job.keyHash = entries[at + 2]! | 0;
+  job.priority = traits >> 2;
+  job.expiresMs = entries[at + 3]!;
+  job.isTracked = (traits & 1) !== 0;
+  job.isInRun = (traits & 2) !== 0;
+  return job;
 }
 
 function dropFinished(entries: number[]): void {
