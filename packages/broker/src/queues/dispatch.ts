@@ -6,6 +6,7 @@
 //           store → respond, or start again
 
 import type { AcquiredJobs, AcquireRequest, Outcome } from "@varve/api";
+import { hashText, unknownOwner } from "@varve/coordinators";
 import { acquireRecordsMax, ClusterError, failureOf, type PartitionId } from "@varve/model";
 import { type Clock, runTask, type Timer } from "@varve/runtime";
 import { type Allowance, Claim, isOpen, type RemoteWait, rangeOf, takeShares } from "./claim.ts";
@@ -26,6 +27,8 @@ export interface Grantor {
   readonly signal: AbortSignal;
   /** Whether the member's locks now belong to a later request. */
   readonly isSuperseded: () => boolean;
+  /** The member that has a hold, if any. */
+  holderId?: string | undefined;
 }
 
 /** Reads with which one request looks for jobs of a higher priority. The next request continues. */
@@ -197,7 +200,7 @@ export class Dispatch {
   #store(): void {
     const claims = this.#claims;
     const isUnwanted = this.#isInterrupted && this.#request.maxWaitMs === Number.POSITIVE_INFINITY;
-    if (this.#allowance.taken === 0 ? isUnwanted : deliversUnstored(this.#request, claims)) return this.#respond();
+    if (this.#allowance.taken === 0 ? isUnwanted : deliversUnstored(this.#request, claims, this.#grantor)) return this.#respond();
     this.#after(
       claims.length === 1 ? claims[0]!.commit() : Promise.all(claims.map((claim) => claim.commit())),
       this.#respond,
@@ -280,18 +283,21 @@ function isOutdated({ queue, settings }: Claim): boolean {
   return settings !== undefined && settings !== queue.jobs.settings;
 }
 
-function needsWrite({ queue, taken }: Claim): boolean {
-  return taken.length > 0 && !queue.deliversUnstored(taken);
-}
-
 /**
- * Only an SDK worker, which states its concurrency, may have reserved jobs. After a crash, later jobs overtake those
- * that were reserved and never delivered, and other callers rely on their order.
+ * After a crash, later jobs overtake those that were reserved and never delivered. Only an SDK worker, which states its
+ * concurrency, accepts that. A holder prevents it, since it tells the next leader which jobs it has.
  */
-function deliversUnstored(request: AcquireRequest, claims: readonly Claim[]): boolean {
-  const { concurrency, lockMs, filter, jobsPerKey = 1 } = request;
-  if (concurrency === undefined || (lockMs ?? filter) !== undefined || jobsPerKey > 1) return false;
-  return claims.filter(needsWrite).length === 0;
+function deliversUnstored(request: AcquireRequest, claims: readonly Claim[], { holderId }: Grantor): boolean {
+  const { memberId, concurrency, lockMs, filter, jobsPerKey = 1 } = request;
+  const isHolder = holderId === memberId;
+  if ((concurrency === undefined && !isHolder) || (lockMs ?? filter) !== undefined || jobsPerKey > 1) return false;
+  const owner = isHolder ? hashText(memberId) : unknownOwner;
+  let isCovered = true;
+  for (let at = 0; at < claims.length; at += 1) {
+    const { queue, taken } = claims[at]!;
+    if (taken.length > 0 && !queue.deliversUnstored(taken, owner)) isCovered = false;
+  }
+  return isCovered;
 }
 
 /** -1 for none. The partitions differ only while a change reaches them. */

@@ -2,6 +2,7 @@
 // change of leader the locks restart, and the member holds them again before they expire.
 
 import { nodeMemberId } from "@varve/api";
+import { reservationLeaseMs } from "@varve/coordinators";
 import type { MetadataImage } from "@varve/metadata";
 import { ClusterError, failureOf } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
@@ -57,8 +58,8 @@ export class Holds {
   /** A node that is not fenced may only be stalled. Its locks restart as if it were fenced a session timeout from now. */
   loaded(queue: LoadedQueue): void {
     const { metadata, clock, settings } = this.#broker;
-    for (const memberId of liveMembersOf(metadata.image))
-      queue.jobs.restartLocks(memberId, instant(clock), settings["broker.session.timeout.ms"]);
+    const extraMs = Math.max(settings["broker.session.timeout.ms"], reservationLeaseMs);
+    for (const memberId of liveMembersOf(metadata.image)) queue.jobs.restartLocks(memberId, instant(clock), extraMs);
   }
 
   unloaded(queue: LoadedQueue): void {

@@ -2,7 +2,7 @@
 // a caller must await `commit` before it responds, unless `deliversUnstored`. A failed write unloads the partition.
 
 import type { QueueConfig, QueuePartitionStatus } from "@varve/api";
-import { type Instant, JobQueue, type ReadyView, takeBlocks, trackedJobsMax } from "@varve/coordinators";
+import { type Instant, JobQueue, type ReadyView, takeBlocks, trackedJobsMax, unknownOwner } from "@varve/coordinators";
 import { ClusterError, failureOf, featureLevels, type Offset, parseQueueConfig } from "@varve/model";
 import { type Timer, turn } from "@varve/runtime";
 import { takeJobChanges } from "../jobs/job-changes.ts";
@@ -127,17 +127,21 @@ export class LoadedQueue {
   /** Locks the jobs that the stored reservation covers, so that their workers can acknowledge them. */
   async lockReserved(): Promise<void> {
     const end = this.#reservation.inherit();
-    this.jobs.lockReserved(end, instant(this.#context.broker.clock));
-    this.jobs.reserve(end > this.jobs.head.readOffset ? end : 0);
-    // A later read locks them too.
-    if (end > this.jobs.head.readOffset) await this.readAhead(end).catch(failureOf);
+    const { jobs } = this;
+    const { clock } = this.#context.broker;
+    const owner = jobs.history.reservedOwner;
+    jobs.lockReserved(end, owner, instant(clock));
+    jobs.reserve(end > jobs.head.readOffset ? end : 0, owner);
+    if (end > jobs.head.readOffset) await this.readAhead(end).catch(failureOf);
+    // A later read locks the rest, after their owner may have said which jobs it has. Such locks must expire.
+    jobs.lockReserved(end, unknownOwner, instant(clock));
   }
 
   /** @returns whether a response may carry these new locks without a commit. */
-  deliversUnstored(runs: readonly TakenRun[]): boolean {
+  deliversUnstored(runs: readonly TakenRun[], owner: number): boolean {
     const { clock, metadata } = this.#context.broker;
     if (metadata.image.featureLevel < featureLevels.queueReservations || this.place.signal.aborted) return false;
-    if (this.#context.isDraining || !this.#reservation.covers(runs, clock.monotonicMs())) return false;
+    if (this.#context.isDraining || !this.#reservation.covers(runs, owner, clock.monotonicMs())) return false;
     this.#storeSoon();
     this.changed();
     return true;

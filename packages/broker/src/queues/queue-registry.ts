@@ -244,8 +244,8 @@ export class QueueRegistry {
       await this.#join(place);
       queue.reset(startsAtEarliest(queue, first, from) ? 0 : "latest");
     }
-    this.holds.loaded(queue);
     await queue.lockReserved();
+    this.holds.loaded(queue);
     queue.activate();
     // Pins a new group's start before any request can observe it.
     if (queue.jobs.hasChanges) await queue.commit();

@@ -1,8 +1,8 @@
 // Lets a leader deliver new jobs before their locks are stored. A state write marks the next offsets as
-// reserved, and whoever loads the state next treats the jobs below that mark as locked.
+// reserved, and the next load of the state treats the jobs below that mark as locked.
 // Why this is safe: docs/internals/queue-message.md.
 
-import { isReservable, type JobQueue, type NewJob, reservationLeaseMs } from "@varve/coordinators";
+import { isReservable, type JobQueue, type NewJob, reservationLeaseMs, unknownOwner } from "@varve/coordinators";
 import type { QueueSettings } from "@varve/model";
 import type { Leadership } from "@varve/partition";
 import type { QueuePlace } from "./queue-context.ts";
@@ -18,6 +18,7 @@ const unstoredEnds = new WeakMap<Leadership, Map<string, number>>();
 export interface ReservingWrite {
   readonly readOffset: number;
   readonly end: number;
+  readonly owner: number;
   readonly history: JobQueue["history"];
   /** Monotonic. */
   readonly sentMs: number;
@@ -29,13 +30,15 @@ export class Reservation {
   readonly #unstoredEnds: Map<string, number>;
   /** No predecessor has delivered a record at or above it. */
   readonly #epochStart: number;
-  /** Both the durable state and any write in flight reserve [from, end). */
+  /** Both the durable state and any write in flight reserve [from, end) for this lock owner. */
+  #owner: number = unknownOwner;
   #from = 0;
   #end = 0;
   #leaseEndMs = 0;
   /** It counts every ending, so it tells whether one is not stored yet. */
   #storedHistory: JobQueue["history"] | undefined;
   #wantedUntilMs = 0;
+  #wantedOwner: number = unknownOwner;
   /** The end of the jobs that an earlier load may have delivered. */
   #inheritedEnd = 0;
 
@@ -81,14 +84,18 @@ export class Reservation {
 
   /**
    * Notes that a worker which can use a reservation has locked the runs.
+   * @param owner that of a member with a hold. SDK workers share the unknown one.
    * @returns whether it may have them before the next write.
    */
-  covers(runs: readonly TakenRun[], nowMs: number): boolean {
-    if (!allowsReservation(this.#jobs.settings)) return false;
+  covers(runs: readonly TakenRun[], owner: number, nowMs: number): boolean {
+    const { settings, history } = this.#jobs;
+    // Every record for another group of a shared topic would cost a write.
+    if (!allowsReservation(settings) || (owner !== unknownOwner && settings["share.filter"] !== "")) return false;
     this.#wantedUntilMs = nowMs + reservationLeaseMs;
-    if (nowMs >= this.#leaseEndMs) return false;
+    this.#wantedOwner = owner;
+    if (nowMs >= this.#leaseEndMs || owner !== this.#owner) return false;
     // A job whose ending is lost would run again, after the next job of its key.
-    if (this.#jobs.settings["share.order"] === "key" && this.#jobs.history !== this.#storedHistory) return false;
+    if (settings["share.order"] === "key" && history !== this.#storedHistory && runs.some(hasKey)) return false;
     let end = this.#unstoredEnds.get(this.#groupId) ?? 0;
     for (const { firstOffset, lastOffset, deliveryCount } of runs) {
       end = Math.max(end, lastOffset + 1);
@@ -114,23 +121,30 @@ export class Reservation {
    */
   prepare(isDrained: boolean, nowMs: number): ReservingWrite {
     const { readOffset } = this.#jobs.head;
+    const isInherited = this.#inheritedEnd > readOffset;
+    const owner = isInherited ? this.#jobs.history.reservedOwner : this.#wantedOwner;
     const isWanted = isDrained && nowMs < this.#wantedUntilMs && allowsReservation(this.#jobs.settings);
     const end = isWanted ? readOffset + reservedOffsets : 0;
-    this.#jobs.reserve(Math.max(end, this.#inheritedEnd > readOffset ? this.#inheritedEnd : 0));
+    this.#jobs.reserve(Math.max(end, isInherited ? this.#inheritedEnd : 0), owner);
     // The mark that was stored before a reset covers other jobs.
-    this.#end = this.#from === Number.POSITIVE_INFINITY ? 0 : Math.min(this.#end, end);
+    this.#end = this.#from === Number.POSITIVE_INFINITY || owner !== this.#owner ? 0 : Math.min(this.#end, end);
     this.#from = readOffset;
-    return { readOffset, end, history: this.#jobs.history, sentMs: nowMs };
+    return { readOffset, end, owner, history: this.#jobs.history, sentMs: nowMs };
   }
 
   /** @param write had changes, since only a real write proves that the coordinator is not deposed. */
-  stored({ readOffset, end, history, sentMs }: ReservingWrite): void {
+  stored({ readOffset, end, owner, history, sentMs }: ReservingWrite): void {
+    this.#owner = owner;
     this.#storedHistory = history;
     this.#end = end;
     this.#leaseEndMs = sentMs + reservationLeaseMs;
     if (this.#inheritedEnd <= readOffset) this.#inheritedEnd = 0;
     if (this.#unstoredEnds.get(this.#groupId)! <= readOffset) this.#unstoredEnds.delete(this.#groupId);
   }
+}
+
+function hasKey({ recordRuns }: TakenRun): boolean {
+  return recordRuns.some(({ keyHash }) => keyHash !== 0);
 }
 
 /** A job that was never delivered must lose no attempt, and permits are stored anyway. */

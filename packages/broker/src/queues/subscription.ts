@@ -76,6 +76,7 @@ export class Subscription implements JobSubscription {
       );
     const hold: Hold = { memberId, generation, queues: [], end: (error) => this.#end(error) };
     this.#hold = hold;
+    this.#grantor.holderId = memberId;
     const holdOne = async (id: PartitionId, bounds: readonly number[]) => {
       const queue = await this.#host.load(request, id, signal);
       signal.throwIfAborted();

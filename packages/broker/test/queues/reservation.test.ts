@@ -2,7 +2,7 @@
 
 import { featureLevels, queueTopicName } from "@varve/model";
 import { expect, test } from "vitest";
-import { orders, signal } from "../broker-rig.ts";
+import { orders, ordersPartition, signal } from "../broker-rig.ts";
 import { controllerWith, newEpoch, withQueues } from "./queue-rig.ts";
 
 const worker = { concurrency: 4 };
@@ -89,9 +89,31 @@ test("a new setting applies to the next job", () =>
     expect(await rig.acquire(worker)).toHaveLength(1);
   }));
 
-test("a deleted queue starts anew", () =>
+test("a deleted queue starts again", () =>
   withReservation(async (rig) => {
     await rig.api.deleteQueue("g", undefined, undefined, signal);
     await rig.send(["next"]);
     expect((await rig.acquire(worker)).map(({ offset }) => offset)).toEqual([0, 1]);
+  }));
+
+test("a holder gets reserved jobs, and the next leader returns at once those that it never got", () =>
+  withReservation(async (rig) => {
+    const member = { groupId: "g", memberId: "node", from: "earliest", partitions: [ordersPartition] };
+    const credit = { ...member, maxRecords: 1, maxBytes: 1e6, maxWaitMs: Number.POSITIVE_INFINITY };
+    const { log } = [...rig.broker.partitions()].find(({ topicName }) => topicName === queueTopicName);
+    const first = rig.api.subscribe(() => {});
+    await first.hold({ ...member, generation: 1, received: [[]] });
+    const receive = async () => {
+      const before = log.logEnd;
+      const isWritten = first.acquire(credit).then(() => log.logEnd > before);
+      await rig.send(["job"]);
+      return isWritten;
+    };
+    // The mark was the SDK workers'.
+    expect([await receive(), await receive(), await receive()]).toEqual([true, false, false]);
+    await rig.commit(newEpoch(orders, 1));
+    expect(await rig.values({ memberId: "other" })).toEqual([]);
+    await rig.api.subscribe(() => {}).hold({ ...member, generation: 2, received: [[1, 2]] });
+    expect(await rig.acquire({ memberId: "other" })).toMatchObject([{ offset: 3, count: 1 }]);
+    expect(await rig.ack(1, "accept", { memberId: "node", lastOffset: 2 })).toBeUndefined();
   }));

@@ -131,7 +131,7 @@ export class Acknowledgements {
 
   clear(): void {
     const { store } = this.#options;
-    store.record({ reservedEnd: 0, lapsed: [] });
+    store.record({ reservedEnd: 0, reservedOwner: 0, lapsed: [] });
     this.#failed.clear();
     this.failures = undefined;
   }

@@ -40,6 +40,8 @@ export interface History {
   readonly failedDeliveries: number;
   /** Jobs from the read position up to here may have been delivered. Unless it is 0, the head has version 2. */
   readonly reservedEnd: number;
+  /** The only lock owner that may have got those jobs; 0 if any may have. */
+  readonly reservedOwner: number;
   /** The offsets of the latest jobs that ended without an accept while a worker may have been running them. */
   readonly lapsed: readonly number[];
 }
@@ -59,6 +61,7 @@ export const noHistory: History = {
   filtered: 0,
   failedDeliveries: 0,
   reservedEnd: 0,
+  reservedOwner: 0,
   lapsed: [],
 };
 
@@ -105,7 +108,7 @@ const counters = [
 const historyFields = [
   firstFields,
   [...firstFields, ...counters],
-  [...firstFields, ...counters, "reservedEnd"],
+  [...firstFields, ...counters, "reservedEnd", "reservedOwner"],
 ] as const;
 const states: readonly JobState[] = ["ready", "locked", "delayed", "dead"];
 const stateMask = 3;

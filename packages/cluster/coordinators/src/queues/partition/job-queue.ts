@@ -149,8 +149,10 @@ export class JobQueue {
   }
 
   /** Sets the mark that is stored with the head; 0 for none. */
-  reserve(reservedEnd: number): void {
-    if (reservedEnd !== this.history.reservedEnd) this.#store.record({ reservedEnd });
+  reserve(reservedEnd: number, reservedOwner: number): void {
+    const { history } = this;
+    if (reservedEnd !== history.reservedEnd || (reservedEnd > 0 && reservedOwner !== history.reservedOwner))
+      this.#store.record({ reservedEnd, reservedOwner });
   }
 
   /** The head of the last changes, with another mark. */
@@ -158,11 +160,11 @@ export class JobQueue {
     return this.#store.takenHead(reservedEnd);
   }
 
-  /** Unread jobs below `end` may have been delivered. They stay locked for any worker that has one. */
-  lockReserved(end: number, now: Instant): void {
+  /** Unread jobs below `end` may have been delivered. They are locked for `owner`, which may be unknown. */
+  lockReserved(end: number, owner: number, now: Instant): void {
     if (end <= this.head.readOffset) return;
     const ordered = this.#settings["share.order"] === "key" ? this.#index.table.from(0) : undefined;
-    this.#reserved = new ReservedJobs(end, unclaimedLock(this.#lockMs, now), ordered);
+    this.#reserved = new ReservedJobs(end, unclaimedLock(this.#lockMs, now, owner), ordered);
   }
 
   /** Forgets all jobs and continues at `offset`. */
@@ -363,7 +365,7 @@ export class JobQueue {
 
   /** @param end the offset after the last acknowledged record. */
   status(end: number, now: Instant): Omit<QueuePartitionStatus, "heldBack" | "problems" | "lastError"> {
-    const { idleSinceMs, backoffAtMs, reservedEnd, lapsed, ...counters } = this.history;
+    const { idleSinceMs, backoffAtMs, reservedEnd, reservedOwner, lapsed, ...counters } = this.history;
     const { table, locks, delayedCount } = this.#index;
     const [first] = table.from(0);
     return {

@@ -41,8 +41,8 @@ export function acceptedLock(owner: number): Lock {
 export const unknownOwner = 0;
 
 /** For a job that was reserved. A deposed leader may deliver it until its lease ends. */
-export function unclaimedLock(groupMs: number, now: Instant): Lock {
-  const lock = newLock(unknownOwner, groupMs, undefined, now);
+export function unclaimedLock(groupMs: number, now: Instant, owner: number = unknownOwner): Lock {
+  const lock = newLock(owner, groupMs, undefined, now);
   return { ...lock, deadlineMs: lock.deadlineMs + reservationLeaseMs };
 }
 
