@@ -227,7 +227,7 @@ export class RawJobs {
     await resolvePinned(this.#context, topic, pin, signal);
   }
 
-  /** The topic's partitions, in one list per leader. A take that is limited to one list can wait without taking turns. */
+  /** The topic's partitions, in one list per leader. */
   async partitionsByLeader(topic: string, pin: TopicPin, signal: AbortSignal): Promise<readonly (readonly number[])[]> {
     const { partitions } = await resolvePinned(this.#context, topic, pin, signal);
     return [...Map.groupBy(partitions.keys(), (partition) => partitions[partition]!.leader).values()];

@@ -1,4 +1,4 @@
-// `varve.raw.jobs.take`: acquires jobs from a topic's leaders, one leader at a time.
+// `varve.raw.jobs.take`: acquires jobs from a topic's leaders. It asks them in turn, and if none has any, waits at all.
 
 import type { AcquiredJobs, AcquireRequest, Outcome, QueueStart } from "@varve/api";
 import { ClusterError, type NodeId, type PartitionId, toFailure, uuidToText } from "@varve/model";
@@ -12,7 +12,7 @@ import { entriesPerCallMax, type TopicPartition, whileLeaderUnchanged } from "..
 import { forEachJob, storedCodecsOf } from "./acquired-jobs.ts";
 import { acquireBytesMax, throttleMsMax } from "./acquirer.ts";
 import { byPriority } from "./job-fields.ts";
-import type { JobLocation } from "./raw-acks.ts";
+import { acknowledgeJobs, type JobLocation } from "./raw-acks.ts";
 import { resolvePinned, type TopicPin } from "./topic-pin.ts";
 
 export interface TakeOptions extends CallOptions {
@@ -41,7 +41,7 @@ export interface TakeOptions extends CallOptions {
   readonly partitions?: readonly number[] | undefined;
   /** Lowers `acquireBytesMax`. The first job may exceed it. */
   readonly maxBytes?: number | undefined;
-  /** The longest wait of one request, if the topic has one leader. A released broker makes `stopWaiting` wait for it. */
+  /** The longest wait of one request. A released broker makes `stopWaiting` wait for it. */
   readonly pollMs?: number | undefined;
   /**
    * Pass one map, at first empty, to a series of takes that do not overlap. No job then overtakes those
@@ -77,71 +77,140 @@ interface Source {
   }[];
 }
 
-/** Leaders are asked one at a time, because cancelling a long poll could strand the jobs in its response. */
-const turnMs = 100;
-const soleLeaderTurnMs = 1_000;
+const pollMsDefault = 1_000;
+/** How long jobs wait for the other leaders to end their polls. Also the delay after a failure. */
+const graceMs = 100;
 const interruptBackoffMs = 20;
 /** A take without a wait still retries this long, to outlast stale metadata. */
 const retryMs = 2_000;
 
 /** As `RawJobs.take`, for a group that is prepared. */
-export async function takeJobs(
+export function takeJobs(
   context: ClientContext,
   groupId: string,
   topic: string,
   options: TakeOptions,
   signal: AbortSignal,
 ): Promise<readonly TakenJob[]> {
-  const { limit, waitMs, from, ifOwner, filter, lockMs, jobsPerKey, ignoresLaterLocks, stopWaiting } = options;
-  const terms = { groupId, from, ifOwner, filter, lockMs, jobsPerKey, ignoresLaterLocks };
-  const { pollMs = soleLeaderTurnMs } = options;
-  const { metadata, ports } = context;
-  const { clock } = ports;
-  const failed: FailedAcquires = options.failed ?? new Map();
-  const startMs = clock.monotonicMs();
-  const leftMs = (durationMs: number) =>
-    stopWaiting?.aborted ? 0 : Math.max(0, Math.ceil(startMs + durationMs - clock.monotonicMs()));
-  const jobs: TakenJob[] = [];
-  let maxBytes = Math.min(Math.ceil(options.maxBytes ?? acquireBytesMax), acquireBytesMax);
-  let hasResponse = false;
-  for (let round = 0; ; round += 1) {
-    const sources = await sourcesOf(context, topic, options, failed, signal);
-    let failure: ClusterError | undefined;
-    for (const source of sources) {
-      if ((limit > 0 && jobs.length === limit) || maxBytes <= 0) break;
-      if (limit === 0 && source.repeats === undefined) continue;
-      const mayWait = jobs.length === 0 && (round > 0 || sources.length === 1);
-      const maxWaitMs = mayWait ? Math.min(leftMs(waitMs), sources.length > 1 ? turnMs : pollMs) : 0;
-      // A retry returns all of its member's jobs, so each new request has a member of its own.
-      const attempt = source.repeats ?? { memberId: uuidToText(ports.entropy.bytes(16)), retries: 0 };
-      const { memberId } = attempt;
-      const retry = source.repeats && ++attempt.retries;
-      const maxRecords = limit - jobs.length;
-      const request = { ...terms, memberId, retry, maxRecords, maxBytes, maxWaitMs };
-      for (const { id } of source.partitions) failed.set(id.partition, attempt);
-      for (const [at, outcome] of (await acquire(context, source, request, stopWaiting, signal)).entries()) {
-        if (outcome.kind === "failed") {
-          if (failure === undefined || isTransient(failure))
-            failure = new ClusterError(outcome.failure.code, outcome.failure.message);
-          continue;
+  return new Take(context, groupId, topic, options, signal).run();
+}
+
+class Take {
+  readonly #context: ClientContext;
+  readonly #groupId: string;
+  readonly #topic: string;
+  readonly #options: TakeOptions;
+  readonly #signal: AbortSignal;
+  readonly #failed: FailedAcquires;
+  readonly #startMs: number;
+  readonly #jobs: TakenJob[] = [];
+  /** Of the surplus. */
+  readonly #returns: Promise<unknown>[] = [];
+  #bytesLeft: number;
+  #failure: ClusterError | undefined;
+  #hasResponse = false;
+  /** Responses that come later are not for it. */
+  #round = 0;
+
+  constructor(context: ClientContext, groupId: string, topic: string, options: TakeOptions, signal: AbortSignal) {
+    this.#context = context;
+    this.#groupId = groupId;
+    this.#topic = topic;
+    this.#options = options;
+    this.#signal = signal;
+    this.#failed = options.failed ?? new Map();
+    this.#startMs = context.ports.clock.monotonicMs();
+    this.#bytesLeft = Math.min(Math.ceil(options.maxBytes ?? acquireBytesMax), acquireBytesMax);
+  }
+
+  async run(): Promise<readonly TakenJob[]> {
+    const { metadata, ports } = this.#context;
+    const { limit, waitMs, pollMs = pollMsDefault, stopWaiting } = this.#options;
+    const jobs = this.#jobs;
+    for (let mayWaitAtAll = false; ; ) {
+      const sources = await sourcesOf(this.#context, this.#topic, this.#options, this.#failed, this.#signal);
+      const maxWaitMs = Math.min(this.#leftMs(waitMs), pollMs);
+      if (mayWaitAtAll && sources.length > 1 && limit > 0) await this.#waitAtAll(sources, maxWaitMs);
+      else
+        for (const source of sources) {
+          if ((limit > 0 && jobs.length === limit) || this.#bytesLeft <= 0) break;
+          if (limit > 0 || source.repeats !== undefined)
+            await this.#ask(source, sources.length === 1 ? maxWaitMs : 0, stopWaiting);
         }
-        const { item, id } = source.partitions[at]!;
-        const { lockMs } = outcome.value;
-        hasResponse = true;
-        failed.delete(id.partition);
-        maxBytes -= forEachJob(ports, item, outcome.value, (record, deliveryCount) => {
-          jobs.push({ record, lockMs, location: { topic, ...id, offset: record.offset, memberId, deliveryCount } });
-        });
-      }
+      const failure = this.#failure;
+      this.#failure = undefined;
+      this.#round += 1;
+      // No later take may overtake them.
+      await Promise.all(this.#returns.splice(0));
+      this.#signal.throwIfAborted();
+      if (failure !== undefined) void metadata.refresh(this.#topic);
+      if (jobs.length > 0 || (failure === undefined && this.#leftMs(waitMs) === 0)) return byPriority(jobs);
+      mayWaitAtAll = true;
+      if (failure === undefined) continue;
+      const isOver = this.#leftMs(Math.max(waitMs, retryMs)) === 0;
+      if (!isTransient(failure) || (isOver && !this.#hasResponse)) throw failure;
+      if (isOver) return jobs;
+      await sleep(ports.clock, graceMs, this.#signal);
     }
-    signal.throwIfAborted();
-    if (failure !== undefined) void metadata.refresh(topic);
-    if (jobs.length > 0 || (failure === undefined && leftMs(waitMs) === 0)) return byPriority(jobs);
-    if (failure === undefined) continue;
-    const isOver = leftMs(Math.max(waitMs, retryMs)) === 0;
-    if (!isTransient(failure) || (isOver && !hasResponse)) throw failure;
-    if (isOver) return jobs;
-    await sleep(clock, turnMs, signal);
+  }
+
+  #leftMs(durationMs: number): number {
+    if (this.#options.stopWaiting?.aborted) return 0;
+    return Math.max(0, Math.ceil(this.#startMs + durationMs - this.#context.ports.clock.monotonicMs()));
+  }
+
+  /** The first response ends the other polls. Cancelling them could strand the jobs in their responses. */
+  async #waitAtAll(sources: readonly Source[], maxWaitMs: number): Promise<void> {
+    const stop = new AbortController();
+    const { stopWaiting } = this.#options;
+    const stopped = stopWaiting === undefined ? stop.signal : AbortSignal.any([stop.signal, stopWaiting]);
+    const polls = sources.map((source) => this.#ask(source, maxWaitMs, stopped));
+    await Promise.race(polls).finally(() => stop.abort());
+    const grace = Promise.withResolvers<void>();
+    const timer = this.#context.ports.clock.setTimer(graceMs, grace.resolve);
+    await Promise.race([Promise.all(polls), grace.promise]);
+    timer.cancel();
+  }
+
+  async #ask(source: Source, maxWaitMs: number, stopWaiting: AbortSignal | undefined): Promise<void> {
+    const { ports } = this.#context;
+    const { limit, from, ifOwner, filter, lockMs, jobsPerKey, ignoresLaterLocks, pin } = this.#options;
+    const [groupId, topic, round] = [this.#groupId, this.#topic, this.#round];
+    // A retry returns all of its member's jobs, so each new request has a member of its own.
+    const attempt = source.repeats ?? { memberId: uuidToText(ports.entropy.bytes(16)), retries: 0 };
+    const { memberId } = attempt;
+    const retry = source.repeats && ++attempt.retries;
+    const terms = { groupId, from, ifOwner, filter, lockMs, jobsPerKey, ignoresLaterLocks, memberId, retry };
+    const request = { ...terms, maxRecords: limit - this.#jobs.length, maxBytes: this.#bytesLeft, maxWaitMs };
+    for (const { id } of source.partitions) this.#failed.set(id.partition, attempt);
+    const outcomes = await acquire(this.#context, source, request, stopWaiting, this.#signal);
+    // A retry returns the jobs of a late response. The next round sends one, and so does the caller's next take.
+    const isLate = round !== this.#round;
+    if (isLate && (this.#options.failed !== undefined || attempt.retries > (retry ?? 0))) return;
+    const taken: TakenJob[] = [];
+    let bytes = 0;
+    for (const [at, outcome] of outcomes.entries()) {
+      if (outcome.kind === "failed") {
+        if (!isLate && (this.#failure === undefined || isTransient(this.#failure)))
+          this.#failure = new ClusterError(outcome.failure.code, outcome.failure.message);
+        continue;
+      }
+      const { item, id } = source.partitions[at]!;
+      this.#hasResponse = true;
+      this.#failed.delete(id.partition);
+      bytes += forEachJob(ports, item, outcome.value, (record, deliveryCount) => {
+        const location = { topic, ...id, offset: record.offset, memberId, deliveryCount };
+        taken.push({ record, lockMs: outcome.value.lockMs, location });
+      });
+    }
+    if (!isLate && this.#bytesLeft > 0 && this.#jobs.length + taken.length <= limit) {
+      this.#bytesLeft -= bytes;
+      for (const job of taken) this.#jobs.push(job);
+    } else if (taken.length > 0) {
+      const locations = taken.map(({ location }) => location);
+      const options = { pin, signal: this.#signal };
+      this.#returns.push(acknowledgeJobs(this.#context, groupId, locations, { kind: "return" }, options));
+    }
   }
 }
 
@@ -197,7 +266,7 @@ async function acquire(
       if (!isOver) await sleep(ports.clock, backoffMs, signal).catch(() => {});
     }
   };
-  if (options.maxWaitMs > turnMs) stopWaiting?.addEventListener("abort", interrupt);
+  if (options.maxWaitMs > graceMs) stopWaiting?.addEventListener("abort", interrupt);
   try {
     const { topic, partition } = partitions[0]!.item;
     if (address === undefined)

@@ -1,4 +1,4 @@
-// One queue's waiting polls on this node. They share one acquire per leader, and each costs only its own timer.
+// One queue's waiting polls on this node. They share one take, and each costs only its own timer.
 
 import type { FailedAcquires, RawJobs, TakenJob, TakeOptions, TopicPin } from "@varve/client";
 import type { ClusterError } from "@varve/model";
@@ -40,7 +40,7 @@ interface Waiter {
   end(result: readonly TakenJob[] | Error): void;
 }
 
-type Take = Terms & Pick<TakeOptions, "limit" | "waitMs" | "stopWaiting" | "partitions">;
+type Take = Terms & Pick<TakeOptions, "limit" | "waitMs" | "stopWaiting">;
 
 /** Of one request. An added partition is noticed after it. */
 const pollMs = 20_000;
@@ -139,8 +139,8 @@ export class PullQueue {
   }
 
   async #serveOldest(): Promise<void> {
-    const { jobs, topic, pin, closing } = this.#options;
-    const leaders = await jobs.partitionsByLeader(topic, pin, closing);
+    // Polls that arrive together share the take.
+    await Promise.resolve();
     const [oldest] = this.#waiters;
     if (oldest === undefined) return;
     const terms = termsOf(oldest.poll);
@@ -156,18 +156,13 @@ export class PullQueue {
     const limit = Math.min(wanted, Math.max(jobsPerTakeMax, oldest.poll.limit));
     const take = { ...terms, limit, waitMs: pollMs, stopWaiting: stop.signal };
     try {
-      if (leaders.length === 1) await this.#takeAndDeal(take);
-      // Under a backlog, asking all leaders at once would lock more jobs than are wanted.
-      else if (!(await this.#takeAndDeal({ ...take, waitMs: 0 })) && !stop.signal.aborted)
-        await Promise.race(leaders.map((partitions) => this.#takeAndDeal({ ...take, partitions })));
+      await this.#takeAndDeal(take);
     } finally {
       this.#current = undefined;
-      stop.abort();
     }
   }
 
-  /** @returns whether there were jobs. */
-  async #takeAndDeal(take: Take): Promise<boolean> {
+  async #takeAndDeal(take: Take): Promise<void> {
     const jobs = await this.#take(take);
     const served: Waiter[] = [];
     for (const waiter of this.#waiters) {
@@ -178,7 +173,6 @@ export class PullQueue {
     const { hands, rest } = deal(jobs, limits, take.jobsPerKey > 1);
     for (const [at, hand] of hands.entries()) if (hand.length > 0) served[at]!.end(hand);
     this.giveBack(rest);
-    return jobs.length > 0;
   }
 
   /** It repeats an earlier take's failed requests, so that an outage does not pile them up. */

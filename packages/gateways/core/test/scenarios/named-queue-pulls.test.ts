@@ -192,3 +192,22 @@ test.each([1, 2, 3])(
       });
     }),
 );
+
+test("a raw take waits at all leaders at once, and returns what exceeds its limit", () =>
+  inNamedWorld({}, async ({ varve, run, pass, world }) => {
+    await run(varve.admin.createTopic({ name: "jobs", partitions: 3 }));
+    const take = () => varve.raw.jobs.take("g", "jobs", { limit: 1, waitMs: 60_000, pollMs: 20_000, from: "earliest" });
+    for (const partition of [0, 1, 2]) {
+      const taken = take();
+      await pass(1_050);
+      await run(varve.send("jobs", [{ partition, value: "job" }]));
+      const sentMs = world.nowMs;
+      expect(await run(taken)).toMatchObject([{ location: { partition } }]);
+      expect(world.nowMs - sentMs).toBeLessThan(50);
+    }
+    const taken = take();
+    await pass(1_000);
+    await run(varve.send("jobs", [0, 1, 2].map((partition) => ({ partition, value: "together" }))));
+    const jobs = [await run(taken), await run(take()), await run(take())];
+    expect(jobs.map((some) => some.map(({ location }) => location.deliveryCount))).toEqual([[1], [1], [1]]);
+  }));
