@@ -314,7 +314,7 @@ export const invariantTable = {
   E1: {
     statement: "A confirmed AMQP message reaches every queue that was bound meanwhile, and no other message does.",
     checkedBy: [amqp],
-    provenBy: ["210-closed-session-accepts-deliveries", "212-binding-ends-with-its-node"],
+    provenBy: ["210-closed-session-accepts-deliveries", "212-binding-ends-with-its-node", "214-hold-keeps-lost-jobs"],
   },
   E2: {
     statement:
@@ -348,6 +348,11 @@ export const invariantTable = {
       "A queue delivers the messages that were confirmed to it, whatever queues of that name other protocols create and delete.",
     checkedBy: ["test/sim/shared-names/fleet.ts"],
     provenBy: ["230-share-groups-keep-no-topic", "231-new-queue-ignores-topic-claim"],
+  },
+  E8: {
+    statement: "A message that a consumer holds is not delivered to it again. If its node loses the hold, it is closed.",
+    checkedBy: ["packages/gateways/amqp/test/fleet/consumers.ts"],
+    provenBy: ["213-held-locks-expire"],
   },
   O1: {
     statement: "Every acknowledged record of a tiered topic can be read within retention, by offset and by time.",

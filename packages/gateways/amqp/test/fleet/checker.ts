@@ -1,7 +1,7 @@
 // Checks what AMQP consumers receive against what publishers and declarers were told. A message is a
 // number that rises with each publish. Times count the events of all clients, so no clock matters.
 
-export type AmqpInvariant = "E1" | "E2" | "E3" | "E4" | "E5" | "E6";
+export type AmqpInvariant = "E1" | "E2" | "E3" | "E4" | "E5" | "E6" | "E8";
 
 export interface Sent {
   readonly id: number;

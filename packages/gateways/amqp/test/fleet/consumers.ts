@@ -32,6 +32,8 @@ export async function consumeAndRoam(
       connection.delivered = (delivery) => {
         const { body, redelivered, deliveryTag } = delivery;
         checker.received(route, connection, Number(body), redelivered);
+        if (held.some((other) => Number(other.body) === Number(body)))
+          scene.options.report("E8", `${route.name} delivered message ${body} to the consumer that holds it`);
         if (queue === "single") tenure ??= checker.holding("the single active consumer's place");
         const chance = scene.isBusy ? ports.random() : 1;
         if (chance < 0.05) connection.send("BasicNack", { deliveryTag, requeue: true });
