@@ -12,6 +12,9 @@ import type { WorkloadHost } from "../workload-host.ts";
 import type { FleetPlan } from "./plan.ts";
 
 /** Longer than a job's lock, and than a keep-alive. */
+const catchUpMs = 8_000;
+/** Longer than a lock lasts without a hold. */
+const holdMs = 10_000;
 const settleMsMax = 120_000;
 /** Acknowledged messages without which a seed proves nothing. */
 const progressMin = { mqtt: 40, amqp: 25, queues: 12 };
@@ -33,7 +36,7 @@ export class FleetWorkload {
     this.#hasFalseExpiries = plan.protocol !== "mqtt" && !plan.hasTrueClocks;
     if (plan.protocol === "mqtt") this.#fleet = new MqttFleet({ ...plan, report });
     else if (plan.protocol === "queues") this.#fleet = new SharedNamesFleet((what) => report("E7", what));
-    else this.#fleet = new AmqpFleet({ ...plan, trueMs: plan.hasTrueClocks ? nowMs : undefined, report });
+    else this.#fleet = new AmqpFleet({ ...plan, holdMs, trueMs: plan.hasTrueClocks ? nowMs : undefined, report });
     this.clients = [...this.#fleet.roles].map(([name, role]) => this.#client(name, role));
   }
 
@@ -47,8 +50,12 @@ export class FleetWorkload {
 
   async converge(): Promise<void> {
     this.#fleet.rest();
-    // A clock that was ahead has set expiry times that are still far off.
-    if (this.#hasFalseExpiries) for (const { node } of this.#sim.servers) node.clock.jump(skippedMs);
+    if (this.#hasFalseExpiries) {
+      // The jump passes the retention of exclusive queues, so their nodes must have read their records.
+      await this.#sim.world.runFor(catchUpMs);
+      // A clock that was ahead has set expiry times that are still far off.
+      for (const { node } of this.#sim.servers) node.clock.jump(skippedMs);
+    }
     await this.#settle();
   }
 

@@ -22,6 +22,7 @@ export async function consumeAndRoam(
   while (!scene.isStopped)
     await scene.connected(ports, async (connection) => {
       const held: Delivered[] = [];
+      let heldUntilMs = 0;
       let tenure: Tenure | undefined;
       const finish = ({ body, deliveryTag }: Delivered) => {
         if (queue === "competing" && isPoison(Number(body)))
@@ -37,15 +38,16 @@ export async function consumeAndRoam(
         if (queue === "single") tenure ??= checker.holding("the single active consumer's place");
         const chance = scene.isBusy ? ports.random() : 1;
         if (chance < 0.05) connection.send("BasicNack", { deliveryTag, requeue: true });
-        else if (chance < 0.1 && held.length < 2) held.push(delivery);
-        else finish(delivery);
+        else if (chance < 0.1 && held.length < 2) {
+          if (held.push(delivery) === 1) heldUntilMs = ports.clock.monotonicMs() + (scene.options.holdMs ?? 0);
+        } else finish(delivery);
       };
       await connection.call("BasicQos", { prefetchCount: 8 });
       await connection.call("BasicConsume", { queue: scene.names.get(queue) });
       const hasLasted = scene.roamer(ports);
       for (let provenMs = 0; !hasLasted(); await connection.rest(500)) {
-        if (!scene.isBusy) for (const delivery of held.splice(0)) finish(delivery);
-        else if (tenure !== undefined && ports.clock.monotonicMs() - provenMs > proofMs) {
+        if (!scene.isBusy && ports.clock.monotonicMs() >= heldUntilMs) for (const delivery of held.splice(0)) finish(delivery);
+        else if (scene.isBusy && tenure !== undefined && ports.clock.monotonicMs() - provenMs > proofMs) {
           await scene.prove(connection, tenure);
           provenMs = ports.clock.monotonicMs();
         }

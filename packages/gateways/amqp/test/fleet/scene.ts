@@ -10,6 +10,8 @@ export const amqpParts = ["competing", "single", "serverNamed", "expiring", "loc
 export type AmqpPart = (typeof amqpParts)[number];
 
 export interface AmqpFleetOptions extends FleetPace {
+  /** A consumer that stays holds some messages for at least this long. */
+  readonly holdMs?: number;
   /** What runs beside the publishers. */
   readonly parts: readonly AmqpPart[];
   /** The time of all nodes. Undefined if their clocks may disagree. */
