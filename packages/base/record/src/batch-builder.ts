@@ -141,7 +141,7 @@ export class BatchBuilder {
     const bytes = this.#bytes;
     at = writeField(bytes, at, key, keyLength, 0);
     at = writeField(bytes, at, value, valueLength, typeof key === "string" ? keyLength : 0);
-    if (headers.length > 0) copy(bytes, at, scratch.bytes, textBytes, scratch.at);
+    if (headers.length > 0) bytes.set(scratch.viewFrom(textBytes), at);
     else bytes[at] = 0;
     return true;
   }

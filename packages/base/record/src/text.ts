@@ -16,11 +16,26 @@ export class ScratchBuffer {
   bytes: Uint8Array = new Uint8Array(0);
   /** The write position. */
   at = 0;
+  #view: Uint8Array | undefined;
+  #viewAt = 0;
 
   /** Empties the buffer, and frees it if a long string made it grow. */
   clear(): void {
     this.at = 0;
-    if (this.bytes.length > retainedBytesMax) this.bytes = new Uint8Array(0);
+    if (this.bytes.length > retainedBytesMax) this.#replace(new Uint8Array(0));
+  }
+
+  /** The bytes from `start` to the write position. Records of the same shape share the view. */
+  viewFrom(start: number): Uint8Array {
+    if (this.#viewAt !== start || this.#view?.length !== this.at - start)
+      this.#view = this.bytes.subarray(start, this.at);
+    this.#viewAt = start;
+    return this.#view;
+  }
+
+  #replace(bytes: Uint8Array): void {
+    this.bytes = bytes;
+    this.#view = undefined;
   }
 
   /** Ensures capacity for `more` bytes after `at`. */
@@ -28,7 +43,7 @@ export class ScratchBuffer {
     if (this.at + more <= this.bytes.length) return;
     const grown = new Uint8Array(Math.max(4096, 2 * this.bytes.length, this.at + more));
     grown.set(this.bytes.subarray(0, this.at));
-    this.bytes = grown;
+    this.#replace(grown);
   }
 
   /** Adds `text`; a lone surrogate becomes U+FFFD. @returns how many bytes it took. */
