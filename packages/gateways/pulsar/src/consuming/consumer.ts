@@ -86,6 +86,12 @@ export class Consumer implements Receiver, Candidate {
     return this.outbox.client.acksBatchIndexes && this.outbox.largestGrant >= batchGrantMin;
   }
 
+  /** The permits that it is likely to grant soon. 0 for one that asks for single messages. */
+  get expectedCredit(): number {
+    const { largestGrant } = this.outbox;
+    return largestGrant >= batchGrantMin ? largestGrant : 0;
+  }
+
   wake(): void {
     this.#dispatcher.wake();
   }

@@ -42,6 +42,8 @@ export class Dispatcher {
   /** No consumer has had a message from here on. Only those go in batches, so that a late ack has one meaning. */
   #unsentFrom: number;
   #watched: Promise<void> | undefined;
+  /** A message has been sent since jobs last went back to the queue. */
+  #isFlowing = false;
   #isDealDue = false;
   #wakeUp: (() => void) | undefined;
   #renewal: Timer;
@@ -155,6 +157,7 @@ export class Dispatcher {
 
   /** Returns the consumer's messages, and the waiting ones, which would otherwise overtake them. */
   #giveBack(consumer: Consumer | undefined): void {
+    this.#isFlowing = false;
     const offsets = this.#waiting.splice(0).map(({ message }) => message.offset);
     for (const offset of consumer?.unacked.keys() ?? []) if (this.#forget(consumer!, offset)) offsets.push(offset);
     if (offsets.length === 0) return;
@@ -202,7 +205,10 @@ export class Dispatcher {
   #wanted(): number {
     const bytes = this.#waiting.reduce((sum, { message }) => sum + message.bytes, 0);
     if (bytes >= pulsarLookAheadBytesMax) return 0;
-    return Math.min(this.assignment.credit, pulsarLookAheadMax - this.#waiting.length);
+    const { credit, consumers } = this.assignment;
+    // A lock waits for a write, so the jobs for the next permits are taken before those arrive.
+    const expected = this.#isFlowing ? consumers.reduce((sum, consumer) => sum + consumer.expectedCredit, 0) : 0;
+    return Math.min(credit + Math.max(0, expected - this.#waiting.length), pulsarLookAheadMax - this.#waiting.length);
   }
 
   async #take(): Promise<void> {
@@ -269,6 +275,7 @@ export class Dispatcher {
       consumer.unacked.set(offset, hash);
     }
     this.#unsentFrom = Math.max(this.#unsentFrom, message.offset + messages.length);
+    this.#isFlowing = true;
     this.assignment.hold(hash, consumer);
     consumer.batches.sent(message.offset, messages.length);
     consumer.outbox.addBatch(messages, redeliveryCount);

@@ -134,3 +134,18 @@ test(
     expect(await remaining(topic, second)).toEqual([2, 3]);
   }),
 );
+
+test(
+  "messages that were taken for a consumer's next permits go back to the queue if none come",
+  simulated(async () => {
+    const topic = await topicWith(30);
+    const consumer = await clientOf().consumer(topic, 10);
+    const locked = async () => (await stage.varve.admin.queues.describe(`pulsar.${topic}.s`)).counts.locked;
+    await entriesOf(consumer);
+    expect(await locked()).toBe(20);
+    await sleep(ports.clock, 5_000);
+    expect(await locked()).toBe(10);
+    consumer.send(types.flow, { 1: 1, 2: 20 });
+    expect(await entriesOf(consumer)).toEqual([[10, 20]]);
+  }),
+);
