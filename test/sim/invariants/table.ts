@@ -350,7 +350,8 @@ export const invariantTable = {
     provenBy: ["230-share-groups-keep-no-topic", "231-new-queue-ignores-topic-claim"],
   },
   E8: {
-    statement: "A message that a consumer holds is not delivered to it again. If its node loses the hold, it is closed.",
+    statement:
+      "A message that a consumer holds is not delivered to it again. If its node loses the hold, it is closed.",
     checkedBy: ["packages/gateways/amqp/test/fleet/consumers.ts"],
     provenBy: ["213-held-locks-expire"],
   },

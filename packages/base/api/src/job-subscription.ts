@@ -8,7 +8,7 @@ export interface HoldRequest extends Pick<AcquireRequest, "groupId" | "memberId"
   /** Rises with each subscription of the member. A hold ends the subscriptions with a lower one. */
   readonly generation: number;
   readonly partitions: readonly PartitionId[];
-  /** For each partition, the jobs that the member has got and not finished: ascending pairs of first and last offset. */
+  /** By partition, the unfinished jobs that the member has got, ascending: first offset, last offset, delivery count, … */
   readonly received: readonly (readonly number[])[];
 }
 

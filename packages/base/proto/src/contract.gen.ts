@@ -8313,16 +8313,16 @@ export interface QueueSummary {
 
 export interface ReceivedJobsInput {
   /**
-   * Ascending pairs of first and last offset. Packed.
+   * Three numbers for each range, ascending: first offset, last offset and delivery count. Packed.
    */
-  bounds?: readonly number[] | undefined;
+  ranges?: readonly number[] | undefined;
 }
 
 export interface ReceivedJobs {
   /**
-   * Ascending pairs of first and last offset. Packed.
+   * Three numbers for each range, ascending: first offset, last offset and delivery count. Packed.
    */
-  bounds: readonly number[];
+  ranges: readonly number[];
 }
 
 export interface ResetQueueRequestInput {

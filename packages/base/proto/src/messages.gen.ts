@@ -28855,13 +28855,13 @@ return JobHold;
 })();
 v1.ReceivedJobs = (function() {
 function ReceivedJobs(p) {
-this.bounds = [];
+this.ranges = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
 this[ks[i]] = p[ks[i]];
 }
-ReceivedJobs.prototype.bounds = $util.emptyArray;
+ReceivedJobs.prototype.ranges = $util.emptyArray;
 ReceivedJobs.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -28869,10 +28869,10 @@ if (q === undefined)
 q = 0;
 if (q > $util.recursionLimit)
 throw Error("max depth exceeded");
-if (m.bounds != null && m.bounds.length) {
+if (m.ranges != null && m.ranges.length) {
 w.uint32(10).fork();
-for (var i = 0; i < m.bounds.length; ++i)
-w.int64(m.bounds[i]);
+for (var i = 0; i < m.ranges.length; ++i)
+w.int64(m.ranges[i]);
 w.ldelim();
 }
 return w;
@@ -28891,14 +28891,14 @@ if (t === e)
 break;
 switch (t >>> 3) {
 case 1: {
-if (!(m.bounds && m.bounds.length))
-m.bounds = [];
+if (!(m.ranges && m.ranges.length))
+m.ranges = [];
 if ((t & 7) === 2) {
 var c2 = r.uint32() + r.pos;
 while (r.pos < c2)
-m.bounds.push(r.int64());
+m.ranges.push(r.int64());
 } else
-m.bounds.push(r.int64());
+m.ranges.push(r.int64());
 break;
 }
 default:
@@ -28917,17 +28917,17 @@ if (q > $util.recursionLimit)
 throw Error("max depth exceeded");
 var d = {};
 if (o.arrays || o.defaults) {
-d.bounds = [];
+d.ranges = [];
 }
-if (m.bounds && m.bounds.length) {
-d.bounds = [];
-for (var j = 0; j < m.bounds.length; ++j) {
+if (m.ranges && m.ranges.length) {
+d.ranges = [];
+for (var j = 0; j < m.ranges.length; ++j) {
 if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.bounds[j] = typeof m.bounds[j] === "number" ? BigInt(m.bounds[j]) : $util.Long.fromBits(m.bounds[j].low >>> 0, m.bounds[j].high >>> 0, false).toBigInt();
-else if (typeof m.bounds[j] === "number")
-d.bounds[j] = o.longs === String ? String(m.bounds[j]) : m.bounds[j];
+d.ranges[j] = typeof m.ranges[j] === "number" ? BigInt(m.ranges[j]) : $util.Long.fromBits(m.ranges[j].low >>> 0, m.ranges[j].high >>> 0, false).toBigInt();
+else if (typeof m.ranges[j] === "number")
+d.ranges[j] = o.longs === String ? String(m.ranges[j]) : m.ranges[j];
 else
-d.bounds[j] = o.longs === String ? $util.Long.prototype.toString.call(m.bounds[j]) : o.longs === Number ? new $util.LongBits(m.bounds[j].low >>> 0, m.bounds[j].high >>> 0).toNumber() : m.bounds[j];
+d.ranges[j] = o.longs === String ? $util.Long.prototype.toString.call(m.ranges[j]) : o.longs === Number ? new $util.LongBits(m.ranges[j].low >>> 0, m.ranges[j].high >>> 0).toNumber() : m.ranges[j];
 }
 }
 return d;

@@ -200,7 +200,8 @@ export class Dispatch {
   #store(): void {
     const claims = this.#claims;
     const isUnwanted = this.#isInterrupted && this.#request.maxWaitMs === Number.POSITIVE_INFINITY;
-    if (this.#allowance.taken === 0 ? isUnwanted : deliversUnstored(this.#request, claims, this.#grantor)) return this.#respond();
+    if (this.#allowance.taken === 0 ? isUnwanted : deliversUnstored(this.#request, claims, this.#grantor))
+      return this.#respond();
     this.#after(
       claims.length === 1 ? claims[0]!.commit() : Promise.all(claims.map((claim) => claim.commit())),
       this.#respond,

@@ -77,11 +77,11 @@ export class Subscription implements JobSubscription {
     const hold: Hold = { memberId, generation, queues: [], end: (error) => this.#end(error) };
     this.#hold = hold;
     this.#grantor.holderId = memberId;
-    const holdOne = async (id: PartitionId, bounds: readonly number[]) => {
+    const holdOne = async (id: PartitionId, ranges: readonly number[]) => {
       const queue = await this.#host.load(request, id, signal);
       signal.throwIfAborted();
       this.#host.holds.add(hold, queue);
-      queue.jobs.returnAll(memberId, queue.advance(), (offset) => isWithin(bounds, offset));
+      queue.jobs.returnAll(memberId, queue.advance(), (offset, count) => isListed(ranges, offset, count));
       if (queue.jobs.hasChanges) await queue.commit();
     };
     const outcomes = await Promise.all(partitions.map((id, at) => outcomeOf(holdOne(id, received[at]!))));
@@ -109,16 +109,17 @@ function isOver(dispatch: Dispatch): boolean {
   return dispatch.isOver;
 }
 
-function isAscending(bounds: readonly number[]): boolean {
-  return bounds.length % 2 === 0 && bounds.every((bound, at) => bound >= (bounds[at - 1] ?? 0));
+function isAscending(ranges: readonly number[]): boolean {
+  const offsets = ranges.filter((_, at) => at % 3 < 2);
+  return ranges.length % 3 === 0 && offsets.every((offset, at) => offset >= (offsets[at - 1] ?? 0));
 }
 
-function isWithin(bounds: readonly number[], offset: number): boolean {
+function isListed(ranges: readonly number[], offset: number, deliveryCount: number): boolean {
   let low = 0;
-  for (let high = bounds.length / 2; low < high; ) {
+  for (let high = ranges.length / 3; low < high; ) {
     const middle = (low + high) >> 1;
-    if (bounds[2 * middle + 1]! < offset) low = middle + 1;
+    if (ranges[3 * middle + 1]! < offset) low = middle + 1;
     else high = middle;
   }
-  return offset >= (bounds[2 * low] ?? Number.POSITIVE_INFINITY);
+  return ranges[3 * low + 2] === deliveryCount && offset >= ranges[3 * low]!;
 }

@@ -113,7 +113,7 @@ test("a holder gets reserved jobs, and the next leader returns at once those tha
     expect([await receive(), await receive(), await receive()]).toEqual([true, false, false]);
     await rig.commit(newEpoch(orders, 1));
     expect(await rig.values({ memberId: "other" })).toEqual([]);
-    await rig.api.subscribe(() => {}).hold({ ...member, generation: 2, received: [[1, 2]] });
+    await rig.api.subscribe(() => {}).hold({ ...member, generation: 2, received: [[1, 2, 1]] });
     expect(await rig.acquire({ memberId: "other" })).toMatchObject([{ offset: 3, count: 1 }]);
     expect(await rig.ack(1, "accept", { memberId: "node", lastOffset: 2 })).toBeUndefined();
   }));

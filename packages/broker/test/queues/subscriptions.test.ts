@@ -65,7 +65,8 @@ test("a hold ends the earlier one, returns the jobs that never arrived, and fenc
     await first.hold(1);
     await first.subscription.acquire(credit);
     const standing = first.subscription.acquire(credit).catch(({ code }) => code);
-    await second.hold(3, [0, 1, 3, 3]);
+    // The member knows only another delivery of the last job.
+    await second.hold(3, [0, 1, 1, 3, 3, 1, 4, 4, 2]);
     expect(await late.hold(2)).toMatchObject([{ kind: "failed" }]);
     expect(await standing).toBe("NETWORK_EXCEPTION");
     expect(await rig.acquire()).toMatchObject([
@@ -79,10 +80,10 @@ test("a hold ends with the leadership, and rejects ranges out of order", () => {
   const controller = controllerWith();
   return withQueues(
     async (rig) => {
-      await expect(subscribe(rig).hold(1, [3, 4, 1, 2])).rejects.toMatchObject({ code: "INVALID_REQUEST" });
+      await expect(subscribe(rig).hold(1, [3, 4, 1, 1, 2, 1])).rejects.toMatchObject({ code: "INVALID_REQUEST" });
       const { hold, endings } = subscribe(rig);
       await hold(2);
-      controller.commit(newEpoch(orders, 1));
+      await rig.commit(newEpoch(orders, 1));
       await rig.sleep(100);
       expect(endings).toEqual(["NOT_LEADER_OR_FOLLOWER"]);
     },

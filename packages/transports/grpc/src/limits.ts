@@ -70,8 +70,8 @@ export const acquireWaitMsMax = 30_000;
 export const subscriptionRequestsMax = 300;
 /** The same for the size of its acknowledgements and its hold. */
 export const subscriptionBytesMax = 12_582_912;
-/** Offsets with which a hold lists its jobs. */
-export const heldBoundsMax = 2_000_000;
+/** With which a hold lists its jobs, three for each range. */
+export const heldNumbersMax = 3_000_000;
 
 // Fair shares
 

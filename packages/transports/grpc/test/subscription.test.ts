@@ -55,7 +55,7 @@ test("requests arrive in order with their terms, and responses in any order", ()
       ifOwner: "o",
       generation: 2 ** 40,
       partitions: [id],
-      received: [[0, 2 ** 35]],
+      received: [[0, 2 ** 35, 1]],
     };
     const responses = [
       subscription.hold(hold),
@@ -85,11 +85,13 @@ test("its messages are those of the contract", () =>
     const { path, request, response } = queueMethods.Subscribe;
     const stream = new RecordedStream(connect(), path);
     const terms = { ...member, partitions: [{ topicId: new Uint8Array(16).fill(1) }], maxRecords: 1 };
-    stream.write(request.encode({ correlation: 7, terms, hold: { generation: 3, received: [{ bounds: [1, 300] }] } }));
+    stream.write(
+      request.encode({ correlation: 7, terms, hold: { generation: 3, received: [{ ranges: [1, 300, 2] }] } }),
+    );
     stream.write(request.encode({ correlation: 8, credit: { maxRecords: 5, maxBytes: 50, mayWait: true } }));
     await world.runFor(100);
     expect(calls.map(({ request }) => request)).toMatchObject([
-      { generation: 3, received: [[1, 300]] },
+      { generation: 3, received: [[1, 300, 2]] },
       { ...member, maxRecords: 5, maxBytes: 50, maxWaitMs: Infinity },
     ]);
     calls[1].resolve(jobs);

@@ -46,7 +46,8 @@ export async function consumeAndRoam(
       await connection.call("BasicConsume", { queue: scene.names.get(queue) });
       const hasLasted = scene.roamer(ports);
       for (let provenMs = 0; !hasLasted(); await connection.rest(500)) {
-        if (!scene.isBusy && ports.clock.monotonicMs() >= heldUntilMs) for (const delivery of held.splice(0)) finish(delivery);
+        if (!scene.isBusy && ports.clock.monotonicMs() >= heldUntilMs)
+          for (const delivery of held.splice(0)) finish(delivery);
         else if (scene.isBusy && tenure !== undefined && ports.clock.monotonicMs() - provenMs > proofMs) {
           await scene.prove(connection, tenure);
           provenMs = ports.clock.monotonicMs();

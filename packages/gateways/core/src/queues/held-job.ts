@@ -79,18 +79,19 @@ export class HeldList {
   }
 }
 
-export function byPlace(one: HeldJob, other: HeldJob): number {
+function byPlace(one: HeldJob, other: HeldJob): number {
   return one.id.partition - other.id.partition || one.offset - other.offset;
 }
 
-/** As `HoldRequest.received`, for the jobs of one partition. */
-export function boundsOf(jobs: HeldJob[]): number[] {
-  const bounds: number[] = [];
-  for (const { offset } of jobs.sort(byPlace)) {
-    if (bounds.at(-1)! >= offset - 1) bounds[bounds.length - 1] = offset;
-    else bounds.push(offset, offset);
+/** As `HoldRequest.received`, for the jobs of one partition. Only the last delivery of each counts. */
+export function receivedOf(jobs: readonly HeldJob[]): number[] {
+  const last = new Map(jobs.map(({ offset, deliveryCount }) => [offset, deliveryCount]));
+  const received: number[] = [];
+  for (const [offset, deliveryCount] of [...last].sort(([one], [other]) => one - other)) {
+    if (received.at(-2) === offset - 1 && received.at(-1) === deliveryCount) received[received.length - 2] = offset;
+    else received.push(offset, offset, deliveryCount);
   }
-  return bounds;
+  return received;
 }
 
 const actions: Readonly<Record<Verdict, JobAction>> = {

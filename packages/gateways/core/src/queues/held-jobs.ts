@@ -1,25 +1,23 @@
-// The jobs that a node holds in one queue. It stays subscribed at their leaders, which keeps them locked, and
-// sends their verdicts in batches until each is stored.
+// The jobs that a node holds in one queue. It stays subscribed at their leaders, which keeps them locked.
 
 import type { AcquiredJobs, JobAction, JobSubscription } from "@varve/api";
 import type { RawJobs } from "@varve/client";
 import { ClusterError, type Failure, type NodeId, type PartitionId } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 import type { ClusterView } from "../cluster-view.ts";
-import { gatewayRequestMs } from "../limits.ts";
 import { shuttingDown } from "../node-client.ts";
 import type { GatewayPorts } from "../options.ts";
 import {
   acknowledgeAll,
-  boundsOf,
   type Ending,
   HeldJob,
   HeldList,
   type ReceivedJob,
+  receivedOf,
   type Stored,
-  verdictOf,
 } from "./held-job.ts";
-import { errorOf, LeaderLink, type LinkOwner } from "./leader-link.ts";
+import { errorOf, isOutage, LeaderLink, type LinkOwner } from "./leader-link.ts";
+import { Verdicts } from "./verdicts.ts";
 
 export interface HoldingNode {
   readonly ports: GatewayPorts;
@@ -44,17 +42,13 @@ export interface JobTaker {
   failed(link: LeaderLink | undefined, error: ClusterError): void;
 }
 
-/** Whether a retry may succeed once the cluster has recovered. */
-export function isOutage({ code, retriable }: ClusterError): boolean {
-  return retriable || code === "BROKER_NOT_AVAILABLE";
-}
-
 /** The subscriptions outlast their last use by this long, for a client that asks for one message at a time. */
 const lingerMs = 5_000;
 const renewal: JobAction = { kind: "renew", mayRelock: true };
 
 export class HeldJobs {
   readonly groupId: string;
+  readonly memberId: string;
   readonly topic: string;
   readonly decoding: RawJobs["decoding"];
   /** The group's `share.owner`, as its last taker has found it. */
@@ -73,23 +67,11 @@ export class HeldJobs {
   readonly #onClosed: () => void;
   readonly #takers = new Set<JobTaker>();
   readonly #jobs = new HeldList();
-  /** Settled, and not in a request. */
-  #waiting: HeldJob[] = [];
-  /** Those whose verdicts are in a request. */
-  readonly #sending = new Set<LeaderLink>();
-  /** Jobs that are on their way back to the queue. */
-  readonly #requeueing = new Set<HeldJob>();
-  #unstored = 0;
+  readonly #verdicts: Verdicts;
   #users = 0;
-  /** Calls of `stored`, each with the jobs that it waits for. */
-  #barriers: { jobs: HeldJob[]; readonly resolve: () => void }[] = [];
   #leaders: unknown;
   readonly #unwatch: () => void;
-  #isFlushDue = false;
-  /** When a verdict was last stored, or the first began to wait (monotonic). */
-  #progressMs = 0;
   #lockMs = 0;
-  #stall: Timer | undefined;
   #renewal: Timer | undefined;
   #linger: Timer | undefined;
 
@@ -102,6 +84,15 @@ export class HeldJobs {
     this.decoding = node.decoding();
     this.#onClosed = onClosed;
     this.#unwatch = node.watch(() => this.#followLeaders());
+    this.memberId = node.cluster.memberId;
+    this.#verdicts = new Verdicts({
+      clock: this.#clock,
+      groupId,
+      memberId: this.memberId,
+      jobs: this.#jobs,
+      links: () => this.links,
+      changed: () => this.#changed(),
+    });
     this.#owner = {
       clock: this.#clock,
       subscribe: (leader, ended) => node.subscribe(topic, leader, ended),
@@ -112,18 +103,13 @@ export class HeldJobs {
     };
   }
 
-  get memberId(): string {
-    return this.#node.cluster.memberId;
-  }
-
   get isRequeueing(): boolean {
-    return this.#requeueing.size > 0;
+    return this.#verdicts.requeueing.size > 0;
   }
 
   /** Whether jobs from this link could now overtake one that was released or returned. */
-  isRequeueingAt({ partitions }: LeaderLink): boolean {
-    for (const { id } of this.#requeueing)
-      if (partitions.some(({ partition }) => partition === id.partition)) return true;
+  isRequeueingAt(link: LeaderLink): boolean {
+    if (this.isRequeueing) for (const { id } of this.#verdicts.requeueing) if (link.serves(id)) return true;
     return false;
   }
 
@@ -165,8 +151,8 @@ export class HeldJobs {
     // A job that has come again was requeued. Repeating that verdict would now hit its new lock.
     const isAgain = ({ offset }: HeldJob) =>
       acquired.ranges.some((range) => range.firstOffset <= offset && offset <= range.lastOffset);
-    for (const job of this.#requeueing)
-      if (job.id.partition === id.partition && isAgain(job)) this.#end(job, undefined);
+    for (const job of this.#verdicts.requeueing)
+      if (job.id.partition === id.partition && isAgain(job)) this.#verdicts.end(job, undefined);
     for (const { location } of jobs) this.#jobs.add(location);
     this.#lockMs = acquired.lockMs;
     this.deliveryLimit = acquired.deliveryLimit ?? this.deliveryLimit;
@@ -188,20 +174,13 @@ export class HeldJobs {
     job.stored = stored;
     job.isFinal = isFinal;
     if (verdict === "accept") this.accepted += 1;
-    else if (verdict === "release" || verdict === "return") {
-      this.requeues += 1;
-      this.#requeueing.add(job);
-    }
-    if (this.#unstored++ === 0) this.#progressMs = this.#clock.monotonicMs();
-    this.#waiting.push(job);
-    this.#flushSoon();
+    else if (verdict === "release" || verdict === "return") this.requeues += 1;
+    this.#verdicts.add(job);
   }
 
-  /** Resolves once the verdicts so far are stored, or have failed or timed out. */
+  /** As `Verdicts.stored`. */
   stored(): Promise<void> {
-    if (this.#unstored === 0) return Promise.resolve();
-    const jobs = this.#jobs.filter(({ verdict }) => verdict !== undefined);
-    return new Promise((resolve) => this.#barriers.push({ jobs, resolve }));
+    return this.#verdicts.stored();
   }
 
   #followLeaders(): void {
@@ -236,7 +215,7 @@ export class HeldJobs {
       this.#jobs.filter(() => true),
       ({ id }) => id.partition,
     );
-    const received = partitions.map(({ partition }) => boundsOf(held.get(partition) ?? []));
+    const received = partitions.map(({ partition }) => receivedOf(held.get(partition) ?? []));
     const generation = this.#node.nextGeneration();
     // The start is fixed, so `from` applies only to new partitions and a recreated topic, whose records are all later.
     return subscription.hold({ groupId, memberId, ifOwner, from: "earliest", generation, partitions, received });
@@ -250,7 +229,7 @@ export class HeldJobs {
       if (failure === undefined || job.verdict !== undefined || !job.isHeld) return;
       if (failure.code !== "INVALID_RECORD_STATE") throw errorOf(failure);
       if (!isHeld) return;
-      this.#end(job, undefined);
+      this.#verdicts.end(job, undefined);
       job.consumer?.fail(lostError());
     };
     const { groupId, memberId } = this;
@@ -278,7 +257,7 @@ export class HeldJobs {
   }
 
   #drop(matches: (job: HeldJob) => boolean, error: ClusterError): void {
-    for (const job of this.#jobs.filter(matches)) this.#end(job, error);
+    for (const job of this.#jobs.filter(matches)) this.#verdicts.end(job, error);
     this.#changed();
   }
 
@@ -288,96 +267,14 @@ export class HeldJobs {
     this.#drop(() => true, shuttingDown());
   }
 
-  #end(job: HeldJob, error: ClusterError | undefined): void {
-    if (!job.isHeld) return;
-    this.#jobs.delete(job);
-    if (job.verdict === undefined) return;
-    if (job.verdict !== "accept") this.#requeueing.delete(job);
-    this.#unstored -= 1;
-    job.stored?.(error);
-  }
-
   /** Verdicts go first, so that no job is taken while it is finished here. */
   #changed(): void {
     const isNeeded = this.#takers.size + this.#jobs.size > 0;
     for (const link of this.links) if (isNeeded || link.isInDoubt) link.open();
     if (this.#jobs.size > 0 && this.links.some(({ needsRenewals }) => needsRenewals)) this.#scheduleRenewal();
-    this.#flush();
-    if (this.#barriers.length > 0) this.#barriers = this.#barriers.filter(isBarrierOpen);
+    this.#verdicts.flush();
     for (const taker of this.#takers) taker.pump();
     this.#review();
-  }
-
-  #flushSoon(): void {
-    if (this.#isFlushDue) return;
-    this.#isFlushDue = true;
-    this.#clock.defer(() => {
-      this.#isFlushDue = false;
-      this.#flush();
-    });
-    this.#stall ??= this.#clock.setTimer(gatewayRequestMs, () => this.#checkProgress());
-  }
-
-  /** One request per leader at a time, so that verdicts gather while the previous ones are stored. */
-  #flush(): void {
-    for (const link of this.links) {
-      if (this.#waiting.length === 0) return;
-      if (link.ready.length === 0 || this.#sending.has(link)) continue;
-      const indexes = new Set(link.ready.map(({ partition }) => partition));
-      const jobs = this.#waiting.filter((job) => job.isHeld && indexes.has(job.id.partition));
-      this.#waiting =
-        jobs.length === this.#waiting.length
-          ? []
-          : this.#waiting.filter((job) => job.isHeld && !indexes.has(job.id.partition));
-      if (jobs.length > 0) void this.#send(link, link.subscription!, jobs);
-    }
-  }
-
-  async #send(link: LeaderLink, subscription: JobSubscription, jobs: HeldJob[]): Promise<void> {
-    const { groupId, memberId } = this;
-    const done = (job: HeldJob, failure: Failure | undefined) => {
-      const error = failure && errorOf(failure);
-      // After any other failure the job may still be locked, and only the next subscription can tell.
-      if (error === undefined || !isOutage(error)) this.#end(job, error);
-      if (error !== undefined && error.code !== "INVALID_RECORD_STATE") link.fail(subscription, error);
-    };
-    this.#sending.add(link);
-    try {
-      await acknowledgeAll({ subscription, groupId, memberId, actionOf: verdictOf, done }, jobs);
-    } catch (error) {
-      link.fail(subscription, error);
-    }
-    const unstored = jobs.filter(({ isHeld }) => isHeld);
-    if (unstored.length < jobs.length) this.#progressMs = this.#clock.monotonicMs();
-    if (unstored.length > 0) this.#waiting = unstored.concat(this.#waiting);
-    this.#sending.delete(link);
-    this.#changed();
-  }
-
-  /** Tells those who wait that the verdicts are late. They are still sent, unless a client now expects the job again. */
-  #checkProgress(): void {
-    const nowMs = this.#clock.monotonicMs();
-    this.#stall = undefined;
-    if (this.#unstored === 0) return;
-    if (nowMs - this.#progressMs >= gatewayRequestMs) {
-      const late = new ClusterError(
-        "REQUEST_TIMED_OUT",
-        `the leader of queue ${this.groupId} has stored no acknowledgement for ${gatewayRequestMs} ms`,
-      );
-      this.#progressMs = nowMs;
-      for (const job of this.#jobs.filter(({ stored }) => stored !== undefined)) {
-        const { stored } = job;
-        job.stored = undefined;
-        if (!job.isFinal && (job.verdict === "accept" || job.verdict === "reject")) {
-          job.verdict = "release";
-          this.#requeueing.add(job);
-        }
-        stored!(late);
-      }
-      for (const { resolve } of this.#barriers.splice(0)) resolve();
-      for (const link of [...this.#sending]) if (link.subscription) link.fail(link.subscription, late);
-    }
-    this.#stall ??= this.#clock.setTimer(this.#progressMs + gatewayRequestMs - nowMs, () => this.#checkProgress());
   }
 
   #review(): void {
@@ -397,19 +294,11 @@ export class HeldJobs {
     this.links = [];
     this.#unwatch();
     this.#stopLingering();
-    this.#stall?.cancel();
+    this.#verdicts.close();
     this.#renewal?.cancel();
-    this.#stall = undefined;
     this.#renewal = undefined;
     this.#onClosed();
   }
-}
-
-/** Resolves it otherwise. */
-function isBarrierOpen(barrier: { jobs: HeldJob[]; readonly resolve: () => void }): boolean {
-  barrier.jobs = barrier.jobs.filter(({ isHeld }) => isHeld);
-  if (barrier.jobs.length === 0) barrier.resolve();
-  return barrier.jobs.length > 0;
 }
 
 function isSameList(one: readonly PartitionId[], other: readonly PartitionId[]): boolean {

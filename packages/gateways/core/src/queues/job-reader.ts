@@ -5,8 +5,8 @@ import type { AcquiredJobs, AcquireRequest, JobSubscription, Outcome } from "@va
 import { acquireRecordsMax, type ClusterError, failureOf } from "@varve/model";
 import type { GatewayPorts } from "../options.ts";
 import type { ReceivedJob } from "./held-job.ts";
-import { type HeldJobs, isOutage, type JobTaker } from "./held-jobs.ts";
-import { errorOf, type LeaderLink } from "./leader-link.ts";
+import type { HeldJobs, JobTaker } from "./held-jobs.ts";
+import { errorOf, isOutage, type LeaderLink } from "./leader-link.ts";
 
 export interface Demand {
   readonly jobs: number;
@@ -176,6 +176,7 @@ export class JobReader implements JobTaker {
     const turn = ++this.#turn;
     let jobs: ReceivedJob[] = [];
     let failure: ClusterError | undefined;
+    let isUnread = false;
     state.turn = turn;
     this.#inFlight += 1;
     try {
@@ -186,7 +187,9 @@ export class JobReader implements JobTaker {
         if (outcome.kind === "failed") {
           if (failure === undefined || isOutage(failure)) failure = errorOf(outcome.failure);
         } else if (outcome.value.ranges.length > 0) {
+          isUnread = true;
           const received = held.receive(link, request.partitions[at]!, outcome.value);
+          isUnread = false;
           jobs = jobs.length === 0 ? received : jobs.concat(received);
         }
       }
@@ -203,7 +206,7 @@ export class JobReader implements JobTaker {
     }
     if (this.#closed !== undefined) for (const { location } of jobs) held.settle(location, "return");
     else if (isCurrent) this.#sink.receive(held.decoding.byPriority(jobs), jobs.length >= request.maxRecords, requeues);
-    if (failure !== undefined && isOutage(failure)) link.fail(subscription, failure);
+    if (failure !== undefined && (isOutage(failure) || isUnread)) link.fail(subscription, failure);
     else if (failure !== undefined && isCurrent) this.failed(link, failure);
     if (this.#checks.length > 0) this.#endChecks();
     this.pump();

@@ -51,6 +51,11 @@ export class LeaderLink {
     this.#noLeader = noLeader;
   }
 
+  serves({ partition }: PartitionId): boolean {
+    for (let at = 0; at < this.ready.length; at += 1) if (this.ready[at]!.partition === partition) return true;
+    return false;
+  }
+
   /** Does nothing if it is open, or backs off. */
   open(): void {
     if (this.subscription !== undefined || this.#backoff !== undefined) return;
@@ -110,6 +115,11 @@ export class LeaderLink {
       this.#owner.changed();
     });
   }
+}
+
+/** Whether a retry may succeed once the cluster has recovered. */
+export function isOutage({ code, retriable }: ClusterError): boolean {
+  return retriable || code === "BROKER_NOT_AVAILABLE";
 }
 
 export function errorOf({ code, message }: Failure): ClusterError {

@@ -2,8 +2,9 @@
 
 import type { GatewayPorts } from "../options.ts";
 import type { ReceivedJob } from "./held-job.ts";
-import { type HeldJobs, isOutage } from "./held-jobs.ts";
+import type { HeldJobs } from "./held-jobs.ts";
 import { JobReader, type JobSink, outageMs } from "./job-reader.ts";
+import { isOutage } from "./leader-link.ts";
 import { bytesPerTakeMax } from "./limits.ts";
 
 /**

@@ -207,7 +207,12 @@ test("a raw take waits at all leaders at once, and returns what exceeds its limi
     }
     const taken = take();
     await pass(1_000);
-    await run(varve.send("jobs", [0, 1, 2].map((partition) => ({ partition, value: "together" }))));
+    await run(
+      varve.send(
+        "jobs",
+        [0, 1, 2].map((partition) => ({ partition, value: "together" })),
+      ),
+    );
     const jobs = [await run(taken), await run(take()), await run(take())];
     expect(jobs.map((some) => some.map(({ location }) => location.deliveryCount))).toEqual([[1], [1], [1]]);
   }));

@@ -1,3 +1,5 @@
+import { ClusterError } from "@varve/model";
+import { sleep } from "@varve/runtime";
 import { expect, test, vi } from "vitest";
 import { leaderOf, sendAll, single } from "./steps.ts";
 import { type ExchangesWorld, inExchangesWorld } from "./world.ts";
@@ -113,4 +115,33 @@ test("more idle consumers set no more timers", () =>
     const few = await timersWith(0, 6);
     expect(await timersWith(6, 36)).toBeLessThan(few + 30);
     expect((await run(varve.admin.queues.describe("q0"))).members).toHaveLength(1);
+  }));
+
+test("a requeued message comes again although both responses are lost with the subscription", () =>
+  inExchangesWorld(single, async ({ open, run, pass, gateway }) => {
+    const { queues } = gateway(1).cluster;
+    const { subscribe } = queues;
+    let isLosing = false;
+    vi.spyOn(queues, "subscribe").mockImplementationOnce((ended) => {
+      const subscription = subscribe(ended);
+      for (const name of ["acquire", "acknowledge"]) {
+        const call = subscription[name].bind(subscription);
+        subscription[name] = async (request) => {
+          const outcomes = await call(request);
+          if (!isLosing) return outcomes;
+          await sleep(gateway(1).ports.clock, 100);
+          throw new ClusterError("NETWORK_EXCEPTION", "lost");
+        };
+      }
+      return subscription;
+    });
+    const client = await open(1);
+    await run(client.queue("q"));
+    const consumer = await run(client.consume("q", { accepts: false }));
+    await run(sendAll(client, "q", ["twice"]));
+    await pass(100);
+    isLosing = true;
+    consumer.received[0]!.delivery.settle("release");
+    await pass(1_000);
+    expect(consumer.received.map(({ delivery }) => delivery.count)).toEqual([1, 2]);
   }));

@@ -3,7 +3,7 @@
 import type { AcknowledgeRequest, AcquiredJobs, AcquireRequest, HoldRequest, Outcome } from "@varve/api";
 import type { OutgoingMessage } from "@varve/runtime";
 import { invalidRequest } from "../admin/values.ts";
-import { adminRequestBytesMax, entriesMax, heldBoundsMax } from "../limits.ts";
+import { adminRequestBytesMax, entriesMax, heldNumbersMax } from "../limits.ts";
 import { queueOperations } from "../operations/queues.ts";
 import { WireReader } from "../wire/wire-reader.ts";
 import { type EncodedMessage, int64Size, lengthSize, uint32Size, WireWriter } from "../wire/wire-writer.ts";
@@ -11,7 +11,7 @@ import { encodeAcquireResponse } from "./acquire-response.ts";
 
 const tags = { correlation: 0x08, terms: 0x12, credit: 0x1a, acknowledge: 0x22, hold: 0x2a, interrupt: 0x30 };
 const creditTags = { maxRecords: 0x08, maxBytes: 0x10, mayWait: 0x18 };
-const holdTags = { generation: 0x08, received: 0x12, bounds: 0x0a };
+const holdTags = { generation: 0x08, received: 0x12, ranges: 0x0a };
 const responseTags = { correlation: 0x08, acquired: 0x12, done: 0x1a };
 
 export type Credit = Pick<AcquireRequest, "maxRecords" | "maxBytes" | "maxWaitMs">;
@@ -56,17 +56,17 @@ export function encodeHold(
   terms: AcquireRequest,
   { generation, received }: Hold,
 ): OutgoingMessage {
-  const sizes = received.map((bounds) => bounds.reduce((sum, bound) => sum + int64Size(bound), 0));
+  const sizes = received.map((numbers) => numbers.reduce((sum, number) => sum + int64Size(number), 0));
   const size = sizes.reduce((sum, bytes) => sum + 1 + lengthSize(1 + lengthSize(bytes)), 1 + int64Size(generation));
   const writer = startRequest(correlation, terms, tags.hold, size);
   writer.tag(holdTags.generation);
   writer.int64(generation);
-  for (const [at, bounds] of received.entries()) {
+  for (const [at, numbers] of received.entries()) {
     writer.tag(holdTags.received);
     writer.uint32(1 + lengthSize(sizes[at]!));
-    writer.tag(holdTags.bounds);
+    writer.tag(holdTags.ranges);
     writer.uint32(sizes[at]!);
-    for (const bound of bounds) writer.int64(bound);
+    for (const number of numbers) writer.int64(number);
   }
   return writer.finish();
 }
@@ -140,31 +140,32 @@ function decodeHold(reader: WireReader): Hold {
     if (tag === holdTags.generation) hold.generation = reader.int64();
     else if (tag !== holdTags.received) reader.skip(tag);
     else {
-      const bounds = decodeBounds(reader, heldBoundsMax - count);
-      count += bounds.length;
-      if (hold.received.push(bounds) > entriesMax) throw invalidRequest(`a hold has at most ${entriesMax} partitions`);
+      const numbers = decodeRanges(reader, heldNumbersMax - count);
+      count += numbers.length;
+      if (hold.received.push(numbers) > entriesMax) throw invalidRequest(`a hold has at most ${entriesMax} partitions`);
     }
   }
   reader.leave(outer);
   return hold;
 }
 
-function decodeBounds(reader: WireReader, countMax: number): number[] {
-  const bounds: number[] = [];
+function decodeRanges(reader: WireReader, countMax: number): number[] {
+  const numbers: number[] = [];
   const outer = reader.enter();
   while (reader.more) {
     const tag = reader.tag();
-    if (tag !== holdTags.bounds) {
+    if (tag !== holdTags.ranges) {
       reader.skip(tag);
       continue;
     }
     const message = reader.enter();
     while (reader.more)
-      if (bounds.push(reader.int64()) > countMax) throw invalidRequest(`a hold has at most ${heldBoundsMax} bounds`);
+      if (numbers.push(reader.int64()) > countMax)
+        throw invalidRequest(`a hold has at most ${heldNumbersMax / 3} ranges`);
     reader.leave(message);
   }
   reader.leave(outer);
-  return bounds;
+  return numbers;
 }
 
 export function encodeAcquired(correlation: number, outcomes: readonly Outcome<AcquiredJobs>[]): EncodedMessage {

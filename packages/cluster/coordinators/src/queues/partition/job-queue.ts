@@ -267,10 +267,12 @@ export class JobQueue {
   }
 
   /** Takes back the jobs of a member that never received them, so their deliveries do not count. */
-  returnAll(memberId: string, now: Instant, wasReceived?: (offset: number) => boolean): void {
+  returnAll(memberId: string, now: Instant, wasReceived?: (offset: number, deliveryCount: number) => boolean): void {
     const owner = hashText(memberId);
     const action = { kind: "return" } as const;
-    const lostOf = (locks: Locks) => locks.ownedBy(owner).filter((offset) => !wasReceived?.(offset)) as Offset[];
+    const jobAt = (offset: number) => this.#index.table.get(offset) ?? this.#index.revoked.get(offset)!.job;
+    const lostOf = (locks: Locks) =>
+      locks.ownedBy(owner).filter((offset) => !wasReceived?.(offset, jobAt(offset).deliveryCount)) as Offset[];
     for (const offset of lostOf(this.#index.locks))
       this.#acks.apply(owner, { firstOffset: offset, lastOffset: offset, deliveryCount: undefined, action }, now);
     this.#acks.endRevoked(lostOf(this.#index.revoked.locks));
