@@ -59,6 +59,12 @@ export class CommitBuffer {
     return this.bytes.subarray(0, alignCommit(this.length)).fill(0, this.length);
   }
 
+  /** Gives the partitions their log starts and recovery points, once the commit is durable. */
+  applyPositions(): void {
+    for (const { partition, offset, lsn } of this.starts) partition.start = { offset, lsn };
+    for (const { partition, recoveryPoint } of this.recoveryPoints) partition.savedUpTo(recoveryPoint);
+  }
+
   clear(): void {
     this.length = 0;
     this.frames = 0;

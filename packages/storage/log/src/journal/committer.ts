@@ -295,18 +295,17 @@ export class Committer {
     metrics.syncSeconds.observe((clock.monotonicMs() - this.#startedMs) / 1000);
     if (this.#state === "failed") return;
     const buffer = this.#spare;
-    const { members, waiters } = buffer;
-    for (const partition of members) partition.completeCommit();
+    const { members, waiters, starts, recoveryPoints } = buffer;
+    for (let at = 0; at < members.length; at++) members[at]!.completeCommit();
     // Must precede the callbacks, which could otherwise checkpoint stale log starts.
-    for (const { partition, offset, lsn } of buffer.starts) partition.start = { offset, lsn };
-    for (const { partition, recoveryPoint } of buffer.recoveryPoints) partition.savedUpTo(recoveryPoint);
+    if (starts.length + recoveryPoints.length > 0) buffer.applyPositions();
     buffer.clear();
     this.#options.stallDetector.commitEnded(this);
     this.#state = "idle";
     // The next commit waits for the end of the turn, so its write does not delay these acks.
     if (this.#collecting.isDue) this.#schedule(this.#collecting);
-    for (const { segments } of members) segments.notifyDurable();
-    for (const { resolve } of waiters) resolve();
+    for (let at = 0; at < members.length; at++) members[at]!.segments.notifyDurable();
+    if (waiters.length > 0) for (const { resolve } of waiters) resolve();
     this.#options.onCommit();
   };
 

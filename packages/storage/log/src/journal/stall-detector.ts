@@ -23,13 +23,17 @@ export interface StallDetectorOptions {
   readonly onStall: () => void;
 }
 
+interface Commit {
+  isRunning: boolean;
+  startedMs: number;
+  /** Counting polls keeps a paused process from looking like a slow disk. */
+  pollsBefore: number;
+}
+
 export class StallDetector {
   readonly #options: StallDetectorOptions;
-  /**
-   * The running commits by owner, oldest first. Counting polls keeps a paused process from looking like
-   * a slow disk.
-   */
-  readonly #commits = new Map<object, { readonly startedMs: number; readonly pollsBefore: number }>();
+  /** Each owner's latest commit. A poll removes those that have ended. */
+  readonly #commits = new Map<object, Commit>();
   #polls = 0;
   /** Polls since the last one that found a slow commit. */
   #healthyPolls = 0;
@@ -42,7 +46,7 @@ export class StallDetector {
 
   /** The age of the oldest running commit, including any wait for a journal file; 0 if idle. */
   get commitMs(): number {
-    const oldest = this.#commits.values().next().value;
+    const oldest = this.#oldestRunning();
     return oldest === undefined ? 0 : this.#options.clock.monotonicMs() - oldest.startedMs;
   }
 
@@ -52,14 +56,19 @@ export class StallDetector {
 
   /** Call when a commit starts, or starts waiting for a journal file. */
   commitStarted(owner: object): void {
-    if (this.#commits.has(owner)) return;
-    this.#commits.set(owner, { startedMs: this.#options.clock.monotonicMs(), pollsBefore: this.#polls });
+    const commit = this.#commits.get(owner) ?? { isRunning: false, startedMs: 0, pollsBefore: 0 };
+    if (commit.isRunning) return;
+    commit.isRunning = true;
+    commit.startedMs = this.#options.clock.monotonicMs();
+    commit.pollsBefore = this.#polls;
+    this.#commits.set(owner, commit);
     this.#schedulePoll();
   }
 
   /** Call when the commit is durable. */
   commitEnded(owner: object): void {
-    this.#commits.delete(owner);
+    const commit = this.#commits.get(owner);
+    if (commit !== undefined) commit.isRunning = false;
   }
 
   close(): void {
@@ -74,10 +83,16 @@ export class StallDetector {
     });
   }
 
+  #oldestRunning(): Commit | undefined {
+    const running = [...this.#commits.values()].filter(({ isRunning }) => isRunning);
+    return running.sort((one, other) => one.startedMs - other.startedMs)[0];
+  }
+
   #poll(): void {
+    for (const [owner, { isRunning }] of this.#commits) if (!isRunning) this.#commits.delete(owner);
     this.#polls += 1;
     this.#healthyPolls += 1;
-    const polls = this.#polls - (this.#commits.values().next().value?.pollsBefore ?? this.#polls);
+    const polls = this.#polls - (this.#oldestRunning()?.pollsBefore ?? this.#polls);
     // The first poll may come right after the commit started.
     if ((polls - 1) * pollIntervalMs >= commitMsMax) this.#reportStall();
     else if (this.#stall !== undefined && this.#healthyPolls * pollIntervalMs >= healthyMsMin) this.#clearStall();
