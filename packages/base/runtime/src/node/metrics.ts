@@ -74,7 +74,7 @@ class Series<Value> {
   at(labels: Labels): { value: Value } {
     const names = this.#labelNames;
     // The common single label needs no new string.
-    const key = names.length === 1 ? labels[names[0]!]! : names.map((name) => labels[name]).join("\n");
+    const key = names.length === 1 ? labels[names[0]!]! : joinedValues(names, labels);
     let entry = this.#labelled.get(key);
     if (entry === undefined) {
       entry = { labels: { ...labels }, value: this.#initial() };
@@ -86,6 +86,10 @@ class Series<Value> {
   entries(): readonly { readonly labels: Labels; readonly value: Value }[] {
     return this.#labelNames.length === 0 ? [{ labels: {}, value: this.unlabelled }] : [...this.#labelled.values()];
   }
+}
+
+function joinedValues(names: readonly string[], labels: Labels): string {
+  return names.map((name) => labels[name]).join("\n");
 }
 
 class NodeCounter implements Counter<string> {

@@ -3,6 +3,7 @@
 import { Buffer } from "node:buffer";
 import type { Http2Stream } from "node:http2";
 import type { Socket } from "node:net";
+import { writeInt32 } from "@varve/model";
 import {
   byteLengthOf,
   copyParts,
@@ -56,7 +57,7 @@ export class MessageWriter {
     const isSmall = length < slabBytesMin;
     const frame = Buffer.allocUnsafe(prefixBytes + (isSmall ? length : 0));
     frame[0] = 0;
-    frame.writeUInt32BE(length, 1);
+    writeInt32(frame, 1, length);
     if (isSmall) this.#stream.write(copyParts(message, frame, prefixBytes), this.#unsent.sent);
     else this.#writeVectored([frame, ...hold(partsOf(message), isStable)]);
     return this.#unsent.add(length);
