@@ -20,7 +20,11 @@ const timerHook = {
 createHook(timerHook).enable();
 
 process.on("SIGUSR2", () => {
+  // Buffers are freed in the background, and the second collection waits for that.
+  globalThis.gc?.();
+  globalThis.gc?.();
   const { total_allocated_bytes: bytes } = getHeapStatistics() as unknown as Record<string, number>;
-  writeFileSync(`${path}.new`, JSON.stringify({ promises, timers, bytes }));
+  const { heapUsed, external } = process.memoryUsage();
+  writeFileSync(`${path}.new`, JSON.stringify({ promises, timers, bytes, liveBytes: heapUsed + external }));
   renameSync(`${path}.new`, path);
 });

@@ -11,17 +11,23 @@ export interface CountedBroker extends AsyncDisposable {
   readonly address: string;
   /** What the broker counts while `work` runs, divided by `units`. */
   count(units: number, work: () => Promise<unknown>): Promise<Counts>;
+  /** The heap and buffers in use. With `--expose-gc`, it collects the garbage first. */
+  liveBytes(): Promise<number>;
 }
 
-export async function startCountedBroker(directory: string, flags: readonly string[] = []): Promise<CountedBroker> {
+export async function startCountedBroker(
+  directory: string,
+  flags: readonly string[] = [],
+  extraNodeFlags: readonly string[] = [],
+): Promise<CountedBroker> {
   const file = join(directory || tmpdir(), `varve-counts-${process.pid}.json`);
-  const nodeFlags = ["--import", new URL("count-probe.ts", import.meta.url).href];
+  const nodeFlags = [...extraNodeFlags, "--import", new URL("count-probe.ts", import.meta.url).href];
   const broker = await spawnBroker({ directory, flags, nodeFlags, environment: { BENCH_COUNTS_FILE: file } });
   const fsyncs = async () => {
     const metrics = await (await fetch(`http://${broker.httpAddress}/metrics`)).text();
     return Number(/^varve_journal_syncs_total\S* (\d+)/m.exec(metrics)![1]);
   };
-  const probe = async (): Promise<Omit<Counts, "fsyncs">> => {
+  const probe = async (): Promise<Omit<Counts, "fsyncs"> & { liveBytes: number }> => {
     process.kill(broker.pid, "SIGUSR2");
     const text = await retry(() => readFile(file, "utf8"));
     await rm(file);
@@ -37,6 +43,7 @@ export async function startCountedBroker(directory: string, flags: readonly stri
       const each = (name: keyof Counts) => (after[name] - before[name]) / units;
       return { fsyncs: each("fsyncs"), promises: each("promises"), timers: each("timers"), bytes: each("bytes") };
     },
+    liveBytes: async () => (await probe()).liveBytes,
     [Symbol.asyncDispose]: () => broker.remove(),
   };
 }

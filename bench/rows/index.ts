@@ -18,6 +18,7 @@ import { produce16k, produce128k } from "./produce.ts";
 import { protocolRows } from "./protocols.ts";
 import { pubsubPull } from "./pubsub.ts";
 import { versusPulsar } from "./pulsar.ts";
+import { queueBacklog } from "./queue-backlog.ts";
 import { queueCounts } from "./queue-counts.ts";
 import { queueDelayed, queueVersusKafka, queueVersusRabbitMq } from "./queues.ts";
 import { replay } from "./replay.ts";
@@ -73,6 +74,7 @@ export const rows: readonly Row[] = [
   queueVersusKafka,
   ...bullMqRows,
   queueCounts,
+  queueBacklog,
   queueDelayed,
   schedules,
   schedulesSpread,
