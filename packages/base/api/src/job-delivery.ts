@@ -43,6 +43,11 @@ export interface AcquireRequest {
   /** A key's first unfinished job is delivered again although later jobs of its run are still locked. */
   readonly ignoresLaterLocks?: boolean | undefined;
   /**
+   * Takes only jobs that wait for the keys of these, which the member holds. The worker must run each key's jobs in
+   * order. A broker without `featureLevels.queueOwners` ignores it.
+   */
+  readonly follows?: readonly FollowedJob[] | undefined;
+  /**
    * From 1 on, it numbers the repeats of a request that failed or got no response. The leader first returns every job
    * that the member holds in these partitions, and ends its requests with a lower number. A released broker ignores it.
    */
@@ -52,6 +57,11 @@ export interface AcquireRequest {
    * create it. A broker without `featureLevels.queueOwners` ignores it.
    */
   readonly ifOwner?: string | undefined;
+}
+
+export interface FollowedJob {
+  readonly partition: number;
+  readonly offset: Offset;
 }
 
 /** Both bounds are inclusive. */

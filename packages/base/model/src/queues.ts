@@ -85,3 +85,5 @@ export const redriveProgressSuffix = ".redrive";
 export const acquireRecordsMax = 10_000;
 /** Ranges in one acknowledge request. */
 export const acknowledgementsMax = 10_000;
+/** Jobs whose keys one acquire follows. */
+export const followedJobsMax = 1_000;

@@ -7207,6 +7207,11 @@ export interface AcquireRequestInput {
    * still locked. An older server ignores it.
    */
   ignoresLaterLocks?: boolean | undefined;
+  /**
+   * Takes only jobs that wait for the keys of these, which the member holds. At most 1,000. The worker must run each
+   * key's jobs in order. An older server ignores it.
+   */
+  follows?: readonly FollowedJobInput[] | undefined;
   _lockMs?: "lockMs" | undefined;
   _ifOwner?: "ifOwner" | undefined;
 }
@@ -7278,6 +7283,11 @@ export interface AcquireRequest {
    * still locked. An older server ignores it.
    */
   ignoresLaterLocks: boolean;
+  /**
+   * Takes only jobs that wait for the keys of these, which the member holds. At most 1,000. The worker must run each
+   * key's jobs in order. An older server ignores it.
+   */
+  follows: readonly FollowedJob[];
   _lockMs?: "lockMs" | undefined;
   _ifOwner?: "ifOwner" | undefined;
 }
@@ -7582,6 +7592,16 @@ export interface DescribeQueueResponse {
    * Every partition of the topics that the group has read.
    */
   partitions: readonly QueuePartition[];
+}
+
+export interface FollowedJobInput {
+  partition?: number | undefined;
+  offset?: number | undefined;
+}
+
+export interface FollowedJob {
+  partition: number;
+  offset: number;
 }
 
 export const JobAction = {

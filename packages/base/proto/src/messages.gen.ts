@@ -27378,6 +27378,7 @@ v1.AcquireRequest = (function() {
 function AcquireRequest(p) {
 this.partitions = [];
 this.storedCodecs = [];
+this.follows = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -27398,6 +27399,7 @@ AcquireRequest.prototype.jobsPerKey = 0;
 AcquireRequest.prototype.retry = 0;
 AcquireRequest.prototype.ifOwner = null;
 AcquireRequest.prototype.ignoresLaterLocks = false;
+AcquireRequest.prototype.follows = $util.emptyArray;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(AcquireRequest.prototype, "_lockMs", {
@@ -27450,6 +27452,10 @@ if (m.ifOwner != null && Object.hasOwnProperty.call(m, "ifOwner"))
 w.uint32(114).string(m.ifOwner);
 if (m.ignoresLaterLocks != null && Object.hasOwnProperty.call(m, "ignoresLaterLocks"))
 w.uint32(120).bool(m.ignoresLaterLocks);
+if (m.follows != null && m.follows.length) {
+for (var i = 0; i < m.follows.length; ++i)
+$root.varve.v1.FollowedJob.encode(m.follows[i], w.uint32(130).fork(), q + 1).ldelim();
+}
 return w;
 };
 AcquireRequest.decode = function decode(r, l, e, n) {
@@ -27529,6 +27535,12 @@ case 15: {
 m.ignoresLaterLocks = r.bool();
 break;
 }
+case 16: {
+if (!(m.follows && m.follows.length))
+m.follows = [];
+m.follows.push($root.varve.v1.FollowedJob.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -27547,6 +27559,7 @@ var d = {};
 if (o.arrays || o.defaults) {
 d.partitions = [];
 d.storedCodecs = [];
+d.follows = [];
 }
 if (o.defaults) {
 d.groupId = "";
@@ -27621,9 +27634,96 @@ d._ifOwner = "ifOwner";
 if (m.ignoresLaterLocks != null && Object.hasOwnProperty.call(m, "ignoresLaterLocks")) {
 d.ignoresLaterLocks = m.ignoresLaterLocks;
 }
+if (m.follows && m.follows.length) {
+d.follows = [];
+for (var j = 0; j < m.follows.length; ++j) {
+d.follows[j] = $root.varve.v1.FollowedJob.toObject(m.follows[j], o, q + 1);
+}
+}
 return d;
 };
 return AcquireRequest;
+})();
+v1.FollowedJob = (function() {
+function FollowedJob(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+FollowedJob.prototype.partition = 0;
+FollowedJob.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+FollowedJob.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(8).int32(m.partition);
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset"))
+w.uint32(16).int64(m.offset);
+return w;
+};
+FollowedJob.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FollowedJob();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.partition = r.int32();
+break;
+}
+case 2: {
+m.offset = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+FollowedJob.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.partition = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.offset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.offset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.offset = typeof m.offset === "number" ? BigInt(m.offset) : $util.Long.fromBits(m.offset.low >>> 0, m.offset.high >>> 0, false).toBigInt();
+else if (typeof m.offset === "number")
+d.offset = o.longs === String ? String(m.offset) : m.offset;
+else
+d.offset = o.longs === String ? $util.Long.prototype.toString.call(m.offset) : o.longs === Number ? new $util.LongBits(m.offset.low >>> 0, m.offset.high >>> 0).toNumber() : m.offset;
+}
+return d;
+};
+return FollowedJob;
 })();
 v1.AcquireResponse = (function() {
 function AcquireResponse(p) {

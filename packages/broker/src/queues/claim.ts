@@ -1,7 +1,7 @@
 // One partition's part of an acquire request: finds the best jobs for the worker, and locks them.
 
 import type { AcquiredRange, AcquireRequest } from "@varve/api";
-import { concurrencyMaxOf, type Instant, type Selection } from "@varve/coordinators";
+import { concurrencyMaxOf, hashText, type Instant, type Selection } from "@varve/coordinators";
 import { failureOf, type Offset, type QueueSettings } from "@varve/model";
 import { type Clock, type Task, turn } from "@varve/runtime";
 import type { LoadedQueue } from "./loaded-queue.ts";
@@ -63,7 +63,7 @@ export class Claim {
     isSuperseded: () => boolean,
     remoteWait: RemoteWait,
   ) {
-    const { filter, jobsPerKey = 1 } = request;
+    const { filter, jobsPerKey = 1, follows, memberId } = request;
     this.queue = queue;
     this.#request = request;
     this.#clock = clock;
@@ -73,11 +73,17 @@ export class Claim {
       view: filter === undefined ? undefined : queue.filters.open(filter),
       runs: jobsPerKey > 1 ? { jobsPerKey } : undefined,
       ignoresLaterLocks: request.ignoresLaterLocks,
+      follows: follows && {
+        owner: hashText(memberId),
+        offsets: follows
+          .filter(({ partition }) => partition === queue.place.partition.id.partition)
+          .map(({ offset }) => offset),
+      },
     };
   }
 
   get hasWork(): boolean {
-    return this.queue.hasWork(this.selection.view);
+    return this.queue.hasWork(this.selection);
   }
 
   close(): void {

@@ -186,7 +186,7 @@ export class Dispatch {
     }
     this.#isWaiting = true;
     this.#timer = waitMs < Number.POSITIVE_INFINITY ? this.#clock.setTimer(waitMs, this.wake) : undefined;
-    for (let at = 0; at < claims.length; at += 1) claims[at]!.queue.waiters.set(this.wake, claims[at]!.selection.view);
+    for (let at = 0; at < claims.length; at += 1) claims[at]!.queue.waiters.set(this.wake, claims[at]!.selection);
   }
 
   #limitRate(): void {
@@ -289,9 +289,10 @@ function isOutdated({ queue, settings }: Claim): boolean {
  * concurrency, accepts that. A holder prevents it, since it tells the next leader which jobs it has.
  */
 function deliversUnstored(request: AcquireRequest, claims: readonly Claim[], { holderId }: Grantor): boolean {
-  const { memberId, concurrency, lockMs, filter, jobsPerKey = 1 } = request;
+  const { memberId, concurrency, lockMs, filter, follows, jobsPerKey = 1 } = request;
   const isHolder = holderId === memberId;
-  if ((concurrency === undefined && !isHolder) || (lockMs ?? filter) !== undefined || jobsPerKey > 1) return false;
+  if ((concurrency === undefined && !isHolder) || (lockMs ?? filter ?? follows) !== undefined || jobsPerKey > 1)
+    return false;
   const owner = isHolder ? hashText(memberId) : unknownOwner;
   let isCovered = true;
   for (let at = 0; at < claims.length; at += 1) {

@@ -2,7 +2,7 @@
 // a caller must await `commit` before it responds, unless `deliversUnstored`. A failed write unloads the partition.
 
 import type { QueueConfig, QueuePartitionStatus } from "@varve/api";
-import { type Instant, JobQueue, type ReadyView, takeBlocks, trackedJobsMax, unknownOwner } from "@varve/coordinators";
+import { type Instant, JobQueue, type Selection, takeBlocks, trackedJobsMax, unknownOwner } from "@varve/coordinators";
 import { ClusterError, failureOf, featureLevels, type Offset, parseQueueConfig } from "@varve/model";
 import { type Timer, turn } from "@varve/runtime";
 import { takeJobChanges } from "../jobs/job-changes.ts";
@@ -57,8 +57,8 @@ export class LoadedQueue {
   readonly #deadLetters: DeadLetters;
   readonly #expiries: ExpiryReader;
   readonly #statuses: StatusReader;
-  /** Long polls, oldest first, with their filters. Each removes itself when called. */
-  readonly waiters: Map<() => void, ReadyView | undefined> = new Map();
+  /** Standing credit, oldest first, with the jobs that it is for. Each removes itself when called. */
+  readonly waiters: Map<() => void, Selection> = new Map();
   /** When a job was last locked, in monotonic time. */
   lastServedMs = 0;
   /** When a suspect last limited a response (monotonic). */
@@ -185,21 +185,24 @@ export class LoadedQueue {
     this.wakeNext();
   }
 
-  /** Wakes the longest waiting poll for which there may be a job. That poll passes the turn on. */
+  /** Wakes the oldest credit for which there may be a job. That one passes the turn on. */
   wakeNext(): void {
-    if (this.waiters.size === 0 || (this.jobs.views.size === 0 && !this.hasWork())) return;
+    if (this.waiters.size === 0) return;
+    const hasAny = this.hasWork();
+    if (!hasAny && !this.jobs.hasBlocked && this.jobs.views.size === 0) return;
     for (const wake of this.waiters.keys()) {
-      const view = this.waiters.get(wake);
-      if (this.hasWork(view)) return wake();
-      if (view === undefined) return;
+      const selection = this.waiters.get(wake)!;
+      if ((selection.view ?? selection.follows) === undefined ? hasAny : this.hasWork(selection)) return wake();
     }
   }
 
-  hasWork(view?: ReadyView): boolean {
+  hasWork(selection?: Selection): boolean {
     if (this.isHeld || this.slowRead.isPending) return false;
     // Dropping deleted jobs may free their keys and locks.
     if (this.place.partition.history.logStart > this.jobs.head.floor) return true;
-    return this.jobs.canLock && (this.jobs.hasCandidates(instant(this.#context.broker.clock), view) || this.canScan);
+    const now = instant(this.#context.broker.clock);
+    if (selection?.follows !== undefined) return this.jobs.next(now, selection) !== undefined;
+    return this.jobs.canLock && (this.jobs.hasCandidates(now, selection?.view) || this.canScan);
   }
 
   /** Whether a pause or the rate limit keeps all jobs back. */

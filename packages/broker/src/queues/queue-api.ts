@@ -233,7 +233,10 @@ function validateAcquire(request: AcquireRequest, featureLevel: number): void {
   if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
   if (!(Number.isInteger(jobsPerKey) && jobsPerKey >= 1 && jobsPerKey <= jobsPerKeyMax))
     throw new ClusterError("INVALID_REQUEST", `jobsPerKey must be from 1 to ${jobsPerKeyMax}, not ${jobsPerKey}`);
-  if (jobsPerKey > 1) requireFeature("acquiring several jobs of a key", featureLevels.jobs, featureLevel);
+  if (request.follows !== undefined && filter !== undefined)
+    throw new ClusterError("INVALID_REQUEST", "an acquire that follows keys has no filter");
+  if (jobsPerKey > 1 || request.follows !== undefined)
+    requireFeature("acquiring several jobs of a key", featureLevels.jobs, featureLevel);
   if (filter !== undefined) compileJobFilter(filter);
 }
 

@@ -39,6 +39,7 @@ export { type HeldJob, type ReceivedJob, rejectedJobCause } from "./queues/held-
 export type { HeldJobs } from "./queues/held-jobs.ts";
 export { type DeliveryEnd, type IsolatedConsumer, Isolation } from "./queues/isolation.ts";
 export { mayConsume } from "./queues/job-filters.ts";
+export { KeyFollower } from "./queues/key-follower.ts";
 export * from "./queues/limits.ts";
 export { type LoopConsumer, QueueLoop } from "./queues/queue-loop.ts";
 export { decodeReceipt, encodeReceipt } from "./queues/receipts.ts";

@@ -84,6 +84,8 @@ export interface ConsumerOptions {
   readonly selector?: string | undefined;
   /** It gets messages before the consumers with a lower one. By default 0. */
   readonly priority?: number | undefined;
+  /** Its acks are cumulative, so it gets the next messages of a group while it holds earlier ones. */
+  readonly followsGroups?: boolean | undefined;
   /** Reads the ready messages, and later ones, without taking them. `settle` does nothing. */
   readonly isBrowser?: boolean | undefined;
 }

@@ -61,7 +61,11 @@ export class Subscription implements Subscriber {
   /** Messages follow after the next `wake`. */
   async start(queue: NonNullable<Subscription["queue"]>, selector: string | undefined): Promise<void> {
     this.queue = queue;
-    this.#consumer = await this.#client.host.consume(queue.name, this, { selector, isBrowser: this.isBrowser });
+    this.#consumer = await this.#client.host.consume(queue.name, this, {
+      selector,
+      isBrowser: this.isBrowser,
+      followsGroups: this.#ackMode === "client",
+    });
   }
 
   /** Stops the deliveries, and returns the unacknowledged messages to the queue. */

@@ -8,6 +8,8 @@ import type { ReceivedJob } from "./held-job.ts";
 import type { HeldJobs, JobTaker } from "./held-jobs.ts";
 import { errorOf, isOutage, type LeaderLink } from "./leader-link.ts";
 
+export type JobSelection = Pick<AcquireRequest, "filter" | "follows">;
+
 export interface Demand {
   readonly jobs: number;
   readonly bytes: number;
@@ -52,19 +54,18 @@ export class JobReader implements JobTaker {
   readonly #sink: JobSink;
   readonly #ports: GatewayPorts;
   readonly #states = new WeakMap<LeaderLink, LinkState>();
-  #filter: string | undefined;
+  #selection: JobSelection;
   #turn = 0;
   #inFlight = 0;
   /** Calls of `whenEmpty`, oldest first. */
   #checks: { readonly afterTurn: number; readonly done: () => void }[] = [];
   #closed: PromiseWithResolvers<void> | undefined;
 
-  /** @param filter a `JobFilter` as JSON. */
-  constructor(ports: GatewayPorts, held: HeldJobs, sink: JobSink, filter: string | undefined) {
+  constructor(ports: GatewayPorts, held: HeldJobs, sink: JobSink, selection: JobSelection) {
     this.#ports = ports;
     this.#held = held;
     this.#sink = sink;
-    this.#filter = filter;
+    this.#selection = selection;
   }
 
   /** @param ifOwner the group's `share.owner`. */
@@ -73,9 +74,10 @@ export class JobReader implements JobTaker {
     this.#held.attach(this);
   }
 
-  setFilter(filter: string | undefined): void {
-    this.#filter = filter;
+  select(selection: JobSelection): void {
+    this.#selection = selection;
     for (const link of this.#held.links) this.#interrupt(link);
+    this.pump();
   }
 
   /** Calls `done` once credit that was granted after this call has found no job at any leader. @returns a way to cancel. */
@@ -167,7 +169,8 @@ export class JobReader implements JobTaker {
       ifOwner,
       from: "earliest",
       partitions: link.ready,
-      filter: this.#filter,
+      filter: this.#selection.filter,
+      follows: this.#selection.follows,
       storedCodecs: held.decoding.storedCodecsOf(this.#ports.compression),
       maxRecords: Math.min(credit.jobs, acquireRecordsMax),
       maxBytes,

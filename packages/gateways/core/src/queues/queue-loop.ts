@@ -107,7 +107,7 @@ export class QueueLoop {
 
   /** Replaces the options' `scope`, from the next credit on. */
   setScope(scope: string | undefined): void {
-    if (scope !== this.#scope) this.#reader?.setFilter(scope);
+    if (scope !== this.#scope) this.#reader?.select({ filter: scope });
     this.#scope = scope;
   }
 
@@ -195,7 +195,7 @@ export class QueueLoop {
         receive: (jobs, isFull, requeues) => this.#receive(jobs, isFull, requeues),
         failed: (error, failingMs) => this.#failed(error, failingMs),
       },
-      this.#scope,
+      { filter: this.#scope },
     );
     this.#reader = reader;
     this.#endReading = (error) => {

@@ -33,7 +33,7 @@ export async function takeOne(
       if (!isOutage(error) || failingMs >= 2 * outageMs) end(() => result.reject(error));
     },
   };
-  const reader = new JobReader(ports, held, sink, undefined);
+  const reader = new JobReader(ports, held, sink, {});
   const giveUp = () => end(() => result.resolve(undefined));
   const abort = () => end(() => result.reject(signal.reason));
   const timer = waitMs > 0 ? ports.clock.setTimer(waitMs, giveUp) : undefined;

@@ -126,7 +126,7 @@ export class GroupStore {
     caller: BusCaller,
     queue: Queue,
     subscriber: Subscriber,
-    { selector, isBrowser }: ConsumerOptions,
+    { selector, isBrowser, followsGroups = false }: ConsumerOptions,
     signal: AbortSignal,
   ): Promise<Consumer> {
     const { ports, node, topicOf } = this.#gateway;
@@ -140,7 +140,7 @@ export class GroupStore {
     }
     if (node.signal.aborted) throw translated(node.signal.reason);
     const loop = this.#loopOf(queue, filter);
-    const consumer = new GroupConsumer(link, loop, this.#suspects);
+    const consumer = new GroupConsumer(link, loop, this.#suspects, followsGroups && filter === undefined);
     try {
       await untilAborted(loop.started, signal);
     } catch (error) {

@@ -220,6 +220,16 @@ function testBroker(broker: Broker, cluster: ProtocolCluster<"stomp">): void {
     expect(await inbox.bodies(3)).toEqual(["a1", "b1", "a2"]);
   });
 
+  test("a subscriber that acks each tenth message gets all of a group", async () => {
+    const [[sender, receiver], destination] = [await pair(), unique("/queue/q")];
+    const bodies = Array.from({ length: 20 }, (_, at) => `m${at}`);
+    const inbox = await receiver.subscribe(destination, { ack: "client", "prefetch-count": "10" });
+    for (const body of bodies) await sender.send(destination, body, { JMSXGroupID: "a" });
+    await expect.poll(() => inbox.messages.length, patience).toBeGreaterThanOrEqual(10);
+    inbox.messages[9]!.ack();
+    expect(await inbox.bodies(20)).toEqual(bodies);
+  });
+
   test("an idle connection gets heart-beats", async () => {
     let beats = 0;
     const client = await reader({

@@ -8,7 +8,14 @@ import type {
   QueueHeartbeatRequest,
   QueuePeerApi,
 } from "@varve/api";
-import { acknowledgementsMax, acquireRecordsMax, changedJobsMax, codecs, revocationWaitMsMax } from "@varve/model";
+import {
+  acknowledgementsMax,
+  acquireRecordsMax,
+  changedJobsMax,
+  codecs,
+  followedJobsMax,
+  revocationWaitMsMax,
+} from "@varve/model";
 import { atLeast, invalidRequest, mapOutcomes, onePerItem, required } from "../admin/values.ts";
 import { checkPartitions } from "../groups/values.ts";
 import { acquireWaitMsMax, entriesMax, fetchBytesMax, groupTopicsMax, throttledFetchMsMax } from "../limits.ts";
@@ -30,7 +37,7 @@ export const queueOperations: Operations<QueueApi> = defineOperations<QueueApi, 
         decode: (request) => [toAcquireRequest(request)],
         encode: (request) => ({ ...request, fromLatest: request.from === "latest", ...withinLimits(request) }),
       },
-      bounds: { partitions: entriesMax, storedCodecs: 16 },
+      bounds: { partitions: entriesMax, storedCodecs: 16, follows: followedJobsMax },
       result: {
         decode: ({ results }) =>
           mapOutcomes(results, ({ batches, ranges, ...jobs }) => ({
@@ -209,6 +216,7 @@ function toAcquireRequest(request: values.AcquireRequest): AcquireRequest {
     filter: request.filter || undefined,
     jobsPerKey: request.jobsPerKey || undefined,
     ...(request.ignoresLaterLocks && { ignoresLaterLocks: true }),
+    ...(request.follows.length > 0 && { follows: request.follows }),
     retry: request.retry || undefined,
     ifOwner: request.ifOwner,
     ...withinLimits(request),

@@ -113,7 +113,7 @@ return {
 }
 
 export interface QueueService {
-  readonly acquire: Rpc<ValueCodec<AcquireRequestInput, AcquireRequest, "partitions" | "storedCodecs">, ValueCodec<AcquireResponseInput, AcquireResponse, "results" | "ranges">>;
+  readonly acquire: Rpc<ValueCodec<AcquireRequestInput, AcquireRequest, "partitions" | "storedCodecs" | "follows">, ValueCodec<AcquireResponseInput, AcquireResponse, "results" | "ranges">>;
   readonly acknowledge: Rpc<ValueCodec<AcknowledgeRequestInput, AcknowledgeRequest, "acknowledgements">, ValueCodec<AcknowledgeResponseInput, AcknowledgeResponse, "results">>;
   readonly awaitRevocation: Rpc<ValueCodec<AwaitRevocationRequestInput, AwaitRevocationRequest, never>, ValueCodec<AwaitRevocationResponseInput, AwaitRevocationResponse, never>>;
   readonly peekQueue: Rpc<ValueCodec<PeekQueueRequestInput, PeekQueueRequest, never>, ValueCodec<PeekQueueResponseInput, PeekQueueResponse, "jobs">>;
@@ -3623,6 +3623,7 @@ export type AcquireRequest = {
   readonly retry: number;
   readonly ifOwner: string | undefined;
   readonly ignoresLaterLocks: boolean;
+  readonly follows: readonly FollowedJob[];
 };
 export type AcquireRequestInput = {
   readonly groupId?: string | undefined;
@@ -3640,6 +3641,7 @@ export type AcquireRequestInput = {
   readonly retry?: number | undefined;
   readonly ifOwner?: string | undefined;
   readonly ignoresLaterLocks?: boolean | undefined;
+  readonly follows?: readonly FollowedJobInput[] | undefined;
 };
 export function toAcquireRequest(message: contract.AcquireRequest, bounds: Bounds): AcquireRequest {
 return {
@@ -3658,6 +3660,7 @@ return {
   retry: message.retry,
   ifOwner: message.ifOwner != null ? message.ifOwner : undefined,
   ignoresLaterLocks: message.ignoresLaterLocks,
+  follows: withinBound(message.follows, "follows", bounds.follows).map((item) => toFollowedJob(item, bounds)),
 };
 }
 export function fromAcquireRequest(value: AcquireRequestInput): contract.AcquireRequestInput {
@@ -3677,6 +3680,28 @@ return {
   retry: value.retry,
   ifOwner: value.ifOwner,
   ignoresLaterLocks: value.ignoresLaterLocks,
+  follows: value.follows === undefined ? undefined : value.follows.map((item) => fromFollowedJob(item)),
+};
+}
+
+export type FollowedJob = {
+  readonly partition: number;
+  readonly offset: Offset;
+};
+export type FollowedJobInput = {
+  readonly partition?: number | undefined;
+  readonly offset?: number | undefined;
+};
+export function toFollowedJob(message: contract.FollowedJob, _bounds: Bounds): FollowedJob {
+return {
+  partition: message.partition,
+  offset: toOffset(message.offset, "offset"),
+};
+}
+export function fromFollowedJob(value: FollowedJobInput): contract.FollowedJobInput {
+return {
+  partition: value.partition,
+  offset: value.offset,
 };
 }
 

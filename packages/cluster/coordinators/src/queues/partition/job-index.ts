@@ -39,6 +39,8 @@ export interface Selection {
   readonly runs?: KeyRuns | undefined;
   /** As in `AcquireRequest`. */
   readonly ignoresLaterLocks?: boolean | undefined;
+  /** Only the jobs that wait for the keys of these, which the lock owner holds. */
+  readonly follows?: { readonly owner: number; readonly offsets: readonly number[] } | undefined;
 }
 
 export class JobIndex {
@@ -73,6 +75,10 @@ export class JobIndex {
       this.table.size >= trackedJobsMax ||
       (this.#blockedCount >= blockedJobsMax && this.#order!.waitingKeys >= hotKeysMax)
     );
+  }
+
+  get hasBlocked(): boolean {
+    return this.#blockedCount > 0;
   }
 
   get hasReady(): boolean {
@@ -153,10 +159,11 @@ export class JobIndex {
   }
 
   /** The first job that may be locked. Undefined also after a step's worth of work without a result. */
-  next(nowMs: number, { view, runs, ignoresLaterLocks = false }: Selection): Job | undefined {
+  next(nowMs: number, { view, runs, ignoresLaterLocks = false, follows }: Selection): Job | undefined {
     // A due job that is still to be promoted may precede the ready jobs of its key.
     if (this.#order !== undefined && this.nextDueMs <= nowMs) return undefined;
     if (this.nextExpiryMs <= nowMs) return undefined;
+    if (follows !== undefined) return this.#follower(follows.owner, follows.offsets);
     const ready = view?.candidates ?? this.#ready;
     for (let step = 0; step < stepJobs; step += 1) {
       if (view?.fill(this.table)) {
@@ -175,8 +182,8 @@ export class JobIndex {
   }
 
   /** How many jobs, from the one that `next` has just returned, can be locked in one step. */
-  readyRun({ offset }: Job, countMax: number, { view }: Selection): number {
-    const limit = view === undefined ? Math.min(countMax, this.#ready.leadingRun) : 1;
+  readyRun({ offset }: Job, countMax: number, { view, follows }: Selection): number {
+    const limit = (view ?? follows) === undefined ? Math.min(countMax, this.#ready.leadingRun) : 1;
     return this.table.runLength(offset, limit, this.#order !== undefined);
   }
 
@@ -191,7 +198,8 @@ export class JobIndex {
   }
 
   /** @param job what `next` has just returned. @param count within its `readyRun`. */
-  lock(job: Job, count: number, lock: Lock, { view, runs }: Selection): void {
+  lock(job: Job, count: number, lock: Lock, { view, runs, follows }: Selection): void {
+    if (follows !== undefined) return this.#lockFollower(job, lock);
     invariant(job.state === "ready", "a job was delivered that is locked, delayed, blocked or dead");
     if (view === undefined) this.#ready.pop(count);
     else view.candidates.pop();
@@ -283,6 +291,22 @@ export class JobIndex {
     this.#ready.trim(this.table.size);
     this.#expiries.trim(this.table.size);
     this.#delayed.trim(this.#delayedCount);
+  }
+
+  #follower(owner: number, offsets: readonly number[]): Job | undefined {
+    const isOwn = ({ offset }: Job) => this.locks.ownerOf(offset) === owner;
+    for (const offset of offsets) {
+      const held = this.table.get(offset);
+      const job = held !== undefined && isOwn(held) ? this.#order?.follower(held.keyHash, isOwn) : undefined;
+      if (job !== undefined) return job;
+    }
+    return undefined;
+  }
+
+  #lockFollower(job: Job, lock: Lock): void {
+    job.isInRun = true;
+    job.deliveryCount = Math.min(job.deliveryCount + 1, deliveryCountMax);
+    this.relock(job, lock);
   }
 
   #changed(job: Job, wasLocked: boolean): void {

@@ -89,6 +89,11 @@ export class JobQueue {
     return this.#index.isFull;
   }
 
+  /** Whether jobs wait for their keys. */
+  get hasBlocked(): boolean {
+    return this.#index.hasBlocked;
+  }
+
   get canLock(): boolean {
     return this.#index.locks.size < this.#settings["share.partition.max.record.locks"];
   }

@@ -89,7 +89,27 @@ export class KeyOrder {
     if (runs !== undefined) this.#openRun(job, runs);
   }
 
-  /** The job has kept its place since its lock expired. */
+  /**
+   * The key's first blocked job, if every job before it is locked by one worker.
+   * @param isOwn whether that worker has the job's lock.
+   */
+  follower(keyHash: number, isOwn: (job: Job) => boolean): Job | undefined {
+    const waiting = this.#waiting.get(keyHash);
+    const passed = new Map<number, Job>();
+    let job = this.#revokedCounts.has(keyHash) ? undefined : this.holderOf(keyHash);
+    while (job !== undefined && isOwn(job)) {
+      for (job = undefined; job === undefined && waiting?.size; ) {
+        const next = this.#jobs.get(waiting.pop()!);
+        if (next?.state === "blocked" || hasPlace(next)) job = next;
+      }
+      if (job !== undefined) passed.set(job.offset, job);
+    }
+    if (waiting?.size === 0) this.#waiting.delete(keyHash);
+    for (const kept of passed.values()) this.#wait(kept);
+    return job?.state === "blocked" ? job : undefined;
+  }
+
+  /** The job has kept its place since its lock expired, or is a `follower`. */
   relocked({ keyHash }: Job): void {
     if (keyHash === 0) return;
     this.#openRuns.delete(keyHash);

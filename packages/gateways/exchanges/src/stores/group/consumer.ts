@@ -7,6 +7,7 @@ import {
   type HeldJobs,
   type IsolatedConsumer,
   Isolation,
+  KeyFollower,
   type LoopConsumer,
   type QueueLoop,
   type ReceivedJob,
@@ -59,14 +60,16 @@ export class GroupConsumer extends SubscriberLink implements Consumer, LoopConsu
   readonly isolation: Isolation | undefined;
   /** By partition, the highest offset of the jobs without a priority that it has got. */
   readonly #highest: number[] = [];
+  readonly #follower: KeyFollower | undefined;
 
-  constructor(options: LinkOptions, loop: QueueLoop, suspects: Suspects) {
+  constructor(options: LinkOptions, loop: QueueLoop, suspects: Suspects, followsKeys: boolean) {
     super(options);
     this.loop = loop;
     const redeliveries = options.queue.rules.deliveryLimit;
     this.deliveryLimit = (redeliveries ?? Infinity) + 1;
     this.suspectFrom = this.deliveryLimit;
     this.isolation = redeliveries ? new Isolation(options.ports.clock, suspects) : undefined;
+    this.#follower = followsKeys ? new KeyFollower(loop, this) : undefined;
     loop.add(this);
   }
 
@@ -77,6 +80,7 @@ export class GroupConsumer extends SubscriberLink implements Consumer, LoopConsu
 
   wake(): void {
     this.loop.wake(this);
+    this.#follower?.wake();
   }
 
   drain(): Promise<void> {
@@ -90,6 +94,7 @@ export class GroupConsumer extends SubscriberLink implements Consumer, LoopConsu
     if (admission !== "deliver") return admission === "set-aside";
     const delivery = new JobDelivery(this.loop.held, job.location, this);
     if (this.#wasOvertaken(job.record)) delivery.isRedelivered = true;
+    this.#follower?.delivered(job);
     this.send(job.record, message, delivery);
     return true;
   }
@@ -100,6 +105,7 @@ export class GroupConsumer extends SubscriberLink implements Consumer, LoopConsu
 
   protected async leave(): Promise<void> {
     this.isolation?.leave(this);
+    this.#follower?.close();
     if (!this.loop.remove(this)) return;
     // Until then the loop may lock a message, which a get or a count would miss.
     await new Promise<void>((resolve) => {

@@ -1,0 +1,86 @@
+// Gives a consumer the next jobs of the keys that it holds, before it has finished the earlier ones. That suits only a
+// consumer whose acks are cumulative: it works in order, and may need more jobs before it acknowledges any.
+
+import type { FollowedJob } from "@varve/api";
+import { type ClusterError, followedJobsMax, subjectOfBytes } from "@varve/model";
+import type { HeldJob, ReceivedJob } from "./held-job.ts";
+import { type Demand, JobReader } from "./job-reader.ts";
+import { isOutage } from "./leader-link.ts";
+import { bytesPerTakeMax, jobsPerTakeMax } from "./limits.ts";
+import type { LoopConsumer, QueueLoop } from "./queue-loop.ts";
+
+export class KeyFollower {
+  readonly #loop: QueueLoop;
+  readonly #consumer: LoopConsumer;
+  /** By partition and key, the last job that the consumer has got. */
+  readonly #last = new Map<string, HeldJob>();
+  /** Set while the consumer holds a job with a key. */
+  #reader: JobReader | undefined;
+  #isUpdateDue = false;
+  #isClosed = false;
+
+  constructor(loop: QueueLoop, consumer: LoopConsumer) {
+    this.#loop = loop;
+    this.#consumer = consumer;
+  }
+
+  /** Call for each job that the consumer gets. */
+  delivered({ record: { key }, location }: ReceivedJob): void {
+    if (key === null) return;
+    this.#last.set(`${location.id.partition} ${subjectOfBytes(key)}`, location);
+    this.wake();
+  }
+
+  /** The consumer's credit or its jobs may have changed. */
+  wake(): void {
+    if (this.#isUpdateDue || (this.#last.size === 0 && this.#reader === undefined)) return;
+    this.#isUpdateDue = true;
+    this.#loop.ports.clock.defer(() => this.#update());
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#update();
+  }
+
+  #update(): void {
+    const { ports, held } = this.#loop;
+    this.#isUpdateDue = false;
+    for (const [key, job] of this.#last)
+      if (this.#isClosed || !job.isHeld || job.verdict !== undefined) this.#last.delete(key);
+    if (this.#last.size === 0) {
+      void this.#reader?.close();
+      this.#reader = undefined;
+      return;
+    }
+    const follows = [...this.#last.values()]
+      .slice(-followedJobsMax)
+      .map(({ id, offset }): FollowedJob => ({ partition: id.partition, offset }));
+    if (this.#reader !== undefined) return this.#reader.select({ follows });
+    const sink = { demand: () => this.#demand(), receive: this.#receive, failed: this.#failed };
+    this.#reader = new JobReader(ports, held, sink, { follows });
+    this.#reader.start(held.ifOwner);
+  }
+
+  #demand(): Demand {
+    return { jobs: Math.min(this.#consumer.credit(), jobsPerTakeMax), bytes: bytesPerTakeMax, mayWait: true };
+  }
+
+  /** The loop reports the failure, or mends it. The consumer's next job or ack starts another reader. */
+  readonly #failed = (error: ClusterError): void => {
+    if (isOutage(error) && this.#loop.held.links.length > 0) return;
+    void this.#reader?.close();
+    this.#reader = undefined;
+  };
+
+  readonly #receive = (jobs: readonly ReceivedJob[], _: boolean, requeues: number): void => {
+    const { held } = this.#loop;
+    // They would overtake the jobs that went back meanwhile.
+    let isTaking = held.requeues === requeues;
+    for (const job of jobs) {
+      job.location.consumer = this.#consumer;
+      isTaking &&= this.#consumer.credit() > 0 && this.#consumer.deliver(job);
+      if (!isTaking) held.settle(job.location, "return");
+    }
+  };
+}
