@@ -249,10 +249,19 @@ export const predeclaredTypes: ReadonlyMap<string, RoutingType> = new Map([
   ["amq.topic", "topic"],
 ]);
 
+/** By name, the entry that was built last. Each publish looks its exchange up. */
+const lastPredeclared = new Map<string, ExchangeEntry>();
+
 /** Its version is 0, which a write can check like that of an absent entry. */
 export function predeclaredExchange(virtualHost: string, name: string): ExchangeEntry | undefined {
   const routing = predeclaredTypes.get(name);
   if (routing === undefined) return undefined;
+  if (lastPredeclared.get(name)?.virtualHost !== virtualHost)
+    lastPredeclared.set(name, predeclaredEntry(virtualHost, name, routing));
+  return lastPredeclared.get(name);
+}
+
+function predeclaredEntry(virtualHost: string, name: string, routing: RoutingType): ExchangeEntry {
   const key = keys.exchange(virtualHost, name);
   return {
     kind: "exchange",
