@@ -42,15 +42,20 @@ export class RecordRules {
 
   /** @returns why the broker would reject the record uncompressed, if it would. */
   check(record: UnsentRecord): Failure | undefined {
-    const { key = null, timestamp } = record;
-    if (key === null && this.#needsKey)
+    const { timestamp = -1 } = record;
+    return this.checkContent(record) ?? (timestamp === -1 ? undefined : this.#checkTimestamp(timestamp));
+  }
+
+  /** As `check`, without the timestamp. */
+  checkContent(record: UnsentRecord): Failure | undefined {
+    if ((record.key ?? null) === null && this.#needsKey)
       return { code: "INVALID_RECORD", message: "the topic is compacted, so each record needs a key" };
     // Measuring text exactly takes a copy, so try an upper bound first.
     if (sizeOf(record, boundOf) > this.#bytesMax && sizeOf(record, byteLengthOf) > this.#bytesMax) {
       const message = `it takes ${sizeOf(record, byteLengthOf)} bytes, and the topic allows ${this.#bytesMax}`;
       return { code: "MESSAGE_TOO_LARGE", message };
     }
-    return timestamp === undefined || timestamp === -1 ? undefined : this.#checkTimestamp(timestamp);
+    return undefined;
   }
 
   #checkTimestamp(timestamp: number): Failure | undefined {

@@ -57,7 +57,7 @@ export class PartitionLane {
     this.#inFlight += 1;
     try {
       this.#producer = this.#slot.producerFor(this.#host.name, this.#host.pinnedId);
-      this.#producer.post(this.#host.name, message.record, (error, receipt) => this.#settled(message, error, receipt));
+      this.#producer.post(this.#host.name, message.record, this.#settled.bind(this, message));
     } catch (error) {
       this.#settled(message, error, undefined);
     }

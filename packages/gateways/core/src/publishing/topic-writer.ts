@@ -108,7 +108,7 @@ export class TopicWriter implements LaneHost {
     const { topic, rules } = this.#known!;
     const { record, owner } = message;
     // The timestamp is this node's own, and needs no check.
-    const fault = rules.check({ key: record.key, value: record.value, headers: record.headers });
+    const fault = rules.checkContent(record);
     const failure = fault ?? this.#rejectionAt(record.timestamp);
     if (failure !== undefined) {
       const text = `topic ${this.name} cannot store the message: ${failure.message}`;
