@@ -18,6 +18,7 @@ import { produce16k, produce128k } from "./produce.ts";
 import { protocolRows } from "./protocols.ts";
 import { pubsubPull } from "./pubsub.ts";
 import { versusPulsar } from "./pulsar.ts";
+import { manyQueues } from "./many-queues.ts";
 import { queueBacklog } from "./queue-backlog.ts";
 import { queueCounts } from "./queue-counts.ts";
 import { queueDelayed, queueVersusKafka, queueVersusRabbitMq } from "./queues.ts";
@@ -75,6 +76,7 @@ export const rows: readonly Row[] = [
   ...bullMqRows,
   queueCounts,
   queueBacklog,
+  manyQueues,
   queueDelayed,
   schedules,
   schedulesSpread,

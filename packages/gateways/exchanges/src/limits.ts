@@ -21,7 +21,7 @@ export interface Usage {
 export const usagePerUserMax: Readonly<Usage> = {
   entries: 100_000,
   bytes: 100_663_296,
-  storedQueues: 5_000,
+  storedQueues: 10_000,
   comparisons: 50_000,
 };
 /** Below the table's limits, so that leases, claims and deletions always fit. */
