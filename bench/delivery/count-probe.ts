@@ -2,7 +2,7 @@
 
 import { createHook } from "node:async_hooks";
 import { renameSync, writeFileSync } from "node:fs";
-import { getHeapStatistics, promiseHooks } from "node:v8";
+import { GCProfiler, getHeapStatistics, promiseHooks } from "node:v8";
 
 const path = process.env.BENCH_COUNTS_FILE!;
 let promises = 0;
@@ -19,11 +19,29 @@ const timerHook = {
 };
 createHook(timerHook).enable();
 
+let bytes = 0;
+let usedBytes = 0;
+let collections = new GCProfiler();
+collections.start();
+
+/** Adds the growth of the heap between its collections. That agrees with V8's sampling profiler. */
+function countAllocations(): void {
+  const endBytes = getHeapStatistics().used_heap_size;
+  for (const { beforeGC, afterGC } of collections.stop().statistics) {
+    bytes += beforeGC.heapStatistics.usedHeapSize - usedBytes;
+    usedBytes = afterGC.heapStatistics.usedHeapSize;
+  }
+  bytes += endBytes - usedBytes;
+  collections = new GCProfiler();
+  collections.start();
+  usedBytes = getHeapStatistics().used_heap_size;
+}
+
 process.on("SIGUSR2", () => {
   // Buffers are freed in the background, and the second collection waits for that.
   globalThis.gc?.();
   globalThis.gc?.();
-  const { total_allocated_bytes: bytes } = getHeapStatistics() as unknown as Record<string, number>;
+  countAllocations();
   const { heapUsed, external } = process.memoryUsage();
   writeFileSync(`${path}.new`, JSON.stringify({ promises, timers, bytes, liveBytes: heapUsed + external }));
   renameSync(`${path}.new`, path);

@@ -7,12 +7,12 @@ import { type Row, rowOfPairs, shown } from "../row.ts";
 
 const body = Buffer.alloc(100, "m");
 const channelCount = 20;
-const rounds = 10;
+const rounds = 6;
 
 export const manyQueues: Row = rowOfPairs(
   {
     name: "many-queues",
-    about: "live memory of 10,000 durable AMQP queues with a consumer each, after ten messages each against two",
+    about: "live memory of 10,000 durable AMQP queues with a consumer each, after six messages each against two",
     pairs: 1,
     longSeconds: 300,
     measures: {

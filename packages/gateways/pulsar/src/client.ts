@@ -13,7 +13,7 @@ export interface Client {
   readonly dialect: ErrorDialect;
   /** Its library numbers messages before it queues them, so a skipped sequence id may still come. */
   readonly reordersSends: boolean;
-  /** Its library acknowledges single messages of a batch by default. Others wait until the whole batch is done. */
+  /** It may be sent batches, and its library acknowledges single messages of one by default. */
   readonly acksBatchIndexes: boolean;
   reply<Name extends CommandName>(name: Name, command: Command<Name>): void;
   /** Sends whole frames. */

@@ -16,6 +16,7 @@ export const start: StartProtocol = (context) => {
     gateway,
     broker,
     server: `Varve/${version}`,
+    sendsBatches: context.config["pulsar.shared.batches"],
     topics: new Topics(gateway, broker),
     lookup: new Lookup(context),
     schemas: new Schemas(named.table(schemasTable), gateway.ports.clock),

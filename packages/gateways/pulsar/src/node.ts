@@ -12,6 +12,8 @@ export interface PulsarNode {
   readonly broker: LocalBroker;
   /** The name and release that clients are told. */
   readonly server: string;
+  /** The setting `pulsar.shared.batches`. */
+  readonly sendsBatches: boolean;
   readonly topics: Topics;
   readonly lookup: Lookup;
   readonly schemas: Schemas;

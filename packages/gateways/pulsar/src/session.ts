@@ -122,7 +122,7 @@ export class PulsarSession implements ConnectionHandler {
       holder: holderOf(session.principal),
       dialect: dialectOf(clientVersion),
       reordersSends: clientVersion.startsWith("Pulsar Go"),
-      acksBatchIndexes: /^Pulsar-Java-v(4\.[1-9]|[5-9]\.|[1-9]\d)/.test(clientVersion),
+      acksBatchIndexes: node.sendsBatches && /^Pulsar-Java-v(4\.[1-9]|[5-9]\.|[1-9]\d)/.test(clientVersion),
       get isBehind() {
         return self.#isBehind;
       },

@@ -38,6 +38,13 @@ const sharedTable = {
     about:
       "host:port to which lookups send Pulsar clients. Defaults to pulsar.listener, with the host of advertised.listener in place of a wildcard.",
   },
+  "pulsar.shared.batches": {
+    type: "boolean",
+    default: false,
+    restart: true,
+    about:
+      "Whether Shared consumers of Java 4.1 or later receive a producer's batch as one entry. That costs less CPU, but a negative ack then redelivers the batch's other open messages too.",
+  },
   "pulsar.external.listener": {
     type: "text",
     default: "",

@@ -17,7 +17,8 @@ const sourceOf = (name: string) => join(import.meta.dirname, "clients", name);
 /** @returns the addresses of its nodes. */
 async function start(server: "Varve" | "Pulsar", resources: AsyncDisposableStack): Promise<readonly string[]> {
   if (server === "Varve") {
-    const cluster = resources.use(await startProtocolCluster({ enable: ["pulsar"] }));
+    const settings = { "pulsar.shared.batches": "true" };
+    const cluster = resources.use(await startProtocolCluster({ enable: ["pulsar"], settings }));
     await cluster.varve.admin.createTopics(partitionedTopics.map((name) => ({ name, partitions: 3 })));
     await cluster.varve.admin.createTopic({ name: "deduplication", config: { "pulsar.deduplication.enable": true } });
     return cluster.protocolAddresses.pulsar;

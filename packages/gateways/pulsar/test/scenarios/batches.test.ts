@@ -7,7 +7,7 @@ import { Stage } from "../../../../../test/support/protocols/stage.ts";
 import { encode, type PulsarConnection, sized, types } from "../connection.ts";
 import { acknowledge, entryOf, errors, expectFrame, PulsarClient, subscriptionTypes } from "../driver.ts";
 
-const stage = await Stage.start(1, {}, ["pulsar"]);
+const stage = await Stage.start(1, { "pulsar.shared.batches": true }, ["pulsar"]);
 const { ports } = stage.world.node(stage.name("client"));
 const clients: PulsarClient[] = [];
 afterEach(() => {
