@@ -104,6 +104,7 @@ pubsub.listener: {}
 pubsub.push.allowed.hosts: {}
 pulsar.external.listener: {}
 pulsar.listener: {}
+pulsar.shared.batches: {"pattern":"^(true|false|1|0)$","form":"true or false"}
 redis.listener: {}
 registry.listener: {}
 remote.storage.addressing: {"pattern":"^(auto|path|virtual)$","form":"one of auto, path, virtual"}

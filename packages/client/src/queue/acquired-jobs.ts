@@ -29,7 +29,7 @@ export function storedCodecsOf(compression: Compression): readonly Codec[] {
 
 /**
  * Skips the records that were not acquired.
- * @param sharesHeaders records share their equal headers. Pass false if an application, which may change them, gets the records.
+ * @param sharesHeaders records share their equal headers. Not for records that reach an application, which may change them.
  * @returns the uncompressed size of all records, which the jobs keep in memory.
  * @throws {ClusterError} CORRUPT_MESSAGE
  */
@@ -38,7 +38,7 @@ export function forEachJob(
   { topic, partition }: TopicPartition,
   { ranges, chunks }: AcquiredJobs,
   visit: (record: ConsumerRecord, deliveryCount: number) => void,
-  sharesHeaders = true,
+  sharesHeaders = false,
 ): number {
   const repeated = sharesHeaders ? new RepeatedHeaders() : undefined;
   const reader = new RecordReader(compression, heap?.preventTransfer);

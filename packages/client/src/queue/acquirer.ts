@@ -331,7 +331,7 @@ export class Acquirer implements TurnTaker {
     };
     const received: Lease[] = [];
     const receive = (record: ConsumerRecord, count: number) => received.push(new Lease(leases, grant, record, count));
-    const bytes = forEachJob(context.ports, partition, jobs, receive, false);
+    const bytes = forEachJob(context.ports, partition, jobs, receive);
     grant.jobBytes = Math.ceil(bytes / received.length);
     for (const lease of received) leases.add(lease);
     this.#options.onJobs(partition);

@@ -25,6 +25,7 @@ export const types = {
     redeliver: 20,
     lookup: 23,
     lookupResponse: 24,
+    seek: 28,
     lastId: 29,
     lastIdResponse: 30,
     listTopics: 32,

@@ -9,7 +9,7 @@ import { type FileMapping, mappingOf } from "./file-mapping.ts";
 
 /** Node has no event for a writable socket, so an ordinary write of this size waits for one. */
 const waitingWriteBytes = 4096;
-/** Joins the chunks of a `tryWrite`, and limits their size. */
+/** Joins the chunks of a `tryWrite`, and limits their size. All sockets share it, since that write is synchronous. */
 const joined = new Uint8Array(4096);
 
 export class SocketWriter {

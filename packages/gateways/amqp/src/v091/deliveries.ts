@@ -15,7 +15,7 @@ interface Unacked {
   /** Undefined for `basic.get`, which no prefetch limits. */
   readonly window: Window | undefined;
   /** The client has acked or rejected it. */
-  isTaken: boolean;
+  hasVerdict: boolean;
 }
 
 export class Deliveries {
@@ -41,7 +41,7 @@ export class Deliveries {
   /** @returns its delivery tag. */
   add(delivery: Delivery, window: Window | undefined): number {
     const tag = ++this.#lastTag;
-    this.#entries.push({ tag, delivery, window, isTaken: false });
+    this.#entries.push({ tag, delivery, window, hasVerdict: false });
     this.#unacked += 1;
     if (window !== undefined) {
       window.unacked += 1;
@@ -62,7 +62,7 @@ export class Deliveries {
     const entries = this.#entries;
     const last = multiple && tag === 0 ? entries.length - 1 : this.#indexOf(tag);
     for (let at = multiple ? this.#head : last; at <= last; at += 1)
-      if (!entries[at]!.isTaken) this.#take(entries[at]!, verdict, isTransactional);
+      if (!entries[at]!.hasVerdict) this.#take(entries[at]!, verdict, isTransactional);
     if (multiple) this.#head = last + 1;
     if (entries.length > 2 * this.#unacked) this.#keep(entries.filter(isUnacked));
   }
@@ -82,7 +82,7 @@ export class Deliveries {
   rollback(): void {
     if (this.#uncommitted.length === 0) return;
     const entries = this.#entries.filter(isUnacked);
-    for (const [entry] of this.#uncommitted.splice(0)) entries.push({ ...entry, isTaken: false });
+    for (const [entry] of this.#uncommitted.splice(0)) entries.push({ ...entry, hasVerdict: false });
     this.#keep(entries.sort((one, other) => one.tag - other.tag));
   }
 
@@ -107,7 +107,7 @@ export class Deliveries {
       if (entries[middle]!.tag < tag) low = middle + 1;
       else high = middle;
     }
-    if (entries[low]?.tag !== tag || entries[low]!.isTaken) throw preconditionFailed(`unknown delivery tag ${tag}`);
+    if (entries[low]?.tag !== tag || entries[low]!.hasVerdict) throw preconditionFailed(`unknown delivery tag ${tag}`);
     return low;
   }
 
@@ -118,7 +118,7 @@ export class Deliveries {
   }
 
   #take(entry: Unacked, verdict: DeliveryEnd, isTransactional: boolean): void {
-    entry.isTaken = true;
+    entry.hasVerdict = true;
     this.#unacked -= 1;
     if (isTransactional) this.#uncommitted.push([entry, verdict]);
     else this.#apply(entry, verdict);
@@ -133,6 +133,6 @@ export class Deliveries {
   }
 }
 
-function isUnacked({ isTaken }: Unacked): boolean {
-  return !isTaken;
+function isUnacked({ hasVerdict }: Unacked): boolean {
+  return !hasVerdict;
 }

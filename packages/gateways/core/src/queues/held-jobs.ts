@@ -147,6 +147,7 @@ export class HeldJobs {
       (record, deliveryCount) => {
         jobs.push({ record, location: new HeldJob(id, record.offset, deliveryCount) });
       },
+      true,
     );
     // A job that has come again was requeued. Repeating that verdict would now hit its new lock.
     const isAgain = ({ offset }: HeldJob) =>

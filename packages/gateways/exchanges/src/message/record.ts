@@ -101,13 +101,13 @@ export function copyOf(record: MessageRecord, stored: StoredRules, target?: Head
 }
 
 /** By a record's headers, which the consecutive jobs of a batch may share: their message without a body. */
-let last: { readonly headers: object; readonly queueName: string; readonly message: Message } | undefined;
+let lastDecoded: { readonly headers: object; readonly queueName: string; readonly message: Message } | undefined;
 
 /** Never throws. A record of another producer is a persistent message through the default exchange. */
 export function messageOf({ value, headers }: Pick<ConsumerRecord, "value" | "headers">, queueName: string): Message {
-  if (last?.headers !== headers || last.queueName !== queueName)
-    last = { headers, queueName, message: readHeaders(headers, queueName) };
-  return withBody(last.message, value ?? empty);
+  if (lastDecoded?.headers !== headers || lastDecoded.queueName !== queueName)
+    lastDecoded = { headers, queueName, message: readHeaders(headers, queueName) };
+  return withBody(lastDecoded.message, value ?? empty);
 }
 
 function readHeaders(stored: ConsumerRecord["headers"], queueName: string): Message {

@@ -35,7 +35,7 @@ class Entry {
   result: PublishResult = "stored";
   /** Its routing, its unsettled copies, and the work that follows them. */
   waits = 1;
-  /** Those that were written, and how many of them have settled. */
+  /** The copies that were written. */
   copies: readonly Copy[] = noCopies;
   settledCopies = 0;
   /** Set until the topology has allowed its confirm. */
@@ -120,7 +120,9 @@ export class OrderedSender implements Sender {
   }
 
   #inTurn(step: Step): void {
-    this.#began(this.#steps === undefined ? step() : void this.#steps.push(step));
+    if (this.#steps === undefined) return this.#began(step());
+    this.#steps.push(step);
+    this.#began(undefined);
   }
 
   /** @param wait what later steps must wait for. */

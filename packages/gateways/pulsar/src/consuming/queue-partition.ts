@@ -62,20 +62,6 @@ export class QueuePartition {
     }
   }
 
-  /** The offset from which the queue has read no record, and so has delivered none. @throws {ClusterError} */
-  async unreadOffset(signal: AbortSignal): Promise<number> {
-    const query = { groupId: this.#groupId, id: this.#partition.id, limit: 0, states: ["locked"] } as const;
-    let low = 0;
-    for (let high = await this.#partition.end(signal); low < high; ) {
-      const middle = Math.floor((low + high) / 2) as Offset;
-      // A listing of locks ends at the read position.
-      const { nextOffset } = await this.#queues.listJobs({ ...query, fromOffset: middle }, signal);
-      if (nextOffset === undefined) high = middle;
-      else low = middle + 1;
-    }
-    return low;
-  }
-
   /** Waits for jobs, and locks them. They ascend by offset. @throws {ClusterError} */
   async take(limit: number, signal: AbortSignal): Promise<Job[]> {
     const partitions = [this.#partition.id];

@@ -28,12 +28,16 @@ export class SentBatches {
   acknowledged(ids: readonly MessageId[]): number[] {
     const offsets: number[] = [];
     const finished: number[] = [];
-    let seen = 0;
+    const named = new Set<number>();
+    let covered = 0;
     for (const { entryId: entry, ackSet } of ids) {
       const size = this.#sizes.get(entry);
-      seen += size ?? 64 * (ackSet?.length ?? 0);
-      if (seen > pulsarUnackedMax) throw notAllowed(`an ack may cover at most ${pulsarUnackedMax} batched messages`);
-      const open = ackSet === undefined ? [] : wordsOf(ackSet);
+      // The first mention of a listed batch is free, since the consumer was sent that many messages.
+      if (size === undefined) covered += 64 * (ackSet?.length ?? 0);
+      else if (named.has(entry)) covered += size;
+      else named.add(entry);
+      if (covered > pulsarUnackedMax) throw notAllowed(`an ack may cover at most ${pulsarUnackedMax} batched messages`);
+      const open = wordsOf(ackSet?.slice(0, size === undefined ? undefined : Math.ceil(size / 64)) ?? []);
       // Clients leave out the zeros at the end, so an ack set does not tell the size of its batch.
       const end = size ?? (ackSet === undefined ? 1 : bitLength(open));
       let isFinished = size !== undefined;

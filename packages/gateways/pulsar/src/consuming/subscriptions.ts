@@ -113,7 +113,8 @@ export class Subscriptions {
     }
     const queue = new QueuePartition(partition, groupId, this.#registry.ownerOf(subscription));
     await queue.recall(signal);
-    const unsentFrom = type === "Shared" ? await queue.unreadOffset(signal) : Number.POSITIVE_INFINITY;
+    // An earlier dispatcher may have sent any stored message, even one that the queue, after a seek, counts as unread.
+    const unsentFrom = type === "Shared" ? await partition.end(signal) : Number.POSITIVE_INFINITY;
     const { jobs } = (await node.client()).raw;
     const dispatcher = new Dispatcher(partition, queue, type, unsentFrom);
     const listing = {

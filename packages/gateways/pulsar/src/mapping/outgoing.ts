@@ -142,8 +142,19 @@ export function batchOf(messages: readonly Message[]): OutgoingEntry {
 /** Whether `next` followed `last` in its producer's batch. */
 export function continuesBatch(last: Message, next: Message): boolean {
   return (
-    next.offset === last.offset + 1 && next.batchIndex === last.batchIndex + 1 && next.batchSize === last.batchSize
+    next.offset === last.offset + 1 &&
+    next.batchIndex === last.batchIndex + 1 &&
+    next.batchSize === last.batchSize &&
+    isSame(next.metadata.producerName, last.metadata.producerName) &&
+    isSame(next.metadata.schemaVersion, last.metadata.schemaVersion)
   );
+}
+
+function isSame(one: Uint8Array | undefined, other: Uint8Array | undefined): boolean {
+  if (one === other) return true;
+  if (one === undefined || one.length !== other?.length) return false;
+  for (let at = 0; at < one.length; at += 1) if (one[at] !== other[at]) return false;
+  return true;
 }
 
 /** Groups the messages of each batch that is whole and fits into a frame. Every other message comes alone. */

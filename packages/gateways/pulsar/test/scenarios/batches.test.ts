@@ -21,9 +21,11 @@ function clientOf(version = "Pulsar-Java-v4.1.0"): PulsarClient {
   return client;
 }
 
-async function topicWith(...batchSizes: number[]): Promise<string> {
+/** A consumer without permits is connected from before the first message. */
+async function topicWith(batchSizes: number[], type = subscriptionTypes.shared): Promise<string> {
   const topic = stage.name("topic");
   const { connection } = await clientOf().producer(topic);
+  await clientOf().consumer(topic, 0, { 3: type });
   for (const [sequenceId, size] of batchSizes.entries()) {
     const payload = Buffer.concat(new Array(size).fill(Buffer.concat([sized(encode({ 3: 1 })), Buffer.from("x")])));
     const metadata = { 1: "p", 2: sequenceId, 3: Math.floor(ports.clock.wallMs()), 11: size };
@@ -61,7 +63,7 @@ test.each([
   ["a consumer with few permits", "Pulsar-Java-v4.1.0", 4, "shared", [0, 1, 2, 3]],
   ["a Key_Shared consumer", "Pulsar-Java-v4.1.0", 100, "keyShared", [0, 1, 2, 3, 4, 5]],
 ] as const)("the entries for %s", async (_, version, permits, type, entries) => {
-  const topic = await stage.run(topicWith(3, 1, 2));
+  const topic = await stage.run(topicWith([3, 1, 2], subscriptionTypes[type]));
   const consumer = await stage.run(clientOf(version).consumer(topic, permits, { 3: subscriptionTypes[type] }));
   expect(await stage.run(entriesOf(consumer))).toEqual(entries);
 });
@@ -69,7 +71,7 @@ test.each([
 test(
   "a batch is split where the permits end",
   simulated(async () => {
-    const consumer = await clientOf().consumer(await topicWith(15), 10);
+    const consumer = await clientOf().consumer(await topicWith([15]), 10);
     expect(await entriesOf(consumer)).toEqual([[0, 10]]);
     consumer.send(types.flow, { 1: 1, 2: 10 });
     expect(await entriesOf(consumer)).toEqual([[10, 5]]);
@@ -79,7 +81,7 @@ test(
 test(
   "an ack finishes a whole batch, or the messages that its ack set leaves out",
   simulated(async () => {
-    const topic = await topicWith(3, 70);
+    const topic = await topicWith([3, 70]);
     const consumer = await clientOf().consumer(topic, 100);
     expect(await entriesOf(consumer)).toEqual([
       [0, 3],
@@ -95,7 +97,7 @@ test(
 test(
   "a negative ack returns a batch's open messages singly, and each then needs its own ack",
   simulated(async () => {
-    const topic = await topicWith(4);
+    const topic = await topicWith([4]);
     const consumer = await clientOf().consumer(topic, 100);
     await entriesOf(consumer);
     await acknowledgePart(consumer, consumer.ledger, 0, [0b1011n]);
@@ -109,7 +111,7 @@ test(
 test(
   "the late ack of a single message never finishes the rest of its batch",
   simulated(async () => {
-    const topic = await topicWith(3);
+    const topic = await topicWith([3]);
     const first = await clientOf().consumer(topic, 1);
     expect(await entriesOf(first)).toEqual([0]);
     first.destroy();
@@ -122,9 +124,22 @@ test(
 );
 
 test(
+  "messages that a seek repeats come singly, since acks of their first delivery may still arrive",
+  simulated(async () => {
+    const topic = await topicWith([3]);
+    const first = await clientOf().consumer(topic, 1);
+    expect(await entriesOf(first)).toEqual([0]);
+    first.send(types.seek, { 1: 1, 2: 9, 3: { 1: first.ledger, 2: 0 } });
+    await sleep(ports.clock, 500);
+    const second = await clientOf().consumer(topic, 100);
+    expect(await entriesOf(second)).toEqual([0, 1, 2]);
+  }),
+);
+
+test(
   "an ack set from an earlier connection finishes what it proves, and an oversized one is rejected",
   simulated(async () => {
-    const topic = await topicWith(4);
+    const topic = await topicWith([4]);
     const first = await clientOf().consumer(topic, 100);
     await entriesOf(first);
     first.destroy();
@@ -138,7 +153,7 @@ test(
 test(
   "messages that were taken for a consumer's next permits go back to the queue if none come",
   simulated(async () => {
-    const topic = await topicWith(30);
+    const topic = await topicWith([30]);
     const consumer = await clientOf().consumer(topic, 10);
     const locked = async () => (await stage.varve.admin.queues.describe(`pulsar.${topic}.s`)).counts.locked;
     await entriesOf(consumer);
