@@ -297,7 +297,7 @@ export class JobIndex {
     const isOwn = ({ offset }: Job) => this.locks.ownerOf(offset) === owner;
     for (const offset of offsets) {
       const held = this.table.get(offset);
-      const job = held !== undefined && isOwn(held) ? this.#order?.follower(held.keyHash, isOwn) : undefined;
+      const job = held !== undefined && isOwn(held) ? this.#order?.follower(held.keyHash, owner, isOwn) : undefined;
       if (job !== undefined) return job;
     }
     return undefined;

@@ -2,7 +2,7 @@
 // aside as they reach the front of the queue, and come back one at a time, or as a run for one worker.
 
 import { type Job, type JobTable, rankOf } from "./job-table.ts";
-import { OffsetHeap } from "./offset-heap.ts";
+import { KeyLine } from "./key-line.ts";
 
 /** One acquire that takes several jobs of each key. Its identity tells acquires apart. */
 export interface KeyRuns {
@@ -30,8 +30,8 @@ export class KeyOrder {
   readonly #lockCounts = new Map<number, number>();
   /** Revoked jobs per key that their workers may still be running. */
   readonly #revokedCounts = new Map<number, number>();
-  /** Blocked jobs, and delivered jobs that do not hold their key. Entries may be stale. */
-  readonly #waiting = new Map<number, OffsetHeap>();
+  /** Blocked jobs, and delivered jobs that do not hold their key. */
+  readonly #waiting = new Map<number, KeyLine>();
   /** Any other event of the key closes its run, since the run could then skip a job. */
   readonly #openRuns = new Map<number, OpenRun>();
 
@@ -93,19 +93,18 @@ export class KeyOrder {
    * The key's first blocked job, if every job before it is locked by one worker.
    * @param isOwn whether that worker has the job's lock.
    */
-  follower(keyHash: number, isOwn: (job: Job) => boolean): Job | undefined {
+  follower(keyHash: number, owner: number, isOwn: (job: Job) => boolean): Job | undefined {
     const waiting = this.#waiting.get(keyHash);
-    const passed = new Map<number, Job>();
     let job = this.#revokedCounts.has(keyHash) ? undefined : this.holderOf(keyHash);
-    while (job !== undefined && isOwn(job)) {
-      for (job = undefined; job === undefined && waiting?.size; ) {
-        const next = this.#jobs.get(waiting.pop()!);
-        if (next?.state === "blocked" || hasPlace(next)) job = next;
-      }
-      if (job !== undefined) passed.set(job.offset, job);
+    if (job !== undefined && isOwn(job)) {
+      const offset = waiting?.firstOther(owner, (offset) => {
+        const next = this.#jobs.get(offset);
+        if (next?.state !== "blocked" && !hasPlace(next)) return "stale";
+        return isOwn(next!) ? "own" : "other";
+      });
+      job = offset === undefined ? undefined : this.#jobs.get(offset);
+      if (waiting?.size === 0) this.#waiting.delete(keyHash);
     }
-    if (waiting?.size === 0) this.#waiting.delete(keyHash);
-    for (const kept of passed.values()) this.#wait(kept);
     return job?.state === "blocked" ? job : undefined;
   }
 
@@ -130,8 +129,10 @@ export class KeyOrder {
   changed({ keyHash, offset }: Job, wasLocked: boolean): void {
     if (keyHash === 0) return;
     this.#openRuns.delete(keyHash);
+    const job = this.#jobs.get(offset);
     if (wasLocked) count(this.#lockCounts, keyHash, -1);
-    if (this.#holders.get(keyHash) === offset && !hasPlace(this.#jobs.get(offset))) this.#holders.delete(keyHash);
+    if (job !== undefined) this.#waiting.get(keyHash)?.unlocked(offset, rankOf(job));
+    if (this.#holders.get(keyHash) === offset && !hasPlace(job)) this.#holders.delete(keyHash);
     const holder = this.#holders.get(keyHash);
     const next = holder === undefined ? this.#nextWaiting(keyHash) : this.#jobs.get(holder);
     if (next === undefined) return;
@@ -172,7 +173,7 @@ export class KeyOrder {
   }
 
   #wait(job: Job): void {
-    const waiting = this.#waiting.get(job.keyHash) ?? new OffsetHeap(true);
+    const waiting = this.#waiting.get(job.keyHash) ?? new KeyLine();
     waiting.push(job.offset, rankOf(job));
     this.#waiting.set(job.keyHash, waiting);
   }
