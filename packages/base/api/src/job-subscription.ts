@@ -41,3 +41,14 @@ export type SubscriptionEnded = (error: ClusterError) => void;
 export function nodeMemberId({ id, incarnation }: { readonly id: NodeId; readonly incarnation: string }): string {
   return `node-${id}-${incarnation}`;
 }
+
+/** @param ranges one partition's entry in `HoldRequest.received`. */
+export function isReceived(ranges: readonly number[], offset: number, deliveryCount: number): boolean {
+  let low = 0;
+  for (let high = ranges.length / 3; low < high; ) {
+    const middle = (low + high) >> 1;
+    if (ranges[3 * middle + 1]! < offset) low = middle + 1;
+    else high = middle;
+  }
+  return ranges[3 * low + 2] === deliveryCount && offset >= ranges[3 * low]!;
+}

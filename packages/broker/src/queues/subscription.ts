@@ -9,6 +9,7 @@ import type {
   Outcome,
   SubscriptionEnded,
 } from "@varve/api";
+import { isReceived } from "@varve/api";
 import { ClusterError, type PartitionId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import type { Dispatch, Grantor } from "./dispatch.ts";
@@ -81,7 +82,7 @@ export class Subscription implements JobSubscription {
       const queue = await this.#host.load(request, id, signal);
       signal.throwIfAborted();
       this.#host.holds.add(hold, queue);
-      queue.jobs.returnAll(memberId, queue.advance(), (offset, count) => isListed(ranges, offset, count));
+      queue.jobs.returnAll(memberId, queue.advance(), (offset, count) => isReceived(ranges, offset, count));
       if (queue.jobs.hasChanges) await queue.commit();
     };
     const outcomes = await Promise.all(partitions.map((id, at) => outcomeOf(holdOne(id, received[at]!))));
@@ -112,14 +113,4 @@ function isOver(dispatch: Dispatch): boolean {
 function isAscending(ranges: readonly number[]): boolean {
   const offsets = ranges.filter((_, at) => at % 3 < 2);
   return ranges.length % 3 === 0 && offsets.every((offset, at) => offset >= (offsets[at - 1] ?? 0));
-}
-
-function isListed(ranges: readonly number[], offset: number, deliveryCount: number): boolean {
-  let low = 0;
-  for (let high = ranges.length / 3; low < high; ) {
-    const middle = (low + high) >> 1;
-    if (ranges[3 * middle + 1]! < offset) low = middle + 1;
-    else high = middle;
-  }
-  return ranges[3 * low + 2] === deliveryCount && offset >= ranges[3 * low]!;
 }

@@ -66,9 +66,9 @@ export const heartbeatBytesInProcessMax = 67_108_864;
 /** Longer waits for jobs are clamped to this, which leaves time to respond within `unaryCallMsMax`. */
 export const acquireWaitMsMax = 30_000;
 
-/** Requests in progress on one subscription; further ones fail with THROTTLING_QUOTA_EXCEEDED. */
+/** Acknowledgements and holds in progress on one subscription; further ones fail with THROTTLING_QUOTA_EXCEEDED. */
 export const subscriptionRequestsMax = 300;
-/** The same for the size of its acknowledgements and its hold. */
+/** The same for their size. */
 export const subscriptionBytesMax = 12_582_912;
 /** With which a hold lists its jobs, three for each range. */
 export const heldNumbersMax = 3_000_000;

@@ -16,11 +16,14 @@ const done = [{ kind: "ok", value: undefined }];
 const times = { lockMs: 900, waitedMs: 7, timeMs: 2 ** 41, hasSuspects: true, deliveryLimit: -1 };
 const jobs = [{ kind: "ok", value: { ranges: [range], chunks: [new Uint8Array(3_000).fill(5)], ...times } }];
 
-function onSubscription(play, { isReleased = false } = {}) {
+function onSubscription(play, { isReleased = false, locked = [] } = {}) {
   const calls = [];
   const record = (name) => (request) =>
     new Promise((resolve, reject) => calls.push({ name, request, resolve, reject }));
   const served = { acquire: record("unary acquire"), acknowledge: record("unary acknowledge") };
+  served.listJobs = async () => ({
+    jobs: locked.map((offset) => ({ offset, state: "locked", deliveryCount: 1, priority: 0 })),
+  });
   served.subscribe = (end) => {
     served.end = end;
     return Object.fromEntries(
@@ -111,9 +114,26 @@ test("a request that fails, is invalid or is one too many leaves the stream open
     const codesOf = async (outcomes) => (await world.run(outcomes)).map(({ failure }) => failure.code);
     expect(await codesOf(rejected)).toEqual(["GROUP_AUTHORIZATION_FAILED", "GROUP_AUTHORIZATION_FAILED"]);
     expect(await codesOf(subscription.acquire({ ...credit, maxRecords: 0 }))).toEqual(["INVALID_REQUEST"]);
-    for (let count = 0; count < subscriptionRequestsMax; count += 1) void subscription.acquire(credit).catch(() => {});
+    for (let count = 0; count < subscriptionRequestsMax; count += 1) {
+      void subscription.acquire(credit).catch(() => {});
+      void subscription.acknowledge(acks).catch(() => {});
+    }
     expect(await codesOf(subscription.acknowledge(acks))).toEqual(["THROTTLING_QUOTA_EXCEEDED"]);
+    expect(calls).toHaveLength(1 + 2 * subscriptionRequestsMax);
     expect(endings).toEqual([]);
+  }));
+
+test("one stream's credit leaves a quarter of the waiting requests to others", () =>
+  onSubscription(async ({ world, subscription, calls }) => {
+    const rejected = [];
+    for (let count = 0; count < 7_600; count += 1)
+      void subscription.acquire(credit).then(
+        ([{ failure }]) => rejected.push(failure.code),
+        () => {},
+      );
+    await world.runFor(1_000);
+    expect(calls).toHaveLength(7_500);
+    expect(rejected).toEqual(new Array(100).fill("THROTTLING_QUOTA_EXCEEDED"));
   }));
 
 test("a drain ends the credit, but first responds to the acknowledgements in progress", () =>
@@ -154,4 +174,17 @@ test("a released broker gets unary calls with a short wait, and has no holds", (
       expect(endings).toEqual([]);
     },
     { isReleased: true },
+  ));
+
+test("a hold at a released broker returns the locked jobs that the member lacks", () =>
+  onSubscription(
+    async ({ world, subscription, calls }) => {
+      const held = subscription.hold({ ...credit, generation: 1, received: [[4, 5, 1]] });
+      await world.runFor(100);
+      const returned = [3, 6].map((firstOffset) => ({ firstOffset, deliveryCount: 1, action: { kind: "return" } }));
+      expect(calls).toMatchObject([{ name: "unary acknowledge", request: { ...member, acknowledgements: returned } }]);
+      calls[0].resolve([...done, ...done]);
+      expect(await world.run(held)).toBeUndefined();
+    },
+    { isReleased: true, locked: [3, 4, 5, 6] },
   ));

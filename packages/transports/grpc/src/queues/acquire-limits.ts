@@ -5,7 +5,7 @@ import type { AcquiredJobs, AcquireRequest, Outcome } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { byteLengthOf } from "@varve/runtime";
 import { fetchBytesMaxNow } from "../fetch/fetch-responses.ts";
-import { throttledFetchMsMax } from "../limits.ts";
+import { busyStreamsShare, throttledFetchMsMax } from "../limits.ts";
 import type { ServedContext } from "../server/served-stream.ts";
 import type { Throttle } from "../server/throttle.ts";
 
@@ -30,14 +30,16 @@ export class AcquireLimits {
   /**
    * Call `end` once it has settled.
    * @param request has this object's `bytesMaxNow`.
+   * @param isBusy its stream has other requests waiting.
    */
-  start(request: AcquireRequest, signal: AbortSignal, acquire: Acquire): Promise<Outcomes> {
+  start(request: AcquireRequest, signal: AbortSignal, acquire: Acquire, isBusy = false): Promise<Outcomes> {
     const { fetches, limits, metrics } = this.#context;
     fetches.count += 1;
-    if (fetches.count <= limits.fetchesInProcessMax)
+    const countMax = Math.ceil(limits.fetchesInProcessMax * (isBusy ? busyStreamsShare : 1));
+    if (fetches.count <= countMax)
       return this.#throttle.isBlocked ? this.#afterQuota(request, signal, acquire) : acquire(request);
     metrics.rejections.add(1, { reason: "in-flight" });
-    const held = `the server holds ${limits.fetchesInProcessMax} fetch and acquire requests, which is the limit`;
+    const held = `the server holds ${countMax} fetch and acquire requests, which is the limit`;
     return Promise.reject(new ClusterError("THROTTLING_QUOTA_EXCEEDED", held));
   }
 

@@ -16,6 +16,7 @@ import type { MessageConnection, OutgoingMessage, OutgoingStream, StreamEvents, 
 import { onePerItem } from "../admin/values.ts";
 import { fromStatus, toClusterError } from "../wire/status.ts";
 import { withinRequestLimits } from "./acknowledgements.ts";
+import { returnUnreceived } from "./released-hold.ts";
 import {
   decodeSubscriptionResponse,
   encodeAcknowledge,
@@ -23,6 +24,8 @@ import {
   encodeHold,
   interruptRequest,
 } from "./subscription-codec.ts";
+
+type UnaryCalls = Pick<QueueApi, "acquire" | "acknowledge" | "listJobs">;
 
 interface Pending {
   readonly items: readonly unknown[];
@@ -38,7 +41,7 @@ const limitFields: ReadonlySet<string> = new Set(["maxRecords", "maxBytes", "max
 
 export class SubscriptionCall implements JobSubscription, StreamEvents {
   readonly #address: string;
-  readonly #unary: Pick<QueueApi, "acquire" | "acknowledge">;
+  readonly #unary: UnaryCalls;
   readonly #stream: OutgoingStream;
   readonly #pending = new Map<number, Pending>();
   readonly #lifetime = new AbortController();
@@ -50,11 +53,7 @@ export class SubscriptionCall implements JobSubscription, StreamEvents {
   /** Why the stream was cancelled here. */
   #cause: ClusterError | undefined;
 
-  constructor(
-    connection: MessageConnection,
-    unary: Pick<QueueApi, "acquire" | "acknowledge">,
-    ended: SubscriptionEnded,
-  ) {
+  constructor(connection: MessageConnection, unary: UnaryCalls, ended: SubscriptionEnded) {
     this.#address = connection.address;
     this.#unary = unary;
     this.#ended = ended;
@@ -83,7 +82,9 @@ export class SubscriptionCall implements JobSubscription, StreamEvents {
   hold(request: HoldRequest): Promise<readonly Outcome<void>[] | undefined> {
     const { groupId, memberId, from, ifOwner, partitions } = request;
     this.#terms = { groupId, memberId, from, ifOwner, partitions, maxRecords: 0, maxBytes: 0, maxWaitMs: 0 };
-    return this.#send(partitions, encodeHold(this.#nextCorrelation(), this.#terms, request), async () => undefined);
+    return this.#send(partitions, encodeHold(this.#nextCorrelation(), this.#terms, request), () =>
+      this.#call((signal) => returnUnreceived(this.#unary, request, signal)),
+    );
   }
 
   close(): void {

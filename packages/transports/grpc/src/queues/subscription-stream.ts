@@ -139,7 +139,12 @@ export class SubscriptionStream implements ServedStream {
     };
     this.#credits += 1;
     this.#limits
-      .start({ ...terms, maxRecords: records, maxBytes, maxWaitMs }, this.#closing.signal, this.#acquire)
+      .start(
+        { ...terms, maxRecords: records, maxBytes, maxWaitMs },
+        this.#closing.signal,
+        this.#acquire,
+        this.#credits > 1,
+      )
       .then(respond, (error) => respond(failedAsWhole(error)));
   }
 
@@ -168,12 +173,14 @@ export class SubscriptionStream implements ServedStream {
       });
     }
     if (hold === undefined || terms === undefined) throw invalidRequest("the request is empty, or a hold lacks terms");
-    this.#hasHold = true;
-    return this.#subscription.hold({ ...terms, ...hold });
+    return this.#subscription.hold({ ...terms, ...hold }).then((outcomes) => {
+      this.#hasHold ||= outcomes?.some(({ kind }) => kind === "ok") ?? false;
+      return outcomes;
+    });
   }
 
   /** @returns the request's terms. @throws {ClusterError} */
-  #admit({ terms }: SubscriptionRequest): AcquireRequest | undefined {
+  #admit({ terms, credit }: SubscriptionRequest): AcquireRequest | undefined {
     if (terms !== undefined) {
       // Invalid terms must not leave the earlier ones in force.
       this.#terms = undefined;
@@ -182,7 +189,8 @@ export class SubscriptionStream implements ServedStream {
         throw invalidRequest("terms need partitions, and have no retry");
       this.#terms = { ...decoded, bytesMaxNow: this.#limits.bytesMaxNow };
     }
-    if (this.#credits + this.#changes < subscriptionRequestsMax && this.#changeBytes < subscriptionBytesMax)
+    // Credit has the limit of fetches, so that it never displaces an acknowledgement.
+    if (credit !== undefined || (this.#changes < subscriptionRequestsMax && this.#changeBytes < subscriptionBytesMax))
       return this.#terms;
     this.#context.metrics.rejections.add(1, { reason: "in-flight" });
     throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", "the subscription has too many requests in progress");
