@@ -44,6 +44,8 @@ export interface JobTaker {
 
 /** The subscriptions outlast their last use by this long, for a client that asks for one message at a time. */
 const lingerMs = 5_000;
+/** The limit of a request. */
+const linkPartitionsMax = 1_000;
 const renewal: JobAction = { kind: "renew", mayRelock: true };
 
 export class HeldJobs {
@@ -53,14 +55,16 @@ export class HeldJobs {
   readonly decoding: RawJobs["decoding"];
   /** The group's `share.owner`, as its last taker has found it. */
   ifOwner = "";
-  /** One per leader. They open when a taker needs them. */
+  /** Usually one per leader. They open when a taker needs them. */
   links: readonly LeaderLink[] = [];
   /** The group's `share.delivery.count.limit` as of the last jobs; -1 for none. */
   deliveryLimit = -1;
-  /** Jobs so far. */
+  /** Accepts so far. */
   accepted = 0;
   /** Releases and returns so far. */
   requeues = 0;
+  /** The last `LeaderLink.turn`. */
+  turn = 0;
   readonly #node: HoldingNode;
   readonly #clock: Clock;
   readonly #owner: LinkOwner;
@@ -97,7 +101,13 @@ export class HeldJobs {
       clock: this.#clock,
       subscribe: (leader, ended) => node.subscribe(topic, leader, ended),
       hold: (subscription, partitions) => this.#hold(subscription, partitions),
-      renew: (subscription, partitions, isHeld) => this.#renew(subscription, partitions, isHeld),
+      renew: (subscription, partitions, hasHold) => this.#renew(subscription, partitions, hasHold),
+      split: (link, partitions) => {
+        const other = this.#linkTo(link.leader, partitions);
+        other.isInDoubt = true;
+        this.links = [...this.links, other];
+        return other;
+      },
       changed: () => this.#changed(),
       failed: (link, error, id) => this.#failed(link, error, id),
     };
@@ -195,11 +205,16 @@ export class HeldJobs {
     const byLeader = Map.groupBy(ids, ({ partition }) => partitions.get(partition)!.leader);
     if (topic === undefined) byLeader.set(undefined, []);
     const before = this.links;
-    this.links = [...byLeader].map(
-      ([leader, led]) =>
-        before.find((link) => link.leader === leader && isSameList(link.partitions, led)) ??
-        new LeaderLink(this.#owner, leader, led, () => noLeaderError(this.topic, led[0])),
+    this.links = [...byLeader].flatMap(([leader, all]) =>
+      Array.from({ length: Math.ceil(all.length / linkPartitionsMax) || 1 }, (_, at) => {
+        const led = all.slice(at * linkPartitionsMax, (at + 1) * linkPartitionsMax);
+        const kept = before.find((link) => link.leader === leader && isSameList(link.partitions, led));
+        return kept ?? this.#linkTo(leader, led);
+      }),
     );
+    // A client that polls rarely gets new links each time, and must not always ask the same leader first.
+    if (before.length === 0 && this.links.length > 1)
+      this.links[this.#node.nextGeneration() % this.links.length]!.turn = -1;
     const gone = before.filter((link) => !this.links.includes(link));
     if (gone.length === 0 && before.length === this.links.length) return;
     for (const link of gone) link.close();
@@ -208,6 +223,10 @@ export class HeldJobs {
       ({ id }) => id.topicId !== topicId,
       new ClusterError("INVALID_RECORD_STATE", "the job's topic was deleted"),
     );
+  }
+
+  #linkTo(leader: NodeId | undefined, partitions: readonly PartitionId[]): LeaderLink {
+    return new LeaderLink(this.#owner, leader, partitions, () => noLeaderError(this.topic, partitions[0]));
   }
 
   #hold(subscription: JobSubscription, partitions: readonly PartitionId[]): ReturnType<JobSubscription["hold"]> {
@@ -222,14 +241,14 @@ export class HeldJobs {
     return subscription.hold({ groupId, memberId, ifOwner, from: "earliest", generation, partitions, received });
   }
 
-  /** @param isHeld a lock that is gone has then ended with the node's absence, and not for lack of a renewal. */
-  async #renew(subscription: JobSubscription, partitions: readonly PartitionId[], isHeld: boolean): Promise<void> {
+  /** @param hasHold a lock that is gone has then ended with the node's absence, and not for lack of a renewal. */
+  async #renew(subscription: JobSubscription, partitions: readonly PartitionId[], hasHold: boolean): Promise<void> {
     const indexes = new Set(partitions.map(({ partition }) => partition));
     const jobs = this.#jobs.filter(({ id, verdict }) => verdict === undefined && indexes.has(id.partition));
     const done = (job: HeldJob, failure: Failure | undefined) => {
       if (failure === undefined || job.verdict !== undefined || !job.isHeld) return;
       if (failure.code !== "INVALID_RECORD_STATE") throw errorOf(failure);
-      if (!isHeld) return;
+      if (!hasHold) return;
       this.#verdicts.end(job, undefined);
       job.consumer?.fail(lostError());
     };

@@ -40,8 +40,7 @@ interface Credit {
 
 interface LinkState {
   credit: Credit | undefined;
-  /** The number of its last credit, and of the last one that found the partitions empty without waiting. */
-  turn: number;
+  /** The turn of the last credit that found the partitions empty without waiting. */
   emptyTurn: number;
   hasBacklog: boolean;
 }
@@ -55,7 +54,6 @@ export class JobReader implements JobTaker {
   readonly #ports: GatewayPorts;
   readonly #states = new WeakMap<LeaderLink, LinkState>();
   #selection: JobSelection;
-  #turn = 0;
   #inFlight = 0;
   /** Calls of `whenEmpty`, oldest first. */
   #checks: { readonly afterTurn: number; readonly done: () => void }[] = [];
@@ -82,7 +80,7 @@ export class JobReader implements JobTaker {
 
   /** Calls `done` once credit that was granted after this call has found no job at any leader. @returns a way to cancel. */
   whenEmpty(done: () => void): () => void {
-    const check = { afterTurn: this.#turn, done };
+    const check = { afterTurn: this.#held.turn, done };
     this.#checks.push(check);
     return () => {
       this.#checks = this.#checks.filter((other) => other !== check);
@@ -123,6 +121,8 @@ export class JobReader implements JobTaker {
         continue;
       }
       if (link.ready.length === 0 || held.isRequeueingAt(link)) continue;
+      // A released leader would ignore it, and send any job.
+      if (link.needsRenewals && this.#selection.follows !== undefined) continue;
       const isStanding = demand.mayWait && !needsCheck && (links.length === 1 || !state.hasBacklog);
       const jobs = isStanding ? demand.jobs : Math.min(free, Math.ceil(demand.jobs / Math.max(1, backlogs)));
       if (jobs <= 0) continue;
@@ -141,7 +141,7 @@ export class JobReader implements JobTaker {
   #stateOf(link: LeaderLink): LinkState {
     let state = this.#states.get(link);
     if (state === undefined) {
-      state = { credit: undefined, turn: 0, emptyTurn: 0, hasBacklog: true };
+      state = { credit: undefined, emptyTurn: 0, hasBacklog: true };
       this.#states.set(link, state);
     }
     return state;
@@ -149,7 +149,7 @@ export class JobReader implements JobTaker {
 
   /** The one that was asked longest ago first, so that no leader's jobs starve. */
   #inTurn(links: readonly LeaderLink[]): LeaderLink[] {
-    return links.toSorted((one, other) => this.#stateOf(one).turn - this.#stateOf(other).turn);
+    return links.toSorted((one, other) => one.turn - other.turn);
   }
 
   #interrupt(link: LeaderLink): void {
@@ -176,11 +176,11 @@ export class JobReader implements JobTaker {
       maxBytes,
       maxWaitMs: isStanding ? Number.POSITIVE_INFINITY : 0,
     };
-    const turn = ++this.#turn;
+    const turn = ++held.turn;
     let jobs: ReceivedJob[] = [];
     let failure: ClusterError | undefined;
     let isUnread = false;
-    state.turn = turn;
+    link.turn = turn;
     this.#inFlight += 1;
     try {
       const outcomes: readonly Outcome<AcquiredJobs>[] = await subscription.acquire(request);
@@ -203,7 +203,7 @@ export class JobReader implements JobTaker {
     this.#inFlight -= 1;
     const isCurrent = link.subscription === subscription;
     if (isCurrent && failure === undefined) {
-      if (link.ready.length === link.partitions.length) link.failingSinceMs = undefined;
+      link.failingSinceMs = undefined;
       state.hasBacklog = jobs.length >= request.maxRecords;
       if (jobs.length === 0 && !isStanding) state.emptyTurn = turn;
     }
@@ -222,7 +222,7 @@ export class JobReader implements JobTaker {
     while (this.#checks.length > 0 && this.#checks[0]!.afterTurn < emptyTurn) this.#checks.shift()!.done();
   }
 
-  #failingMs({ failingSinceMs }: LeaderLink): number {
-    return failingSinceMs === undefined ? 0 : this.#ports.clock.monotonicMs() - failingSinceMs;
+  #failingMs({ failingSinceMs, ready }: LeaderLink): number {
+    return failingSinceMs === undefined || ready.length > 0 ? 0 : this.#ports.clock.monotonicMs() - failingSinceMs;
   }
 }

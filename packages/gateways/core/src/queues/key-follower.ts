@@ -66,7 +66,7 @@ export class KeyFollower {
     return { jobs: Math.min(this.#consumer.credit(), jobsPerTakeMax), bytes: bytesPerTakeMax, mayWait: true };
   }
 
-  /** The loop reports the failure, or mends it. The consumer's next job or ack starts another reader. */
+  /** The loop reports the failure, or recovers from it. The consumer's next job or ack starts another reader. */
   readonly #failed = (error: ClusterError): void => {
     if (isOutage(error) && this.#loop.held.links.length > 0) return;
     void this.#reader?.close();

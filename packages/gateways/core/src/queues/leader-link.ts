@@ -12,9 +12,11 @@ export interface LinkOwner {
   subscribe(leader: NodeId, ended: (error: ClusterError) => void): JobSubscription;
   hold(subscription: JobSubscription, partitions: readonly PartitionId[]): ReturnType<JobSubscription["hold"]>;
   /** Renews the jobs of these partitions, and gives up those that another member has. @throws {ClusterError} */
-  renew(subscription: JobSubscription, partitions: readonly PartitionId[], isHeld: boolean): Promise<void>;
+  renew(subscription: JobSubscription, partitions: readonly PartitionId[], hasHold: boolean): Promise<void>;
   /** The link has become ready, or may be opened again. */
   changed(): void;
+  /** Adds a link for partitions that this one has given up. */
+  split(link: LeaderLink, partitions: readonly PartitionId[]): LeaderLink;
   /** @param id set if only this partition has failed. */
   failed(link: LeaderLink, error: ClusterError, id?: PartitionId): void;
 }
@@ -25,8 +27,9 @@ const backoffMsMax = 1_000;
 export class LeaderLink {
   /** Undefined for the partitions without one. */
   readonly leader: NodeId | undefined;
-  readonly partitions: readonly PartitionId[];
-  /** Those that the subscription serves. Empty until it has their locks. */
+  /** Those that fail while others work move to another link. */
+  partitions: readonly PartitionId[];
+  /** All of them once the subscription has their locks, and otherwise none. */
   ready: readonly PartitionId[] = [];
   subscription: JobSubscription | undefined;
   /** A released broker has no holds. */
@@ -35,9 +38,12 @@ export class LeaderLink {
   isInDoubt = false;
   /** Monotonic. Undefined after a success. */
   failingSinceMs: number | undefined;
+  /** Orders the links by their last credit. */
+  turn = 0;
   readonly #owner: LinkOwner;
   readonly #noLeader: () => ClusterError;
   #backoff: Timer | undefined;
+  #readyMs = 0;
 
   constructor(
     owner: LinkOwner,
@@ -61,7 +67,12 @@ export class LeaderLink {
     if (this.subscription !== undefined || this.#backoff !== undefined) return;
     try {
       if (this.leader === undefined) throw this.#noLeader();
-      const subscription = this.#owner.subscribe(this.leader, (error) => this.fail(subscription, error));
+      const subscription = this.#owner.subscribe(this.leader, (error) => {
+        // Standing credit may never have had the response that ends an outage.
+        const hasWorked = this.ready.length > 0 && this.#owner.clock.monotonicMs() - this.#readyMs > backoffMsMax;
+        if (this.subscription === subscription && hasWorked) this.failingSinceMs = undefined;
+        this.fail(subscription, error);
+      });
       this.subscription = subscription;
       this.#hold(subscription).catch((error) => this.fail(subscription, error));
     } catch (error) {
@@ -89,18 +100,25 @@ export class LeaderLink {
   }
 
   async #hold(subscription: JobSubscription): Promise<void> {
-    const outcomes: readonly Outcome<void>[] | undefined = await this.#owner.hold(subscription, this.partitions);
-    const ready = this.partitions.filter((_, at) => outcomes?.[at]?.kind !== "failed");
+    const { partitions } = this;
+    const outcomes: readonly Outcome<void>[] | undefined = await this.#owner.hold(subscription, partitions);
+    const ready = partitions.filter((_, at) => outcomes?.[at]?.kind !== "failed");
+    const failed = partitions.filter((_, at) => outcomes?.[at]?.kind === "failed");
     if (this.subscription === subscription) await this.#owner.renew(subscription, ready, outcomes !== undefined);
     if (this.subscription !== subscription) return;
     this.needsRenewals = outcomes === undefined;
     this.isInDoubt = false;
     this.ready = ready;
+    this.#readyMs = this.#owner.clock.monotonicMs();
     if (ready.length === 0) this.close();
-    // The other partitions are served meanwhile.
-    if (ready.length < this.partitions.length) this.#backOff();
-    for (const [at, outcome] of outcomes?.entries() ?? [])
-      if (outcome.kind === "failed") this.#owner.failed(this, errorOf(outcome.failure), this.partitions[at]);
+    else this.partitions = ready;
+    if (failed.length > 0) {
+      const failing = ready.length === 0 ? this : this.#owner.split(this, failed);
+      failing.failingSinceMs = this.failingSinceMs;
+      failing.#backOff();
+      for (const [at, outcome] of outcomes!.entries())
+        if (outcome.kind === "failed") this.#owner.failed(failing, errorOf(outcome.failure), partitions[at]);
+    }
     this.#owner.changed();
   }
 
@@ -110,8 +128,7 @@ export class LeaderLink {
     this.failingSinceMs ??= clock.monotonicMs();
     const delayMs = Math.min(backoffMsMin + (clock.monotonicMs() - this.failingSinceMs) / 10, backoffMsMax);
     this.#backoff = clock.setTimer(Math.ceil(delayMs), () => {
-      this.isInDoubt ||= this.ready.length > 0;
-      this.close();
+      this.#backoff = undefined;
       this.#owner.changed();
     });
   }

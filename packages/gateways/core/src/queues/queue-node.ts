@@ -35,7 +35,9 @@ export class QueueNode implements HoldingNode {
   /** There is only one for a queue at a time, since each says what the whole node holds. Retain it at once. */
   heldJobsOf(groupId: string, topic: string): HeldJobs {
     const key = `${topic} ${groupId}`;
-    const held = this.#held.get(key) ?? new HeldJobs(this, groupId, topic, () => this.#held.delete(key));
+    const held: HeldJobs =
+      this.#held.get(key) ??
+      new HeldJobs(this, groupId, topic, () => this.#held.get(key) === held && this.#held.delete(key));
     this.#held.set(key, held);
     return held;
   }

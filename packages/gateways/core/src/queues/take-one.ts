@@ -1,11 +1,15 @@
 // Takes a single job, for a client that polls.
 
+import type { Timer } from "@varve/runtime";
 import type { GatewayPorts } from "../options.ts";
 import type { ReceivedJob } from "./held-job.ts";
 import type { HeldJobs } from "./held-jobs.ts";
 import { JobReader, type JobSink, outageMs } from "./job-reader.ts";
-import { isOutage } from "./leader-link.ts";
+import { isOutage, type LeaderLink } from "./leader-link.ts";
 import { bytesPerTakeMax } from "./limits.ts";
+
+/** How long the leaders that respond first wait for the others, whose turn it may be. */
+const openingMsMax = 100;
 
 /**
  * The caller must retain `held`, and settle the job.
@@ -24,8 +28,18 @@ export async function takeOne(
     void reader.close();
     settle();
   };
+  let opening: Timer | undefined;
+  let isOverdue = false;
+  const awaitsLinks = () => {
+    if (isOverdue || held.links.length === 1 || !held.links.some(isOpening)) return false;
+    opening ??= ports.clock.setTimer(openingMsMax, () => {
+      isOverdue = true;
+      reader.pump();
+    });
+    return true;
+  };
   const sink: JobSink = {
-    demand: () => ({ jobs: 1, bytes: bytesPerTakeMax, mayWait: true }),
+    demand: () => ({ jobs: awaitsLinks() ? 0 : 1, bytes: bytesPerTakeMax, mayWait: true }),
     receive([job]) {
       if (job !== undefined) end(() => result.resolve(job));
     },
@@ -44,6 +58,11 @@ export async function takeOne(
     return await result.promise;
   } finally {
     timer?.cancel();
+    opening?.cancel();
     signal.removeEventListener("abort", abort);
   }
+}
+
+function isOpening({ ready, failingSinceMs }: LeaderLink): boolean {
+  return ready.length === 0 && failingSinceMs === undefined;
 }

@@ -134,7 +134,7 @@ export class Verdicts {
   }
 }
 
-/** Resolves it otherwise. */
+/** Resolves the barrier if none of its jobs is left. */
 function isStillWaiting(barrier: { jobs: HeldJob[]; readonly resolve: () => void }): boolean {
   barrier.jobs = barrier.jobs.filter(({ isHeld }) => isHeld);
   if (barrier.jobs.length === 0) barrier.resolve();

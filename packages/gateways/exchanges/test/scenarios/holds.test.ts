@@ -1,7 +1,7 @@
 import { ClusterError } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { expect, test, vi } from "vitest";
-import { leaderOf, sendAll, single } from "./steps.ts";
+import { leaderOf, sendAll, single, textOf } from "./steps.ts";
 import { type ExchangesWorld, inExchangesWorld } from "./world.ts";
 
 /** One consumer holds a message, on the queue's leader or another node. A second one waits on a third node. */
@@ -54,7 +54,9 @@ test.each(places)("the message of a %s that dies goes to another consumer after 
   inExchangesWorld({}, async (fixture) => {
     const { node, second } = await holdOne(fixture, place);
     fixture.kill(node);
-    await fixture.pass(11_000);
+    await fixture.pass(2_000);
+    expect(second.texts).toEqual([]);
+    await fixture.pass(9_000);
     expect(second.received.map(({ delivery }) => delivery.isRedelivered)).toEqual([true]);
   }),
 );
@@ -144,4 +146,59 @@ test("a requeued message comes again although both responses are lost with the s
     consumer.received[0]!.delivery.settle("release");
     await pass(1_000);
     expect(consumer.received.map(({ delivery }) => delivery.count)).toEqual([1, 2]);
+  }));
+
+/** Each job's text is the number of its partition. */
+async function adoptedQueue({ open, run, varve }: ExchangesWorld, partitions: number, jobs: number) {
+  await run(varve.admin.createTopic({ name: "q", partitions }));
+  const records = Array.from({ length: jobs }, (_, at) => ({
+    value: `${at % partitions}`,
+    partition: at % partitions,
+  }));
+  await run(varve.send("q", records));
+  const client = await open(1);
+  await run(client.queue("q"));
+  return client;
+}
+
+test.each([10, 6_000])("gets that are %i ms apart take turns at the leaders", (pauseMs) =>
+  inExchangesWorld({}, async (fixture) => {
+    const { session } = await adoptedQueue(fixture, 3, 30);
+    const texts = new Set<string>();
+    for (let count = 0; count < 4; count += 1) {
+      const { message, delivery } = (await fixture.run(session.get("q")))!;
+      texts.add(textOf(message));
+      delivery.settle("accept");
+      await fixture.pass(pauseMs);
+    }
+    expect(texts.size).toBe(3);
+  }),
+);
+
+test("a partition that cannot be held does not interrupt the others at its leader", () =>
+  inExchangesWorld(single, async (fixture) => {
+    const { run, pass, gateway } = fixture;
+    const client = await adoptedQueue(fixture, 2, 4);
+    const { queues } = gateway(1).cluster;
+    const { subscribe } = queues;
+    const holds: number[] = [];
+    let isBroken = true;
+    vi.spyOn(queues, "subscribe").mockImplementation((ended) => {
+      const subscription = subscribe(ended);
+      const hold = subscription.hold.bind(subscription);
+      const broken = { kind: "failed", failure: { code: "REQUEST_TIMED_OUT", message: "slow" } } as const;
+      subscription.hold = async (request) => {
+        holds.push(...request.partitions.map(({ partition }) => partition));
+        const outcomes = await hold(request);
+        return request.partitions.map(({ partition }, at) => (isBroken && partition === 1 ? broken : outcomes[at]));
+      };
+      return subscription;
+    });
+    const consumer = await run(client.consume("q"));
+    await pass(10_000);
+    expect(consumer.texts).toEqual(["0", "0"]);
+    expect(holds.filter((partition) => partition === 0).length).toBeLessThanOrEqual(2);
+    isBroken = false;
+    await pass(3_000);
+    expect(consumer.texts).toEqual(["0", "0", "1", "1"]);
   }));
