@@ -37,7 +37,7 @@ const nextMicrotask = Promise.resolve();
 
 export class Dispatch {
   readonly response: Promise<readonly Outcome<AcquiredJobs>[]>;
-  /** It has its response. */
+  /** `response` has settled. */
   isOver = false;
   readonly #context: QueueContext;
   readonly #clock: Clock;
@@ -114,7 +114,7 @@ export class Dispatch {
 
   #fail(error: unknown): void {
     for (const claim of this.#claims) claim.close();
-    this.isOver = true;
+    this.#end();
     this.#result.reject(error);
   }
 
@@ -196,7 +196,7 @@ export class Dispatch {
     this.#after(this.#applyRateLimit(taken), this.#store);
   }
 
-  /** An empty response needs a write to prove that the leader is current, unless nobody asks any more. */
+  /** An empty response needs a write to prove that the leader is current, unless it only ends withdrawn standing credit. */
   #store(): void {
     const claims = this.#claims;
     const isUnwanted = this.#isInterrupted && this.#request.maxWaitMs === Number.POSITIVE_INFINITY;
@@ -228,8 +228,15 @@ export class Dispatch {
         ? outcomeOf(part, batches, lockMs, waitedMs, timeMs)
         : failed(failureOf(part.error)),
     );
-    this.isOver = true;
+    this.#end();
     this.#result.resolve(outcomes);
+  }
+
+  /** A queue that woke it may still have the job, for other credit. */
+  #end(): void {
+    this.isOver = true;
+    for (let at = 0; at < this.#claims.length; at += 1)
+      if (this.#claims[at]!.taken.length === 0) this.#claims[at]!.queue.wakeNext();
   }
 
   /** Asks the coordinator for a permit per job, and gives back the jobs that get none. */

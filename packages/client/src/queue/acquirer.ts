@@ -162,6 +162,8 @@ export class Acquirer implements TurnTaker {
         done: this.#acquire(leader, source, partitions, maxRecords, maxWaitMs),
       };
       if (reserved > 0) this.#alarm.at(nowMs + silentMsMax);
+      // The credit covers only a part of so many partitions, and must move on.
+      if (partitions.length > entriesPerCallMax) this.#alarm.at(nowMs + staleCreditMs);
       this.#sources.delete(leader);
       this.#sources.set(leader, source);
     }
