@@ -20,7 +20,10 @@ test("a line finds the first job that a worker lacks, and pops in order, through
       if (random.chance(0.2)) {
         owners.set(some, 0);
         line.unlocked(some, some);
-      } else if (random.chance(0.3)) owners.delete(some);
+      } else if (random.chance(0.3)) {
+        owners.delete(some);
+        line.finished(some);
+      }
     }
     const popped = new Set<number>();
     while (line.size > 0) popped.add(line.pop()!);
@@ -38,4 +41,6 @@ test("a worker's locked jobs are read once, however often it asks", () => {
       return offset < locked ? "own" : "other";
     });
   expect(reads).toBeLessThan(2_000);
+  for (let offset = 1; offset < 999; offset += 1) line.finished(offset);
+  expect(line.size).toBeLessThan(5);
 });

@@ -5,7 +5,8 @@ import { OffsetHeap } from "./offset-heap.ts";
 /** The front of a line, which one worker has locked. It is kept apart so that no search for a follower reads it again. */
 interface Passed {
   readonly owner: number;
-  readonly heap: OffsetHeap;
+  heap: OffsetHeap;
+  /** Of the heap's entries that are not stale. */
   readonly offsets: Set<number>;
 }
 
@@ -40,6 +41,14 @@ export class KeyLine {
   /** The job is no longer locked, but unfinished. */
   unlocked(offset: number, rank: number): void {
     if (this.#passed?.offsets.has(offset)) this.#rest.push(offset, rank);
+  }
+
+  finished(offset: number): void {
+    const passed = this.#passed;
+    if (!passed?.offsets.delete(offset) || passed.heap.size <= 2 * passed.offsets.size) return;
+    const { heap, offsets } = passed;
+    passed.heap = new OffsetHeap(true);
+    for (; heap.size > 0; heap.pop()) if (offsets.has(heap.first!)) passed.heap.push(heap.first!, heap.firstRank);
   }
 
   /** The first offset that is neither stale nor locked by `owner`. */

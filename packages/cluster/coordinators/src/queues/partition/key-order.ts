@@ -131,7 +131,10 @@ export class KeyOrder {
     this.#openRuns.delete(keyHash);
     const job = this.#jobs.get(offset);
     if (wasLocked) count(this.#lockCounts, keyHash, -1);
-    if (job !== undefined) this.#waiting.get(keyHash)?.unlocked(offset, rankOf(job));
+    const waiting = this.#waiting.get(keyHash);
+    if (job === undefined) waiting?.finished(offset);
+    else waiting?.unlocked(offset, rankOf(job));
+    if (waiting?.size === 0) this.#waiting.delete(keyHash);
     if (this.#holders.get(keyHash) === offset && !hasPlace(job)) this.#holders.delete(keyHash);
     const holder = this.#holders.get(keyHash);
     const next = holder === undefined ? this.#nextWaiting(keyHash) : this.#jobs.get(holder);
