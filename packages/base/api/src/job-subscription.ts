@@ -10,6 +10,8 @@ export interface HoldRequest extends Pick<AcquireRequest, "groupId" | "memberId"
   readonly partitions: readonly PartitionId[];
   /** By partition, the unfinished jobs that the member has got, ascending: first offset, last offset, delivery count, … */
   readonly received: readonly (readonly number[])[];
+  /** A response with jobs may have been lost. Not sent: it decides whether a released broker's locks are searched. */
+  readonly isInDoubt?: boolean | undefined;
 }
 
 /** Requests take effect in the order of the calls. Once it has ended, all of them reject. */

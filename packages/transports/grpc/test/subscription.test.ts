@@ -179,12 +179,18 @@ test("a released broker gets unary calls with a short wait, and has no holds", (
 test("a hold at a released broker returns the locked jobs that the member lacks", () =>
   onSubscription(
     async ({ world, subscription, calls }) => {
-      const held = subscription.hold({ ...credit, generation: 1, received: [[4, 5, 1]] });
+      const request = { ...credit, generation: 1, received: [[4, 5, 1]], isInDoubt: true };
+      const held = subscription.hold(request);
       await world.runFor(100);
       const returned = [3, 6].map((firstOffset) => ({ firstOffset, deliveryCount: 1, action: { kind: "return" } }));
       expect(calls).toMatchObject([{ name: "unary acknowledge", request: { ...member, acknowledgements: returned } }]);
-      calls[0].resolve([...done, ...done]);
+      const failed = (code) => ({ kind: "failed", failure: { code, message: "no" } });
+      calls[0].resolve([...done, failed("INVALID_RECORD_STATE")]);
       expect(await world.run(held)).toBeUndefined();
+      const again = subscription.hold(request).catch(({ code }) => code);
+      await world.runFor(100);
+      calls[1].resolve([...done, failed("REQUEST_TIMED_OUT")]);
+      expect(await world.run(again)).toBe("REQUEST_TIMED_OUT");
     },
     { isReleased: true, locked: [3, 4, 5, 6] },
   ));

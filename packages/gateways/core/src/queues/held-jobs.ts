@@ -100,7 +100,7 @@ export class HeldJobs {
     this.#owner = {
       clock: this.#clock,
       subscribe: (leader, ended) => node.subscribe(topic, leader, ended),
-      hold: (subscription, partitions) => this.#hold(subscription, partitions),
+      hold: (subscription, link) => this.#hold(subscription, link),
       renew: (subscription, partitions, hasHold) => this.#renew(subscription, partitions, hasHold),
       split: (link, partitions) => {
         const other = this.#linkTo(link.leader, partitions);
@@ -214,7 +214,7 @@ export class HeldJobs {
     );
     // A client that polls rarely gets new links each time, and must not always ask the same leader first.
     if (before.length === 0 && this.links.length > 1)
-      this.links[this.#node.nextGeneration() % this.links.length]!.turn = -1;
+      this.links[this.#node.ports.entropy.u32() % this.links.length]!.turn = -1;
     const gone = before.filter((link) => !this.links.includes(link));
     if (gone.length === 0 && before.length === this.links.length) return;
     for (const link of gone) link.close();
@@ -229,7 +229,7 @@ export class HeldJobs {
     return new LeaderLink(this.#owner, leader, partitions, () => noLeaderError(this.topic, partitions[0]));
   }
 
-  #hold(subscription: JobSubscription, partitions: readonly PartitionId[]): ReturnType<JobSubscription["hold"]> {
+  #hold(subscription: JobSubscription, { partitions, isInDoubt }: LeaderLink): ReturnType<JobSubscription["hold"]> {
     const { groupId, memberId, ifOwner } = this;
     const held = Map.groupBy(
       this.#jobs.filter(() => true),
@@ -238,7 +238,16 @@ export class HeldJobs {
     const received = partitions.map(({ partition }) => receivedOf(held.get(partition) ?? []));
     const generation = this.#node.nextGeneration();
     // The start is fixed, so `from` applies only to new partitions and a recreated topic, whose records are all later.
-    return subscription.hold({ groupId, memberId, ifOwner, from: "earliest", generation, partitions, received });
+    return subscription.hold({
+      groupId,
+      memberId,
+      ifOwner,
+      from: "earliest",
+      generation,
+      partitions,
+      received,
+      isInDoubt,
+    });
   }
 
   /** @param hasHold a lock that is gone has then ended with the node's absence, and not for lack of a renewal. */

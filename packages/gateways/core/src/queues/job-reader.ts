@@ -40,7 +40,8 @@ interface Credit {
 
 interface LinkState {
   credit: Credit | undefined;
-  /** The turn of the last credit that found the partitions empty without waiting. */
+  /** The turn of this reader's last credit, and of the last one that found the partitions empty without waiting. */
+  turn: number;
   emptyTurn: number;
   hasBacklog: boolean;
 }
@@ -141,7 +142,7 @@ export class JobReader implements JobTaker {
   #stateOf(link: LeaderLink): LinkState {
     let state = this.#states.get(link);
     if (state === undefined) {
-      state = { credit: undefined, emptyTurn: 0, hasBacklog: true };
+      state = { credit: undefined, turn: link.turn, emptyTurn: 0, hasBacklog: true };
       this.#states.set(link, state);
     }
     return state;
@@ -149,7 +150,7 @@ export class JobReader implements JobTaker {
 
   /** The one that was asked longest ago first, so that no leader's jobs starve. */
   #inTurn(links: readonly LeaderLink[]): LeaderLink[] {
-    return links.toSorted((one, other) => one.turn - other.turn);
+    return links.toSorted((one, other) => this.#stateOf(one).turn - this.#stateOf(other).turn);
   }
 
   #interrupt(link: LeaderLink): void {
@@ -180,6 +181,7 @@ export class JobReader implements JobTaker {
     let jobs: ReceivedJob[] = [];
     let failure: ClusterError | undefined;
     let isUnread = false;
+    state.turn = turn;
     link.turn = turn;
     this.#inFlight += 1;
     try {

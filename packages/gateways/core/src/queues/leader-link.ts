@@ -10,7 +10,7 @@ export interface LinkOwner {
   readonly clock: Clock;
   /** @throws {ClusterError} */
   subscribe(leader: NodeId, ended: (error: ClusterError) => void): JobSubscription;
-  hold(subscription: JobSubscription, partitions: readonly PartitionId[]): ReturnType<JobSubscription["hold"]>;
+  hold(subscription: JobSubscription, link: LeaderLink): ReturnType<JobSubscription["hold"]>;
   /** Renews the jobs of these partitions, and gives up those that another member has. @throws {ClusterError} */
   renew(subscription: JobSubscription, partitions: readonly PartitionId[], hasHold: boolean): Promise<void>;
   /** The link has become ready, or may be opened again. */
@@ -22,6 +22,8 @@ export interface LinkOwner {
 }
 
 const backoffMsMin = 50;
+/** Outlasts a poll at a released broker, which could otherwise take the jobs that the next subscription returns. */
+const releasedBackoffMsMin = 600;
 const backoffMsMax = 1_000;
 
 export class LeaderLink {
@@ -40,6 +42,8 @@ export class LeaderLink {
   failingSinceMs: number | undefined;
   /** Orders the links by their last credit. */
   turn = 0;
+  /** When it last subscribed (monotonic). */
+  openedMs = 0;
   readonly #owner: LinkOwner;
   readonly #noLeader: () => ClusterError;
   #backoff: Timer | undefined;
@@ -74,6 +78,7 @@ export class LeaderLink {
         this.fail(subscription, error);
       });
       this.subscription = subscription;
+      this.openedMs = this.#owner.clock.monotonicMs();
       this.#hold(subscription).catch((error) => this.fail(subscription, error));
     } catch (error) {
       this.#backOff();
@@ -101,7 +106,7 @@ export class LeaderLink {
 
   async #hold(subscription: JobSubscription): Promise<void> {
     const { partitions } = this;
-    const outcomes: readonly Outcome<void>[] | undefined = await this.#owner.hold(subscription, partitions);
+    const outcomes: readonly Outcome<void>[] | undefined = await this.#owner.hold(subscription, this);
     const ready = partitions.filter((_, at) => outcomes?.[at]?.kind !== "failed");
     const failed = partitions.filter((_, at) => outcomes?.[at]?.kind === "failed");
     if (this.subscription === subscription) await this.#owner.renew(subscription, ready, outcomes !== undefined);
@@ -126,7 +131,8 @@ export class LeaderLink {
   #backOff(): void {
     const { clock } = this.#owner;
     this.failingSinceMs ??= clock.monotonicMs();
-    const delayMs = Math.min(backoffMsMin + (clock.monotonicMs() - this.failingSinceMs) / 10, backoffMsMax);
+    const baseMs = this.needsRenewals ? releasedBackoffMsMin : backoffMsMin;
+    const delayMs = Math.min(baseMs + (clock.monotonicMs() - this.failingSinceMs) / 10, backoffMsMax);
     this.#backoff = clock.setTimer(Math.ceil(delayMs), () => {
       this.#backoff = undefined;
       this.#owner.changed();

@@ -29,11 +29,11 @@ export async function takeOne(
     settle();
   };
   let opening: Timer | undefined;
-  let isOverdue = false;
   const awaitsLinks = () => {
-    if (isOverdue || held.links.length === 1 || !held.links.some(isOpening)) return false;
+    const sinceMs = ports.clock.monotonicMs() - openingMsMax;
+    if (held.links.length === 1 || !held.links.some((link) => isOpening(link) && link.openedMs > sinceMs)) return false;
     opening ??= ports.clock.setTimer(openingMsMax, () => {
-      isOverdue = true;
+      opening = undefined;
       reader.pump();
     });
     return true;

@@ -165,7 +165,7 @@ test.each([10, 6_000])("gets that are %i ms apart take turns at the leaders", (p
   inExchangesWorld({}, async (fixture) => {
     const { session } = await adoptedQueue(fixture, 3, 30);
     const texts = new Set<string>();
-    for (let count = 0; count < 4; count += 1) {
+    for (let count = 0; count < 15; count += 1) {
       const { message, delivery } = (await fixture.run(session.get("q")))!;
       texts.add(textOf(message));
       delivery.settle("accept");

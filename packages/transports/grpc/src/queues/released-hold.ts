@@ -2,16 +2,17 @@
 // later ones do not overtake them.
 
 import { type Acknowledgement, type HoldRequest, isReceived, type QueueApi } from "@varve/api";
-import { failureOf, type Offset } from "@varve/model";
+import { ClusterError, type Failure, failureOf, type Offset } from "@varve/model";
 
 const pageJobs = 1_000;
 
-/** Other members' jobs are listed too, and the broker rejects their return. @throws {ClusterError} NETWORK_EXCEPTION */
+/** Other members' jobs are listed too, and the broker rejects their return. @throws {ClusterError} if retriable. */
 export async function returnUnreceived(
   queues: Pick<QueueApi, "acknowledge" | "listJobs">,
-  { groupId, memberId, partitions, received }: HoldRequest,
+  { groupId, memberId, partitions, received, isInDoubt }: HoldRequest,
   signal: AbortSignal,
 ): Promise<undefined> {
+  if (!isInDoubt) return;
   const action = { kind: "return" } as const;
   for (const [at, id] of partitions.entries()) {
     try {
@@ -28,12 +29,19 @@ export async function returnUnreceived(
               action,
             }),
           );
-        if (acknowledgements.length > 0) await queues.acknowledge({ groupId, memberId, acknowledgements }, signal);
+        if (acknowledgements.length > 0)
+          for (const outcome of await queues.acknowledge({ groupId, memberId, acknowledgements }, signal))
+            if (outcome.kind === "failed") throwIfRetriable(outcome.failure);
         fromOffset = page.nextOffset;
       }
     } catch (error) {
-      // A partition that has not started has no locks, and the next acquire meets any other failure.
-      if (failureOf(error).code === "NETWORK_EXCEPTION") throw error;
+      throwIfRetriable(failureOf(error));
     }
   }
+}
+
+/** A partition that has not started has no locks, and the next acquire meets any other lasting failure. */
+function throwIfRetriable({ code, message }: Failure): void {
+  const error = new ClusterError(code, message);
+  if (error.retriable) throw error;
 }
