@@ -7,9 +7,14 @@ export async function startGateway(
   directory: string,
   protocol: ProtocolName,
   flags: readonly string[] = [],
+  environment: Readonly<Record<string, string>> = {},
 ): Promise<BrokerProcess & AsyncDisposable & { readonly port: number }> {
   const port = await freePort();
-  const broker = await spawnBroker({ directory, flags: [`--${protocol}-listener=127.0.0.1:${port}`, ...flags] });
+  const broker = await spawnBroker({
+    directory,
+    flags: [`--${protocol}-listener=127.0.0.1:${port}`, ...flags],
+    environment,
+  });
   await retry(async () => {
     if (!(await fetch(`http://${broker.httpAddress}/readyz`)).ok) throw new Error("the broker is not ready");
   });

@@ -15,7 +15,7 @@ export const versusPulsar: Row = {
   measures: { throughput: { unit: "messages/s", goal: { kind: "ratio at least", ratio: 1 } } },
   async open({ directory, isQuick }) {
     await using resources = new AsyncDisposableStack();
-    const ours = resources.use(await startGateway(directory, "pulsar", ["--pulsar-shared-batches=true"]));
+    const ours = resources.use(await startGateway(directory, "pulsar", [], { VARVE_PULSAR_SHARED_BATCHES: "true" }));
     const theirs = resources.use(await startPulsar(["-Xms1g", "-Xmx2g"]));
     let runs = 0;
     const cell = (pid: number, port: number) => () => thenSettled(pid, pulsarLoad(port, `run${runs++}`, seconds));
