@@ -105,6 +105,17 @@ test("its messages are those of the contract", () =>
     });
   }));
 
+test("a hold is decoded only once it is read, so a denied one never is", () =>
+  onSubscription(async ({ world, subscription, calls, endings }) => {
+    const tooMany = Array.from({ length: 1_001 }, () => []);
+    const held = subscription.hold({ ...credit, generation: 1, received: tooMany });
+    await world.runFor(100);
+    calls[0].reject(new ClusterError("CLUSTER_AUTHORIZATION_FAILED", "no"));
+    expect(await world.run(held)).toMatchObject([{ failure: { code: "CLUSTER_AUTHORIZATION_FAILED" } }]);
+    expect(endings).toEqual([]);
+    expect(() => calls[0].request.received).toThrow("a hold has at most 1000 partitions");
+  }));
+
 test("a request that fails, is invalid or is one too many leaves the stream open", () =>
   onSubscription(async ({ world, subscription, calls, endings }) => {
     const two = { ...credit, partitions: [id, { topicId, partition: 1 }] };

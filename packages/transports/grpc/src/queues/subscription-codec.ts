@@ -19,11 +19,11 @@ export type Hold = Pick<HoldRequest, "generation" | "received">;
 
 export interface SubscriptionRequest {
   correlation: number;
-  /** This and `acknowledge` are still encoded: an invalid value in them fails only the request. */
+  /** This, `acknowledge` and `hold` are still encoded: an invalid value in them fails only the request. */
   terms: Uint8Array | undefined;
   credit: Credit | undefined;
   acknowledge: Uint8Array | undefined;
-  hold: Hold | undefined;
+  hold: Uint8Array | undefined;
   interrupt: boolean;
 }
 
@@ -104,7 +104,7 @@ export function decodeSubscriptionRequest(bytes: Uint8Array): SubscriptionReques
     else if (tag === tags.terms) request.terms = embedded(reader);
     else if (tag === tags.credit) request.credit = decodeCredit(reader);
     else if (tag === tags.acknowledge) request.acknowledge = embedded(reader);
-    else if (tag === tags.hold) request.hold = decodeHold(reader);
+    else if (tag === tags.hold) request.hold = reader.bytes();
     else if (tag === tags.interrupt) request.interrupt = reader.uint32() !== 0;
     else reader.skip(tag);
   }
@@ -131,9 +131,26 @@ function decodeCredit(reader: WireReader): Credit {
   return credit;
 }
 
+/**
+ * Decodes the hold's fields when one is first read, which is after the permission check: a hold may have millions of
+ * numbers. Reading one throws INVALID_REQUEST if the hold is malformed.
+ */
+export function lazyHold(terms: AcquireRequest, bytes: Uint8Array): HoldRequest {
+  let hold: Hold | undefined;
+  const decoded = () => (hold ??= decodeHold(new WireReader(bytes)));
+  return {
+    ...terms,
+    get generation() {
+      return decoded().generation;
+    },
+    get received() {
+      return decoded().received;
+    },
+  };
+}
+
 function decodeHold(reader: WireReader): Hold {
   const hold = { generation: 0, received: [] as number[][] };
-  const outer = reader.enter();
   let count = 0;
   while (reader.more) {
     const tag = reader.tag();
@@ -145,7 +162,6 @@ function decodeHold(reader: WireReader): Hold {
       if (hold.received.push(numbers) > entriesMax) throw invalidRequest(`a hold has at most ${entriesMax} partitions`);
     }
   }
-  reader.leave(outer);
   return hold;
 }
 

@@ -16,6 +16,7 @@ import {
   decodeSubscriptionRequest,
   encodeAcquired,
   encodeDone,
+  lazyHold,
   type SubscriptionRequest,
 } from "./subscription-codec.ts";
 
@@ -173,7 +174,7 @@ export class SubscriptionStream implements ServedStream {
       });
     }
     if (hold === undefined || terms === undefined) throw invalidRequest("the request is empty, or a hold lacks terms");
-    return this.#subscription.hold({ ...terms, ...hold }).then((outcomes) => {
+    return this.#subscription.hold(lazyHold(terms, hold)).then((outcomes) => {
       this.#hasHold ||= outcomes?.some(({ kind }) => kind === "ok") ?? false;
       return outcomes;
     });
