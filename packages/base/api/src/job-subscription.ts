@@ -28,7 +28,7 @@ export interface JobSubscription {
   /**
    * Makes the member's locks last as long as the subscription, and one lock duration more. Its jobs that are
    * not in `received` return to the queue. The subscription ends when the broker stops serving one of the partitions.
-   * Call it at most once.
+   * Call it at most once. A member that still has locks in a partition may hold it whatever the group's `share.owner`.
    * @returns one outcome per partition; undefined from a released broker, whose locks must be renewed.
    */
   hold(request: HoldRequest): Promise<readonly Outcome<void>[] | undefined>;
@@ -42,6 +42,10 @@ export type SubscriptionEnded = (error: ClusterError) => void;
 /** The member id with which a node's gateways hold jobs. Its holds end when the node is fenced. */
 export function nodeMemberId({ id, incarnation }: { readonly id: NodeId; readonly incarnation: string }): string {
   return `node-${id}-${incarnation}`;
+}
+
+export function isNodeMemberId(memberId: string): boolean {
+  return /^node-\d+-/.test(memberId);
 }
 
 /** @param ranges one partition's entry in `HoldRequest.received`. */

@@ -1,7 +1,7 @@
 // Connection holds: a member's locks do not expire while its subscription lasts. Nothing of this is stored. After a
 // change of leader the locks restart, and the member holds them again before they expire.
 
-import { nodeMemberId } from "@varve/api";
+import { isNodeMemberId, nodeMemberId } from "@varve/api";
 import { reservationLeaseMs } from "@varve/coordinators";
 import type { MetadataImage } from "@varve/metadata";
 import { ClusterError, failureOf } from "@varve/model";
@@ -26,10 +26,11 @@ export class Holds {
     this.#broker = broker;
   }
 
-  /** @throws {ClusterError} if the member has a later subscription, or the queue is unloaded. */
+  /** @throws {ClusterError} if the member has a later subscription or is a fenced node, or the queue is unloaded. */
   add(hold: Hold, queue: LoadedQueue): void {
     const { memberId, generation } = hold;
     queue.place.signal.throwIfAborted();
+    if (isNodeMemberId(memberId) && !liveMembersOf(this.#broker.metadata.image).includes(memberId)) throw fencedError();
     const earlier = this.#byQueue.get(queue)?.get(memberId);
     if (earlier !== undefined) {
       const replaced = new ClusterError("NETWORK_EXCEPTION", "the member has opened a later subscription");
@@ -79,11 +80,14 @@ export class Holds {
       await metadata.waitImage(metadata.index + 1, signal);
       const after = liveMembersOf(metadata.image);
       for (const memberId of before.filter((member) => !after.includes(member))) {
-        const fenced = new ClusterError("BROKER_NOT_AVAILABLE", "the controller has fenced the subscriber's node");
-        for (const holds of [...this.#byQueue.values()]) holds.get(memberId)?.end(fenced);
+        for (const holds of [...this.#byQueue.values()]) holds.get(memberId)?.end(fencedError());
       }
     }
   }
+}
+
+function fencedError(): ClusterError {
+  return new ClusterError("BROKER_NOT_AVAILABLE", "the controller has fenced the subscriber's node");
 }
 
 function liveMembersOf({ brokers }: MetadataImage): string[] {

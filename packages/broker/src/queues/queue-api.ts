@@ -129,7 +129,14 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
     async load(request, id, signal) {
       validateMember(request);
       await ensureTopic(signal);
-      return registry.get(request.groupId, id, request.from, request.ifOwner);
+      const { groupId, memberId, from, ifOwner } = request;
+      return registry.get(groupId, id, from, ifOwner).catch(async (error) => {
+        if (failureOf(error).code !== "GROUP_ID_NOT_FOUND") throw error;
+        // Locks outlast a change of owner, and their holder must be able to keep and acknowledge them.
+        const queue = await registry.get(groupId, id, undefined);
+        if (queue.jobs.hasLocksOf(memberId)) return queue;
+        throw error;
+      });
     },
   };
 

@@ -1,5 +1,8 @@
+import { nodeMemberId } from "@varve/api";
+import { featureLevels } from "@varve/model";
 import { expect, test } from "vitest";
 import { ordersPartition as id, orders } from "../broker-rig.ts";
+import { brokerRecord } from "../fake-controller.ts";
 import { controllerWith, newEpoch, withQueues } from "./queue-rig.ts";
 
 const member = { groupId: "g", memberId: "node", from: "earliest", partitions: [id] } as const;
@@ -90,3 +93,41 @@ test("a hold ends with the leadership, and rejects ranges out of order", () => {
     { controller },
   );
 });
+
+test("a fenced node loses its hold, and gets none until it is unfenced", () => {
+  const controller = controllerWith();
+  controller.api.reassignPartitions = async () => [];
+  return withQueues(
+    async (rig) => {
+      const node = brokerRecord(2, { epoch: 50 });
+      const memberId = nodeMemberId({ id: 2, incarnation: node.incarnation });
+      const endings: string[] = [];
+      const hold = (generation: number) =>
+        rig.api.subscribe(({ code }) => endings.push(code)).hold({ ...member, memberId, generation, received: [[]] });
+      await rig.commit(node);
+      expect(await hold(1)).toMatchObject([{ kind: "ok" }]);
+      await rig.commit({ ...node, isFenced: true });
+      await rig.sleep(100);
+      expect(endings).toEqual(["BROKER_NOT_AVAILABLE"]);
+      expect(await hold(2)).toMatchObject([{ failure: { code: "BROKER_NOT_AVAILABLE" } }]);
+      await rig.commit(node);
+      expect(await hold(3)).toMatchObject([{ kind: "ok" }]);
+    },
+    { controller },
+  );
+});
+
+test("after a change of share.owner, only a member with locks may hold under the old owner", () =>
+  withQueues(
+    async (rig) => {
+      await rig.configure({ "share.owner": "old" });
+      await rig.send(["a"]);
+      await subscribe(rig).subscription.acquire(credit);
+      await rig.configure({ "share.owner": "new" });
+      const hold = (memberId: string) =>
+        subscribe(rig).subscription.hold({ ...member, memberId, ifOwner: "old", generation: 1, received: [[0, 0, 1]] });
+      expect(await hold("other")).toMatchObject([{ failure: { code: "GROUP_ID_NOT_FOUND" } }]);
+      expect(await hold("node")).toMatchObject([{ kind: "ok" }]);
+    },
+    { controller: controllerWith(1, featureLevels.queueOwners) },
+  ));

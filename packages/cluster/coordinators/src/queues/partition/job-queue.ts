@@ -259,6 +259,10 @@ export class JobQueue {
     return undefined;
   }
 
+  hasLocksOf(memberId: string): boolean {
+    return this.#index.locks.ownedBy(hashText(memberId)).length > 0;
+  }
+
   /** The member's locks do not expire until `restartLocks`. */
   hold(memberId: string): void {
     this.#holders.add(hashText(memberId));
