@@ -19,7 +19,7 @@ export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compres
    * For a client inside a broker's process.
    * @internal
    */
-  readonly openLocalProduce?: BrokersOptions["openLocalProduce"];
+  readonly localCalls?: BrokersOptions["localCalls"];
 };
 
 export interface Heap {

@@ -79,7 +79,7 @@ export async function connect(bootstrap: string | readonly string[], options: Co
     retryBackoffMs,
     retryBackoffMsMax,
     waits,
-    openLocalProduce: ports.openLocalProduce,
+    localCalls: ports.localCalls,
     onUnreachable: log.withOutages(onUnreachable),
     dial: (address, isData = false) =>
       resolveWildcardHosts(grpcCaller({ network, address, clock, callTimeoutMs: requestTimeoutMs, isData })),

@@ -5,7 +5,7 @@ import { effectiveSetting, type MetadataImage, settingAcrossUpgrade } from "@var
 import { type ListenerId, type NodeId, relayListener, type ServerConfig } from "@varve/model";
 import type { MemoryPool } from "@varve/runtime";
 import type { AccessControl, ExchangeApiFor, SchemaApiFor } from "@varve/security";
-import { type GatewayRoute, type Health, requestPool, serveGrpc } from "@varve/transport-grpc";
+import { type GatewayRoute, type Health, requestPool, serveGrpc, type TransportMetrics } from "@varve/transport-grpc";
 import type { KafkaListener } from "@varve/transport-kafka";
 import { hashingOf } from "./access.ts";
 import { kafkaListenerName } from "./advertised.ts";
@@ -19,6 +19,7 @@ export interface ClientListeners {
   readonly kafkaAddresses: readonly string[];
   /** Memory for requests in flight, which the protocol gateways share too. */
   readonly pool: MemoryPool;
+  readonly grpcMetrics: TransportMetrics;
   /** Finishes the requests in flight for at most `graceMs`, then closes. */
   drain(graceMs: number): Promise<void>;
 }
@@ -66,6 +67,7 @@ export async function listenForClients(
       grpcAddresses: grpc.addresses.slice(0, -1),
       kafkaAddresses: kafka?.addresses ?? [],
       pool,
+      grpcMetrics: grpc.metrics,
       async drain(graceMs) {
         await Promise.all([grpc.drain(graceMs), kafka?.drain(graceMs)]);
       },

@@ -256,12 +256,14 @@ async function start(
   gateways =
     broker &&
     links &&
+    listener &&
     components.add(
       new Gateways(config, ports, {
         broker,
         logs,
         access,
         relay,
+        grpcMetrics: listener.grpcMetrics,
         figures,
         links,
         clusterId,

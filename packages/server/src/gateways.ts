@@ -11,6 +11,7 @@ import { topicByName } from "@varve/metadata";
 import { enabledProtocols, hostOf, relayAddress, type ServerConfig, superUsersOf } from "@varve/model";
 import type { MemoryPool } from "@varve/runtime";
 import type { AccessControl } from "@varve/security";
+import type { TransportMetrics } from "@varve/transport-grpc";
 import type { FiguresApi } from "./monitoring/node-figures.ts";
 import { PeerMonitoring } from "./monitoring/peer-monitoring.ts";
 import { listenForProtocols, type ProtocolAddresses, type ProtocolListeners } from "./protocol-listeners.ts";
@@ -19,6 +20,7 @@ import { clusterView } from "./relay/cluster-view.ts";
 import type { RelayEndpoint } from "./relay/endpoint.ts";
 import { localBroker } from "./relay/local-broker.ts";
 import { LocalProduceCall } from "./relay/local-produce-call.ts";
+import { localQueueCalls } from "./relay/local-queue-calls.ts";
 import { RelayDialler } from "./relay/network.ts";
 import type { ServerPorts } from "./server-ports.ts";
 import { hostTopicGrowth } from "./topic-growth.ts";
@@ -30,6 +32,7 @@ interface Served {
   readonly logs: LogStore;
   readonly access: AccessControl;
   readonly relay: RelayEndpoint;
+  readonly grpcMetrics: TransportMetrics;
   readonly figures: FiguresApi;
   readonly links: NodeLinks;
   readonly clusterId: string;
@@ -139,7 +142,7 @@ export class Gateways {
 
   async #create(): Promise<Gateway> {
     const ports = this.#ports;
-    const { broker, relay, links } = this.#served;
+    const { broker, relay, links, grpcMetrics: metrics } = this.#served;
     const { Gateway } = ports.gateway ?? (await import("@varve/gateway"));
     const network = await ports.loadNetwork();
     const dialler = new RelayDialler({
@@ -150,17 +153,20 @@ export class Gateways {
       streamsMax: this.#config["connection.streams"],
       image: () => broker.image,
     });
-    const local = { clock: ports.clock, broker: broker.api(0), isServing: () => relay.isServing };
+    const local = { clock: ports.clock, broker: broker.api(0), metrics, isServing: () => relay.isServing };
     return new Gateway({
       ports: { ...ports, hashing: ports.security?.hashing ?? ports.hashing },
       nodeId: relay.nodeId,
       bootstrap: relayAddress(relay.nodeId),
       networkOf: (principal) => dialler.networkOf(principal),
-      openLocalProduce: (address, events) =>
-        address === relayAddress(relay.nodeId) ? new LocalProduceCall(local, events) : undefined,
+      localCalls: {
+        address: relayAddress(relay.nodeId),
+        openProduce: (events) => new LocalProduceCall(local, events),
+        queues: localQueueCalls(broker.queueApi, metrics, local.isServing),
+      },
       links,
       routes: this.#config["gateway.routes"],
-      cluster: clusterView(this.#config, broker, ports.disk, this.#served.logs),
+      cluster: clusterView(this.#config, broker, ports.disk, this.#served.logs, metrics),
       permissionsOf: (principal) => this.#served.access.permissionsOf(principal),
       catalog: () => broker.image,
       topicOf(name) {

@@ -18,7 +18,8 @@ function open() {
   };
   const events = { ready: vi.fn(), closed: vi.fn() };
   const isServing = vi.fn(() => true);
-  const call = new LocalProduceCall({ clock: nodeClock, broker: { produce }, isServing }, events);
+  const metrics = { requests: { add() {} }, receivedBytes: { add() {} } };
+  const call = new LocalProduceCall({ clock: nodeClock, broker: { produce }, metrics, isServing }, events);
   const send = (batch = new Uint8Array(100)) => {
     const done = vi.fn();
     call.send({ acks: "all", timeoutMs: 1_000, entries: [{ batch }] } as unknown as ProduceRequest, done);

@@ -1,7 +1,7 @@
 // Routes calls to brokers: hedged, retried lookups, changes that are sent once, and streams.
 // Partition leaders are tracked in metadata-cache.ts.
 
-import type { ClusterDescription, JobSubscription, SubscriptionEnded } from "@varve/api";
+import type { ClusterDescription, JobSubscription, QueueApi, SubscriptionEnded } from "@varve/api";
 import { ClusterError, type ErrorCode, type NodeId } from "@varve/model";
 import { Backoff, type Clock, type Entropy, retry } from "@varve/runtime";
 import { type DataCallEvents, type FetchCall, isAccessError, type ProduceCall } from "@varve/transport-grpc";
@@ -18,13 +18,19 @@ const attemptsMin = 3;
 /** How long an unresponsive broker is tried last. */
 const unresponsiveMs = 30_000;
 
+/** Calls to the broker of this process, which need no connection. */
+export interface LocalCalls {
+  readonly address: string;
+  openProduce(events: DataCallEvents): ProduceCall;
+  readonly queues: Pick<QueueApi, "acquire" | "acknowledge">;
+}
+
 export interface BrokersOptions {
   readonly clock: Clock;
   readonly entropy: Entropy;
   /** @param address `host:port` */
   readonly dial: (address: string, isData?: boolean) => Connection;
-  /** Opens a produce stream that needs no connection, if the broker at `address` is in this process. */
-  readonly openLocalProduce?: ((address: string, events: DataCallEvents) => ProduceCall | undefined) | undefined;
+  readonly localCalls?: LocalCalls | undefined;
   /** Must not be empty. */
   readonly bootstrap: readonly string[];
   readonly requestTimeoutMs: number;
@@ -61,7 +67,7 @@ export class Brokers {
     const { bootstrap, clock, dial, entropy, retryBackoffMs, retryBackoffMsMax } = options;
     this.#options = options;
     this.#backoff = new Backoff(entropy, retryBackoffMs, retryBackoffMsMax);
-    this.#connections = new Connections(clock, dial, this.#closing.signal);
+    this.#connections = new Connections(clock, (address, isData) => this.#dial(address, isData), this.#closing.signal);
     this.heartbeatConnections = new HeartbeatConnections(dial);
     this.#preferred = bootstrap[entropy.u32() % bootstrap.length]!;
   }
@@ -84,7 +90,8 @@ export class Brokers {
   /** @throws {ClusterError} INVALID_REQUEST when closed. */
   openProduce(address: string, events: DataCallEvents): ProduceCall {
     this.#closing.signal.throwIfAborted();
-    return this.#options.openLocalProduce?.(address, events) ?? this.#connections.openProduce(address, events);
+    const local = this.#options.localCalls;
+    return address === local?.address ? local.openProduce(events) : this.#connections.openProduce(address, events);
   }
 
   /** @throws as `openProduce`. */
@@ -307,6 +314,13 @@ export class Brokers {
   async close(): Promise<void> {
     this.#closing.abort(closedError());
     await this.#connections.close();
+  }
+
+  #dial(address: string, isData: boolean): Connection {
+    const { dial, localCalls } = this.#options;
+    const connection = dial(address, isData);
+    if (address !== localCalls?.address) return connection;
+    return { ...connection, queues: { ...connection.queues, ...localCalls.queues } };
   }
 
   #findLiveBroker(

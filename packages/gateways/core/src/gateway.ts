@@ -64,21 +64,17 @@ export class Gateway {
     this.cluster = cluster;
     this.permissionsOf = permissionsOf;
     this.topicOf = topicOf;
-    const connectAs = (
-      principal: Principal,
-      signal?: AbortSignal,
-      openLocalProduce?: GatewayOptions["openLocalProduce"],
-    ) =>
+    const connectAs = (principal: Principal, signal?: AbortSignal, localCalls?: GatewayOptions["localCalls"]) =>
       connect(bootstrap, {
         signal,
-        ports: { clock, entropy, compression, hashing, network: networkOf(principal), openLocalProduce },
+        ports: { clock, entropy, compression, hashing, network: networkOf(principal), localCalls },
         requestTimeoutMs: gatewayRequestMs,
         metadataMaxAgeMs,
         unknownTopicMs,
         onWarning: (reason) => ports.logger.warn("a gateway client is waiting", { reason }),
       });
     this.#pool = new ClientPool(clock, connectAs);
-    const node = new NodeClient((node, signal) => connectAs(node, signal, options.openLocalProduce), cluster);
+    const node = new NodeClient((node, signal) => connectAs(node, signal, options.localCalls), cluster);
     const busTopics = new BusTopics({ ports, node, cluster, topicOf });
     this.node = node;
     this.busTopics = busTopics;

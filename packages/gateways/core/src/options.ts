@@ -26,7 +26,7 @@ export interface GatewayOptions {
   /** A network on which every broker treats each connection as `principal`. */
   readonly networkOf: (principal: Principal) => MessageNetwork;
   /** For the node's own client only, since it checks no permissions. */
-  readonly openLocalProduce?: ClientPorts["openLocalProduce"];
+  readonly localCalls?: ClientPorts["localCalls"];
   readonly links: NodeLinks;
   readonly cluster: ClusterView;
   /** The setting `gateway.routes`. */

@@ -7,18 +7,24 @@ import type { LogStore } from "@varve/log";
 import { effectiveSetting, topicByName } from "@varve/metadata";
 import { ClusterError, type Failure, type NodeId, type ServerConfig } from "@varve/model";
 import type { Disk } from "@varve/runtime";
+import type { TransportMetrics } from "@varve/transport-grpc";
 import { growingTopicsTable } from "../topic-growth.ts";
+import { countedSubscription } from "./local-queue-calls.ts";
 
 export function clusterView(
   config: ServerConfig,
   broker: Broker,
   disk: Pick<Disk, "space">,
   logs: Pick<LogStore, "identity" | "writeRejection">,
+  metrics: TransportMetrics,
 ): ClusterView {
   const isAlone = config["controller.quorum.voters"].length === 0;
   const wanted = () => (isAlone ? 1 : effectiveSetting(broker.image, config, "default.replication.factor"));
   return {
-    queues: broker.queueApi,
+    queues: {
+      listMember: (member) => broker.queueApi.listMember(member),
+      subscribe: (ended) => countedSubscription(broker.queueApi.subscribe(ended), metrics),
+    },
     memberId: nodeMemberId({ id: logs.identity.nodeId, incarnation: broker.incarnation }),
     leadersOf: (topicName) => topicByName(broker.image, topicName),
     nextImage: broker.nextImage,

@@ -4,16 +4,24 @@
 import type { ClusterApi, ProduceRequest } from "@varve/api";
 import { ClusterError, invariant } from "@varve/model";
 import { type Clock, release, slabs } from "@varve/runtime";
-import { type DataCallEvents, type ProduceCall, type ProduceDone, toClusterError } from "@varve/transport-grpc";
+import {
+  type DataCallEvents,
+  type ProduceCall,
+  type ProduceDone,
+  type TransportMetrics,
+  toClusterError,
+} from "@varve/transport-grpc";
 
 /** Of the requests in flight, as for a gRPC stream. */
 const windowBytes = 16_777_216;
 /** After appending this much, the call lets the event loop turn. */
 const turnBytes = 1_048_576;
+const labels = { method: "produce" } as const;
 
 export interface LocalProduceOptions {
   readonly clock: Clock;
   readonly broker: Pick<ClusterApi, "produce">;
+  readonly metrics: Pick<TransportMetrics, "requests" | "receivedBytes">;
   /** False once the broker takes no more requests from clients. */
   isServing(): boolean;
 }
@@ -43,13 +51,15 @@ export class LocalProduceCall implements ProduceCall {
 
   send(request: ProduceRequest, done: ProduceDone): void {
     invariant(this.isReady && request.acks !== "none", "a local produce call must be ready, and always responds");
-    const { clock, broker, isServing } = this.#options;
+    const { clock, broker, metrics, isServing } = this.#options;
     const pending = { done };
     this.#pending.add(pending);
     if (!isServing()) return this.#close(new ClusterError("NETWORK_EXCEPTION", "this node is not serving clients"));
     // The log stamps a batch in place and keeps it, while the producer may have to send the original again.
     const entries = request.entries.map((entry) => ({ ...entry, batch: copyOf(entry.batch) }));
     const bytes = entries.reduce((sum, { batch }) => sum + batch.length, 0);
+    metrics.requests.add(1, labels);
+    metrics.receivedBytes.add(bytes, labels);
     this.#pendingBytes += bytes;
     this.#bytesSinceYield += bytes;
     if (this.#bytesSinceYield >= turnBytes) clock.defer(() => this.#update(() => (this.#bytesSinceYield = 0)));

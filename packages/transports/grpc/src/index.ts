@@ -44,4 +44,5 @@ export async function loadHttp2Network(): Promise<MessageNetwork> {
   const { http2Network } = await import("./node/http2/network.ts");
   return http2Network();
 }
+export type { TransportMetrics } from "./server/transport-metrics.ts";
 export { lacksMethod } from "./wire/released-errors.ts";

@@ -89,7 +89,7 @@ async function takeAsNode(
     return [];
   const waitMs = Math.max(0, untilMs - clock.monotonicMs());
   const maxBytes = Number.isFinite(fetchQuota.bytesPerSecond) ? fetchQuota.bytesPerSecond : undefined;
-  const jobs = await raw.take(groupId, topic, { ...request, waitMs, maxBytes, isPrepared: true });
+  const jobs = await raw.take(groupId, topic, { ...request, waitMs, maxBytes, isPrepared: true, signal });
   if (jobs.length === 0) return jobs;
   // The permission may have been revoked during the wait.
   const denial = isReader(caller, groupId, topic) ? undefined : denialOf(caller, groupId, topic);

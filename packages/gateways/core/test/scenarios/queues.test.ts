@@ -102,6 +102,42 @@ test("a consumer holds no more than its credit, keeps its locks, and releases th
     expect(await counts()).toMatchObject({ locked: 0, depth: 0 });
   }));
 
+test("a held job is not delivered again when its queue gets another owner and is loaded again", () =>
+  inGatewayWorld({}, async ({ gateway, run, pass, varve, kill }) => {
+    const queue: QueueSpec = { topic: "jobs", name: "pull", from: "earliest", isTemporary: false };
+    await run(varve.admin.createTopic({ name: "jobs", partitions: 1 }));
+    await run(varve.send("jobs", [{ value: "j0" }]));
+    const leader = new Map(gateway(1).cluster.leadersOf("jobs")!.partitions).get(0)!.leader!;
+    const worker = await run(Worker.open(gateway((leader % 3) + 1), { queue, window: 1 }));
+    await pass(1_000);
+    await run(varve.raw.jobs.configureIfOwner("pull", undefined, new Map([["share.owner", "other"]]), signal));
+    kill(leader);
+    await pass(20_000);
+    const stored = vi.fn();
+    worker.consumer.settle(1, "accept", stored);
+    worker.consumer.wake();
+    await pass(60_000);
+    expect(stored).toHaveBeenCalledExactlyOnceWith(undefined);
+    expect(worker.values).toEqual(["j0"]);
+  }));
+
+test("varve_grpc metrics count a gateway's calls to its own broker", () =>
+  inGatewayWorld(single, async ({ gateway, run, pass }) => {
+    const metrics = gateway(1).ports.metrics;
+    const value = (name: string, method: string) => metrics.value(`varve_grpc_${name}_total`, { method });
+    const worker = await run(Worker.open(gateway(1), { window: 1 }));
+    await run(new TestPublisher(gateway(1)).send("jobs/a", "x".repeat(5_000)));
+    await pass(100);
+    expect(value("requests", "produce")).toBe(1);
+    expect(value("received_bytes", "produce")).toBeGreaterThan(5_000);
+    expect(value("requests", "acquire")).toBeGreaterThan(0);
+    expect(value("sent_bytes", "acquire")).toBeGreaterThan(5_000);
+    const before = value("requests", "queues");
+    worker.consumer.settle(1, "accept");
+    await pass(100);
+    expect(value("requests", "queues")).toBe(before + 1);
+  }));
+
 test("a consumer that may read only some keys neither gets nor holds up the jobs of others", () =>
   inGatewayWorld(single, async ({ gateway, run, pass }) => {
     let prefix = "jobs/7/";

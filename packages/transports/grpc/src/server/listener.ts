@@ -37,7 +37,7 @@ import { sessionMethods } from "./methods.ts";
 import { drainingMessage, type GrpcServices, type ServedStream, startingMessage } from "./served-stream.ts";
 import { StreamCounts } from "./stream-counts.ts";
 import { Throttles } from "./throttle.ts";
-import { transportMetrics } from "./transport-metrics.ts";
+import { type TransportMetrics, transportMetrics } from "./transport-metrics.ts";
 
 /** One address that serves clients. */
 export interface ClientEndpoint {
@@ -70,6 +70,8 @@ export interface GrpcListener {
   readonly address: string;
   /** The bound address of each endpoint, in order. */
   readonly addresses: readonly string[];
+  /** For calls that reach the broker without a stream. */
+  readonly metrics: TransportMetrics;
   /**
    * Reports NOT_SERVING, rejects new streams except health checks, completes requests in flight and
    * closes. Streams still open after `graceMs` are cancelled. Repeated calls share one promise.
@@ -129,6 +131,7 @@ interface BoundEndpoint extends ClientEndpoint {
 }
 
 class GrpcServer implements GrpcListener {
+  readonly metrics: TransportMetrics;
   readonly #options: ServerOptions;
   readonly #host: AdmissionHost;
   readonly #endpoints: readonly BoundEndpoint[];
@@ -156,6 +159,7 @@ class GrpcServer implements GrpcListener {
     } as const;
     if (protocol === undefined) options.metrics.gauge(held, () => producePool.heldBytes);
     this.#options = options;
+    this.metrics = metrics;
     const fetches = { count: 0, unsentBytes: 0, runStreams: 0 };
     const heartbeats = { count: 0, bytes: 0 };
     const context = {
