@@ -1,6 +1,6 @@
 // The node's own broker, for a protocol whose clients connect to each partition's leader.
 
-import type { BrokerApi, QueueApi } from "@varve/api";
+import type { BrokerApi, LocalQueueApi } from "@varve/api";
 import type { NodeId, PartitionId } from "@varve/model";
 
 /** An idempotent producer's last batch. It may not be committed yet. */
@@ -13,7 +13,7 @@ export interface ProducerTail {
 /** It checks no permissions. A call for a partition fails unless this node leads it. */
 export interface LocalBroker {
   readonly data: Pick<BrokerApi, "produce" | "fetch" | "listOffsets">;
-  readonly queues: QueueApi;
+  readonly queues: LocalQueueApi;
   /** From this node's metadata, like `topicNames`. Undefined if the partition has no leader, or is unknown. */
   leaderOf(id: PartitionId): { readonly nodeId: NodeId; readonly epoch: number } | undefined;
   topicNames(): Iterable<string>;

@@ -1,6 +1,6 @@
 // Deals the messages of one subscription's partition to its consumers, which all connect to the partition's leader.
 //
-// After any failure it disconnects them. Their next dispatcher starts by recalling what this one held.
+// After any failure it disconnects them. Their next dispatcher starts by returning what this one held.
 
 import { ClusterError, failureOf } from "@varve/model";
 import type { Timer } from "@varve/runtime";
@@ -12,7 +12,7 @@ import type { SubscriptionType } from "../wire/commands.ts";
 import { Assignment } from "./assignment.ts";
 import type { Consumer } from "./consumer.ts";
 import { DelayWatch } from "./delay-watch.ts";
-import { type Job, lockMs, type QueuePartition, type Verdict } from "./queue-partition.ts";
+import type { Job, QueuePartition, Verdict } from "./queue-partition.ts";
 
 interface WaitingJob extends Job {
   readonly hash: number | undefined;
@@ -46,7 +46,6 @@ export class Dispatcher {
   #isFlowing = false;
   #isDealDue = false;
   #wakeUp: (() => void) | undefined;
-  #renewal: Timer;
   #idle: Timer | undefined;
 
   /** @param unsentFrom Infinity to send every message singly. */
@@ -56,7 +55,7 @@ export class Dispatcher {
     this.assignment = new Assignment(type, partition.place.partition);
     this.signal = this.#stopping.signal;
     this.#queue = queue;
-    this.#renewal = this.#scheduleRenewal();
+    queue.onEnded = ({ message }) => this.fail(message);
     this.ended = this.#run();
   }
 
@@ -175,6 +174,7 @@ export class Dispatcher {
 
   #stop(): void {
     this.#stopping.abort(new ClusterError("NETWORK_EXCEPTION", "the subscription has no consumer"));
+    this.#queue.interrupt();
     this.#wakeUp?.();
   }
 
@@ -188,10 +188,10 @@ export class Dispatcher {
     } catch (error) {
       this.fail(failureOf(error).message);
     }
-    this.#renewal.cancel();
     this.#idle?.cancel();
     this.#giveBack(undefined);
     await this.#queue.stored().catch(failureOf);
+    this.#queue.close();
   }
 
   /** Waits until the queue has every verdict that the next take must see. */
@@ -216,11 +216,11 @@ export class Dispatcher {
     const from = this.#nextOffset;
     const fail = (error: unknown) => this.fail(failureOf(error).message);
     const watch = assignment.isOrdered ? new DelayWatch(this.partition, this.#queue, from, fail) : undefined;
-    const jobs = await this.#queue.take(this.#wanted(), signal).finally(() => watch?.stop());
+    const jobs = await this.#queue.take(this.#wanted()).finally(() => watch?.stop());
     const end = (jobs.at(-1)?.message.offset ?? from - 1) + 1;
     // A cumulative ack would cover a delayed message that others have overtaken, so Pulsar ignores delays there.
-    const mayOvertake = assignment.isOrdered && end - from > jobs.length;
-    const overtakes = mayOvertake && (watch?.hasPromoted || (await this.#queue.promote(from, end, signal)));
+    const mayOvertake = assignment.isOrdered && !signal.aborted && end - from > jobs.length;
+    const overtakes = mayOvertake && (watch?.hasPromoted || (await this.#queue.promote(from, end, this.partition.gateway.node.signal)));
     this.#nextOffset = Math.max(from, end);
     for (const { message, redeliveryCount } of jobs) {
       if (message.offset > this.#cancelledUpTo && !this.#cancelled.has(message.offset))
@@ -302,17 +302,6 @@ export class Dispatcher {
       consumer.isActive = isActive;
       client.reply("activeConsumerChange", { consumerId, isActive });
     }
-  }
-
-  #scheduleRenewal(): Timer {
-    return this.partition.gateway.ports.clock.setTimer(lockMs / 4, () => {
-      const waiting = this.#waiting.map(({ message }) => message.offset);
-      void this.#settle("renew", [
-        ...waiting,
-        ...this.assignment.consumers.flatMap(({ unacked }) => [...unacked.keys()]),
-      ]);
-      this.#renewal = this.#scheduleRenewal();
-    });
   }
 }
 

@@ -1,8 +1,8 @@
-// The jobs of one subscription in a partition that this node leads: takes them, and stores verdicts in ranges.
+// The jobs of one subscription in a partition that this node leads: holds them, and acknowledges them in ranges.
 //
 // Every leader locks jobs under the same member id, so it can return those that a predecessor still held.
 
-import type { Acknowledgement, JobAction, JobState, QueueApi } from "@varve/api";
+import type { Acknowledgement, AcquireRequest, JobAction, JobState, JobSubscription, QueueApi } from "@varve/api";
 import { acknowledgementsMax, acquireRecordsMax, ClusterError, type Offset } from "@varve/model";
 import { turn } from "@varve/runtime";
 import { type LedPartition, unwrap } from "../led-partition.ts";
@@ -16,25 +16,25 @@ export interface Job {
 /** "cancel" finishes a job that this member does not hold, and "cancelUpTo" also every job before it. */
 export type Verdict = keyof typeof actions | "cancel" | "cancelUpTo";
 
-/** Long, since a successor does not wait for it. */
-export const lockMs = 600_000;
+/** How long the locks outlast their hold. Long, since a successor does not wait for it. */
+const lockMs = 600_000;
 
 const actions = {
   accept: { kind: "accept" },
   release: { kind: "release", delayMs: 0, cause: "a Pulsar consumer asked for redelivery" },
   return: { kind: "return" },
-  renew: { kind: "renew", lockMs },
 } satisfies Record<string, JobAction>;
 const memberId = "pulsar";
 const takeBytesMax = 2_097_152;
-const pollMs = 30_000;
 const cancelCallsMax = 100;
 
 export class QueuePartition {
+  /** Told if the broker ends the hold. */
+  onEnded: ((error: ClusterError) => void) | undefined;
   readonly #partition: LedPartition;
   readonly #queues: QueueApi;
-  readonly #groupId: string;
-  readonly #owner: string;
+  readonly #subscription: JobSubscription;
+  readonly #terms: Pick<AcquireRequest, "groupId" | "ifOwner" | "from" | "memberId" | "partitions">;
   /** Aborts when the node shuts down. */
   readonly #signal: AbortSignal;
   #waiting = new Map<Verdict, number[]>();
@@ -43,32 +43,33 @@ export class QueuePartition {
   constructor(partition: LedPartition, groupId: string, owner: string) {
     this.#partition = partition;
     this.#queues = partition.broker.queues;
-    this.#groupId = groupId;
-    this.#owner = owner;
+    this.#subscription = partition.broker.queues.subscribe((error) => this.onEnded?.(error));
+    this.#terms = { groupId, ifOwner: owner, from: "earliest", memberId, partitions: [partition.id] };
     this.#signal = partition.gateway.node.signal;
   }
 
-  /** Returns every job that the member holds, without counting the delivery. @throws {ClusterError} */
-  async recall(signal: AbortSignal): Promise<void> {
-    const query = { groupId: this.#groupId, id: this.#partition.id, limit: acknowledgementsMax };
-    await this.#queues.startQueue(query.groupId, query.id, "earliest", this.#owner, signal);
-    for (let fromOffset: Offset | undefined = 0 as Offset; fromOffset !== undefined; ) {
-      const page = await this.#queues.listJobs({ ...query, fromOffset, states: ["locked"] }, signal);
-      await this.#acknowledge(
-        "return",
-        page.jobs.map(({ offset }) => offset),
-      );
-      fromOffset = page.nextOffset;
-    }
+  /** Starts the hold, which returns the member's jobs without counting their delivery. @throws {ClusterError} */
+  async hold(signal: AbortSignal): Promise<void> {
+    const { groupId, from, ifOwner } = this.#terms;
+    await this.#queues.startQueue(groupId, this.#partition.id, from, ifOwner, signal);
+    const generation = this.#partition.gateway.queueNode.nextGeneration();
+    unwrap((await this.#subscription.hold({ ...this.#terms, generation, received: [[]] }))![0]);
+  }
+
+  /** Ends the wait of `take`. */
+  interrupt(): void {
+    this.#subscription.interrupt();
+  }
+
+  close(): void {
+    this.#subscription.close();
   }
 
   /** Waits for jobs, and locks them. They ascend by offset. @throws {ClusterError} */
-  async take(limit: number, signal: AbortSignal): Promise<Job[]> {
-    const partitions = [this.#partition.id];
-    const limits = { maxRecords: Math.min(limit, acquireRecordsMax), maxBytes: takeBytesMax, maxWaitMs: pollMs };
-    const group = { groupId: this.#groupId, ifOwner: this.#owner, from: "earliest" } as const;
-    const request = { ...group, memberId, partitions, lockMs, storedCodecs: ["none"] as const, ...limits };
-    const { ranges, chunks } = unwrap((await this.#queues.acquire(request, signal))[0]);
+  async take(limit: number): Promise<Job[]> {
+    const limits = { maxRecords: Math.min(limit, acquireRecordsMax), maxBytes: takeBytesMax, maxWaitMs: Infinity };
+    const request = { ...this.#terms, lockMs, storedCodecs: ["none"] as const, ...limits };
+    const { ranges, chunks } = unwrap((await this.#subscription.acquire(request))[0]);
     const jobs: Job[] = [];
     let range = 0;
     for (const record of this.#partition.recordsOf(chunks, ranges[0]?.firstOffset ?? 0)) {
@@ -83,7 +84,7 @@ export class QueuePartition {
 
   /** Ends the delays of the first unfinished jobs from an offset on. @returns whether any was before `before`. */
   async promote(from: number, before: number, signal: AbortSignal): Promise<boolean> {
-    const [groupId, { id }] = [this.#groupId, this.#partition];
+    const [groupId, { id }] = [this.#terms.groupId, this.#partition];
     const jobs = await this.#queues.peekQueue(
       groupId,
       id,
@@ -142,7 +143,7 @@ export class QueuePartition {
       if (mayJoin && last?.lastOffset === offset - 1) last.lastOffset = offset;
       else acknowledgements.push({ ...common, firstOffset: offset, lastOffset: offset });
     }
-    const request = { groupId: this.#groupId, memberId, acknowledgements };
+    const request = { groupId: this.#terms.groupId, memberId, acknowledgements };
     const lost: number[] = [];
     for (const [at, outcome] of (await this.#queues.acknowledge(request, this.#signal)).entries()) {
       if (outcome.kind === "ok" || outcome.failure.code !== "INVALID_RECORD_STATE") unwrap(outcome);
@@ -155,7 +156,7 @@ export class QueuePartition {
   }
 
   async #cancel(all: readonly number[]): Promise<void> {
-    const request = { groupId: this.#groupId, id: this.#partition.id, action: "abort" } as const;
+    const request = { groupId: this.#terms.groupId, id: this.#partition.id, action: "abort" } as const;
     for (let offsets = all as readonly Offset[], calls = 0; offsets.length > 0; calls += 1) {
       if (calls === cancelCallsMax)
         throw new ClusterError("REQUEST_TIMED_OUT", "an ack is too far ahead of the subscription");
@@ -166,7 +167,7 @@ export class QueuePartition {
 
   async #purge(before: number): Promise<void> {
     const states: JobState[] = ["ready", "locked", "delayed"];
-    const request = { groupId: this.#groupId, id: this.#partition.id, states, beforeOffset: before as Offset };
+    const request = { groupId: this.#terms.groupId, id: this.#partition.id, states, beforeOffset: before as Offset };
     for (let more = true; more; ) ({ more } = await this.#queues.purgeJobs(request, this.#signal));
   }
 }

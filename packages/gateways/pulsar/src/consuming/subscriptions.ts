@@ -3,7 +3,7 @@
 
 import type { CatalogTable } from "@varve/api";
 import type { BusCaller, GroupSettings, Named, NamedRegistry } from "@varve/gateway";
-import type { Offset } from "@varve/model";
+import { type Offset, uuidToText } from "@varve/model";
 import { notAllowed, PulsarError } from "../errors.ts";
 import { KeyedMutex } from "../keyed-mutex.ts";
 import type { LedPartition } from "../led-partition.ts";
@@ -96,7 +96,6 @@ export class Subscriptions {
   ): Promise<Running> {
     const { caller } = client;
     const { gateway, place, id } = partition;
-    const { node } = gateway;
     await this.#running.get(key)?.ended;
     const from = command.isFromEarliest ? "earliest" : "latest";
     const subscription = await this.ensure(caller, place, command.subscription, from, signal);
@@ -112,17 +111,24 @@ export class Subscriptions {
       );
     }
     const queue = new QueuePartition(partition, groupId, this.#registry.ownerOf(subscription));
-    await queue.recall(signal);
-    // An earlier dispatcher may have sent any stored message, even one that the queue, after a seek, counts as unread.
-    const unsentFrom = type === "Shared" ? await partition.end(signal) : Number.POSITIVE_INFINITY;
-    const { jobs } = (await node.client()).raw;
+    let unsentFrom = Number.POSITIVE_INFINITY;
+    try {
+      await queue.hold(signal);
+      // An earlier dispatcher may have sent any stored message, even one that the queue, after a seek, counts as unread.
+      if (type === "Shared") unsentFrom = await partition.end(signal);
+    } catch (error) {
+      queue.close();
+      throw error;
+    }
     const dispatcher = new Dispatcher(partition, queue, type, unsentFrom);
-    const listing = {
+    const leave = partition.broker.queues.listMember({
+      groupId,
+      memberId: uuidToText(gateway.ports.entropy.bytes(16)),
+      topicNames: [place.topic],
       clientId: `pulsar gateway of node ${gateway.nodeId}`,
-      leaving: dispatcher.signal,
-      signal: node.signal,
-    };
-    const ended = Promise.all([dispatcher.ended, jobs.stayListed(groupId, place.topic, listing)]);
+      clientHost: "",
+    });
+    const ended = dispatcher.ended.then(leave);
     const running = { subscription, dispatcher, ended };
     this.#running.set(key, running);
     void ended.then(() => this.#running.get(key) === running && this.#running.delete(key));
