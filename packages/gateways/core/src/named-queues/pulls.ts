@@ -1,19 +1,17 @@
 // Receives and settles jobs for callers without a lasting connection, under their ACLs and quotas.
 
+import type { JobAction } from "@varve/api";
 import type { JobLocation, TakenJob } from "@varve/client";
 import { ClusterError, featureLevels } from "@varve/model";
 import type { BusCaller } from "../bus/contract.ts";
 import { hasCode } from "../error-codes.ts";
-import { awaitQuota, debtMsMax, throttledMsMax } from "../fairness/quota-wait.ts";
 import { shuttingDown } from "../node-client.ts";
-import { consumedBytes } from "../records/record-size.ts";
+import { type Poll, PullQueue } from "../queues/pull-queue.ts";
 import { hasAccess, requireAccess } from "./access.ts";
 import type { Named, PulledJob, PullOptions, Settlement, SettleResult } from "./contract.ts";
 import type { Entries } from "./entries.ts";
 import { type NamedHost, ownerOf, pinOf } from "./host.ts";
-import { type Poll, PullQueue } from "./pull-queue.ts";
 import { decodeReceipt, encodeReceipt } from "./receipts.ts";
-import { Settler } from "./settler.ts";
 import { storedOf } from "./stored-entry.ts";
 
 interface OpenQueue {
@@ -24,11 +22,11 @@ interface OpenQueue {
 
 /** A lock that ended while its acquire ran could put a job into one response twice. */
 const acquireLockMsMin = 1_000;
+const releaseCause = "the consumer released the message";
 
 export class Pulls {
   readonly #host: NamedHost;
   readonly #entries: Entries<unknown>;
-  readonly #settler: Settler;
   /** By name. */
   readonly #queues = new Map<string, OpenQueue>();
   #watch: Disposable | undefined;
@@ -37,38 +35,28 @@ export class Pulls {
     const { node } = host.gateway;
     this.#host = host;
     this.#entries = entries;
-    this.#settler = new Settler(host);
     node.signal.addEventListener("abort", () => {
-      for (const { polls } of this.#queues.values()) void polls.close(shuttingDown());
+      for (const { polls } of this.#queues.values()) polls.close(shuttingDown());
     });
   }
 
   async receive(caller: BusCaller, queue: Named<unknown>, options: PullOptions): Promise<readonly PulledJob[]> {
     const { limit, lockMs, jobsPerKey = 1, ignoresLaterLocks = false, signal } = options;
-    const { clock } = this.#host.gateway.ports;
-    const { fetchQuota } = caller.session.quotasOf(caller.clientId);
     const stored = storedOf(queue);
     requireAccess(caller, "read", stored);
-    const untilMs = clock.monotonicMs() + options.waitMs;
+    const untilMs = this.#host.gateway.ports.clock.monotonicMs() + options.waitMs;
     const open = await this.#open(queue);
-    const maxBytes = Number.isFinite(fetchQuota.bytesPerSecond) ? fetchQuota.bytesPerSecond : undefined;
-    if (!(await awaitQuota(clock, fetchQuota, untilMs + throttledMsMax, signal).catch(() => false))) return [];
-    const terms = { lockMs: Math.max(lockMs, acquireLockMsMin), jobsPerKey, ignoresLaterLocks, maxBytes };
-    const jobs = await this.#poll(open, { ...terms, limit, signal }, untilMs);
-    if (jobs.length === 0) return [];
+    const quota = caller.session.quotasOf(caller.clientId).fetchQuota;
+    const isAllowed = () => hasAccess(caller, "read", stored);
+    const terms = { lockMs: Math.max(lockMs, acquireLockMsMin), jobsPerKey, ignoresLaterLocks };
+    const jobs = await this.#poll(open, { ...terms, limit, untilMs, signal, quota, isAllowed });
+    if (jobs.length === 0 && !isAllowed()) requireAccess(caller, "read", stored);
     // An older leader recreates a group that an operator has deleted, with a delivery limit that would drop jobs.
     const isUnchecked = this.#host.cluster.featureLevel() < featureLevels.queueOwners;
     if (isUnchecked && jobs.some(({ location }) => location.deliveryCount > 1)) this.#restore(open).catch(() => {});
-    // The permission may have been revoked during the wait.
-    if (signal.aborted || !hasAccess(caller, "read", stored) || fetchQuota.delayMs() > debtMsMax) {
-      open.polls.giveBack(jobs);
-      requireAccess(caller, "read", stored);
-      return [];
-    }
-    if (maxBytes !== undefined) fetchQuota.charge(jobs.reduce((bytes, job) => bytes + consumedBytes(job.record), 0));
     if (lockMs < acquireLockMsMin) {
       const locations = jobs.map(({ location }) => location);
-      await this.#settler.settle(queue, locations, { kind: "renew", lockMs });
+      await this.#acknowledge(queue, locations, { kind: "renew", lockMs });
     }
     return jobs.map((job) => pulledJobOf(queue, job));
   }
@@ -96,13 +84,15 @@ export class Pulls {
       const known = await this.#entries.topics.require(current, node.signal);
       const indexes: number[] = [];
       const locations: JobLocation[] = [];
-      for (const [at, receipt] of receipts.entries()) {
+      for (let at = 0; at < receipts.length; at += 1) {
+        const receipt = receipts[at];
         if (receipt?.queueId !== id || receipt.partition >= known.partitionCount) continue;
         indexes.push(at);
-        locations.push({ ...receipt, topic, topicId });
+        const { partition, offset, memberId, deliveryCount } = receipt;
+        locations.push({ topic, topicId, partition, offset, memberId, deliveryCount });
       }
-      const settled = await this.#settler.settle(current, locations, settlement);
-      for (const [at, index] of indexes.entries()) results[index] = settled[at]!;
+      const settled = await this.#acknowledge(current, locations, settlement);
+      for (let at = 0; at < indexes.length; at += 1) results[indexes[at]!] = settled[at]!;
       return results;
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
@@ -144,16 +134,26 @@ export class Pulls {
   }
 
   /** Restores the group if a take does not find it. */
-  async #poll(open: OpenQueue, poll: Omit<Poll, "waitMs">, untilMs: number): Promise<readonly TakenJob[]> {
-    const { ports } = this.#host.gateway;
-    const once = () => open.polls.poll({ ...poll, waitMs: Math.max(0, untilMs - ports.clock.monotonicMs()) });
+  async #poll(open: OpenQueue, poll: Poll): Promise<readonly TakenJob[]> {
     try {
-      return await once();
+      return await open.polls.poll(poll);
     } catch (error) {
       if (!hasCode(error, "GROUP_ID_NOT_FOUND")) throw error;
       await this.#restore(open);
-      return once();
+      return open.polls.poll(poll);
     }
+  }
+
+  /** @returns one result per location, once they are durable. */
+  async #acknowledge(queue: Named<unknown>, locations: readonly JobLocation[], how: Settlement): Promise<SettleResult[]> {
+    const { node } = this.#host.gateway;
+    const { jobs } = (await node.client()).raw;
+    const action: JobAction = how.kind === "release" ? { ...how, delayMs: how.delayMs, cause: releaseCause } : how;
+    const options = { pin: pinOf(this.#host, queue), signal: node.signal };
+    return (await jobs.acknowledge(queue.groupId!, locations, action, options)).map((failure) => {
+      if (failure === undefined) return "done";
+      return failure.code === "INVALID_RECORD_STATE" ? "stale" : new ClusterError(failure.code, failure.message);
+    });
   }
 
   #restore(open: OpenQueue): Promise<void> {
@@ -180,7 +180,7 @@ export class Pulls {
   #close(open: OpenQueue): void {
     const { polls, entry } = open;
     if (this.#queues.get(entry.name) === open) this.#queues.delete(entry.name);
-    void polls.close(deletedError(entry));
+    polls.close(deletedError(entry));
   }
 }
 

@@ -1,13 +1,14 @@
 // A node's access to the leaders of all queues: its own broker by direct calls, and the others by streams.
 
-import type { JobSubscription } from "@varve/api";
-import type { RawJobs } from "@varve/client";
+import type { JobSubscription, QueueStart } from "@varve/api";
+import type { RawJobs, TakenJob } from "@varve/client";
 import { type ClusterError, failureOf, type NodeId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { ClusterView } from "../cluster-view.ts";
 import type { NodeClient } from "../node-client.ts";
 import type { GatewayPorts } from "../options.ts";
 import { HeldJobs, type HoldingNode } from "./held-jobs.ts";
+import { type Poll, PullQueue } from "./pull-queue.ts";
 
 /** After a change of metadata, the next one waits a millisecond for this many watchers. */
 const watchersPerMs = 100;
@@ -18,6 +19,7 @@ export class QueueNode implements HoldingNode {
   readonly signal: AbortSignal;
   readonly #watchers = new Set<() => void>();
   readonly #held = new Map<string, HeldJobs>();
+  readonly #polled = new Map<string, PullQueue>();
   readonly #nodeId: NodeId;
   readonly #node: NodeClient;
   #generation = 0;
@@ -40,6 +42,22 @@ export class QueueNode implements HoldingNode {
       new HeldJobs(this, groupId, topic, () => this.#held.get(key) === held && this.#held.delete(key));
     this.#held.set(key, held);
     return held;
+  }
+
+  /** As `PullQueue.poll`, for a group that no registry owns. The node's client must be connected. */
+  async poll(groupId: string, topic: string, from: QueueStart, poll: Poll): Promise<readonly TakenJob[]> {
+    this.signal.throwIfAborted();
+    const key = `${from} ${topic} ${groupId}`;
+    const { jobs } = this.#node.connected!.raw;
+    const queue =
+      this.#polled.get(key) ??
+      new PullQueue({ clock: this.ports.clock, jobs, closing: this.signal, topic, groupId, from });
+    this.#polled.set(key, queue);
+    try {
+      return await queue.poll(poll);
+    } finally {
+      if (!queue.hasWaiters && this.#polled.get(key) === queue) this.#polled.delete(key);
+    }
   }
 
   /** As `HeldJobs.stored`. */

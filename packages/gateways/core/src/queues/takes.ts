@@ -6,12 +6,10 @@ import type { JobLocation, RawJobs, TakenJob, TakeOptions } from "@varve/client"
 import { ClusterError, type Failure } from "@varve/model";
 import type { Session } from "@varve/security";
 import { actingClient } from "../acting-client.ts";
-import { awaitQuota, debtMsMax, throttledMsMax } from "../fairness/quota-wait.ts";
 import type { Gateway } from "../gateway.ts";
-import { consumedBytes } from "../records/record-size.ts";
 
 type Worker = Pick<Session<unknown>, "principal" | "permissions" | "fetchQuota">;
-type TakeRequest = Pick<TakeOptions, "limit" | "waitMs" | "from" | "stopWaiting">;
+type TakeRequest = Pick<TakeOptions, "limit" | "waitMs" | "from"> & { readonly stopWaiting: AbortSignal };
 type AckFailures = Awaited<ReturnType<RawJobs["acknowledge"]>>;
 
 export interface Take extends Disposable {
@@ -76,29 +74,20 @@ async function takeAsNode(
   topic: string,
   request: TakeRequest,
 ): Promise<readonly TakenJob[]> {
-  const { clock } = gateway.ports;
-  const { signal } = gateway.node;
-  const { fetchQuota } = caller;
-  if (!(await raw.isPrepared(groupId, topic, signal))) {
+  const { limit, from, stopWaiting: signal } = request;
+  if (!(await raw.isPrepared(groupId, topic, gateway.node.signal))) {
     // The brokers decide whether the caller may configure the queue and create its dead-letter topic.
-    using own = await gateway.acquire(caller.principal, request.stopWaiting);
-    await own.varve.raw.jobs.prepare(groupId, topic, signal);
+    using own = await gateway.acquire(caller.principal, signal);
+    await own.varve.raw.jobs.prepare(groupId, topic, gateway.node.signal);
   }
-  const untilMs = clock.monotonicMs() + request.waitMs;
-  if (!(await awaitQuota(clock, fetchQuota, untilMs + throttledMsMax, request.stopWaiting).catch(() => false)))
-    return [];
-  const waitMs = Math.max(0, untilMs - clock.monotonicMs());
-  const maxBytes = Number.isFinite(fetchQuota.bytesPerSecond) ? fetchQuota.bytesPerSecond : undefined;
-  const jobs = await raw.take(groupId, topic, { ...request, waitMs, maxBytes, isPrepared: true, signal });
-  if (jobs.length === 0) return jobs;
-  // The permission may have been revoked during the wait.
-  const denial = isReader(caller, groupId, topic) ? undefined : denialOf(caller, groupId, topic);
-  if (denial !== undefined || fetchQuota.delayMs() > debtMsMax) {
-    await giveBack(raw, groupId, jobs);
-    throwIfDenied(denial);
-    return [];
-  }
-  if (maxBytes !== undefined) fetchQuota.charge(jobs.reduce((bytes, { record }) => bytes + consumedBytes(record), 0));
+  const isAllowed = () => isReader(caller, groupId, topic);
+  const poll = (untilMs: number) =>
+    gateway.queueNode.poll(groupId, topic, from, { limit, untilMs, signal, quota: caller.fetchQuota, isAllowed });
+  const nowMs = gateway.ports.clock.monotonicMs();
+  // A short wait would end before the jobs that are there already have been locked.
+  let jobs = await poll(nowMs);
+  if (jobs.length === 0 && request.waitMs > 0 && isAllowed()) jobs = await poll(nowMs + request.waitMs);
+  if (jobs.length === 0 && !isAllowed()) throwIfDenied(denialOf(caller, groupId, topic));
   return jobs;
 }
 

@@ -1,19 +1,24 @@
-// One queue's waiting polls on this node. They share one take, and each costs only its own timer.
+// A node's polls of one queue, whose jobs are acknowledged by receipt. It applies each caller's fetch quota and
+// permission. Waiting polls share one take, and each costs only its own timer.
 
 import type { FailedAcquires, RawJobs, TakenJob, TakeOptions, TopicPin } from "@varve/client";
 import type { ClusterError } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
-import { jobsPerTakeMax } from "../queues/limits.ts";
+import type { RateQuota } from "@varve/security";
+import { awaitQuota, debtMsMax, throttledMsMax } from "../fairness/quota-wait.ts";
+import { consumedBytes } from "../records/record-size.ts";
 import { deal } from "./deal.ts";
+import { jobsPerTakeMax } from "./limits.ts";
 
 export interface PullQueueOptions {
   readonly topic: string;
-  readonly pin: TopicPin;
+  /** With it, the jobs of a lost response return at once. Without it, their locks expire. */
+  readonly pin?: TopicPin;
   readonly clock: Clock;
   readonly jobs: RawJobs;
   readonly groupId: string;
   /** The polls fail with GROUP_ID_NOT_FOUND while the group lacks this `share.owner`. */
-  readonly ifOwner: string;
+  readonly ifOwner?: string;
   readonly from: "earliest" | "latest";
   /** Aborts at shutdown. */
   readonly closing: AbortSignal;
@@ -21,21 +26,25 @@ export interface PullQueueOptions {
 
 /** Polls with equal terms can share a take. */
 interface Terms {
-  readonly lockMs: number;
-  readonly jobsPerKey: number;
-  readonly ignoresLaterLocks: boolean;
+  readonly lockMs?: number | undefined;
+  readonly jobsPerKey?: number | undefined;
+  readonly ignoresLaterLocks?: boolean | undefined;
   /** Set for a caller with a quota. */
-  readonly maxBytes: number | undefined;
+  readonly maxBytes?: number | undefined;
 }
 
-export interface Poll extends Terms {
+export interface Poll extends Omit<Terms, "maxBytes"> {
   readonly limit: number;
-  readonly waitMs: number;
+  /** The end of the wait (monotonic). */
+  readonly untilMs: number;
   readonly signal: AbortSignal;
+  readonly quota: RateQuota;
+  /** Asked once there are jobs, since a permission may be revoked during the wait. */
+  isAllowed(): boolean;
 }
 
 interface Waiter {
-  readonly poll: Poll;
+  readonly poll: Poll & Terms;
   /** Removes the waiter. */
   end(result: readonly TakenJob[] | Error): void;
 }
@@ -45,21 +54,12 @@ type Take = Terms & Pick<TakeOptions, "limit" | "waitMs" | "stopWaiting">;
 /** Of one request. An added partition is noticed after it. */
 const pollMs = 20_000;
 const recoveryBackoffMs = 500;
-const returningTake: Take = {
-  limit: 0,
-  waitMs: 0,
-  lockMs: 0,
-  jobsPerKey: 1,
-  ignoresLaterLocks: false,
-  maxBytes: undefined,
-};
+const returningTake: Take = { limit: 0, waitMs: 0 };
 
 export class PullQueue {
   readonly #options: PullQueueOptions;
   /** Oldest first. */
   readonly #waiters = new Set<Waiter>();
-  /** Takes, and returns of their jobs. */
-  readonly #requests = new Set<Promise<unknown>>();
   /** The take for the waiters, with the number of those that have its terms. */
   #current: { readonly terms: Terms; readonly stop: AbortController; waiters: number } | undefined;
   /** Of ended takes. A take owns the one that it repeats, since two repeats would cancel each other. */
@@ -72,34 +72,47 @@ export class PullQueue {
     this.#options = options;
   }
 
-  /** The caller must give back the jobs that it cannot use. */
-  async poll(poll: Poll): Promise<readonly TakenJob[]> {
+  get hasWaiters(): boolean {
+    return this.#waiters.size > 0;
+  }
+
+  /** @returns no jobs if the signal has aborted, or the caller is over its quota or no longer allowed. */
+  async poll(request: Poll): Promise<readonly TakenJob[]> {
+    const { clock } = this.#options;
+    const { limit, untilMs, signal, quota } = request;
+    if (!(await awaitQuota(clock, quota, untilMs + throttledMsMax, signal).catch(() => false))) return [];
     if (this.#failure !== undefined) throw this.#failure;
-    if (poll.signal.aborted) return [];
-    if (poll.waitMs > 0) return this.#wait(poll);
-    // It must see every partition, and cannot wait for the shared take to end.
-    return this.#take({ ...termsOf(poll), limit: poll.limit, waitMs: 0 });
+    if (signal.aborted) return [];
+    const poll = { ...request, maxBytes: Number.isFinite(quota.bytesPerSecond) ? quota.bytesPerSecond : undefined };
+    const waitMs = untilMs - clock.monotonicMs();
+    // Without a wait it must see every partition, and cannot wait for the shared take to end.
+    const alone = () => this.#take({ ...termsOf(poll), limit, waitMs: 0, stopWaiting: signal });
+    const jobs = await (waitMs > 0 ? this.#wait(poll, waitMs) : alone());
+    if (jobs.length > 0 && (signal.aborted || !poll.isAllowed() || quota.delayMs() > debtMsMax)) {
+      await this.#giveBack(jobs);
+      return [];
+    }
+    if (poll.maxBytes !== undefined) quota.charge(jobs.reduce((bytes, job) => bytes + consumedBytes(job.record), 0));
+    return jobs;
+  }
+
+  /** Fails all polls, also later ones. */
+  close(failure: ClusterError): void {
+    this.#failure = failure;
+    for (const waiter of this.#waiters) waiter.end(failure);
   }
 
   /** The deliveries do not count. If that fails, the locks expire. */
-  giveBack(jobs: readonly TakenJob[]): void {
-    if (jobs.length === 0) return;
+  #giveBack(jobs: readonly TakenJob[]): Promise<unknown> {
     const { groupId, pin, closing } = this.#options;
     const locations = jobs.map(({ location }) => location);
-    this.#track(this.#options.jobs.acknowledge(groupId, locations, { kind: "return" }, { pin, signal: closing }));
+    return this.#options.jobs.acknowledge(groupId, locations, { kind: "return" }, { pin, signal: closing });
   }
 
-  /** Fails all polls, also later ones. Resolves once no request is in flight. */
-  async close(failure: ClusterError): Promise<void> {
-    this.#failure = failure;
-    for (const waiter of this.#waiters) waiter.end(failure);
-    while (this.#requests.size > 0) await Promise.allSettled(this.#requests);
-  }
-
-  #wait(poll: Poll): Promise<readonly TakenJob[]> {
+  #wait(poll: Poll & Terms, waitMs: number): Promise<readonly TakenJob[]> {
     return new Promise((resolve, reject) => {
       const leave = () => waiter.end([]);
-      const timer = Number.isFinite(poll.waitMs) ? this.#options.clock.setTimer(poll.waitMs, leave) : undefined;
+      const timer = Number.isFinite(waitMs) ? this.#options.clock.setTimer(waitMs, leave) : undefined;
       const waiter: Waiter = {
         poll,
         end: (result) => {
@@ -170,42 +183,34 @@ export class PullQueue {
       if (isSame(waiter.poll, take)) served.push(waiter);
     }
     const limits = served.map(({ poll }) => poll.limit);
-    const { hands, rest } = deal(jobs, limits, take.jobsPerKey > 1);
+    const { hands, rest } = deal(jobs, limits, (take.jobsPerKey ?? 1) > 1);
     for (const [at, hand] of hands.entries()) if (hand.length > 0) served[at]!.end(hand);
-    this.giveBack(rest);
+    void this.#giveBack(rest);
   }
 
   /** It repeats an earlier take's failed requests, so that an outage does not pile them up. */
   #take(take: Take): Promise<readonly TakenJob[]> {
     const { jobs, groupId, topic, pin, ifOwner, from, closing } = this.#options;
-    const failed: FailedAcquires = this.#failed.shift() ?? new Map();
+    const failed: FailedAcquires | undefined = pin && (this.#failed.shift() ?? new Map());
     // Only a shutdown cancels it, since that could strand the jobs in its response.
-    const options = { ...take, pin, ifOwner, from, pollMs, failed, signal: closing };
-    const taken = jobs.take(groupId, topic, options).finally(() => {
-      if (failed.size === 0) return;
+    const options = { ...take, pin, ifOwner, from, pollMs, failed, isPrepared: true, signal: closing };
+    return jobs.take(groupId, topic, options).finally(() => {
+      if (!failed?.size) return;
       this.#failed.push(failed);
       if (!this.#isRecovering) void this.#recover();
     });
-    this.#track(taken);
-    return taken;
   }
 
   /** Returns the jobs that failed requests may have locked, which could otherwise wait for hours. */
   async #recover(): Promise<void> {
     const { clock, pin, closing } = this.#options;
     this.#isRecovering = true;
-    while (this.#failed.length > 0 && this.#failure === undefined && pin.exists()) {
+    while (this.#failed.length > 0 && this.#failure === undefined && pin!.exists()) {
       const takes = this.#failed.slice().map(() => this.#take(returningTake));
       await Promise.allSettled(takes);
       if (this.#failed.length > 0) await sleep(clock, recoveryBackoffMs, closing).catch(() => {});
     }
     this.#isRecovering = false;
-  }
-
-  #track(request: Promise<unknown>): void {
-    const forget = () => this.#requests.delete(request);
-    this.#requests.add(request);
-    request.then(forget, forget);
   }
 }
 
