@@ -26,6 +26,7 @@ export * from "./limits.ts";
 export type { LocalBroker, ProducerTail } from "./local-broker.ts";
 export type * from "./named-queues/contract.ts";
 export * from "./named-queues/limits.ts";
+export { decodeReceipt as decodeNamedReceipt } from "./named-queues/receipts.ts";
 export type { LinkHandler, NodeLinks } from "./node-links.ts";
 export type { GatewayOptions, GatewayPorts, KnownTopic } from "./options.ts";
 export type { ProtocolContext, StartProtocol } from "./protocol.ts";

@@ -16,6 +16,7 @@ const generationHeader = "varve.via.pubsub.generation";
 const reservedPrefix = "varve.";
 const noBytes = new Uint8Array(0);
 const noAttributes: ReadonlyMap<string, string> = new Map();
+const paddedPartitions: string[] = [];
 const encoder = new TextEncoder();
 const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
@@ -49,7 +50,8 @@ function exceeds(text: string, bytesMax: number): boolean {
 
 /** Digits, as Google's ids are. Unique within a topic. */
 export function messageIdOf({ partition, offset }: { readonly partition: number; readonly offset: number }): string {
-  return `${offset + 1}${String(partition).padStart(5, "0")}`;
+  paddedPartitions[partition] ??= String(partition).padStart(5, "0");
+  return `${offset + 1}${paddedPartitions[partition]}`;
 }
 
 export function toMessage(record: ConsumerRecord): Message {
@@ -64,7 +66,7 @@ export function toMessage(record: ConsumerRecord): Message {
 
 /** Whether the record was published to a later topic than the subscription's, on the same log. */
 export function isOfLaterTopic({ headers }: ConsumerRecord, { topicId, attributes }: Subscription): boolean {
-  const header = headers.findLast(({ key }) => key === generationHeader);
+  const header = headers.length === 0 ? undefined : headers.findLast(({ key }) => key === generationHeader);
   if (header === undefined) return false;
   // A dead letter keeps the header of its own topic.
   const [id, generation] = textOf(header.value).split(" ");

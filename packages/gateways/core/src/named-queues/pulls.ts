@@ -11,7 +11,7 @@ import { hasAccess, requireAccess } from "./access.ts";
 import type { Named, PulledJob, PullOptions, Settlement, SettleResult } from "./contract.ts";
 import type { Entries } from "./entries.ts";
 import { type NamedHost, ownerOf, pinOf } from "./host.ts";
-import { decodeReceipt, encodeReceipt } from "./receipts.ts";
+import { decodeReceipt, encodeReceipts } from "./receipts.ts";
 import { storedOf } from "./stored-entry.ts";
 
 interface OpenQueue {
@@ -58,7 +58,12 @@ export class Pulls {
       const locations = jobs.map(({ location }) => location);
       await this.#acknowledge(queue, locations, { kind: "renew", lockMs });
     }
-    return jobs.map((job) => pulledJobOf(queue, job));
+    const receipts = encodeReceipts(queue.id, jobs);
+    return jobs.map(({ record, location }, at) => ({
+      record,
+      deliveryCount: location.deliveryCount,
+      receipt: receipts[at]!,
+    }));
   }
 
   async settle(
@@ -145,7 +150,11 @@ export class Pulls {
   }
 
   /** @returns one result per location, once they are durable. */
-  async #acknowledge(queue: Named<unknown>, locations: readonly JobLocation[], how: Settlement): Promise<SettleResult[]> {
+  async #acknowledge(
+    queue: Named<unknown>,
+    locations: readonly JobLocation[],
+    how: Settlement,
+  ): Promise<SettleResult[]> {
     const { node } = this.#host.gateway;
     const { jobs } = (await node.client()).raw;
     const action: JobAction = how.kind === "release" ? { ...how, delayMs: how.delayMs, cause: releaseCause } : how;
@@ -182,10 +191,6 @@ export class Pulls {
     if (this.#queues.get(entry.name) === open) this.#queues.delete(entry.name);
     polls.close(deletedError(entry));
   }
-}
-
-function pulledJobOf({ id }: Named<unknown>, { record, location }: TakenJob): PulledJob {
-  return { record, deliveryCount: location.deliveryCount, receipt: encodeReceipt(id, location) };
 }
 
 function deletedError({ groupId }: Named<unknown>): ClusterError {

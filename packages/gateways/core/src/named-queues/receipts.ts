@@ -8,23 +8,52 @@ export interface Receipt extends Omit<JobLocation, "topic" | "topicId"> {
   readonly queueId: string;
 }
 
-/** The numbers are in base 36, and their lengths keep them within what a request can carry. */
-const layout = /^([0-9a-f]{16})([\w-]{22})([0-9a-z]{1,5})-([0-9a-z]{1,10})-([1-9a-z][0-9a-z]{0,3})$/;
+/** The queue's id and the member's. The partition, the offset and the delivery count follow in base 36. */
+const headLayout = /^([0-9a-f]{16})([\w-]{22})/;
+const headLength = 38;
 
-export function encodeReceipt(queueId: string, { memberId, partition, offset, deliveryCount }: JobLocation): string {
-  return `${queueId}${memberId}${partition.toString(36)}-${offset.toString(36)}-${deliveryCount.toString(36)}`;
+/** Receipts come in long runs with one head. */
+let last = { head: "0".repeat(headLength), queueId: "0".repeat(16), memberId: "0".repeat(22) };
+
+/** Neighbours share all of a receipt but the offset. */
+export function encodeReceipts(queueId: string, jobs: readonly { readonly location: JobLocation }[]): string[] {
+  let [prefix, suffix] = ["", ""];
+  return jobs.map(({ location: { memberId, partition, offset, deliveryCount } }, at) => {
+    const before = jobs[at - 1]?.location;
+    // Unlike a concatenation, `join` gives a flat string, which is faster to copy.
+    if (before?.memberId !== memberId || before.partition !== partition)
+      prefix = [queueId, memberId, partition.toString(36), "-"].join("");
+    if (before?.deliveryCount !== deliveryCount) suffix = `-${deliveryCount.toString(36)}`;
+    return prefix + (offset.toString(36) + suffix);
+  });
 }
 
 /** Undefined if the text is no receipt. */
 export function decodeReceipt(text: string): Receipt | undefined {
-  const [, queueId, memberId, ...numbers] = layout.exec(text) ?? [];
-  if (queueId === undefined) return undefined;
-  const [partition, offset, deliveryCount] = numbers.map((digits) => Number.parseInt(digits, 36));
-  return {
-    queueId,
-    memberId: memberId!,
-    partition: partition!,
-    offset: toOffset(offset!),
-    deliveryCount: deliveryCount!,
-  };
+  if (text.slice(0, headLength) !== last.head) {
+    const [head, queueId, memberId] = headLayout.exec(text) ?? [];
+    if (head === undefined) return undefined;
+    last = { head, queueId: queueId!, memberId: memberId! };
+  }
+  const offsetAt = text.indexOf("-", headLength) + 1;
+  const countAt = text.indexOf("-", offsetAt) + 1;
+  // The lengths keep the numbers within what a request can carry.
+  const partition = base36(text, headLength, offsetAt - 1, 5);
+  const offset = base36(text, offsetAt, countAt - 1, 10);
+  const deliveryCount = text[countAt] === "0" ? -1 : base36(text, countAt, text.length, 4);
+  if (partition < 0 || offset < 0 || deliveryCount < 0) return undefined;
+  return { queueId: last.queueId, memberId: last.memberId, partition, offset: toOffset(offset), deliveryCount };
+}
+
+/** -1 unless the range has 1 to `lengthMax` digits and lower-case letters. */
+function base36(text: string, from: number, end: number, lengthMax: number): number {
+  if (end <= from || end - from > lengthMax) return -1;
+  let value = 0;
+  for (let at = from; at < end; at += 1) {
+    const code = text.charCodeAt(at);
+    if (code >= 48 && code <= 57) value = 36 * value + code - 48;
+    else if (code >= 97 && code <= 122) value = 36 * value + code - 87;
+    else return -1;
+  }
+  return value;
 }

@@ -15,11 +15,19 @@ export interface Deal {
  * @param hasRuns the take may hold several jobs of a key, which must not run side by side.
  */
 export function deal(jobs: readonly TakenJob[], limits: readonly number[], hasRuns: boolean): Deal {
+  if (!hasRuns) {
+    let end = 0;
+    const hands = limits.map((limit) => {
+      end += limit;
+      return jobs.slice(end - limit, end);
+    });
+    return { hands, rest: jobs.slice(end) };
+  }
   const hands = limits.map((): TakenJob[] => []);
   const rest: TakenJob[] = [];
   const spareOf = (at: number) => limits[at]! - hands[at]!.length;
   let first = 0;
-  for (const run of hasRuns ? Map.groupBy(jobs, runOf).values() : jobs.map((job) => [job])) {
+  for (const run of Map.groupBy(jobs, runOf).values()) {
     while (first < limits.length && spareOf(first) === 0) first += 1;
     let best = first;
     for (let at = first + 1; at < limits.length && spareOf(best) < run.length; at += 1)

@@ -20,20 +20,38 @@ export interface KeyPlace {
   readonly previous: number | undefined;
 }
 
-const layout = /^([\w-]{1,200})(?:\.s(\d{1,10})-(\d{1,15}))?(?:\.k(\d{1,9})-(\d{1,15})(?:-(\d{1,15}))?)?$/;
+const receiptLayout = /^[\w-]{1,200}(?:\.|$)/;
+const suffixLayout = /^(?:\.s(\d{1,10})-(\d{1,15}))?(?:\.k(\d{1,9})-(\d{1,15})(?:-(\d{1,15}))?)?$/;
 
-export function encodeAckId({ receipt, holder, place }: AckId): string {
-  let text = receipt;
-  if (holder !== undefined) text += `.s${holder.nodeId}-${holder.streamId}`;
-  if (place !== undefined) text += `.k${place.partition}-${place.offset}`;
-  return place?.previous === undefined ? text : `${text}-${place.previous}`;
+/** The unordered messages of a stream have the same suffix. */
+let last: Omit<AckId, "receipt"> & { readonly suffix: string } = { suffix: "", holder: undefined, place: undefined };
+
+/** What follows the receipt, before `placeSuffix`. */
+export function holderSuffix(holder: Holder | undefined): string {
+  return holder === undefined ? "" : `.s${holder.nodeId}-${holder.streamId}`;
+}
+
+export function placeSuffix({ partition, offset, previous }: KeyPlace): string {
+  return previous === undefined ? `.k${partition}-${offset}` : `.k${partition}-${offset}-${previous}`;
 }
 
 export function decodeAckId(text: string): AckId | undefined {
-  const [, receipt, nodeId, streamId, partition, offset, previous] = layout.exec(text) ?? [];
-  if (receipt === undefined) return undefined;
+  if (!receiptLayout.test(text)) return undefined;
+  const dotAt = text.indexOf(".");
+  const end = dotAt < 0 ? text.length : dotAt;
+  if (text.slice(end) !== last.suffix) {
+    const decoded = decodeSuffix(text.slice(end));
+    if (decoded === undefined) return undefined;
+    last = decoded;
+  }
+  return { receipt: text.slice(0, end), holder: last.holder, place: last.place };
+}
+
+function decodeSuffix(text: string): typeof last | undefined {
+  const [suffix, nodeId, streamId, partition, offset, previous] = suffixLayout.exec(text) ?? [];
+  if (suffix === undefined) return undefined;
   return {
-    receipt,
+    suffix,
     holder: nodeId === undefined ? undefined : { nodeId: Number(nodeId), streamId: Number(streamId) },
     place:
       partition === undefined

@@ -1,9 +1,12 @@
 // The messages that one stream has sent and its client has not settled, against the client's limits.
 
+import { decodeNamedReceipt } from "@varve/gateway";
 import type { Clock } from "@varve/runtime";
 import { outstandingMessagesMax } from "../limits.ts";
+import type { Delivery } from "./receiver.ts";
 
 interface Lease {
+  readonly deliveryCount: number;
   readonly bytes: number;
   /** Monotonic. */
   untilMs: number;
@@ -13,8 +16,9 @@ export class Outstanding {
   readonly #clock: Clock;
   readonly #messagesMax: number;
   readonly #bytesMax: number;
-  /** By receipt. */
-  readonly #leases = new Map<string, Lease>();
+  /** By partition and offset, which is much faster than by receipt. A later delivery replaces an earlier one. */
+  readonly #leases = new Map<number, Map<number, Lease>>();
+  #messages = 0;
   #bytes = 0;
   #nextExpiryMs = Number.POSITIVE_INFINITY;
 
@@ -27,7 +31,7 @@ export class Outstanding {
 
   /** 0 if either limit is reached. */
   get freeMessages(): number {
-    return this.freeBytes > 0 ? this.#messagesMax - this.#leases.size : 0;
+    return this.freeBytes > 0 ? this.#messagesMax - this.#messages : 0;
   }
 
   /** The last message may exceed it. */
@@ -40,20 +44,29 @@ export class Outstanding {
     return this.#nextExpiryMs;
   }
 
-  add(receipt: string, bytes: number, lockMs: number): void {
+  add(deliveries: readonly Delivery[], lockMs: number): void {
     const untilMs = this.#clock.monotonicMs() + lockMs;
-    this.#remove(receipt);
-    this.#leases.set(receipt, { bytes, untilMs });
-    this.#bytes += bytes;
+    for (const { partition, offset, deliveryCount, bytes } of deliveries) {
+      if (!this.#leases.has(partition)) this.#leases.set(partition, new Map());
+      const leases = this.#leases.get(partition)!;
+      const earlier = leases.get(offset);
+      if (earlier !== undefined) this.#remove(leases, offset, earlier);
+      leases.set(offset, { deliveryCount, bytes, untilMs });
+      this.#messages += 1;
+      this.#bytes += bytes;
+    }
     this.#nextExpiryMs = Math.min(this.#nextExpiryMs, untilMs);
   }
 
   /** @param lockMs the new deadline, from now. 0 for an ack or a nack. */
   update(receipts: readonly string[], lockMs: number): void {
     const untilMs = this.#clock.monotonicMs() + lockMs;
-    for (const receipt of receipts) {
-      const lease = lockMs === 0 ? undefined : this.#leases.get(receipt);
-      if (lease === undefined) this.#remove(receipt);
+    for (const text of receipts) {
+      const receipt = decodeNamedReceipt(text);
+      const leases = receipt && this.#leases.get(receipt.partition);
+      const lease = leases?.get(receipt!.offset);
+      if (lease === undefined || lease.deliveryCount !== receipt!.deliveryCount) continue;
+      if (lockMs === 0) this.#remove(leases!, receipt!.offset, lease);
       else lease.untilMs = untilMs;
     }
     if (lockMs > 0) this.#nextExpiryMs = Math.min(this.#nextExpiryMs, untilMs);
@@ -64,15 +77,18 @@ export class Outstanding {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs < this.#nextExpiryMs) return;
     let nextMs = Number.POSITIVE_INFINITY;
-    for (const [receipt, { untilMs }] of this.#leases) {
-      if (untilMs <= nowMs) this.#remove(receipt);
-      else nextMs = Math.min(nextMs, untilMs);
+    for (const leases of this.#leases.values()) {
+      for (const [offset, lease] of leases) {
+        if (lease.untilMs <= nowMs) this.#remove(leases, offset, lease);
+        else nextMs = Math.min(nextMs, lease.untilMs);
+      }
     }
     this.#nextExpiryMs = Math.max(nextMs, nowMs + 1_000);
   }
 
-  #remove(receipt: string): void {
-    this.#bytes -= this.#leases.get(receipt)?.bytes ?? 0;
-    this.#leases.delete(receipt);
+  #remove(leases: Map<number, Lease>, offset: number, { bytes }: Lease): void {
+    leases.delete(offset);
+    this.#messages -= 1;
+    this.#bytes -= bytes;
   }
 }

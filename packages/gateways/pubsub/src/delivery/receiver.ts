@@ -6,7 +6,7 @@ import { sleep } from "@varve/runtime";
 import { pullMessagesMax } from "../limits.ts";
 import { isOfLaterTopic, type Message, toMessage } from "../records.ts";
 import type { Registries, Subscription } from "../resources/registries.ts";
-import { encodeAckId, type Holder } from "./ack-id.ts";
+import { type Holder, holderSuffix, placeSuffix } from "./ack-id.ts";
 
 export interface ReceiveOptions extends PullOptions {
   /** The first message may exceed it. */
@@ -22,12 +22,12 @@ export interface Delivery {
   readonly deliveryAttempt: number;
   readonly deliveryCount: number;
   readonly receipt: string;
+  readonly partition: number;
+  readonly offset: number;
   /** Of the data, the attributes and the ordering key. */
   readonly bytes: number;
 }
 
-/** An upper bound on the rest of an encoded `ReceivedMessage`. */
-export const deliveryOverheadBytes = 200;
 const attributeOverheadBytes = 12;
 /** A subscription whose log was deleted is checked this often. */
 const orphanWaitMs = 60_000;
@@ -58,6 +58,7 @@ export class Receiver {
     const skipped: PulledJob[] = [];
     const surplus: PulledJob[] = [];
     const lastOffsets = new Map<string, number>();
+    const suffix = holderSuffix(holder);
     let totalBytes = 0;
     for (const job of jobs) {
       const { record, receipt, deliveryCount } = job;
@@ -74,11 +75,13 @@ export class Receiver {
       totalBytes += bytes;
       const { partition, offset } = record;
       const key = isOrdered && record.key !== null ? `${partition} ${subjectOfBytes(record.key)}` : undefined;
-      const place = key === undefined ? undefined : { partition, offset, previous: lastOffsets.get(key) };
-      if (key !== undefined) lastOffsets.set(key, offset);
-      const ackId = encodeAckId({ receipt, holder, place });
+      let ackId = receipt + suffix;
+      if (key !== undefined) {
+        ackId += placeSuffix({ partition, offset, previous: lastOffsets.get(key) });
+        lastOffsets.set(key, offset);
+      }
       const deliveryAttempt = deadLetter ? deliveryCount : 0;
-      deliveries.push({ ackId, message, deliveryAttempt, deliveryCount, receipt, bytes });
+      deliveries.push({ ackId, message, deliveryAttempt, deliveryCount, receipt, partition, offset, bytes });
     }
     if (deliveries.length > 0) this.#meanBytes = Math.max(1, totalBytes / deliveries.length);
     await Promise.all([this.settle(subscription, skipped, "accept"), this.settle(subscription, surplus, "return")]);
@@ -105,6 +108,7 @@ export class Receiver {
 /** Takes a character for a byte, which is exact for ASCII. */
 function sizeOf({ data, attributes, orderingKey }: Message): number {
   let bytes = data.length + orderingKey.length;
+  if (attributes.size === 0) return bytes;
   for (const [key, value] of attributes) bytes += key.length + value.length + attributeOverheadBytes;
   return bytes;
 }

@@ -1,7 +1,7 @@
 // StreamingPull: sends messages within the client's flow control, and applies the acks that it sends back.
 
 import type { BusCaller, SettleResult } from "@varve/gateway";
-import type { IncomingStream, StreamStatus } from "@varve/runtime";
+import { type IncomingStream, release, type StreamStatus } from "@varve/runtime";
 import { drainingStatus, okStatus, type ServedContext, type ServedStream, unaryCallMsMax } from "@varve/transport-grpc";
 import { invalidArgument, StatusError, statusOf } from "../errors.ts";
 import { ackDeadlineSecondsMax, messagesPerKeyMax, responseBytesMax, streamUnsentBytesMax } from "../limits.ts";
@@ -11,10 +11,11 @@ import type { Services } from "../services.ts";
 import { decode } from "../wire/decode.ts";
 import { encode } from "../wire/encode.ts";
 import { streamingPullRequest, streamingPullResponse } from "../wire/messages.ts";
+import { encodeReceived } from "../wire/received-messages.ts";
 import type { Decoded, Encodable } from "../wire/schema.ts";
 import type { Holder } from "./ack-id.ts";
 import { Outstanding } from "./outstanding.ts";
-import { deliveryOverheadBytes, Receiver } from "./receiver.ts";
+import { type Delivery, Receiver } from "./receiver.ts";
 import type { ListedStream } from "./stream-directory.ts";
 
 export interface StreamingPullOptions {
@@ -200,12 +201,9 @@ export class StreamingPull implements ServedStream, ListedStream {
         })
         .catch(retryOrEnd);
       if (this.#ending.signal.aborted) return receiver.settle(subscription, deliveries, "return");
-      let size = deliveryOverheadBytes;
-      for (const { receipt, bytes } of deliveries) {
-        outstanding.add(receipt, bytes, lockMs);
-        size += bytes + deliveryOverheadBytes;
-      }
-      if (deliveries.length > 0) this.#send(subscription, { receivedMessages: deliveries }, size);
+      if (deliveries.length === 0) continue;
+      outstanding.add(deliveries, lockMs);
+      this.#send(subscription, {}, deliveries);
     }
   }
 
@@ -223,16 +221,22 @@ export class StreamingPull implements ServedStream, ListedStream {
     });
   }
 
-  #send({ attributes }: Subscription, fields: Encodable<typeof streamingPullResponse>, bytesHint?: number): void {
+  #send(
+    { attributes }: Subscription,
+    fields: Encodable<typeof streamingPullResponse>,
+    deliveries: readonly Delivery[] = [],
+  ): void {
     const { context, stream } = this.#options;
     if (this.#ending.signal.aborted) return;
     const subscriptionProperties = {
       exactlyOnceDeliveryEnabled: attributes.isExactlyOnce,
       messageOrderingEnabled: attributes.isOrdered,
     };
-    const response = encode(streamingPullResponse, { ...fields, subscriptionProperties }, bytesHint);
+    const response = encodeReceived(deliveries, encode(streamingPullResponse, { ...fields, subscriptionProperties }));
     context.metrics.sentBytes.add(response.length, metricLabels);
-    if (stream.write(response)) return;
+    const hasCapacity = stream.write(response);
+    release(response);
+    if (hasCapacity) return;
     this.#blockedMs ??= context.clock.monotonicMs();
     this.#unsentBytes += response.length;
     context.fetches.unsentBytes += response.length;

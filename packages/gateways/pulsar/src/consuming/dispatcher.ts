@@ -220,7 +220,8 @@ export class Dispatcher {
     const end = (jobs.at(-1)?.message.offset ?? from - 1) + 1;
     // A cumulative ack would cover a delayed message that others have overtaken, so Pulsar ignores delays there.
     const mayOvertake = assignment.isOrdered && !signal.aborted && end - from > jobs.length;
-    const overtakes = mayOvertake && (watch?.hasPromoted || (await this.#queue.promote(from, end, this.partition.gateway.node.signal)));
+    const overtakes =
+      mayOvertake && (watch?.hasPromoted || (await this.#queue.promote(from, end, this.partition.gateway.node.signal)));
     this.#nextOffset = Math.max(from, end);
     for (const { message, redeliveryCount } of jobs) {
       if (message.offset > this.#cancelledUpTo && !this.#cancelled.has(message.offset))

@@ -1,0 +1,84 @@
+// Encodes the messages of a StreamingPull response into a reusable buffer. `encode` gives the same fields, at several
+// times the cost.
+
+import { slabs } from "@varve/runtime";
+import { encode } from "./encode.ts";
+import { pubsubMessage } from "./messages.ts";
+import type { Decoded } from "./schema.ts";
+
+export interface ReceivedMessage {
+  /** ASCII, like the message's id. */
+  readonly ackId: string;
+  readonly message: Decoded<typeof pubsubMessage>;
+  readonly deliveryAttempt: number;
+}
+
+const tags = { received: 0x0a, ackId: 0x0a, message: 0x12, deliveryAttempt: 0x18, data: 0x0a, messageId: 0x1a };
+const noBytes = new Uint8Array(0);
+
+/** @param rest the response's other fields. @returns a leased buffer, which the caller must release. */
+export function encodeReceived(all: readonly ReceivedMessage[], rest: Uint8Array): Uint8Array {
+  const others = otherFieldsOf(all);
+  const messageSize = ({ message }: ReceivedMessage, index: number) =>
+    fieldSize(message.data.length) + fieldSize(message.messageId.length) + others[index]!.length;
+  const receivedSize = ({ ackId, deliveryAttempt }: ReceivedMessage, size: number) =>
+    fieldSize(ackId.length) + fieldSize(size) + (deliveryAttempt > 0 ? 1 + varintSize(deliveryAttempt) : 0);
+  const sizes = all.map(messageSize);
+  const bytes = slabs.take(
+    all.reduce((sum, received, index) => sum + fieldSize(receivedSize(received, sizes[index]!)), rest.length),
+  );
+  let at = 0;
+  for (let index = 0; index < all.length; index += 1) {
+    const { ackId, message, deliveryAttempt } = all[index]!;
+    at = writeHead(bytes, at, tags.received, receivedSize(all[index]!, sizes[index]!));
+    at = writeAscii(bytes, at, tags.ackId, ackId);
+    at = writeHead(bytes, at, tags.message, sizes[index]!);
+    at = writeBytes(bytes, writeHead(bytes, at, tags.data, message.data.length), message.data);
+    at = writeAscii(bytes, at, tags.messageId, message.messageId);
+    at = writeBytes(bytes, at, others[index]!);
+    if (deliveryAttempt > 0) at = writeHead(bytes, at, tags.deliveryAttempt, deliveryAttempt);
+  }
+  bytes.set(rest, at);
+  return bytes;
+}
+
+/** Each message's attributes, time and ordering key. Neighbours often have the same. */
+function otherFieldsOf(all: readonly ReceivedMessage[]): Uint8Array[] {
+  let fields: Uint8Array = noBytes;
+  return all.map(({ message: { attributes, publishTime, orderingKey } }, index) => {
+    const before = all[index - 1]?.message;
+    if (before?.attributes !== attributes || before.publishTime !== publishTime || before.orderingKey !== orderingKey)
+      fields = encode(pubsubMessage, { attributes, publishTime, orderingKey }, 64);
+    return fields;
+  });
+}
+
+function varintSize(value: number): number {
+  return value < 0x80 ? 1 : value < 0x4000 ? 2 : value < 0x20_0000 ? 3 : value < 0x1000_0000 ? 4 : 5;
+}
+
+function fieldSize(length: number): number {
+  return 1 + varintSize(length) + length;
+}
+
+/** A tag, and a length or an integer. Like the other writers, it returns the next position. */
+function writeHead(bytes: Uint8Array, from: number, tag: number, value: number): number {
+  let at = from;
+  let rest = value;
+  bytes[at++] = tag;
+  for (; rest > 127; rest >>>= 7) bytes[at++] = (rest & 127) | 128;
+  bytes[at++] = rest;
+  return at;
+}
+
+function writeAscii(bytes: Uint8Array, from: number, tag: number, text: string): number {
+  const { length } = text;
+  const at = writeHead(bytes, from, tag, length);
+  for (let index = 0; index < length; index += 1) bytes[at + index] = text.charCodeAt(index);
+  return at + length;
+}
+
+function writeBytes(bytes: Uint8Array, at: number, content: Uint8Array): number {
+  bytes.set(content, at);
+  return at + content.length;
+}
