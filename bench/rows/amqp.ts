@@ -30,8 +30,8 @@ const versusRabbitMq: Row = {
   pairs: 3,
   longSeconds: seconds,
   measures: {
-    throughput: { unit: "messages/s", goal: { kind: "ratio at least", ratio: 1.5 } },
-    "p99 at half of RabbitMQ's peak": { unit: "ms", goal: { kind: "ratio at most", ratio: 1 } },
+    throughput: { unit: "messages/s", goal: { kind: "ratio at least", ratio: 3 } },
+    "p99 at half of RabbitMQ's peak": { unit: "ms", goal: { kind: "ratio at most", ratio: 0.5 } },
   },
   async open({ directory }) {
     await using resources = new AsyncDisposableStack();

@@ -37,7 +37,7 @@ export const bullMqRows: readonly Row[] = [
     "jobs-latency",
     "from add to start at 500 jobs a second",
     "ms, p99",
-    { kind: "ratio at most", ratio: 1 },
+    { kind: "ratio at most", ratio: 0.8 },
     (...load) => addToStart(...load, 500),
   ),
 ];

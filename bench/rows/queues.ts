@@ -9,6 +9,7 @@ import { drainVarve, fill, jobValue, partitionCount, workerCount } from "../deli
 import { startKafka } from "../delivery/kafka.ts";
 import { pairedRow } from "../delivery/paired-row.ts";
 import { drainRabbitMq } from "../delivery/rabbitmq.ts";
+import { WorkerProcesses } from "../delivery/worker-processes.ts";
 import { type Row, rowOfPairs } from "../row.ts";
 
 const workload = `${workerCount} workers drain a backlog of 1 KiB jobs, one broker with fsync`;
@@ -27,11 +28,12 @@ export const queueVersusRabbitMq: Row = pairedRow(
 export const queueVersusKafka: Row = pairedRow(
   "queue-kafka",
   `${workload}: the SDK against Java's share consumer on Kafka`,
-  { unit: "jobs/s", goal: { kind: "ratio at least", ratio: 1 } },
-  async ({ bootstrap, directory, resources, isQuick }) => {
+  { unit: "jobs/s", goal: { kind: "ratio at least", ratio: 1.5 } },
+  async ({ varve, bootstrap, directory, resources, isQuick }) => {
+    const workers = resources.use(new WorkerProcesses(varve, bootstrap));
     const java = await startKafka(directory, resources);
     const count = isQuick ? 2_000 : 200_000;
-    return [(topic) => drainVarve(bootstrap, topic, count), (topic) => java("drain", topic, count)];
+    return [(topic) => workers.drain(topic, count), (topic) => java("drain", topic, count)];
   },
 );
 

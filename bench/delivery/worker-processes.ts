@@ -1,0 +1,57 @@
+// Drains backlogs with SDK workers in several processes, which stay up between runs as the peers' clients do.
+
+import { type ChildProcess, fork } from "node:child_process";
+import { once } from "node:events";
+import { availableParallelism } from "node:os";
+import { join } from "node:path";
+import type { Varve } from "@varve/client";
+import { fill, workerCount } from "./jobs.ts";
+import type { WorkerCommand, WorkerProgress } from "./worker-process.ts";
+
+export class WorkerProcesses implements Disposable {
+  readonly children: readonly ChildProcess[];
+  readonly #varve: Varve;
+  readonly #bootstrap: readonly string[];
+  readonly #exited: Promise<never>;
+
+  constructor(varve: Varve, bootstrap: readonly string[]) {
+    const length = availableParallelism() > 4 ? 4 : 2;
+    this.#varve = varve;
+    this.#bootstrap = bootstrap;
+    this.children = Array.from({ length }, () => fork(join(import.meta.dirname, "worker-process.ts")));
+    this.#exited = Promise.race(this.children.map((child) => once(child, "exit"))).then(([code]) => {
+      throw new Error(`a worker process exited with ${code}`);
+    });
+    this.#exited.catch(() => {});
+  }
+
+  /** Fills a new topic first. @returns jobs per second, from the first delivery to the last confirmed accept. */
+  async drain(topic: string, count: number): Promise<number> {
+    await fill(this.#varve, topic, count);
+    await this.#call({ kind: "connect", bootstrap: this.#bootstrap, workers: workerCount / this.children.length });
+    const drained = Promise.withResolvers<void>();
+    let [left, startMs, endMs] = [count, Number.POSITIVE_INFINITY, 0];
+    const follow = ({ accepted, firstStartedMs, lastAcceptedMs }: WorkerProgress) => {
+      startMs = Math.min(startMs, firstStartedMs);
+      endMs = Math.max(endMs, lastAcceptedMs);
+      left -= accepted;
+      if (left <= 0) drained.resolve();
+    };
+    for (const child of this.children) child.on("message", follow).send({ kind: "work", topic });
+    await Promise.race([drained.promise, this.#exited]);
+    for (const child of this.children) child.off("message", follow);
+    await this.#call({ kind: "close" });
+    await this.#varve.admin.deleteTopic(topic);
+    return count / ((endMs - startMs) / 1_000);
+  }
+
+  [Symbol.dispose](): void {
+    for (const child of this.children) child.kill();
+  }
+
+  async #call(command: WorkerCommand): Promise<void> {
+    const responses = this.children.map((child) => once(child, "message"));
+    for (const child of this.children) child.send(command);
+    await Promise.race([Promise.all(responses), this.#exited]);
+  }
+}
