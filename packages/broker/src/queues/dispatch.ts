@@ -29,6 +29,8 @@ export interface Grantor {
   readonly isSuperseded: () => boolean;
   /** The member that has a hold, if any. */
   holderId?: string | undefined;
+  /** The dispatch is about to settle, perhaps inside its constructor. */
+  readonly ended?: (dispatch: Dispatch) => void;
 }
 
 /** Reads with which one request looks for jobs of a higher priority. The next request continues. */
@@ -235,6 +237,7 @@ export class Dispatch {
   /** A queue that woke it may still have the job, for other credit. */
   #end(): void {
     this.isOver = true;
+    this.#grantor.ended?.(this);
     for (let at = 0; at < this.#claims.length; at += 1)
       if (this.#claims[at]!.taken.length === 0) this.#claims[at]!.queue.wakeNext();
   }

@@ -11,7 +11,8 @@ const droppedShareMin = 0.25;
 
 interface Page {
   readonly bytes: number;
-  readonly runs: readonly RecordRun[];
+  /** Emptied on eviction: the tables that a `Set` has outgrown keep their entries until a full collection. */
+  runs: readonly RecordRun[];
   /** Those of its cache. */
   readonly entries: OffsetMap<Entry>;
   recordCount: number;
@@ -42,8 +43,10 @@ export class RecordCacheBudget {
   evict(page: Page): void {
     if (!this.#pages.delete(page)) return;
     this.#bytes -= page.bytes;
+    const { runs } = page;
+    page.runs = [];
     if (page.unfinished === 0) return;
-    for (const run of page.runs) {
+    for (const run of runs) {
       // An offset that was dropped may since have been cached in another page.
       for (let offset = run.offset; offset < run.end; offset += 1)
         if (page.entries.get(offset)?.page === page) page.entries.delete(offset);

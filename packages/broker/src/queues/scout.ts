@@ -4,7 +4,7 @@
 import { ruleHeaders, trackedJobsMax, traitsOf } from "@varve/coordinators";
 import { ClusterError, failureOf, featureLevels, type JobTag, type Offset, type Steps } from "@varve/model";
 import { batchSize, lastOffsetOf, type RecordHeader, RecordReader } from "@varve/record";
-import { runInSteps } from "@varve/runtime";
+import { releaseAll, runInSteps } from "@varve/runtime";
 import { unreadable } from "../handlers/unreadable.ts";
 import { jobHeadersMax } from "./limits.ts";
 import type { QueueContext, QueuePlace } from "./queue-context.ts";
@@ -69,9 +69,8 @@ export class Scout {
     if (this.#expiries.end <= this.#readOffset()) this.#expiries = { end: 0, firstMs: Number.POSITIVE_INFINITY };
     const tag = this.#tag();
     if (tag !== undefined && (await this.#stepByTag(from, tag))) return;
-    const read = await Promise.resolve(partition.readCommitted(leadership, from as Offset, readBytes)).catch(
-      unreadable,
-    );
+    const reading = partition.readCommitted(leadership, from as Offset, readBytes, "pooled");
+    const read = await Promise.resolve(reading).catch(unreadable);
     // An outage of the object store must not make the scout skip the backlog.
     if ("code" in read && read.code === "KAFKA_STORAGE_ERROR" && from < partition.log.logStart)
       throw new ClusterError(read.code, read.message);
@@ -98,7 +97,7 @@ export class Scout {
     if (expiresMs > 0) this.#expiries = { end: offset + 1, firstMs: Math.min(this.#expiries.firstMs, expiresMs) };
   }
 
-  /** @returns the offset after the last batch. */
+  /** Releases the chunks. @returns the offset after the last batch. */
   *#search(chunks: readonly Uint8Array[]): Steps<number> {
     const reader = new RecordReader(this.#context.broker.compression);
     const visit = () => {
@@ -118,6 +117,7 @@ export class Scout {
       }
     }
     reader.close();
+    releaseAll(chunks);
     return next;
   }
 }

@@ -30,14 +30,18 @@ export interface SubscriptionHost {
 export class Subscription implements JobSubscription {
   readonly #host: SubscriptionHost;
   readonly #lifetime = new AbortController();
-  /** The credit that may still wait. A new one takes the place of one that is over. */
-  readonly #dispatches: Dispatch[] = [];
+  /** The credit that may still wait. One that is over leaves a free slot, or it would keep its records in memory. */
+  readonly #dispatches: (Dispatch | undefined)[] = [];
   #ended: SubscriptionEnded | undefined;
   #hold: Hold | undefined;
   /** The member's next hold returns the jobs that it never got. Returning them here could hit a later lock. */
   readonly #grantor: Grantor = {
     signal: this.#lifetime.signal,
     isSuperseded: () => this.#hold !== undefined && this.#lifetime.signal.aborted,
+    ended: (dispatch) => {
+      const at = this.#dispatches.indexOf(dispatch);
+      if (at >= 0) this.#dispatches[at] = undefined;
+    },
   };
 
   constructor(host: SubscriptionHost, ended: SubscriptionEnded) {
@@ -49,8 +53,8 @@ export class Subscription implements JobSubscription {
     try {
       this.#lifetime.signal.throwIfAborted();
       const dispatch = this.#host.dispatch(request, this.#grantor);
-      const free = this.#dispatches.findIndex(isOver);
-      this.#dispatches[free < 0 ? this.#dispatches.length : free] = dispatch;
+      const free = this.#dispatches.indexOf(undefined);
+      if (!dispatch.isOver) this.#dispatches[free < 0 ? this.#dispatches.length : free] = dispatch;
       return dispatch.response;
     } catch (error) {
       return Promise.reject(error);
@@ -58,7 +62,7 @@ export class Subscription implements JobSubscription {
   }
 
   interrupt(): void {
-    for (const dispatch of this.#dispatches.splice(0)) dispatch.interrupt();
+    for (const dispatch of this.#dispatches.splice(0)) dispatch?.interrupt();
   }
 
   acknowledge(request: AcknowledgeRequest): Promise<readonly Outcome<void>[]> {
@@ -105,10 +109,6 @@ export class Subscription implements JobSubscription {
 }
 
 const closed = new ClusterError("NETWORK_EXCEPTION", "the subscription is closed");
-
-function isOver(dispatch: Dispatch): boolean {
-  return dispatch.isOver;
-}
 
 function isAscending(ranges: readonly number[]): boolean {
   const offsets = ranges.filter((_, at) => at % 3 < 2);

@@ -25,7 +25,7 @@ export class MessageWriter {
   readonly #stream: Http2Stream;
   readonly #unsent: UnsentBytes;
   /** The chunks of each large message that the socket may still read, with a reference to each. */
-  readonly #held = new Set<readonly Uint8Array[]>();
+  readonly #held = new Set<Uint8Array[]>();
 
   /** @param onWritable called when the buffer has drained after a write returned false. */
   constructor(stream: Http2Stream, socket: Socket, onWritable: () => void) {
@@ -63,13 +63,13 @@ export class MessageWriter {
     return this.#unsent.add(length);
   }
 
-  #writeVectored(chunks: readonly Uint8Array[]): void {
+  #writeVectored(chunks: Uint8Array[]): void {
     const stream = this.#stream;
     this.#held.add(chunks);
     stream.cork();
     for (let index = 0; index < chunks.length - 1; index++) stream.write(chunks[index]);
     stream.write(chunks.at(-1), (error) => {
-      if (!error && !stream.closed && !stream.destroyed && this.#held.delete(chunks)) releaseAll(chunks);
+      if (!error && !stream.closed && !stream.destroyed && this.#held.delete(chunks)) releaseAll(chunks.splice(0));
       this.#unsent.sent();
     });
     stream.uncork();
