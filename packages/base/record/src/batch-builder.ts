@@ -274,7 +274,8 @@ export class BatchBuilder {
 export function recordBytesBound(key: RecordField, value: RecordField, headers: HeaderList = noHeaders): number {
   let bound =
     varintBytesMax + 1 + varlongBytesMax + varintBytesMax + fieldBound(key) + fieldBound(value) + varintBytesMax;
-  for (const header of headers) bound += fieldBound(keyOf(header)) + fieldBound(fieldOf(header));
+  for (let at = 0; at < headers.length; at += 1)
+    bound += fieldBound(keyOf(headers[at]!)) + fieldBound(fieldOf(headers[at]!));
   return bound;
 }
 

@@ -5,6 +5,7 @@ export * from "./backoff.ts";
 export * from "./clock.ts";
 export * from "./disk.ts";
 export * from "./entropy.ts";
+export * from "./fifo.ts";
 export * from "./hashing.ts";
 export * from "./http-post.ts";
 export * from "./key-value-store.ts";

@@ -12,7 +12,7 @@ export function partsOf(message: OutgoingMessage): readonly Uint8Array[] {
 export function byteLengthOf(message: OutgoingMessage): number {
   if (message instanceof Uint8Array) return message.byteLength;
   let length = 0;
-  for (const part of message) length += part.length;
+  for (let at = 0; at < message.length; at += 1) length += message[at]!.length;
   return length;
 }
 

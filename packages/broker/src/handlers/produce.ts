@@ -4,7 +4,7 @@
 
 import type { Acks, ProduceEntry, ProduceRequest, ProduceResult } from "@varve/api";
 import type { WriteClass } from "@varve/log";
-import { type Failure, featureLevels, type Offset, type Steps } from "@varve/model";
+import { appended, type Failure, featureLevels, type Offset, type Steps } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import {
   attributesOf,
@@ -159,7 +159,7 @@ class PendingProduce implements PendingRequest {
   readonly #results: Array<ProduceResult | undefined>;
   readonly #resolve: (results: readonly ProduceResult[]) => void;
   /** Pending waits for log capacity or for a commit. */
-  readonly #waits: { cancel(): void }[] = [];
+  #waits: { cancel(): void }[] = [];
   #remaining: number;
   #isSubmitted = false;
 
@@ -199,7 +199,7 @@ class PendingProduce implements PendingRequest {
 
   /** Registers a wait to cancel on timeout. A cancelled append never runs and releases its batch. */
   waitsFor(wait: { cancel(): void }): void {
-    this.#waits.push(wait);
+    this.#waits = appended(this.#waits, wait);
   }
 
   expire(): void {

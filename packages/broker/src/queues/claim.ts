@@ -2,7 +2,7 @@
 
 import type { AcquiredRange, AcquireRequest } from "@varve/api";
 import { concurrencyMaxOf, hashText, type Instant, type Selection } from "@varve/coordinators";
-import { failureOf, type Offset, type QueueSettings } from "@varve/model";
+import { appended, failureOf, type Offset, type QueueSettings } from "@varve/model";
 import { type Clock, type Task, turn } from "@varve/runtime";
 import type { LoadedQueue } from "./loaded-queue.ts";
 import { instant } from "./queue-context.ts";
@@ -243,7 +243,10 @@ export class Claim {
     if (isNext) {
       last.recordRuns.push(run);
       last.lastOffset = lastOffset;
-    } else this.taken.push({ firstOffset: run.offset as Offset, lastOffset, deliveryCount, recordRuns: [run], place });
+    } else {
+      const firstOffset = run.offset as Offset;
+      this.taken = appended(this.taken, { firstOffset, lastOffset, deliveryCount, recordRuns: [run], place });
+    }
   }
 
   /** Whether a job that may have `concurrencyMax - 1` neighbours can join the response. If so, it limits the rest. */
@@ -268,8 +271,7 @@ export function rangeOf({ firstOffset, lastOffset, deliveryCount }: TakenRun): A
 export function* takeShares(claims: readonly Claim[], allowance: Allowance): Task<void> {
   let level = Number.POSITIVE_INFINITY;
   for (let passes = 0, taken = -1; allowance.records > 0; passes += 1) {
-    const open = claims.filter(isOpen);
-    if (open.length > 1) open.sort(byLastService);
+    const open = claims.length === 1 && isOpen(claims[0]!) ? claims : claims.filter(isOpen).sort(byLastService);
     let priority = Number.NEGATIVE_INFINITY;
     let sharers = 0;
     for (let at = 0; at < open.length; at += 1) {

@@ -2,6 +2,7 @@
 
 import { hashBytes, ruleHeaders } from "@varve/coordinators";
 import {
+  appended,
   ClusterError,
   type Compression,
   type Failure,
@@ -172,10 +173,10 @@ class RunScanner {
       // A record keeps its whole decompressed buffer alive.
       const isCompressed = codecOf(attributesOf(batch.bytes, 0)) !== "none";
       if (isCompressed && window.buffer !== this.#records?.bytes.buffer) this.#result.bytes += window.buffer.byteLength;
-      this.#records = { batch, bytes: window, bounds: [reader.recordAt] };
+      this.#records = { batch, bytes: window, bounds: [reader.recordAt, reader.recordEnd] };
       this.#open = undefined;
-    }
-    const index = this.#records.bounds.push(reader.recordEnd) - 2;
+    } else this.#records.bounds.push(reader.recordEnd);
+    const index = this.#records.bounds.length - 2;
     const keyHash = keyLength < 0 ? 0 : hashBytes(window, keyAt, keyAt + keyLength);
     const defect = defectOf(headerCount, reader.recordEnd - reader.recordAt);
     const rules = headerCount === 0 || headerCount > jobHeadersMax ? noRules : reader.headers(ruleHeaders);
@@ -185,7 +186,7 @@ class RunScanner {
       open.count += 1;
     else {
       const run = new RecordRun(this.#records, index, { offset, timestamp: reader.timestamp, keyHash, rules }, defect);
-      this.#result.runs.push(run);
+      this.#result.runs = appended(this.#result.runs, run);
       this.#open = isPlain ? run : undefined;
     }
     return this.#count(offset, rules.length);

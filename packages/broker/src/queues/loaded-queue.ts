@@ -2,7 +2,7 @@
 // a caller must await `commit` before it responds, unless `deliversUnstored`. A failed write unloads the partition.
 
 import type { QueueConfig, QueuePartitionStatus } from "@varve/api";
-import { type Instant, JobQueue, type Selection, takeBlocks, trackedJobsMax, unknownOwner } from "@varve/coordinators";
+import { type Instant, JobQueue, type Selection, trackedJobsMax, unknownOwner } from "@varve/coordinators";
 import { ClusterError, failureOf, featureLevels, type Offset, parseQueueConfig } from "@varve/model";
 import { type Timer, turn } from "@varve/runtime";
 import { takeJobChanges } from "../jobs/job-changes.ts";
@@ -20,7 +20,7 @@ import { RecordCache } from "./record-cache.ts";
 import type { TakenRun } from "./record-run.ts";
 import { Reservation } from "./reservation.ts";
 import { SlowRead } from "./slow-read.ts";
-import { writeBytesMax } from "./state-writes.ts";
+import { takeWrite } from "./state-writes.ts";
 import { StatusReader } from "./status-reader.ts";
 import { Throttle } from "./throttle.ts";
 
@@ -200,9 +200,9 @@ export class LoadedQueue {
     if (this.isHeld || this.slowRead.isPending) return false;
     // Dropping deleted jobs may free their keys and locks.
     if (this.place.partition.history.logStart > this.jobs.head.floor) return true;
-    const now = instant(this.#context.broker.clock);
-    if (selection?.follows !== undefined) return this.jobs.next(now, selection) !== undefined;
-    return this.jobs.canLock && (this.jobs.hasCandidates(now, selection?.view) || this.canScan);
+    const { clock } = this.#context.broker;
+    if (selection?.follows !== undefined) return this.jobs.next(instant(clock), selection) !== undefined;
+    return this.jobs.canLock && (this.canScan || this.jobs.hasCandidates(instant(clock), selection?.view));
   }
 
   /** Whether a pause or the rate limit keeps all jobs back. */
@@ -228,10 +228,9 @@ export class LoadedQueue {
 
   /** Whether more jobs can be tracked, although no worker needs them yet. */
   get canReadAhead(): boolean {
+    if (!this.source.hasUnread) return false;
     const { jobs, blocks } = this.jobs.counts;
-    return (
-      this.source.hasUnread && jobs < trackedJobsMax && blocks < this.#options.blocksMax() && !this.tracker.isBlocked
-    );
+    return jobs < trackedJobsMax && blocks < this.#options.blocksMax() && !this.tracker.isBlocked;
   }
 
   /** As `QueueSource.scan`, and stores the jobs once there are many. */
@@ -311,7 +310,7 @@ export class LoadedQueue {
       do {
         // An ending is stored no later than the block that drops its job.
         const reported = jobChanges.length > 0 && { changes: takeJobChanges(jobChanges) };
-        const blocks = jobChanges.length > 0 ? [] : changes.splice(0, takeBlocks(changes, writeBytesMax).length);
+        const blocks = jobChanges.length > 0 ? [] : takeWrite(changes);
         this.#configure(
           await this.#context.writes.write(
             { groupId, id: partition.id, stateEpoch: this.#options.stateEpoch, blocks, ...reported },
@@ -391,7 +390,9 @@ export class LoadedQueue {
     const { locked, dead } = this.jobs.counts;
     this.filters.dropIdle(monotonicMs);
     if (this.throttle.hasUnused) this.#handBackPermits().catch(failureOf);
-    if (this.jobs.hasChanges || monotonicMs >= this.#storeByMs || this.#reservation.hasLapsed(monotonicMs)) {
+    // The timer may date from an earlier job, and this one's ack will probably cause the write.
+    const isDue = this.#storeByMs < Number.POSITIVE_INFINITY ? monotonicMs >= this.#storeByMs : this.jobs.hasChanges;
+    if (isDue || this.#reservation.hasLapsed(monotonicMs)) {
       this.#storeByMs = Number.POSITIVE_INFINITY;
       this.commit().catch(failureOf);
     } else if (locked + dead + this.waiters.size > 0 || monotonicMs < this.#lastUseMs + queueIdleMsMax) this.changed();

@@ -33,10 +33,7 @@ export class RecordCacheBudget {
   /** Never evicts `page` itself. */
   add(page: Page): void {
     this.#bytes += page.bytes;
-    for (const oldest of this.#pages) {
-      if (this.#bytes <= recordCacheBytesMax) break;
-      this.evict(oldest);
-    }
+    while (this.#bytes > recordCacheBytesMax && this.#pages.size > 0) this.evict(this.#pages.values().next().value!);
     this.#pages.add(page);
   }
 
@@ -72,7 +69,8 @@ export class RecordCache {
   add(runs: readonly RecordRun[], bytes: number, isWanted?: (offset: number) => boolean): void {
     const entries = this.#entries;
     const page: Page = { bytes, runs, entries, recordCount: 0, unfinished: 0 };
-    for (const run of runs) {
+    for (let at = 0; at < runs.length; at += 1) {
+      const run = runs[at]!;
       const entry = { run, page };
       for (let offset = run.offset; offset < run.end; offset += 1) {
         if (entries.get(offset) !== undefined || isWanted?.(offset) === false) continue;

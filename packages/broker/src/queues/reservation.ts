@@ -97,7 +97,8 @@ export class Reservation {
     // A job whose ending is lost would run again, after the next job of its key.
     if (settings["share.order"] === "key" && history !== this.#storedHistory && runs.some(hasKey)) return false;
     let end = this.#unstoredEnds.get(this.#groupId) ?? 0;
-    for (const { firstOffset, lastOffset, deliveryCount } of runs) {
+    for (let at = 0; at < runs.length; at += 1) {
+      const { firstOffset, lastOffset, deliveryCount } = runs[at]!;
       end = Math.max(end, lastOffset + 1);
       if (deliveryCount > 1 || firstOffset < this.#from || end > this.#end) return false;
     }

@@ -1,6 +1,6 @@
 // Stores queue state. The writes of one event loop turn share a call to each other coordinator.
 
-import type { Outcome, QueueConfig, QueueStateWrite } from "@varve/api";
+import type { Outcome, QueueConfig, QueueStateBlock, QueueStateWrite } from "@varve/api";
 import { blockCost, type QueueShard } from "@varve/coordinators";
 import { ClusterError, failureOf, type NodeId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
@@ -9,7 +9,7 @@ import { failed } from "./outcomes.ts";
 import { isCoordinatorMoving, type QueueRouter } from "./queue-router.ts";
 
 /** The cost of the blocks in one write. Larger changes take several. */
-export const writeBytesMax = 1_048_576;
+const writeBytesMax = 1_048_576;
 const callBytesMax = 3 * writeBytesMax;
 const callWritesMax = 1_000;
 
@@ -17,6 +17,16 @@ interface OpenCall {
   readonly writes: QueueStateWrite[];
   readonly outcomes: PromiseWithResolvers<readonly Outcome<QueueConfig>[]>;
   bytes: number;
+}
+
+/** Removes the blocks of one write from the start of `blocks`: at least one, if there is any. */
+export function takeWrite(blocks: QueueStateBlock[]): QueueStateBlock[] {
+  let count = 0;
+  for (let bytes = 0; count < blocks.length; count += 1) {
+    bytes += blockCost(blocks[count]!.bytes);
+    if (bytes > writeBytesMax && count > 0) break;
+  }
+  return blocks.splice(0, count);
 }
 
 export class StateWrites {

@@ -95,7 +95,8 @@ export class CommitWaiters {
   }
 
   #compact(): void {
-    if (this.#first === this.#waiters.length) {
+    // An emptied array allocates again with its next item.
+    if (this.#first === this.#waiters.length && this.#first >= 16) {
       this.#waiters.length = 0;
       this.#first = 0;
     } else if (this.#first > 1024) {

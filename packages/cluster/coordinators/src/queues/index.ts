@@ -1,7 +1,7 @@
 // Share groups: the state of a queue partition, and the coordinator that stores it.
 
 export { QueueShard, type QueueShardOptions, type StoredQueue } from "./coordinator/queue-shard.ts";
-export { blockCost, takeBlocks } from "./coordinator/state.ts";
+export { blockCost } from "./coordinator/state.ts";
 export { jobIdHasher, type LedgerView, unknownJob } from "./ledger/descriptions.ts";
 export { ledgerBlockOf } from "./ledger/entries.ts";
 export * from "./ledger/limits.ts";

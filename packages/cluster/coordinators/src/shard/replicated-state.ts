@@ -6,7 +6,7 @@
 
 import { ClusterError, failureOf, invariant } from "@varve/model";
 import { BatchBuilder, batchHeaderBytes, batchSize, RecordReader, recordBytesBound } from "@varve/record";
-import { type Ports, type Timer, TimeSlicer } from "@varve/runtime";
+import { Fifo, type Ports, type Timer, TimeSlicer } from "@varve/runtime";
 import type { CoordinatorLog, Decision, StateMachine, StoredRecord } from "./state-machine.ts";
 
 export type CoordinatorPorts = Pick<Ports, "clock" | "compression">;
@@ -35,7 +35,7 @@ export class ReplicatedState<State, Record> {
   readonly #builder: BatchBuilder;
   readonly #lifetime = new AbortController();
   /** Uncommitted batches, oldest first. The last is still open if the builder has records. */
-  readonly #pending: PendingBatch[] = [];
+  readonly #pending = new Fifo<PendingBatch>();
   #uncommittedBytes = 0;
   /** Due no later than the oldest pending batch. A commit leaves it running. */
   #timeout: Timer | undefined;
@@ -116,7 +116,7 @@ export class ReplicatedState<State, Record> {
     if (batchHeaderBytes + largest > batchBytesMax) {
       throw new ClusterError("MESSAGE_TOO_LARGE", `the change does not fit into a batch of ${batchBytesMax} bytes`);
     }
-    for (const record of records) this.#machine.replay(this.state, record);
+    for (let at = 0; at < records.length; at += 1) this.#machine.replay(this.state, records[at]!);
     if (canSplit) for (const record of stored) this.#enqueue([record]);
     else this.#enqueue(stored);
   }
@@ -141,7 +141,8 @@ export class ReplicatedState<State, Record> {
     if (this.signal.aborted) return;
     const error = new ClusterError("NOT_COORDINATOR", reason);
     this.#timeout?.cancel();
-    for (const { outcome } of this.#pending.splice(0)) {
+    while (this.#pending.size > 0) {
+      const { outcome } = this.#pending.shift()!;
       // A batch may have no waiter.
       outcome.promise.catch(failureOf);
       outcome.reject(error);
@@ -160,12 +161,12 @@ export class ReplicatedState<State, Record> {
       clock.defer(this.#flush);
     }
     const nowMs = clock.wallMs();
-    for (const { key, value } of records) this.#builder.append(nowMs, key, value);
+    for (let at = 0; at < records.length; at += 1) this.#builder.append(nowMs, records[at]!.key, records[at]!.value);
   }
 
   readonly #checkTimeout = (): void => {
     const { clock } = this.#ports;
-    const oldest = this.#pending[0];
+    const oldest = this.#pending.at(0);
     this.#timeout = undefined;
     if (oldest === undefined) return;
     const leftMs = oldest.deadlineMs - clock.monotonicMs();

@@ -1,7 +1,7 @@
 // The frames and waiters of one group commit. Two buffers alternate: one collects while the other
 // is written. Their memory is reused.
 
-import type { Compression, Generation, Offset } from "@varve/model";
+import { appended, type Compression, type Generation, type Offset } from "@varve/model";
 import { alignCommit, type FrameKind, type RecoveryPoint, sealFrame, writeFrameHeader } from "./frame.ts";
 import type { JournalPartition } from "./journal-partition.ts";
 
@@ -46,7 +46,7 @@ export class CommitBuffer {
   join(partition: JournalPartition): void {
     if (partition.buffer === this) return;
     partition.buffer = this;
-    this.members.push(partition);
+    this.members = appended(this.members, partition);
   }
 
   /**

@@ -248,7 +248,8 @@ export class Committer {
 
   #commit(buffer: CommitBuffer, slot: RingSlot | undefined): void {
     this.#swap();
-    for (const partition of buffer.members) {
+    for (let at = 0; at < buffer.members.length; at++) {
+      const partition = buffer.members[at]!;
       partition.startCommit();
       slot?.file.newest.set(partition, partition.newestLsn);
     }

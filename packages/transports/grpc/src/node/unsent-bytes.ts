@@ -1,12 +1,13 @@
 // Byte-based backpressure for one stream's writes.
 
+import { Fifo } from "@varve/runtime";
 import { unsentBytesMax } from "./settings.ts";
 
 export class UnsentBytes {
   bytesMax: number = unsentBytesMax;
   readonly #onWritable: () => void;
   /** Lengths of unsent messages, oldest first, so that all writes can share one callback. */
-  readonly #lengths: number[] = [];
+  readonly #lengths = new Fifo<number>();
   #byteLength = 0;
   #isFull = false;
   #waitsSinceMs = 0;
@@ -18,12 +19,12 @@ export class UnsentBytes {
 
   /** Monotonic time since which the queue has made no progress; undefined if it is empty. */
   get waitsSinceMs(): number | undefined {
-    return this.#lengths.length === 0 ? undefined : this.#waitsSinceMs;
+    return this.#lengths.size === 0 ? undefined : this.#waitsSinceMs;
   }
 
   /** @returns false if the writer should pause. */
   add(byteLength: number): boolean {
-    if (this.#lengths.length === 0) this.#waitsSinceMs = performance.now();
+    if (this.#lengths.size === 0) this.#waitsSinceMs = performance.now();
     this.#lengths.push(byteLength);
     this.#byteLength += byteLength;
     if (this.#byteLength >= this.bytesMax) this.#isFull = true;

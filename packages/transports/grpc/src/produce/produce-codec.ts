@@ -3,6 +3,7 @@
 
 import type { Acks, ProduceEntry, ProduceRequest, ProduceResult, TransactionalWrite } from "@varve/api";
 import {
+  appended,
   ClusterError,
   type ErrorDetails,
   errorName,
@@ -87,7 +88,7 @@ const resultTag = {
  */
 export function decodeProduceRequest(message: Uint8Array, topicIds: TopicIds): DecodedProduce {
   const reader = new WireReader(message);
-  const entries: ProduceEntry[] = [];
+  let entries: ProduceEntry[] = [];
   let correlation = 0;
   let acksNumber = 0;
   let timeoutMs = 0;
@@ -120,7 +121,7 @@ export function decodeProduceRequest(message: Uint8Array, topicIds: TopicIds): D
         reader.leave(outer);
         if (entry.id.topicId === invalidTopicId)
           failure ??= invalid(`entry ${entries.length}: a topic id must have 16 bytes`);
-        entries.push(entry);
+        entries = appended(entries, entry);
         break;
       }
       default:

@@ -3,7 +3,7 @@
 // A user over its quota gets no credit. Requests that arrive far over it wait outside the memory pool.
 
 import type { Acks, ProduceRequest, ProduceResult } from "@varve/api";
-import { InvariantError } from "@varve/model";
+import { appended, InvariantError } from "@varve/model";
 import type { MemoryShare, StreamStatus } from "@varve/runtime";
 import { produceInFlightMax, resultsPerResponseMax } from "../limits.ts";
 import { DataStream, type DataStreamOptions, failures } from "../server/data-stream.ts";
@@ -131,7 +131,7 @@ export class ProduceStream extends DataStream {
     this.#completedRequests += 1;
     if (acks !== "none") {
       this.correlations.delete(correlation);
-      this.#responses.push({ correlation, results });
+      this.#responses = appended(this.#responses, { correlation, results });
     }
     if (this.#isFlushScheduled) return;
     this.#isFlushScheduled = true;

@@ -1,7 +1,7 @@
 // Applies the end of a delivery to a job: its worker's acknowledgement, or the loss of its lock.
 
 import type { Acknowledgement, JobAction } from "@varve/api";
-import { type Failure, type QueueSettings, type Revocation, revocationText } from "@varve/model";
+import { appended, type Failure, type QueueSettings, type Revocation, revocationText } from "@varve/model";
 import { backoffMsOf, excusedAfterExpiry, isExhausted } from "./attempts.ts";
 import { isAwaited } from "./early-accepts.ts";
 import type { Instant } from "./instant.ts";
@@ -49,7 +49,7 @@ export class Acknowledgements {
     const { firstOffset, lastOffset, action } = acknowledgement;
     const { store } = this.#options;
     if (store.index.revoked.locks.size > 0) this.#applyToRevoked(owner, acknowledgement, now);
-    const runs: { readonly first: Job; readonly count: number }[] = [];
+    let runs: { readonly first: Job; readonly count: number }[] = [];
     let jobs = 0;
     for (let offset: number = firstOffset, count = 1; offset <= lastOffset; offset += count) {
       const job = store.index.table.get(offset);
@@ -58,7 +58,7 @@ export class Acknowledgements {
       if (job === undefined && action.kind === "accept" && this.#wasAccepted(offset)) {
         store.touch(offset);
       } else if (job !== undefined && this.#mayAcknowledge(owner, job, acknowledgement)) {
-        runs.push({ first: job, count });
+        runs = appended(runs, { first: job, count });
         jobs += count;
       } else {
         const ending = this.#failed.get(offset);
@@ -68,7 +68,8 @@ export class Acknowledgements {
       }
     }
     let early = 0;
-    for (const { first, count } of runs) {
+    for (let at = 0; at < runs.length; at += 1) {
+      const { first, count } = runs[at]!;
       // An earlier job's ending can unblock a later one, so each is read again.
       const job = first.state === "locked" ? first : store.index.table.get(first.offset)!;
       if (action.kind === "renew" && job.state !== "locked") this.#relock(owner, job, now);
