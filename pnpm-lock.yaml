@@ -393,6 +393,9 @@ importers:
       '@grpc/grpc-js':
         specifier: 'catalog:'
         version: 1.14.7
+      '@nats-io/transport-node':
+        specifier: 'catalog:'
+        version: 3.5.0
       '@node-rs/crc32':
         specifier: 'catalog:'
         version: 1.10.8

@@ -4,13 +4,13 @@ import type { Row } from "../row.ts";
 import { amqpRows } from "./amqp.ts";
 import { amqpCounts } from "./amqp-counts.ts";
 import { balancePlan } from "./balance-plan.ts";
-import { bullMqRows } from "./bullmq.ts";
 import { clusterStart } from "./cluster-start.ts";
 import { compaction } from "./compaction.ts";
 import { gapHang, gapKill, gapStop } from "./failover.ts";
 import { fetch1m } from "./fetch.ts";
 import { restProduce, subscribers } from "./gateway.ts";
 import { groupConsume, groupTakeover, idleGroups } from "./groups.ts";
+import { jobRows } from "./jobs.ts";
 import { createPartitions, manyPartitions } from "./many-partitions.ts";
 import { manyQueues } from "./many-queues.ts";
 import { partitions100 } from "./partitions.ts";
@@ -73,7 +73,7 @@ export const rows: readonly Row[] = [
   transactionCommit,
   queueVersusRabbitMq,
   queueVersusKafka,
-  ...bullMqRows,
+  ...jobRows,
   queueCounts,
   queueBacklog,
   manyQueues,

@@ -1,6 +1,7 @@
-// Jobs against BullMQ, on a Redis that syncs every write and on one with its defaults.
+// Jobs against BullMQ, on a Redis that syncs every write and on one with its defaults, and against JetStream.
 
 import { startBullMq } from "../delivery/bullmq.ts";
+import { startJetStream } from "../delivery/jetstream.ts";
 import { addAndFinish, addToStart, type OpenQueue, varveQueues } from "../delivery/job-loads.ts";
 import { pairedRow } from "../delivery/paired-row.ts";
 import type { Goal } from "../figures.ts";
@@ -26,7 +27,7 @@ function versusBullMq(name: string, about: string, unit: string, goal: Goal, loa
 
 const threeTimes: Goal = { kind: "ratio at least", ratio: 3 };
 
-export const bullMqRows: readonly Row[] = [
+export const jobRows: readonly Row[] = [
   ...versusBullMq("jobs-single", "1 KiB jobs added one by one and finished", "jobs/s", threeTimes, (...load) =>
     addAndFinish(...load, 1),
   ),
@@ -39,5 +40,14 @@ export const bullMqRows: readonly Row[] = [
     "ms, p99",
     { kind: "ratio at most", ratio: 0.8 },
     (...load) => addToStart(...load, 500),
+  ),
+  pairedRow(
+    "jobs-jetstream",
+    "1 KiB jobs added one by one and finished: one broker with fsync against a JetStream work queue with sync_interval always",
+    { unit: "jobs/s", goal: { kind: "ratio at least", ratio: 2 } },
+    async ({ bootstrap, resources, isQuick }) => {
+      const cell = (open: OpenQueue) => (queue: string) => addAndFinish(open, queue, isQuick ? 1 : 2, 1);
+      return [cell(varveQueues(bootstrap)), cell(await startJetStream(resources))];
+    },
   ),
 ];
