@@ -62,7 +62,7 @@ export class DeadLetters {
   async #run(): Promise<void> {
     for (;;) {
       // After a failure, jobs go one at a time, in case a single record is to blame.
-      const dead = this.#jobs.deadJobs(this.#failures > 0 ? 1 : batchJobsMax);
+      const dead = this.#jobs.dead.first(this.#failures > 0 ? 1 : batchJobsMax);
       this.#isRunning = dead.length > 0;
       // Stores what the last round finished, and keeps a deposed leader from writing dead letters.
       await this.#commit();
@@ -84,10 +84,10 @@ export class DeadLetters {
   /** Moves the job behind the others, and with it those that wait for the same partition. */
   #postpone({ offset, target }: DeadJob): void {
     if (target !== undefined) {
-      for (const other of this.#jobs.deadJobs(batchJobsMax))
-        if (other.target?.partition === target.partition) this.#jobs.postponeDead(other.offset);
+      for (const other of this.#jobs.dead.first(batchJobsMax))
+        if (other.target?.partition === target.partition) this.#jobs.dead.postpone(other.offset);
     }
-    this.#jobs.postponeDead(offset);
+    this.#jobs.dead.postpone(offset);
   }
 
   /** Finishes some of `dead`, or continues the search for their letters. */
@@ -120,7 +120,7 @@ export class DeadLetters {
     const letters = { id, batch, searchFrom };
     const stored = await router.toLeader(id, signal, (peer, within) => peer.storeDeadLetters(letters, within));
     this.#finish(stored.jobOffsets);
-    if (stored.searchedTo > searchFrom) this.#jobs.setLetterTarget(offsets, targetOf(id, stored.searchedTo));
+    if (stored.searchedTo > searchFrom) this.#jobs.dead.setLetterTarget(offsets, targetOf(id, stored.searchedTo));
   }
 
   /** Stores the partition as the jobs' target. @returns an offset below which it cannot have their letters. */
@@ -129,13 +129,13 @@ export class DeadLetters {
     const { searchedTo } = await this.#context.router.toLeader(id, this.#place.signal, (peer, within) =>
       peer.storeDeadLetters(query, within),
     );
-    this.#jobs.setLetterTarget(offsets, targetOf(id, searchedTo));
+    this.#jobs.dead.setLetterTarget(offsets, targetOf(id, searchedTo));
     await this.#commit();
     return searchedTo;
   }
 
   #finish(offsets: readonly number[]): void {
-    const jobs = offsets.filter((offset) => this.#jobs.finishDead(offset, "deadLettered")).length;
+    const jobs = offsets.filter((offset) => this.#jobs.dead.finish(offset, "deadLettered")).length;
     this.#context.metrics.jobs.add(jobs, { event: "dead-lettered" });
   }
 
@@ -204,7 +204,7 @@ export class DeadLetters {
   }
 
   #drop(dead: readonly DeadJob[], reason: string): void {
-    const jobs = dead.filter(({ offset }) => this.#jobs.finishDead(offset, "dropped")).length;
+    const jobs = dead.filter(({ offset }) => this.#jobs.dead.finish(offset, "dropped")).length;
     this.#context.metrics.jobs.add(jobs, { event: "dropped" });
     this.#warnings.warn("dropped failed jobs", { jobs, offset: dead[0]!.offset, cause: dead[0]!.cause, reason });
   }

@@ -40,6 +40,18 @@ test("a new job reaches an SDK worker before its lock is stored", () =>
     expect(await waitsForWrite(rig)).toBe(false);
   }));
 
+test("short jobs cost one state write each, also when an earlier job's timer fires while they run", () =>
+  withReservation(async (rig) => {
+    const { log } = [...rig.broker.partitions()].find(({ topicName }) => topicName === queueTopicName);
+    for (let offset = 1; offset <= 20; offset++) {
+      await waitsForWrite(rig);
+      const before = log.logEnd;
+      await rig.sleep(5);
+      expect(log.logEnd).toBe(before);
+      await rig.ack(offset);
+    }
+  }));
+
 test.each([
   ["a worker that relies on the order", {}, {}, {}],
   ["a lock of its own duration", {}, {}, { ...worker, lockMs: 5_000 }],

@@ -7,6 +7,7 @@ export { ledgerBlockOf } from "./ledger/entries.ts";
 export * from "./ledger/limits.ts";
 export * from "./limits.ts";
 export { concurrencyMaxOf } from "./partition/attempts.ts";
+export type { DeadJob } from "./partition/dead-jobs.ts";
 export {
   deadLetterHeaders,
   type LetterIdentity,
@@ -17,7 +18,7 @@ export { hashBytes, hashText } from "./partition/hash.ts";
 export type { Instant } from "./partition/instant.ts";
 export type { JobEvent, JobQueueObserver, LastDelivery } from "./partition/job-endings.ts";
 export type { Selection } from "./partition/job-index.ts";
-export { type DeadJob, JobQueue, summaryOf } from "./partition/job-queue.ts";
+export { JobQueue, summaryOf } from "./partition/job-queue.ts";
 export { unknownOwner } from "./partition/locks.ts";
 export { isReservable, type JobSource, type NewJob, ruleHeaders, toJob, traitsOf } from "./partition/new-job.ts";
 export { OffsetMap } from "./partition/offset-map.ts";

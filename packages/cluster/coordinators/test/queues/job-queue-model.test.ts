@@ -110,7 +110,7 @@ test.each(["none", "key"])("with share.order=%s, deliveries match the model acro
         const [owner, action] = [random.chance(0.9) ? (job.owner ?? "a") : "b", randomAction(random)];
         expect(queue.acknowledge(owner, job.offset, action)).toBe(model.acknowledge(owner, job, action));
       } else if (choice >= 88 && choice < 95) {
-        for (const { offset } of queue.jobs.deadJobs(100)) queue.jobs.finishDead(offset, "dropped");
+        for (const { offset } of queue.jobs.dead.first(100)) queue.jobs.dead.finish(offset, "dropped");
         model.jobs = model.jobs.filter(({ isDead }) => !isDead);
       } else if (choice === 95 && model.jobs.length > 0) {
         const start = random.pick(model.jobs.slice(0, 5)).offset;
@@ -152,7 +152,7 @@ test("when share.order keeps changing, a key with a lock gets no other while ord
     for (let round = 0; round < 2 * keys.length; round += 1) {
       queue.nowMs += 2 * lockMs;
       for (const offset of queue.acquire("a", 100)) queue.acknowledge("a", offset, { kind: "accept" });
-      for (const { offset } of queue.jobs.deadJobs(100)) queue.jobs.finishDead(offset, "dropped");
+      for (const { offset } of queue.jobs.dead.first(100)) queue.jobs.dead.finish(offset, "dropped");
     }
     expect(queue.offsets(), `seed ${seed}`).toEqual([]);
   }

@@ -36,7 +36,7 @@ test("a late accept fails once the job is dead, also at the next leader", () => 
   expect(queue.acquire("b", 1)).toEqual([0]);
   queue.acknowledge("b", 0, { kind: "reject", cause: "bad" });
   expect(queue.acknowledge("a", 0, accept, { deliveryCount: 1 })).toBe("INVALID_RECORD_STATE");
-  queue.jobs.finishDead(0, "deadLettered");
+  queue.jobs.dead.finish(0, "deadLettered");
   queue.store();
   queue.reload();
   expect(queue.acknowledge("a", 0, accept, { deliveryCount: 1 })).toBe("INVALID_RECORD_STATE");
@@ -130,7 +130,7 @@ test("the stored format is stable", () => {
     ].join(""),
   ]);
   queue.reload();
-  expect(queue.jobs.deadJobs(5)).toEqual([{ offset: 1, deliveryCount: 1, cause: "no" }]);
+  expect(queue.jobs.dead.first(5)).toEqual([{ offset: 1, deliveryCount: 1, cause: "no" }]);
 });
 
 test("a head of release 0.2 has no history", () => {

@@ -127,7 +127,7 @@ test("an early accept survives a failover, and takes effect when the earlier job
   queue.acknowledge("a", 0, { kind: "reject", cause: "" });
   queue.nowMs += 10 * lockMs;
   expect(queue.acquire("b", 10, run())).toEqual([]);
-  queue.jobs.finishDead(0, "deadLettered");
+  queue.jobs.dead.finish(0, "deadLettered");
   expect(queue.jobs.idleMs(queue.now)).toBe(0);
   expect(queue.acquire("b", 10, run())).toEqual([2]);
   expect(queue.jobs.history.accepted).toBe(1);

@@ -5,12 +5,12 @@ import type { Acknowledgement, JobState, JobSummary, QueuePartitionStatus, Queue
 import type { Failure, Offset, QueueSettings } from "@varve/model";
 import { Acknowledgements, type FailureRun } from "./acknowledgements.ts";
 import type { Head, History } from "./block-codec.ts";
-import type { LetterTarget } from "./dead-letter.ts";
+import { DeadJobs } from "./dead-jobs.ts";
 import { hashText } from "./hash.ts";
 import type { Instant } from "./instant.ts";
 import { JobEdits } from "./job-edits.ts";
 import { JobEndings, type JobQueueObserver } from "./job-endings.ts";
-import type { JobFailure, JobIndex, Selection } from "./job-index.ts";
+import type { JobIndex, Selection } from "./job-index.ts";
 import { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";
 import { type Lock, type Locks, newLock, unclaimedLock } from "./locks.ts";
@@ -19,16 +19,12 @@ import type { ReadyView } from "./ready-view.ts";
 import { ReservedJobs } from "./reserved-jobs.ts";
 import { Timekeeper } from "./timekeeper.ts";
 
-export interface DeadJob extends JobFailure {
-  readonly offset: number;
-  readonly deliveryCount: number;
-}
-
 const anyJob: Selection = {};
 
 export class JobQueue {
   /** What an operator does to jobs. */
   readonly edits: JobEdits;
+  readonly dead: DeadJobs;
   readonly #endings: JobEndings;
   readonly #observer: JobQueueObserver;
   readonly #store = new JobStore();
@@ -51,6 +47,7 @@ export class JobQueue {
     this.#observer = observer;
     this.#endings = new JobEndings(this.#store, observer);
     this.edits = new JobEdits(this.#store, this.#endings, this.#acks);
+    this.dead = new DeadJobs(this.#store, this.#endings, this.#acks);
     this.configure(settings);
   }
 
@@ -309,43 +306,6 @@ export class JobQueue {
 
   has(offset: number): boolean {
     return this.#index.table.has(offset);
-  }
-
-  /** The first jobs that wait for their dead letter. */
-  deadJobs(limit: number): DeadJob[] {
-    const jobs = [];
-    for (const [offset, failure] of this.#index.dead) {
-      if (jobs.push({ offset, ...failure, deliveryCount: this.#index.table.get(offset)!.deliveryCount }) === limit)
-        break;
-    }
-    return jobs;
-  }
-
-  /** Needs `featureLevels.jobHandovers`. Jobs that are no longer dead are skipped. */
-  setLetterTarget(offsets: readonly number[], target: LetterTarget): void {
-    const { dead } = this.#index;
-    for (const offset of offsets) {
-      if (!dead.has(offset)) continue;
-      dead.set(offset, { ...dead.get(offset)!, target });
-      this.#store.touch(offset);
-    }
-  }
-
-  /** Moves a dead job behind the others, so that a dead letter that cannot be stored blocks none. */
-  postponeDead(offset: number): void {
-    const { dead } = this.#index;
-    const failure = dead.get(offset);
-    if (dead.delete(offset)) dead.set(offset, failure!);
-  }
-
-  /** @returns false if the job is no longer dead, as after a reset. */
-  finishDead(offset: number, ending: "deadLettered" | "dropped"): boolean {
-    if (!this.#index.dead.has(offset)) return false;
-    const job = this.#index.table.get(offset)!;
-    this.#acks.noteFailed(job);
-    this.#endings.finish(job, ending);
-    this.#endings.count(ending, 1);
-    return true;
   }
 
   /** Removes the jobs in [start, end), whose records are gone. @returns their number. */

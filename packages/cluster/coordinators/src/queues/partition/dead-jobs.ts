@@ -1,0 +1,63 @@
+// The jobs of a partition that wait for their dead letters.
+
+import type { Acknowledgements } from "./acknowledgements.ts";
+import type { LetterTarget } from "./dead-letter.ts";
+import type { JobEndings } from "./job-endings.ts";
+import type { JobFailure } from "./job-index.ts";
+import type { JobStore } from "./job-store.ts";
+
+export interface DeadJob extends JobFailure {
+  readonly offset: number;
+  readonly deliveryCount: number;
+}
+
+export class DeadJobs {
+  readonly #store: JobStore;
+  readonly #endings: JobEndings;
+  readonly #acks: Acknowledgements;
+
+  constructor(store: JobStore, endings: JobEndings, acks: Acknowledgements) {
+    this.#store = store;
+    this.#endings = endings;
+    this.#acks = acks;
+  }
+
+  /** In the order in which their letters are to be written. */
+  first(limit: number): DeadJob[] {
+    const jobs = [];
+    for (const [offset, failure] of this.#store.index.dead) {
+      if (
+        jobs.push({ offset, ...failure, deliveryCount: this.#store.index.table.get(offset)!.deliveryCount }) === limit
+      )
+        break;
+    }
+    return jobs;
+  }
+
+  /** Needs `featureLevels.jobHandovers`. Jobs that are no longer dead are skipped. */
+  setLetterTarget(offsets: readonly number[], target: LetterTarget): void {
+    const { dead } = this.#store.index;
+    for (const offset of offsets) {
+      if (!dead.has(offset)) continue;
+      dead.set(offset, { ...dead.get(offset)!, target });
+      this.#store.touch(offset);
+    }
+  }
+
+  /** Moves a dead job behind the others, so that a dead letter that cannot be stored blocks none. */
+  postpone(offset: number): void {
+    const { dead } = this.#store.index;
+    const failure = dead.get(offset);
+    if (dead.delete(offset)) dead.set(offset, failure!);
+  }
+
+  /** @returns false if the job is no longer dead, as after a reset. */
+  finish(offset: number, ending: "deadLettered" | "dropped"): boolean {
+    if (!this.#store.index.dead.has(offset)) return false;
+    const job = this.#store.index.table.get(offset)!;
+    this.#acks.noteFailed(job);
+    this.#endings.finish(job, ending);
+    this.#endings.count(ending, 1);
+    return true;
+  }
+}
