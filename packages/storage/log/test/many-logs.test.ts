@@ -196,3 +196,19 @@ test("a checkpoint yields, and a write between its slices survives a power loss"
   const batches = await host.run(async (ports) => (await contents((await open(ports)).get(partition(199))!)).length);
   expect(batches).toEqual({ kind: "finished", value: 1 });
 });
+
+test("logs that became dirty one after another share the timers and commits of their syncs", async () => {
+  using commits = vi.spyOn(CommitBuffer.prototype, "seal");
+  const outcome = await machine().run(async (ports) => {
+    for (const log of await createLogs(await open(ports), 100)) {
+      await appendDurably(ports, log, batch(1, 1));
+      await sleep(ports.clock, 40);
+    }
+    commits.mockClear();
+    using timers = vi.spyOn(ports.clock, "setTimer");
+    await sleep(ports.clock, 2 * defaultTuning.unsyncedMsMax);
+    expect(commits).toHaveBeenCalledTimes(1);
+    expect(timers.mock.calls.length).toBeLessThan(30);
+  });
+  expect(outcome.kind).toBe("finished");
+});

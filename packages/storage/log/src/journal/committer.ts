@@ -138,11 +138,12 @@ export class Committer {
   /**
    * Adds `partition.synced` to the next commit, or commits it alone after
    * `JournalTuning.markDelayMsMax`.
+   * @param mayWait it may wait for the next recovery point that is queued.
    */
-  queueRecoveryPoint(partition: JournalPartition): void {
+  queueRecoveryPoint(partition: JournalPartition, mayWait: boolean): void {
     if (this.#state === "failed") return;
     this.#pendingRecoveryPoints.add(partition);
-    this.#startRecoveryPointTimer();
+    if (!mayWait) this.#startRecoveryPointTimer();
   }
 
   /** Commits the queued recovery points without delay. */

@@ -30,6 +30,9 @@ export interface FlusherOptions {
   readonly onFailure: (error: unknown) => void;
 }
 
+/** While the journal has all unsynced data, the timer is set for at least this share of `unsyncedMsMax`. */
+const timerShareMin = 0.2;
+
 export class Flusher {
   readonly #options: FlusherOptions;
   /** When each partition with unsynced bytes became dirty, oldest first. */
@@ -58,6 +61,11 @@ export class Flusher {
 
   constructor(options: FlusherOptions) {
     this.#options = options;
+  }
+
+  /** Whether another sync will follow. */
+  get hasDirty(): boolean {
+    return this.#dirty.size > 0;
   }
 
   /** Records a write to a segment. */
@@ -140,8 +148,9 @@ export class Flusher {
     this.#isTimerPaused = false;
     if (oldest.done === true || this.#state === "stopped") return onIdle();
     const waitMs = oldest.value + tuning.unsyncedMsMax - clock.monotonicMs();
+    const waitMsMin = waitMs > 0 && this.#unjournaledBytes === 0 ? timerShareMin * tuning.unsyncedMsMax : 1;
     if (waitMs <= 0 && this.#state === "running") this.#isTimerPaused = true;
-    else this.#timer = clock.setTimer(Math.max(1, waitMs), this.#onTimer);
+    else this.#timer = clock.setTimer(Math.max(waitMsMin, waitMs), this.#onTimer);
   }
 
   #failed(error: unknown): void {

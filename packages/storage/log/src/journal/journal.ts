@@ -112,7 +112,8 @@ export class Journal {
       saveCheckpoint: options.saveCheckpoint,
       isStarved: () => this.#committer.isStarved,
       onSynced: (partition) => {
-        this.#committer.queueRecoveryPoint(partition);
+        // Its frames stay in the journal meanwhile.
+        this.#committer.queueRecoveryPoint(partition, partition.writesFrames && this.#flusher.hasDirty);
         // Its acks are waiting for this recovery point.
         if (partition.isDirect && partition.hasLiveFrames) this.#committer.commitRecoveryPoints();
       },
