@@ -30,8 +30,8 @@ export interface ClusterView {
   readonly memberId: string;
   /** The same object until the topic changes. */
   leadersOf(topicName: string): TopicLeaders | undefined;
-  /** Resolves when this node's metadata has changed. @throws the signal's reason. */
-  nextImage(signal: AbortSignal): Promise<void>;
+  /** For each change of this node's metadata, the names of the topics that it has touched. @throws the signal's reason. */
+  topicChanges(signal: AbortSignal): AsyncIterable<readonly string[]>;
   readonly appender: OnceAppender;
   readonly catalog: CatalogApi;
   /** The share groups that read the topic. Linearizable. */

@@ -4,7 +4,7 @@ import { nodeMemberId } from "@varve/api";
 import type { Broker } from "@varve/broker";
 import type { ClusterView } from "@varve/gateway";
 import type { LogStore } from "@varve/log";
-import { effectiveSetting, topicByName } from "@varve/metadata";
+import { deltaBetween, effectiveSetting, topicByName } from "@varve/metadata";
 import { ClusterError, type Failure, type NodeId, type ServerConfig } from "@varve/model";
 import type { Disk } from "@varve/runtime";
 import type { TransportMetrics } from "@varve/transport-grpc";
@@ -27,7 +27,14 @@ export function clusterView(
     },
     memberId: nodeMemberId({ id: logs.identity.nodeId, incarnation: broker.incarnation }),
     leadersOf: (topicName) => topicByName(broker.image, topicName),
-    nextImage: broker.nextImage,
+    async *topicChanges(signal) {
+      for (let before = broker.image; ; ) {
+        if (broker.image === before) await broker.nextImage(signal);
+        const { after, topicsAdded, topicsRemoved, topicsChanged } = deltaBetween(before, broker.image);
+        before = after;
+        yield [...topicsAdded, ...topicsRemoved, ...topicsChanged.map((topic) => topic.after)].map(({ name }) => name);
+      }
+    },
     appender: broker.appender,
     catalog: broker.catalog,
     groupsOn: broker.groupsOn,

@@ -30,8 +30,8 @@ export interface HoldingNode {
   nextGeneration(): number;
   /** The node's client must be connected. @throws {ClusterError} */
   subscribe(topic: string, leader: NodeId, ended: (error: ClusterError) => void): JobSubscription;
-  /** Calls `watcher` after the metadata has changed, and at shutdown. @returns a function that removes it. */
-  watch(watcher: () => void): () => void;
+  /** Calls `watcher` after the metadata, or only that of the topic, has changed, and at shutdown. @returns its removal. */
+  watch(watcher: () => void, topic?: string): () => void;
 }
 
 /** Takes jobs over the links. */
@@ -87,7 +87,7 @@ export class HeldJobs {
     this.topic = topic;
     this.decoding = node.decoding();
     this.#onClosed = onClosed;
-    this.#unwatch = node.watch(() => this.#followLeaders());
+    this.#unwatch = node.watch(() => this.#followLeaders(), topic);
     this.memberId = node.cluster.memberId;
     this.#verdicts = new Verdicts({
       clock: this.#clock,

@@ -3,21 +3,20 @@
 import type { JobSubscription, QueueStart } from "@varve/api";
 import type { RawJobs, TakenJob } from "@varve/client";
 import { type ClusterError, failureOf, type NodeId } from "@varve/model";
-import { sleep } from "@varve/runtime";
 import type { ClusterView } from "../cluster-view.ts";
 import type { NodeClient } from "../node-client.ts";
 import type { GatewayPorts } from "../options.ts";
 import { HeldJobs, type HoldingNode } from "./held-jobs.ts";
 import { type Poll, PullQueue } from "./pull-queue.ts";
 
-/** After a change of metadata, the next one waits a millisecond for this many watchers. */
-const watchersPerMs = 100;
-
 export class QueueNode implements HoldingNode {
   readonly ports: GatewayPorts;
   readonly cluster: ClusterView;
   readonly signal: AbortSignal;
-  readonly #watchers = new Set<() => void>();
+  /** The memory of the jobs that its loops have locked and not delivered yet. */
+  undeliveredBytes = 0;
+  /** By topic. Those under undefined are told of every change. */
+  readonly #watchers = new Map<string | undefined, Set<() => void>>();
   readonly #held = new Map<string, HeldJobs>();
   readonly #polled = new Map<string, PullQueue>();
   readonly #nodeId: NodeId;
@@ -31,7 +30,7 @@ export class QueueNode implements HoldingNode {
     this.signal = node.signal;
     this.#nodeId = nodeId;
     this.#node = node;
-    node.signal.addEventListener("abort", () => this.#notify());
+    node.signal.addEventListener("abort", () => this.#notify([...this.#watchers.keys()]));
   }
 
   /** There is only one for a queue at a time, since each says what the whole node holds. Retain it at once. */
@@ -80,23 +79,19 @@ export class QueueNode implements HoldingNode {
     return this.#node.connected!.raw.jobs.subscribe(topic, leader, ended);
   }
 
-  watch(watcher: () => void): () => void {
-    this.#watchers.add(watcher);
+  watch(watcher: () => void, topic?: string): () => void {
+    const watchers = this.#watchers.get(topic) ?? new Set();
+    this.#watchers.set(topic, watchers.add(watcher));
     if (!this.#isFollowing) this.#follow().catch(failureOf);
-    return () => this.#watchers.delete(watcher);
+    return () => watchers.delete(watcher) && watchers.size === 0 && this.#watchers.delete(topic);
   }
 
-  async #follow(): Promise<never> {
+  async #follow(): Promise<void> {
     this.#isFollowing = true;
-    for (;;) {
-      await this.cluster.nextImage(this.signal);
-      if (this.#watchers.size >= watchersPerMs)
-        await sleep(this.ports.clock, Math.ceil(this.#watchers.size / watchersPerMs), this.signal);
-      this.#notify();
-    }
+    for await (const topics of this.cluster.topicChanges(this.signal)) this.#notify([undefined, ...topics]);
   }
 
-  #notify(): void {
-    for (const watcher of [...this.#watchers]) watcher();
+  #notify(topics: readonly (string | undefined)[]): void {
+    for (const topic of topics) for (const watcher of [...(this.#watchers.get(topic) ?? [])]) watcher();
   }
 }

@@ -47,6 +47,10 @@ export class Declarations {
     return this.#byGroup.values();
   }
 
+  get storedQueueCount(): number {
+    return this.#byGroup.size;
+  }
+
   /** 0 if there is no such entry. */
   versionOf(key: string): number {
     return this.#entries.get(key)?.version ?? 0;

@@ -61,11 +61,16 @@ export class QueueShard {
   readonly #replicated: ReplicatedState<ShardState, QueueRecord>;
   readonly #options: QueueShardOptions;
   readonly #members = new Members();
+  /** The topics that may have been deleted, besides those that have left the metadata since `#checkedTopics`. */
+  readonly #unchecked: Set<TopicId>;
+  #checkedTopics: MetadataImage["topics"];
   #sweep: Timer | undefined;
 
   private constructor(replicated: ReplicatedState<ShardState, QueueRecord>, options: QueueShardOptions) {
     this.#replicated = replicated;
     this.#options = options;
+    this.#unchecked = new Set(replicated.state.readers.keys());
+    this.#checkedTopics = options.image().topics;
     this.ledger = new JobLedger(replicated, options);
     replicated.signal.addEventListener("abort", () => this.#sweep?.cancel());
   }
@@ -120,8 +125,7 @@ export class QueueShard {
   readers(id: PartitionId, includesStrict = false): Promise<QueueReader[]> {
     return this.#replicated.read((state) => {
       const readers: QueueReader[] = [];
-      for (const [groupId, { topics }] of state.groups) {
-        if (!topics.has(id.topicId)) continue;
+      for (const groupId of state.readers.get(id.topicId) ?? []) {
         const config = configOf(state, groupId);
         const reader = { groupId, startOffset: this.startOf(groupId, id) as Offset };
         const owner = config.get("share.owner") ?? "";
@@ -209,6 +213,7 @@ export class QueueShard {
     const page = await this.#replicated.execute((state) => {
       const topic = this.#options.image().topics.get(query.id.topicId);
       if (topic === undefined) throw new ClusterError("UNKNOWN_TOPIC_ID", `no topic has the id ${query.id.topicId}`);
+      if (!this.#checkedTopics.has(topic.topicId)) this.#unchecked.add(topic.topicId);
       return loadState(state, query, topic.partitions.size, this.#options.clock.wallMs());
     });
     if (query.resume === undefined) await this.ledger.loaded({ groupId: query.groupId, ...query.id }, page.stateEpoch);
@@ -232,10 +237,15 @@ export class QueueShard {
   /** Deletes the state of deleted topics, and retries until the log accepts that. */
   topicsChanged(): void {
     const { topics } = this.#options.image();
+    const { groups, readers } = this.#replicated.state;
+    for (const { kind, key } of topics.changesSince(this.#checkedTopics))
+      if (kind === "removed") this.#unchecked.add(key);
+    this.#checkedTopics = topics;
     try {
-      for (const [groupId, group] of this.#replicated.state.groups) {
-        const deleted = [...group.topics.keys()].filter((topicId) => !topics.has(topicId));
-        if (deleted.length > 0) this.#replicated.accept(topicTombstones(groupId, group, deleted), true);
+      for (const topicId of this.#unchecked) {
+        for (const groupId of topics.has(topicId) ? [] : [...(readers.get(topicId) ?? [])])
+          this.#replicated.accept(topicTombstones(groupId, groups.get(groupId)!, [topicId]), true);
+        this.#unchecked.delete(topicId);
       }
     } catch (error) {
       failureOf(error);

@@ -26,6 +26,8 @@ export interface StoredGroup {
 
 export interface ShardState {
   readonly groups: Map<string, StoredGroup>;
+  /** The ids of the groups that have state in each topic. */
+  readonly readers: Map<TopicId, Set<string>>;
   readonly ledger: LedgerState;
   lastStateEpoch: number;
   partitionCount: number;
@@ -53,7 +55,14 @@ export function takeBlocks(blocks: Iterable<QueueStateBlock>, bytesMax: number):
 }
 
 export const queueMachine: StateMachine<ShardState, QueueRecord> = {
-  initial: () => ({ groups: new Map(), ledger: new LedgerState(), lastStateEpoch: 0, partitionCount: 0, bytes: 0 }),
+  initial: () => ({
+    groups: new Map(),
+    readers: new Map(),
+    ledger: new LedgerState(),
+    lastStateEpoch: 0,
+    partitionCount: 0,
+    bytes: 0,
+  }),
   replay,
   ...queueCodec,
 };
@@ -82,7 +91,14 @@ function replayInGroup(
   const topic = group.topics.get(record.key.topicId) ?? { firstAddedPartition: undefined, partitions: new Map() };
   if (record.kind === "topic") topic.firstAddedPartition = record.value?.firstAddedPartition;
   else replayInTopic(state, topic, record);
-  keepIf(topic.firstAddedPartition !== undefined || topic.partitions.size > 0, group.topics, record.key.topicId, topic);
+  const { groupId, topicId } = record.key;
+  const isRead = topic.firstAddedPartition !== undefined || topic.partitions.size > 0;
+  if (isRead === group.topics.has(topicId)) return;
+  keepIf(isRead, group.topics, topicId, topic);
+  const readers = state.readers.get(topicId) ?? new Set();
+  if (isRead) readers.add(groupId);
+  else readers.delete(groupId);
+  keepIf(readers.size > 0, state.readers, topicId, readers);
 }
 
 function replayInTopic(

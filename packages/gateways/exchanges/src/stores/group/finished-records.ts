@@ -33,6 +33,8 @@ const checkMs = 1_000;
 const idleCheckMsMax = 8_000;
 /** Space counts as short this many checks before it would be at the current rate of writes. */
 const checksAhead = 5;
+/** While space is not short, the logs of this many queues are measured per check, on average. */
+const queuesPerCheck = 200;
 const callsInFlightMax = 32;
 const warningIntervalMs = 60_000;
 
@@ -41,6 +43,9 @@ export class FinishedRecords {
   readonly #signal: AbortSignal;
   readonly #warnings: ThrottledLogger;
   #lastFreeBytes = 0;
+  /** The size of the queues' logs when they were last measured, plus all that the disk has lost since. */
+  #queueBytes = 0;
+  #checksSinceMeasured = 0;
 
   constructor(model: Model) {
     const { ports, node } = model.context.gateway;
@@ -67,15 +72,23 @@ export class FinishedRecords {
 
   async #candidatesIfShort(): Promise<Candidate[]> {
     const { gateway, config } = this.#model.context;
-    const candidates = [...this.#candidates()];
-    if (candidates.length === 0) return [];
+    const isDue = ++this.#checksSinceMeasured * queuesPerCheck >= this.#model.state.storedQueueCount;
+    const measured = isDue ? this.#measure() : undefined;
+    if (measured?.length === 0) return [];
     const freeBytes = await gateway.cluster.freeDiskBytes();
-    const expectedBytes = checksAhead * Math.max(0, this.#lastFreeBytes - freeBytes);
+    const lostBytes = Math.max(0, this.#lastFreeBytes - freeBytes);
     this.#lastFreeBytes = freeBytes;
-    const queueBytes = candidates.reduce((sum, { bytes }) => sum + bytes, 0);
+    if (!isDue) this.#queueBytes += lostBytes;
     // A node that has fallen below the limit accepts writes again at 1.5 times that.
-    const isShort = freeBytes < 2 * config["disk.free.bytes"] + queueBytes / 4 + expectedBytes;
-    return isShort ? candidates : [];
+    const isShort = freeBytes < 2 * config["disk.free.bytes"] + this.#queueBytes / 4 + checksAhead * lostBytes;
+    return isShort ? (measured ?? this.#measure()) : [];
+  }
+
+  #measure(): Candidate[] {
+    const candidates = [...this.#candidates()];
+    this.#queueBytes = candidates.reduce((sum, { bytes }) => sum + bytes, 0);
+    this.#checksSinceMeasured = 0;
+    return candidates;
   }
 
   *#candidates(): Iterable<Candidate> {
