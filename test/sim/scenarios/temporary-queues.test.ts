@@ -7,7 +7,8 @@ import { inExchangesWorld } from "../../../packages/gateways/exchanges/test/scen
 import { numbered } from "./steps.ts";
 
 test("a broadcast to 40 temporary queues decodes each copy a few times, not once per queue", () =>
-  inExchangesWorld(single, async ({ open, run, pass, varve }) => {
+  // From level 6 the queues would share their records.
+  inExchangesWorld({ ...single, config: { "feature.level.max": 5 } }, async ({ open, run, pass, varve }) => {
     const client = await open(1);
     await run(client.exchange("all", "fanout"));
     const join = async (queue: string) => {

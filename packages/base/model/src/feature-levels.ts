@@ -80,6 +80,8 @@ export const featureLevels = {
   consumerPriorities: 6,
   /** Every broker honours `ifOwner` in acquires, and the claims on the topics of deleted queues. */
   queueOwners: 6,
+  /** The test `lists` in a queue's filter, by which one record serves several temporary AMQP queues. */
+  listFilters: 6,
 } as const;
 
 /** Both bounds are inclusive. */

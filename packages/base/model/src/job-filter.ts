@@ -11,6 +11,8 @@ export interface FieldFilter {
   readonly exists?: boolean;
   readonly equals?: string;
   readonly prefix?: string;
+  /** The field is a list separated by commas, and this is one of its first 32 items. */
+  readonly lists?: string;
   /** An MQTT topic filter: levels are separated by `/`, `+` matches one, and a final `#` any number. */
   readonly subject?: string;
   /** Inclusive bounds on a decimal number. */
@@ -35,6 +37,8 @@ export type JobPredicate = (record: FilteredRecord) => boolean;
 
 export const jobFilterLengthMax = 4_096;
 export const jobFilterDepthMax = 16;
+/** The items of a field that `lists` tests. */
+export const listedItemsMax = 32;
 
 /** Only this much of a field is tested. It exceeds any operand. */
 const comparedBytesMax = 65_536;
@@ -57,17 +61,29 @@ export function compileJobFilter(text: string): JobPredicate {
   return compile(filter, 1);
 }
 
-/** A filter that tests only whether a header has one value. */
+/** A filter that tests only whether a header has one value, or lists it. */
 export interface JobTag {
   readonly header: string;
   readonly value: string;
+  readonly isListed: boolean;
 }
 
 /** @param text a valid filter. @returns undefined if it is any other kind. */
 export function tagOfJobFilter(text: string): JobTag | undefined {
-  const { header, equals, ...others } = JSON.parse(text) as FieldFilter;
-  const isTag = header !== undefined && equals !== undefined && Object.keys(others).length === 0;
-  return isTag ? { header, value: equals } : undefined;
+  const { header, ...tests } = JSON.parse(text) as FieldFilter;
+  const value = tests.equals ?? tests.lists;
+  const isTag = header !== undefined && value !== undefined && Object.keys(tests).length === 1;
+  return isTag ? { header, value, isListed: tests.lists !== undefined } : undefined;
+}
+
+/** Whether a node below `featureLevels.listFilters` would reject it. @param text a valid filter, or "". */
+export function usesLists(text: string): boolean {
+  return text !== "" && JSON.stringify(JSON.parse(text)).includes('"lists":');
+}
+
+/** The items that `lists` tests. */
+export function listedItemsOf(text: string): string[] {
+  return text.split(",", listedItemsMax);
 }
 
 /** A key or a header's value as filters see it. */
@@ -129,12 +145,13 @@ function compileTest(name: string, operand: unknown): FieldTest {
     if (typeof operand !== "number") throw invalid(`"${name}" takes a number`);
     return name === "min" ? (text) => numberOf(text) >= operand : (text) => numberOf(text) <= operand;
   }
-  if (name !== "equals" && name !== "prefix" && name !== "subject") {
-    const known = "all, any, not, selector, header, exists, equals, prefix, subject, min and max";
+  if (name !== "equals" && name !== "prefix" && name !== "lists" && name !== "subject") {
+    const known = "all, any, not, selector, header, exists, equals, prefix, lists, subject, min and max";
     throw invalid(`${JSON.stringify(name.slice(0, 40))} is not one of ${known}`);
   }
   if (typeof operand !== "string") throw invalid(`"${name}" takes a string`);
   if (name === "subject") return subjectTest(operand);
+  if (name === "lists") return (text) => listedItemsOf(text).includes(operand);
   return name === "equals" ? (text) => text === operand : (text) => text.startsWith(operand);
 }
 

@@ -6,6 +6,7 @@ const headers = [
   ["region", "us"],
   ["region", "eu-west"],
   ["total", "12.5"],
+  ["to", Array.from({ length: 33 }, (_, at) => `q${at}`).join()],
   ["empty", ""],
   ["null", null],
 ];
@@ -31,6 +32,10 @@ test.each([
   [{ subject: "home/+/temp/+" }, false],
   [{ all: [{ prefix: "home" }, { not: { header: "missing", exists: true } }] }, true],
   [{ any: [] }, false],
+  [{ header: "to", lists: "q31" }, true],
+  [{ header: "to", lists: "q32" }, false],
+  [{ header: "to", lists: "q" }, false],
+  [{ header: "region", lists: "eu-west" }, true],
 ])("the filter %j gives %s", (filter, expected) => {
   expect(compileJobFilter(JSON.stringify(filter))(record)).toBe(expected);
 });

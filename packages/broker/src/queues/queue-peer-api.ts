@@ -9,6 +9,7 @@ import {
   jobsLevelSetting,
   type QueueConfigKey,
   requireFeature,
+  usesLists,
 } from "@varve/model";
 import type { ShardHost } from "../coordinators/shard-host.ts";
 import { jobPeerApi } from "../jobs/job-api.ts";
@@ -75,6 +76,8 @@ export function queuePeerApi(
       if (newer !== undefined) requireFeature(`this ${newer}`, featureLevels.jobs, featureLevel);
       for (const key of gatewayLevelSettings)
         if (set.has(key)) requireFeature(key, featureLevels.protocolGateways, featureLevel);
+      if (usesLists(set.get("share.filter") ?? ""))
+        requireFeature('"lists" in a filter', featureLevels.listFilters, featureLevel);
       const before = shard.configOf(groupId);
       const isReserved = shard.isReserved(groupId);
       await shard.alterConfig(change);

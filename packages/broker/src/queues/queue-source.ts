@@ -23,7 +23,7 @@ import type { RecordCache } from "./record-cache.ts";
 import type { RecordRun } from "./record-run.ts";
 import type { Reservation } from "./reservation.ts";
 import { Scout } from "./scout.ts";
-import type { TaggedRecords } from "./tagged-reads.ts";
+import { isCommon, type TaggedRecords } from "./tagged-reads.ts";
 
 /** The group's `share.filter`. */
 interface Filter {
@@ -157,8 +157,11 @@ export class QueueSource {
     return this.#compiled;
   }
 
-  /** @param runs single records, if the group has a filter. */
-  #toJobs(runs: readonly RecordRun[]): NewJob[] {
+  /**
+   * @param runs single records, if the group has a filter.
+   * @param areTagged they were read by the filter's tag.
+   */
+  #toJobs(runs: readonly RecordRun[], areTagged = false): NewJob[] {
     const { clock, metadata } = this.#context.broker;
     const { delayMsMax } = this;
     const nowMs = clock.wallMs();
@@ -167,7 +170,7 @@ export class QueueSource {
     return runs.map((run) => {
       const plain = toJob(run, delayMsMax, nowMs, hasTraits);
       const job = run.defect === undefined ? plain : { ...plain, isDelayed: false, cause: run.defect.cause };
-      return matches === undefined || run.defect?.isOpaque || matches(run.record())
+      return matches === undefined || run.defect?.isOpaque || (areTagged && !isCommon(run)) || matches(run.record())
         ? job
         : { ...job, ending: "filtered" };
     });
@@ -189,7 +192,7 @@ export class QueueSource {
     if (this.#jobs.head.readOffset !== from || nextOffset <= from) return;
     if (tag !== undefined && tag !== this.#filter.tag) return;
     const runs = this.#filter.matches === undefined ? read.runs : read.runs.flatMap((run) => run.split());
-    const claimed = this.#tracker.claim(runs, this.#toJobs(runs));
+    const claimed = this.#tracker.claim(runs, this.#toJobs(runs, tag !== undefined));
     const jobs = claimed instanceof Promise ? yield* awaited(claimed) : claimed;
     if (jobs === undefined || this.#jobs.head.readOffset !== from) return;
     const isSoon = isAhead ? isUrgent : isDue;

@@ -1,7 +1,7 @@
-// Reads a partition once for all groups whose filter is one header's value, as with temporary AMQP queues. Each
+// Reads a partition once for all groups whose filter is one header's value or item, as with temporary AMQP queues. Each
 // group takes its own records from an index, so N groups on a topic do not each decode the records of all N.
 
-import { comparedTextOf, type JobTag, queueHeaders } from "@varve/model";
+import { comparedTextOf, type JobTag, listedItemsOf, queueHeaders } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import type { Timer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
@@ -36,7 +36,7 @@ interface Index {
 /** Each of its runs is one record. */
 interface Page extends CommittedRecords {
   readonly from: number;
-  /** By header. */
+  /** By header, and by whether it is read as a list. */
   readonly indexes: Map<string, Index>;
 }
 
@@ -161,31 +161,35 @@ function countWhile<Item>(items: readonly Item[], holds: (item: Item) => boolean
   return low;
 }
 
-function recordsOf({ runs, indexes }: Page, { header, value }: JobTag, from: number): RecordRun[] {
-  const index = indexes.get(header) ?? indexOf(runs, header);
-  if (indexes.size < indexesPerPageMax) indexes.set(header, index);
-  return [...(index.byValue.get(value) ?? []), ...index.common]
-    .filter(({ offset }) => offset >= from)
-    .sort((one, other) => one.offset - other.offset);
+function recordsOf({ runs, indexes }: Page, tag: JobTag, from: number): RecordRun[] {
+  const key = `${tag.isListed} ${tag.header}`;
+  const index = indexes.get(key) ?? indexOf(runs, tag);
+  if (indexes.size < indexesPerPageMax) indexes.set(key, index);
+  const own = index.byValue.get(tag.value) ?? [];
+  const all =
+    index.common.length === 0 ? own : [...own, ...index.common].sort((one, other) => one.offset - other.offset);
+  return all.slice(countWhile(all, ({ offset }) => offset < from));
 }
 
-function indexOf(runs: readonly RecordRun[], header: string): Index {
+function indexOf(runs: readonly RecordRun[], { header, isListed }: JobTag): Index {
   const index: Index = { byValue: new Map(), common: [] };
   for (const run of runs) {
     const bytes = run.record().headers.findLast(({ key }) => key === header)?.value ?? null;
     if (isCommon(run)) index.common.push(run);
     else if (bytes !== null) {
-      const value = comparedTextOf(bytes);
-      const same = index.byValue.get(value);
-      if (same === undefined) index.byValue.set(value, [run]);
-      else same.push(run);
+      const text = comparedTextOf(bytes);
+      for (const value of isListed ? listedItemsOf(text) : [text]) {
+        const same = index.byValue.get(value);
+        if (same === undefined) index.byValue.set(value, [run]);
+        else if (same.at(-1) !== run) same.push(run);
+      }
     }
   }
   return index;
 }
 
 /** An unreadable record is dead in every group, and a tracked job has a status in every group. */
-function isCommon({ defect, rules }: RecordRun): boolean {
+export function isCommon({ defect, rules }: RecordRun): boolean {
   return defect?.isOpaque || rules.some(({ key }) => key === queueHeaders.jobId || key === queueHeaders.keepResult);
 }
 

@@ -66,6 +66,8 @@ export interface Delivery {
 export interface Subscriber {
   /** How many more messages it takes now. It is asked before each one. After returning 0, call `wake`. */
   credit(): number;
+  /** While its socket is full, the credit that it would have otherwise. That many messages may wait for it. */
+  blockedCredit?(): number;
   /** The message's bytes never change, but may be views of a whole batch. */
   deliver(message: Message, delivery: Delivery): void;
   /** The consumer has ended: its queue was deleted ("not-found"), or it may or can no longer read it. */

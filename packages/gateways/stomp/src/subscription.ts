@@ -83,7 +83,14 @@ export class Subscription implements Subscriber {
   }
 
   credit(): number {
-    if (!this.#client.output.takesMessages) return 0;
+    return this.#client.output.takesMessages ? this.#window : 0;
+  }
+
+  blockedCredit(): number {
+    return this.#client.output.takesMessages ? 0 : this.#window;
+  }
+
+  get #window(): number {
     return this.#unsettled === undefined ? creditMax : Math.min(creditMax, this.#prefetch - this.#unsettled.size);
   }
 

@@ -163,6 +163,7 @@ export class Consuming {
         if (credit === 0) this.#starved.add(consumer);
         return credit;
       },
+      blockedCredit: () => (this.#context.output.isBehind ? this.#windowOf(consumer) : 0),
       deliver: (message, delivery) => this.#deliver(consumer, message, delivery),
       cancelled: (error) => this.#cancelled(consumer, error),
       timedOut: this.#timedOut,
@@ -171,8 +172,12 @@ export class Consuming {
 
   readonly #timedOut = (error: ExchangeError): void => this.#fail(error, 0);
 
-  #creditOf({ needsAcks, prefetch, unacked }: ChannelConsumer): number {
-    if (this.#isStopped || !this.#isFlowing || this.#context.output.isBehind) return 0;
+  #creditOf(consumer: ChannelConsumer): number {
+    return this.#context.output.isBehind ? 0 : this.#windowOf(consumer);
+  }
+
+  #windowOf({ needsAcks, prefetch, unacked }: ChannelConsumer): number {
+    if (this.#isStopped || !this.#isFlowing) return 0;
     if (!needsAcks) return creditMax;
     const { consumed, size } = this.#deliveries;
     const own = (this.#context.client.raisesPrefetch ? Math.max(prefetch, this.#consumerPrefetch) : prefetch) - unacked;

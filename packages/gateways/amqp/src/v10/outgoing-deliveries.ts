@@ -85,6 +85,11 @@ export class OutgoingDeliveries {
     return capacity;
   }
 
+  /** The capacity that only a full socket withholds. */
+  get blockedCapacity(): number {
+    return this.#peer.isWritable() ? 0 : Math.min(this.#window, unsettledMax - this.#unsettled.size);
+  }
+
   /** Whether frames of the link are still to be sent. After true, the link is resumed. */
   isSending(link: DeliveringLink): boolean {
     if (this.#partial?.link !== link) return false;

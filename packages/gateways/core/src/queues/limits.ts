@@ -25,6 +25,10 @@ export const readAheadJobsMax = 4_000;
 export const readAheadBytesMax = 4_194_304;
 /** A job that no consumer has had credit for after this long goes back to the queue. */
 export const readAheadMsMax = 500;
+/** The same for a job whose consumer has credit for it, and waits only for its socket. */
+export const socketWaitMsMax = 5_000;
+/** No job waits for a socket while the node's undelivered jobs take more memory than this. */
+export const socketWaitBytesMax = 67_108_864;
 
 /** Suspects that a node remembers for MQTT and ZeroMQ, and again for AMQP and STOMP. */
 export const suspectsMax = 100_000;

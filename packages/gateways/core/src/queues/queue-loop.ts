@@ -15,6 +15,8 @@ import { ReadAhead, type ReadAheadMode } from "./read-ahead.ts";
 export interface LoopConsumer {
   /** How many more jobs it takes now. After returning 0, it must be woken. */
   credit(): number;
+  /** The credit that it would have if its socket were not full. */
+  blockedCredit?(): number;
   /** It must settle the job with the loop's `held`. @returns false if it does not take the job after all. */
   deliver(job: ReceivedJob): boolean;
   /** The queue cannot be used any more. It must remove itself from the loop. */
@@ -82,7 +84,12 @@ export class QueueLoop {
     this.#warnings = new ThrottledLogger(node.ports, { intervalMs: warningIntervalMs });
     this.groupId = held.groupId;
     this.held = held;
-    this.#ahead = new ReadAhead(node.ports.clock, held, options.readAhead ?? "off");
+    this.#ahead = new ReadAhead({
+      node,
+      held,
+      mode: options.readAhead ?? "off",
+      blockedCredit: () => [...this.#consumers].reduce((sum, each) => sum + (each.blockedCredit?.() ?? 0), 0),
+    });
     this.#options = options;
     this.#scope = options.scope;
     const started = this.#open();
@@ -234,7 +241,7 @@ export class QueueLoop {
       if (credit >= jobsPerTakeMax) break;
     }
     const extra = this.#ahead.wanted();
-    const jobs = Math.max(0, Math.min(credit, jobsPerTakeMax) - this.#ahead.size) + extra;
+    const jobs = Math.max(0, Math.min(credit, this.#ahead.takeMax) - this.#ahead.size) + extra;
     const bytes = extra > 0 ? readAheadBytesMax / 2 : bytesPerTakeMax;
     return { jobs, bytes, mayWait: extra === 0 || this.#ahead.mayWait };
   }

@@ -3,23 +3,39 @@
 // Each take waits for a durable write, so without them a consumer gets one window of jobs per round trip.
 // A node reads ahead only while its consumers keep accepting jobs quickly, and returns what they leave.
 // For slower consumers it takes only a backlog, which no other node is waiting for.
+//
+// The queues of one connection share its socket, so their credit may vanish while they take jobs. Those jobs wait for the
+// socket. If they went back, all N queues would take them again for each socketful, and a broadcast would cost N².
 
 import type { Clock, Timer } from "@varve/runtime";
 import type { ReceivedJob } from "./held-job.ts";
 import type { HeldJobs } from "./held-jobs.ts";
 import {
   backlogReadAheadRateMin,
+  jobsPerTakeMax,
   readAheadBytesMax,
   readAheadJobsMax,
   readAheadMsMax,
   readAheadRateMin,
+  socketWaitBytesMax,
+  socketWaitMsMax,
 } from "./limits.ts";
 
 /** It reads as many jobs as were accepted in the slower of the last two periods. */
 const periodMs = readAheadMsMax / 2;
+/** The objects and headers of a job. */
+const jobOverheadBytes = 1_024;
 
 /** For which consumers: none, those at `readAheadRateMin`, or also those at `backlogReadAheadRateMin`. */
 export type ReadAheadMode = "off" | "fast" | "backlog";
+
+export interface ReadAheadOptions {
+  readonly node: { readonly ports: { readonly clock: Clock }; undeliveredBytes: number };
+  readonly held: HeldJobs;
+  readonly mode: ReadAheadMode;
+  /** The sum of the consumers' `blockedCredit`. */
+  blockedCredit(): number;
+}
 
 interface Take {
   readonly jobs: readonly ReceivedJob[];
@@ -30,6 +46,9 @@ interface Take {
 
 export class ReadAhead {
   size = 0;
+  /** The most credit to take jobs for. It shrinks when jobs cannot wait for a socket. */
+  takeMax: number = jobsPerTakeMax;
+  readonly #options: ReadAheadOptions;
   readonly #clock: Clock;
   readonly #held: HeldJobs;
   readonly #mode: ReadAheadMode;
@@ -42,10 +61,11 @@ export class ReadAhead {
   /** Whether the last take got all that it asked for. */
   #hasBacklog = false;
 
-  constructor(clock: Clock, held: HeldJobs, mode: ReadAheadMode) {
-    this.#clock = clock;
-    this.#held = held;
-    this.#mode = mode;
+  constructor(options: ReadAheadOptions) {
+    this.#options = options;
+    this.#clock = options.node.ports.clock;
+    this.#held = options.held;
+    this.#mode = options.mode;
     this.#restart();
   }
 
@@ -89,6 +109,7 @@ export class ReadAhead {
     const bytes = jobs.reduce((sum, { record }) => sum + (record.value?.length ?? 0), 0);
     this.#takes.push({ jobs, bytes, takenMs: this.#clock.monotonicMs() });
     this.size += jobs.length;
+    this.#options.node.undeliveredBytes += memoryOf(this.#takes.at(-1)!);
   }
 
   /** Removes `first`. */
@@ -96,16 +117,25 @@ export class ReadAhead {
     this.size -= 1;
     this.#next += 1;
     if (this.#next < this.#takes[0]!.jobs.length) return;
-    this.#takes.shift();
+    this.#options.node.undeliveredBytes -= memoryOf(this.#takes.shift()!);
+    this.takeMax = Math.min(2 * this.takeMax, jobsPerTakeMax);
     this.#next = 0;
   }
 
   /** Call once the credit is used up. Keeps the other jobs for a moment, or returns them. */
   keepRest(): void {
     if (this.size === 0) return;
-    const leftMs = this.#takes[0]!.takenMs + readAheadMsMax - this.#clock.monotonicMs();
-    if (this.#target === 0 || leftMs <= 0) return this.giveBack();
-    this.#timer ??= this.#clock.setTimer(Math.ceil(leftMs), () => {
+    const { size } = this;
+    const blocked = this.#mode === "backlog" ? this.#options.blockedCredit() : 0;
+    const awaitsSocket = blocked >= size && this.#options.node.undeliveredBytes <= socketWaitBytesMax;
+    const keepMs = awaitsSocket ? socketWaitMsMax : this.#target > 0 ? readAheadMsMax : 0;
+    const leftMs = this.#takes[0]!.takenMs + keepMs - this.#clock.monotonicMs();
+    if (leftMs <= 0) {
+      this.giveBack();
+      if (blocked > 0) this.takeMax = Math.min(Math.ceil(size / 4), jobsPerTakeMax);
+      return;
+    }
+    this.#timer ??= this.#clock.setTimer(Math.ceil(Math.min(leftMs, readAheadMsMax)), () => {
       this.#timer = undefined;
       this.keepRest();
     });
@@ -124,4 +154,8 @@ export class ReadAhead {
     this.#target = 0;
     this.#period = { startMs: this.#clock.monotonicMs(), acceptedBefore: this.#held.accepted, lastCount: 0 };
   }
+}
+
+function memoryOf({ jobs, bytes }: Take): number {
+  return bytes + jobs.length * jobOverheadBytes;
 }

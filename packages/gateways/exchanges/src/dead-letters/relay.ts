@@ -15,7 +15,7 @@ import { ExchangeError } from "../errors.ts";
 import type { Death, Message } from "../message/message.ts";
 import type { DeadLetter } from "../stores/contract.ts";
 import { overflowCause } from "../stores/group/drop-head.ts";
-import { baseSettings, placeOf, sharedQueueHeader, stagingTopic, stagingTopicConfig } from "../stores/group/layout.ts";
+import { baseSettings, namesQueue, placeOf, stagingTopic, stagingTopicConfig } from "../stores/group/layout.ts";
 import type { Queue, Topology } from "../topology/contract.ts";
 import { groupHeader, LettersInFlight } from "./letters-in-flight.ts";
 
@@ -205,7 +205,7 @@ export class Relay implements LoopConsumer {
 function isFrom(queue: Queue, letter: ConsumerRecord): boolean {
   const { topic, isShared } = placeOf(queue);
   if (letter.header(`${deadLetterHeaderPrefix}topic`) !== topic) return false;
-  return !isShared || letter.header(sharedQueueHeader) === queue.id;
+  return !isShared || namesQueue(letter, queue);
 }
 
 /** Any other cause comes from a failed delivery or an SDK worker, or was not kept. */

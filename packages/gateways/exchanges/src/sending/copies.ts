@@ -1,14 +1,20 @@
 // Routes a message, and builds the records that store it.
 
 import { type Destination, type DirectRecord, fieldOfSubject, type Gateway, type KnownTopic } from "@varve/gateway";
-import { ClusterError, jobDelayMsMax, subjectOfText, type TopicId } from "@varve/model";
+import { ClusterError, jobDelayMsMax, listedItemsMax, subjectOfText, type TopicId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { closesLoop } from "../dead-letters/deaths.ts";
 import { ExchangeError } from "../errors.ts";
 import { differsOnlyInBody, type Message, withBody } from "../message/message.ts";
-import { copyOf } from "../message/record.ts";
+import { copyOf, type StoredRules } from "../message/record.ts";
 import { exclusiveTargetsHeader, exclusiveTopic } from "../stores/exclusive-store.ts";
-import { commonTopicConfig, queueTopicConfig, sharedQueueHeader, sharedTopic } from "../stores/group/layout.ts";
+import {
+  commonTopicConfig,
+  queueTopicConfig,
+  readsLists,
+  sharedQueueHeader,
+  sharedTopic,
+} from "../stores/group/layout.ts";
 import { PerQueue } from "../stores/group/per-queue.ts";
 import type { GroupStore } from "../stores/group-store.ts";
 import type { Queue, Topology } from "../topology/contract.ts";
@@ -18,7 +24,7 @@ export interface Target {
   readonly destination: Destination;
   /** Resolves once the topic exists. */
   readonly ensure: () => Promise<KnownTopic>;
-  /** Undefined for exclusive queues, and for the bus topic. */
+  /** Undefined for a record that serves several queues, and for the bus topic. */
   readonly queue?: Queue | undefined;
   readonly limit?: LengthLimit | undefined;
 }
@@ -26,8 +32,8 @@ export interface Target {
 /** A record without its value, which is the message's body. */
 export interface Copy extends Omit<DirectRecord, "value"> {
   readonly target: Target;
-  /** The exclusive queues that it serves. */
-  readonly exclusiveIds?: readonly string[] | undefined;
+  /** The queues that it serves, if its target has none. */
+  readonly queueIds?: readonly string[] | undefined;
 }
 
 export function recordOfCopy({ key, headers, partition }: Copy, value: Uint8Array): DirectRecord {
@@ -59,6 +65,12 @@ const pollMs = 20;
 /** The copies of a larger message are not kept for the next one, since their headers may pin its memory. */
 const reusedBodyBytesMax = 65_536;
 const noBody = new Uint8Array(0);
+
+/** Temporary queues that make the same job of a message, and so can share its records. */
+interface SharedRecord {
+  readonly rules: StoredRules;
+  readonly ids: string[];
+}
 
 /** Copies that hold for each message that differs only in its body, until the topology changes. */
 interface Reusable extends Routed {
@@ -119,6 +131,7 @@ export class Copier implements LengthLimitHost {
     let dependsOnTime = route.delayMs > 0 || (message.properties.deliverAtMs ?? ttlMs) !== undefined;
     const copies: Copy[] = [];
     let exclusiveIds: string[] | undefined;
+    let shared: Map<string, SharedRecord> | undefined;
     for (const queue of route.queues) {
       if (isDeadLetter && (closesLoop(message, queue) || skipped?.has(queue.id))) continue;
       if (queue.storage.kind === "exclusive") {
@@ -130,15 +143,31 @@ export class Copier implements LengthLimitHost {
       // The usual priority becomes a job's 0, for which a leader need not read ahead.
       const priority = Math.min(message.properties.priority ?? defaultPriority, maxPriority) - defaultPriority;
       const expiresAtMs = expiryOf(message, dueMs, this.#ttlMsOf(message, queue, deliverAtMs !== undefined));
-      const header = queue.storage.kind === "shared" ? ([sharedQueueHeader, queue.id] as const) : undefined;
-      const { key, headers } = copyOf(plain, { expiresAtMs, priority, deliverAtMs }, header);
-      copies.push({ target: this.#queues.of(queue), key, headers });
+      const rules = { expiresAtMs, priority, deliverAtMs };
+      const target = this.#queues.of(queue);
       dependsOnTime ||= expiresAtMs !== undefined;
+      if (route.queues.length > 1 && readsLists(queue) && target.limit === undefined) {
+        const kind = `${expiresAtMs} ${priority}`;
+        shared ??= new Map();
+        if (shared.has(kind)) shared.get(kind)!.ids.push(queue.id);
+        else shared.set(kind, { rules, ids: [queue.id] });
+        continue;
+      }
+      const header = queue.storage.kind === "shared" ? ([sharedQueueHeader, queue.id] as const) : undefined;
+      const { key, headers } = copyOf(plain, rules, header);
+      copies.push({ target, key, headers });
+    }
+    for (const { rules, ids } of shared?.values() ?? []) {
+      for (let at = 0; at < ids.length; at += listedItemsMax) {
+        const queueIds = ids.slice(at, at + listedItemsMax);
+        const { key, headers } = copyOf(plain, rules, [sharedQueueHeader, queueIds.join()]);
+        copies.push({ target: this.#commonTarget(sharedTopic, commonTopicConfig), key, headers, queueIds });
+      }
     }
     if (exclusiveIds !== undefined) {
       const { key, headers } = copyOf(plain, { deliverAtMs }, exclusiveTargetsHeader(exclusiveIds));
       const target = this.#commonTarget(exclusiveTopic, commonTopicConfig);
-      copies.push({ target, key, headers, partition: 0, exclusiveIds });
+      copies.push({ target, key, headers, partition: 0, queueIds: exclusiveIds });
     }
     if (message.exchange === "amq.topic" && virtualHost === "/" && !isDeadLetter) {
       const { topic, key } = gateway.routes.route("amqp", subjectOfText(message.routingKey));

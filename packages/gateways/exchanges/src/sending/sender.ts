@@ -204,7 +204,7 @@ export class OrderedSender implements Sender {
     const copy = entry.copies[entry.settledCopies++]!;
     if (failure !== undefined && this.#matters(copy)) entry.result = errorOfFailure(failure);
     if (failure === undefined && entry.storedIn !== undefined)
-      for (const id of copy.exclusiveIds ?? [copy.target.queue!.id]) entry.storedIn.add(id);
+      for (const id of copy.queueIds ?? [copy.target.queue!.id]) entry.storedIn.add(id);
     const trimmed = copy.target.limit?.leave();
     if (trimmed === undefined) this.#done(entry, true);
     else this.#doneAfter(trimmed, entry);

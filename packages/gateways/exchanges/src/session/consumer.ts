@@ -93,6 +93,10 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant, LocalCon
     return this.isBrowser ? this.ownCredit() : this.#host.localConsumers.creditOf(this.#queue, this);
   }
 
+  blockedCredit(): number {
+    return this.#isActive && this.#cancelled === undefined ? (this.#subscriber.blockedCredit?.() ?? 0) : 0;
+  }
+
   ownCredit(): number {
     return this.#isActive && this.#isWoken && this.#cancelled === undefined ? this.#subscriber.credit() : 0;
   }

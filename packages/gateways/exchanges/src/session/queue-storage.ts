@@ -1,6 +1,7 @@
 // Chooses where a new queue keeps its messages, checks the permissions for that, and waits for them to be readable.
 
 import type { BusCaller } from "@varve/gateway";
+import { featureLevels } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { QueueSpec } from "../contract.ts";
 import { ExchangeError } from "../errors.ts";
@@ -28,9 +29,11 @@ export function storageOf(
 ): QueueStorage | undefined {
   const { name } = queue;
   if (isInMemory(queue)) return exclusiveStorage;
-  if (queue.isExclusive || queue.isAutoDelete || name.startsWith(serverNamePrefix))
-    return { kind: "shared", groupId: sharedGroupIdOf(name, queue.id) };
-  const { routes, topicOf } = model.context.gateway;
+  const { routes, topicOf, cluster } = model.context.gateway;
+  if (queue.isExclusive || queue.isAutoDelete || name.startsWith(serverNamePrefix)) {
+    const readsLists = cluster.featureLevel() >= featureLevels.listFilters || undefined;
+    return { kind: "shared", groupId: sharedGroupIdOf(name, queue.id), readsLists };
+  }
   const hashed = hashedTopicNameOf(virtualHost, name);
   for (const topic of [topicNameOf(virtualHost, name), hashed]) {
     const holder = model.state.entries.get(keys.topic(topic));

@@ -10,7 +10,12 @@ export type QueueStorage =
   /** A lasting queue: a topic of its own with a share group. */
   | { readonly kind: "topic"; readonly topic: string; readonly groupId: string; readonly ownsTopic: boolean }
   /** An auto-delete or server-named queue: a share group that filters a common topic. */
-  | { readonly kind: "shared"; readonly groupId: string }
+  | {
+      readonly kind: "shared";
+      readonly groupId: string;
+      /** Its filter also takes a record that lists several queues. Needs `featureLevels.listFilters`. */
+      readonly readsLists?: true | undefined;
+    }
   /** An exclusive or reply queue: its owner's node reads a common topic and tracks the acks. */
   | { readonly kind: "exclusive" };
 

@@ -103,6 +103,10 @@ export class OutgoingLink implements Link, DeliveringLink, Subscriber {
     return Math.min(this.#credit, capacity);
   }
 
+  blockedCredit(): number {
+    return Math.min(this.#credit, this.#session.outgoing.blockedCapacity);
+  }
+
   deliver(message: Message, delivery: Delivery): void {
     const { peer, outgoing } = this.#session;
     if (this.#source!.isNoLocal && isFrom(message, peer.origin)) return delivery.settle("accept");

@@ -78,6 +78,10 @@ export class GroupConsumer extends SubscriberLink implements Consumer, LoopConsu
     return this.isolation?.limit(this, credit) ?? credit;
   }
 
+  blockedCredit(): number {
+    return this.options.subscriber.blockedCredit?.() ?? 0;
+  }
+
   wake(): void {
     this.loop.wake(this);
     this.#follower?.wake();

@@ -1,6 +1,6 @@
 // The topics and group settings that hold queues. This is a stored format: docs/formats/amqp-queues.md.
 
-import { producerBounds, type TopicSpec } from "@varve/client";
+import { type ConsumerRecord, producerBounds, type TopicSpec } from "@varve/client";
 import { transientTopicConfig } from "@varve/gateway";
 import {
   amqpCommonTopics,
@@ -17,7 +17,7 @@ type TopicConfig = NonNullable<TopicSpec["config"]>;
 type Settings = { readonly [Key in QueueConfigKey]?: string };
 
 export const sharedTopic: string = amqpCommonTopics.temporary;
-/** In `sharedTopic`, the id of the record's queue. */
+/** In `sharedTopic`, the ids of the record's queues, separated by commas. */
 export const sharedQueueHeader: string = `${amqpHeaderPrefix}queue`;
 export const stagingTopic: string = amqpCommonTopics.deadLetters;
 
@@ -61,8 +61,18 @@ export function placeOf({ storage }: Queue): GroupPlace {
   return { topic: isShared ? sharedTopic : storage.topic, groupId: storage.groupId, isShared };
 }
 
+export function readsLists({ storage }: Queue): boolean {
+  return storage.kind === "shared" && storage.readsLists === true;
+}
+
+/** Whether a record of `sharedTopic`, or its dead letter, is for the queue. */
+export function namesQueue(record: ConsumerRecord, { id }: Queue): boolean {
+  return record.header(sharedQueueHeader)?.includes(id) === true;
+}
+
 export function settingsOf(queue: Queue): Settings {
-  const filter = placeOf(queue).isShared ? JSON.stringify({ header: sharedQueueHeader, equals: queue.id }) : "";
+  const test = readsLists(queue) ? "lists" : "equals";
+  const filter = placeOf(queue).isShared ? JSON.stringify({ header: sharedQueueHeader, [test]: queue.id }) : "";
   return {
     ...baseSettings,
     "share.owner": queue.id,

@@ -10,7 +10,7 @@ import { ExchangeError } from "../../errors.ts";
 import type { Message } from "../../message/message.ts";
 import type { Queue, Topology } from "../../topology/contract.ts";
 import { deletedError } from "./failures.ts";
-import { sharedQueueHeader } from "./layout.ts";
+import { namesQueue } from "./layout.ts";
 
 export interface LinkOptions {
   readonly ports: GatewayPorts;
@@ -28,7 +28,7 @@ export function readMessage(
   record: ConsumerRecord,
 ): Message | ExchangeError {
   // A request for jobs creates a deleted group again, without its filter.
-  if (queue.storage.kind === "shared" && record.header(sharedQueueHeader) !== queue.id) return deletedError(queue);
+  if (queue.storage.kind === "shared" && !namesQueue(record, queue)) return deletedError(queue);
   const message = topology.messageOf(record, queue.name);
   return topology.checkDelivery(caller, queue, message) ?? message;
 }
