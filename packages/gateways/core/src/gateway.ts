@@ -22,6 +22,7 @@ import { Publisher } from "./publishing/publisher.ts";
 import type { GatewayQueues } from "./queues/contract.ts";
 import { QueueNode } from "./queues/queue-node.ts";
 import { Queues } from "./queues/queues.ts";
+import { QueueGroups } from "./queues/storage/queue-groups.ts";
 import { QueueTopics } from "./queues/storage/queue-topics.ts";
 import { Decoders } from "./reading/decoders.ts";
 import { Subscriptions } from "./subscriptions/subscriptions.ts";
@@ -45,6 +46,7 @@ export class Gateway {
   readonly publisher: Publisher;
   readonly onceWriter: OnceWriter;
   readonly queueNode: QueueNode;
+  readonly queueGroups: QueueGroups;
   readonly queues: GatewayQueues;
   readonly bus: SubjectBus;
   readonly interest: Interests;
@@ -84,7 +86,8 @@ export class Gateway {
     this.publisher = new Publisher({ ports, node, busTopics, routes: this.routes, topicOf, catalog });
     this.onceWriter = new OnceWriter({ ports, routes: this.routes, cluster, ensure: (name) => busTopics.ensure(name) });
     this.queueNode = new QueueNode(ports, nodeId, cluster, node);
-    this.queues = new Queues({ ports, nodeId, cluster, queueNode: this.queueNode, node, busTopics });
+    this.queueGroups = new QueueGroups(node);
+    this.queues = new Queues({ ports, nodeId, groups: this.queueGroups, queueNode: this.queueNode, node, busTopics });
     const { feeds } = this.subscriptions;
     this.bus = new SubjectBus({ ports, routes: this.routes, feeds, ensure: (name) => busTopics.ensure(name) });
     this.interest = new Interests({ ports, nodeId, links });

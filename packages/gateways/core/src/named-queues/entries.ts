@@ -3,14 +3,15 @@
 import type { CatalogApi, CatalogQuery, CatalogTable } from "@varve/api";
 import { ClusterError, parseQueueConfig, topicNameProblem } from "@varve/model";
 import type { BusCaller } from "../bus/contract.ts";
+import { hasCode } from "../error-codes.ts";
 import type { QueueTopics } from "../queues/storage/queue-topics.ts";
 import { hashedName, isFreeTopicName, topicClaimKey } from "../topic-names.ts";
 import { hasAccess, requireAccess, requireCopy, requireCreation } from "./access.ts";
 import { audited } from "./audit.ts";
 import type { Listing, Named, NamedChange, NamedSpec, NewGroup, NewTopic } from "./contract.ts";
-import { foreignGroupError, GroupStorage } from "./group-storage.ts";
+import { foreignGroupError, groupSettingsOf, restoreGroup } from "./group-storage.ts";
 import type { NamedHost } from "./host.ts";
-import { CatalogJsonTable } from "./json-table.ts";
+import type { CatalogJsonTable } from "./json-table.ts";
 import { namedLengthMax, unfinishedChangeMs } from "./limits.ts";
 import { Reconciler } from "./reconciler.ts";
 import {
@@ -25,7 +26,7 @@ import {
   type StoredEntry,
   type StoredGroup,
 } from "./stored-entry.ts";
-import { Tombstones } from "./tombstones.ts";
+import { tombstoneKey } from "./tombstones.ts";
 
 type Entry<Attributes> = Named<Attributes> | undefined;
 
@@ -35,11 +36,9 @@ const noValue = new Uint8Array(0);
 /** The administrative part of `NamedRegistry`. */
 export class Entries<Attributes> {
   readonly topics: QueueTopics;
-  readonly groups: GroupStorage;
   readonly #host: NamedHost;
   readonly #table: CatalogJsonTable<StoredEntry<Attributes>>;
   readonly #reconciler: Reconciler<Attributes>;
-  readonly #tombstones: Tombstones;
   readonly #isClaimed: (key: string, signal: AbortSignal) => Promise<boolean>;
   #isObserving = false;
 
@@ -47,12 +46,9 @@ export class Entries<Attributes> {
     const { ports, node } = host.gateway;
     this.#host = host;
     this.topics = host.topics;
-    this.groups = new GroupStorage(host);
-    this.#table = new CatalogJsonTable({ ...ports, catalog, table, prefix: entryPrefix, closing: node.signal });
-    this.#reconciler = new Reconciler({ host, table: this.#table, tableName: table.name, groups: this.groups });
+    this.#reconciler = new Reconciler(host, catalog, table);
+    this.#table = this.#reconciler.table;
     this.#isClaimed = async (key, signal) => (await catalog.get(table, key, signal)) !== undefined;
-    const entryOf = async (name: string, signal: AbortSignal) => liveEntryOf(await this.#read(name, signal))?.stored;
-    this.#tombstones = new Tombstones({ host, catalog, table, groups: this.groups, entryOf });
     // What an earlier incarnation left unfinished must not wait for a client.
     const timer = ports.clock.setTimer(unfinishedChangeMs, () => this.#observe());
     node.signal.addEventListener("abort", () => timer.cancel());
@@ -172,9 +168,15 @@ export class Entries<Attributes> {
     return false;
   }
 
-  /** See `Reconciler.restoreGroup`. */
+  /** Gives the entry its group again, if an operator has deleted that. @returns false if the entry is gone. */
   restoreGroup(name: string, entry: StoredEntry, signal: AbortSignal): Promise<boolean> {
-    return this.#reconciler.restoreGroup(entryPrefix + name, entry, signal);
+    const exists = async () => {
+      const current = (await this.#table.get(entryPrefix + name, signal))?.value;
+      return current?.id === entry.id && current.state !== "deleting";
+    };
+    // Another node may have restored it first.
+    const restored = (error: unknown) => hasCode(error, "GROUP_ID_NOT_FOUND") || Promise.reject(error);
+    return restoreGroup(this.#host, entry, exists, signal).catch(restored);
   }
 
   async #read(name: string, signal: AbortSignal): Promise<EntryRow<Attributes> | undefined> {
@@ -185,8 +187,7 @@ export class Entries<Attributes> {
   #observe(): void {
     if (this.#isObserving) return;
     this.#isObserving = true;
-    this.#table.watch((key, row) => this.#reconciler.observe(key, row));
-    this.#tombstones.start();
+    this.#reconciler.start();
   }
 
   /** Stores the intent to create an entry. @returns undefined after a conflict. */
@@ -218,7 +219,7 @@ export class Entries<Attributes> {
     };
     requireCreation(caller, entry);
     if (group !== undefined) {
-      parseQueueConfig(this.groups.settingsOf(entry));
+      parseQueueConfig(groupSettingsOf(this.#host, entry));
       await this.#checkTakeover(caller, entry.group!, signal);
     }
     const claims = claimKeysOf(entry).map((key) => ({ kind: "put", key, value: noValue, ifVersion: 0 }) as const);
@@ -227,14 +228,23 @@ export class Entries<Attributes> {
 
   /** A group that already has the id loses its state, or keeps it if it has workers. */
   async #checkTakeover(caller: BusCaller, { id, settings }: StoredGroup, signal: AbortSignal): Promise<void> {
-    const { hasSettings, topics } = await this.groups.useOf(id, signal);
-    // Kafka's share consumers store no settings either.
+    const { hasSettings, topics } = await this.#useOf(id, signal);
+    // Kafka's share consumers store no settings either. A tombstone shows that the group is a deleted entry's.
     for (const read of hasSettings ? [] : topics) {
-      if (this.topics.known(read) !== undefined && !(await this.#tombstones.isExpected(id, read.topicId, signal)))
+      if (
+        this.topics.known(read) !== undefined &&
+        !(await this.#reconciler.tombstones.get(tombstoneKey(id, read.topicId), signal))
+      )
         throw foreignGroupError(id);
     }
     const target = deadLetterTopicOf(settings);
     if (target !== undefined) requireCopy(caller, topics, target);
+  }
+
+  /** Whether the group has settings, and the topics that it has read. */
+  async #useOf(groupId: string, signal: AbortSignal) {
+    const { hasSettings, partitions = [] } = (await this.#host.gateway.queueGroups.describe(groupId, signal)) ?? {};
+    return { hasSettings, topics: [...new Map(partitions.map((read) => [read.topicId, read])).values()] };
   }
 
   async #placeTopic(
@@ -273,9 +283,9 @@ export class Entries<Attributes> {
       const target = deadLetterTopicOf(settings);
       // Workers of the SDK can make the group read further topics.
       if (target !== undefined && target !== deadLetterTopicOf(before.group.settings))
-        requireCopy(caller, [before, ...(await this.groups.useOf(before.group.id, signal)).topics], target);
+        requireCopy(caller, [before, ...(await this.#useOf(before.group.id, signal)).topics], target);
       entry = { ...entry, state: "altering", group: { ...before.group, settings } };
-      parseQueueConfig(this.groups.settingsOf(entry));
+      parseQueueConfig(groupSettingsOf(this.#host, entry));
     }
     if (before.origin !== "created" || config === undefined) return entry;
     const newTopic = { ...before.newTopic, config: { ...before.newTopic!.config, ...config } };

@@ -5,6 +5,7 @@ import type { NodeClient } from "../node-client.ts";
 import type { GatewayOptions } from "../options.ts";
 import type { BusTopics } from "../publishing/bus-topics.ts";
 import type { Publisher } from "../publishing/publisher.ts";
+import type { QueueGroups } from "../queues/storage/queue-groups.ts";
 import type { QueueTopics } from "../queues/storage/queue-topics.ts";
 import type { NamingProtocol, TopicRef } from "./contract.ts";
 
@@ -13,6 +14,7 @@ export interface NamedHost extends Pick<GatewayOptions, "cluster"> {
     readonly node: NodeClient;
     readonly busTopics: BusTopics;
     readonly publisher: Publisher;
+    readonly queueGroups: QueueGroups;
     queueTopics(protocol: NamingProtocol): QueueTopics;
   };
   readonly protocol: NamingProtocol;

@@ -3,43 +3,56 @@
 // The intent is stored first, each step can be repeated, and the last write is conditional. So any number of
 // nodes may finish one entry at once, and each node finishes those that it sees stall.
 
-import { featureLevels } from "@varve/model";
+import type { CatalogApi, CatalogTable } from "@varve/api";
+import { failureOf } from "@varve/model";
+import { withJitter } from "@varve/runtime";
 import { hasCode } from "../error-codes.ts";
-import type { GroupStorage } from "./group-storage.ts";
-import type { NamedHost } from "./host.ts";
-import type { CatalogJsonTable } from "./json-table.ts";
+import { lateAcquireMs } from "../queues/limits.ts";
+import { Cleaner } from "../queues/storage/cleaner.ts";
+import { ignoreInUse } from "../queues/storage/queue-groups.ts";
+import type { Row } from "./contract.ts";
+import { alterGroup, createGroup } from "./group-storage.ts";
+import { type NamedHost, ownerOf } from "./host.ts";
+import { CatalogJsonTable } from "./json-table.ts";
 import { unfinishedChangeMs } from "./limits.ts";
-import { RowTimers } from "./row-timers.ts";
-import { claimKeysOf, type EntryRow, nameOf, newTopicConfigOf, type StoredEntry } from "./stored-entry.ts";
-import { tombstonesOf } from "./tombstones.ts";
-
-export interface ReconcilerOptions<Attributes> {
-  readonly host: NamedHost;
-  readonly table: CatalogJsonTable<StoredEntry<Attributes>>;
-  readonly tableName: string;
-  readonly groups: GroupStorage;
-}
+import {
+  claimKeysOf,
+  type EntryRow,
+  entryPrefix,
+  liveEntryOf,
+  newTopicConfigOf,
+  type StoredEntry,
+} from "./stored-entry.ts";
+import { reap, type Tombstone, tombstonePrefix, tombstonesOf } from "./tombstones.ts";
 
 /** The entry has changed since it was read. */
 class Superseded extends Error {}
 
 export class Reconciler<Attributes> {
-  readonly #options: ReconcilerOptions<Attributes>;
-  /** For the entries that are not ready. */
-  readonly #stalled: RowTimers<StoredEntry<Attributes>>;
+  readonly table: CatalogJsonTable<StoredEntry<Attributes>>;
+  readonly tombstones: CatalogJsonTable<Tombstone>;
+  readonly #host: NamedHost;
+  readonly #tableName: string;
 
-  constructor(options: ReconcilerOptions<Attributes>) {
-    const { host, table } = options;
-    this.#options = options;
-    this.#stalled = new RowTimers({
-      host,
-      table,
-      delayMs: unfinishedChangeMs,
-      run: (row, signal) => this.finish(row, signal),
-      warn(row, cause) {
-        const fields = { protocol: host.protocol, name: nameOf(row), state: row.value.state, cause };
-        host.gateway.ports.logger.warn("cannot finish a change of a queue or topic", fields);
-      },
+  constructor(host: NamedHost, catalog: CatalogApi, table: CatalogTable) {
+    const options = { clock: host.gateway.ports.clock, catalog, table, closing: host.gateway.node.signal };
+    this.table = new CatalogJsonTable({ ...options, prefix: entryPrefix });
+    this.tombstones = new CatalogJsonTable({ ...options, prefix: tombstonePrefix });
+    this.#host = host;
+    this.#tableName = table.name;
+  }
+
+  /** Finishes the entries that stall, and acts on the tombstones. Call it once. */
+  start(): void {
+    const { signal } = this.#host.gateway.node;
+    this.#watch(
+      this.table,
+      unfinishedChangeMs,
+      (row) => row.value.state !== "ready" && (() => this.finish(row, signal)),
+    );
+    this.#watch(this.tombstones, lateAcquireMs, ({ key, value, version }) => async () => {
+      await reap(this.#host, value, liveEntryOf(await this.table.get(entryPrefix + value.name, signal))?.stored);
+      await this.tombstones.delete(key, version, signal);
     });
   }
 
@@ -65,7 +78,7 @@ export class Reconciler<Attributes> {
   /** Stores the intent to delete the entry. @returns undefined if another node has changed it. */
   async markDeleted(row: EntryRow<Attributes>, signal: AbortSignal): Promise<EntryRow<Attributes> | undefined> {
     if (row.value.state === "deleting") return row;
-    return this.#options.table.put(row.key, { ...row.value, state: "deleting" }, row.version, signal);
+    return this.table.put(row.key, { ...row.value, state: "deleting" }, row.version, signal);
   }
 
   /** @returns false if another node changed the entry before it was marked. */
@@ -75,30 +88,30 @@ export class Reconciler<Attributes> {
     return marked !== undefined;
   }
 
-  /** Gives the entry its group again, if an operator has deleted that. @returns false if the entry is gone. */
-  async restoreGroup(key: string, entry: StoredEntry, signal: AbortSignal): Promise<boolean> {
-    const { table, groups } = this.#options;
-    const confirm = async () => {
-      const current = (await table.get(key, signal))?.value;
-      if (current?.id !== entry.id || current.state === "deleting") throw new Superseded();
+  /** Runs a row's chore, if it has one, once the row has stalled. The jitter lets one node act before the others. */
+  #watch<Value>(
+    table: CatalogJsonTable<Value>,
+    delayMs: number,
+    choreOf: (row: Row<Value>) => false | (() => Promise<unknown>),
+  ): void {
+    const { protocol, gateway } = this.#host;
+    const { clock, entropy, logger } = gateway.ports;
+    const { signal } = gateway.node;
+    const failed = (error: unknown, _: number, key: string) => {
+      const fields = { protocol, name: key.split("\0")[1]!, cause: failureOf(error).message };
+      logger.warn("cannot finish a change of a queue or topic", fields);
+      return withJitter(entropy, delayMs);
     };
-    try {
-      await groups.restore(entry, confirm, signal);
-    } catch (error) {
-      if (error instanceof Superseded) return false;
-      // Another node has restored it first.
-      if (!hasCode(error, "GROUP_ID_NOT_FOUND")) throw error;
-    }
-    return true;
-  }
-
-  /** Call it for each change of this node's copy. */
-  observe(key: string, row: EntryRow<Attributes> | undefined): void {
-    this.#stalled.set(key, row?.value.state === "ready" ? undefined : row);
+    const cleaner = new Cleaner({ clock, signal, failed });
+    table.watch((key, row) => {
+      const chore = row && choreOf(row);
+      if (!chore) return cleaner.cancel(key);
+      const run = async () => (await table.get(key, signal))?.version === row.version && chore();
+      cleaner.schedule(key, run, withJitter(entropy, delayMs));
+    });
   }
 
   async #create(row: EntryRow<Attributes>, signal: AbortSignal): Promise<EntryRow<Attributes> | undefined> {
-    const { table, groups } = this.#options;
     let entry = row.value;
     try {
       const joined = await this.#joinTopic(entry, signal);
@@ -106,18 +119,19 @@ export class Reconciler<Attributes> {
       if (joined === undefined) return void (await this.remove(row, signal));
       entry = joined.entry;
       const group = entry.group && (joined.isInherited ? { ...entry.group, from: "latest" as const } : entry.group);
-      if (group !== undefined) await groups.create({ ...entry, group }, () => this.#confirm(row, signal), signal);
+      if (group && !(await createGroup(this.#host, { ...entry, group }, () => this.#exists(row, signal), signal)))
+        return undefined;
     } catch (error) {
       if (!isFinal(error)) throw error;
       if (!(await this.remove({ ...row, value: entry }, signal))) return undefined;
       throw error;
     }
-    return table.put(row.key, { ...entry, state: "ready" }, row.version, signal);
+    return this.table.put(row.key, { ...entry, state: "ready" }, row.version, signal);
   }
 
   /** @returns the entry with its topic's id, and with the origin that turned out to be true. */
   async #joinTopic(entry: StoredEntry<Attributes>, signal: AbortSignal) {
-    const { topics } = this.#options.host;
+    const { topics } = this.#host;
     const { topic, topicId, origin } = entry;
     if (origin === "borrowed") {
       await topics.require({ topic, topicId: topicId! }, signal);
@@ -135,43 +149,50 @@ export class Reconciler<Attributes> {
   }
 
   async #alter(row: EntryRow<Attributes>, signal: AbortSignal): Promise<EntryRow<Attributes> | undefined> {
-    const { host, table, groups } = this.#options;
     const { pendingConfig, ...entry } = row.value;
     const ref = { topic: entry.topic, topicId: entry.topicId! };
-    if (pendingConfig !== undefined) await host.topics.alter(ref, pendingConfig, signal);
-    if (entry.group !== undefined) await groups.alter(entry, () => this.#confirm(row, signal), signal);
-    const ready = await table.put(row.key, { ...entry, state: "ready" }, row.version, signal);
+    if (pendingConfig !== undefined) await this.#host.topics.alter(ref, pendingConfig, signal);
+    if (entry.group && !(await alterGroup(this.#host, entry, () => this.#exists(row, signal), signal)))
+      return undefined;
+    const ready = await this.table.put(row.key, { ...entry, state: "ready" }, row.version, signal);
     if (ready !== undefined) return ready;
     // These settings may have overwritten those of a later change.
-    const current = await table.get(row.key, signal);
+    const current = await this.table.get(row.key, signal);
     if (current?.value.id !== entry.id || current.value.state === "deleting") return undefined;
-    if (pendingConfig !== undefined) await host.topics.alter(ref, current.value.newTopic!.config, signal);
-    if (entry.group !== undefined) await groups.alter(current.value, () => this.#confirm(current, signal), signal);
+    if (pendingConfig !== undefined) await this.#host.topics.alter(ref, current.value.newTopic!.config, signal);
+    if (entry.group) await alterGroup(this.#host, current.value, () => this.#exists(current, signal), signal);
     return undefined;
   }
 
   async #delete(row: EntryRow<Attributes>, signal: AbortSignal): Promise<undefined> {
-    const { host, table, groups } = this.#options;
-    const isGroupGone = row.value.group === undefined || (await groups.delete(row.value, signal));
+    const groups = this.#host.gateway.queueGroups;
+    const { group } = row.value;
+    const owner = ownerOf(this.#host, row.value);
+    const hasWorkers = group && (await groups.delete(group.id, owner, signal).catch(ignoreInUse)) === "in use";
+    // The name must not wait for the group's workers to leave, nor the topic's retention for its jobs.
+    if (hasWorkers) await groups.retire(group.id, owner, signal);
     if (row.value.origin !== "borrowed") await this.#releaseTopic(row, signal);
-    const staysGone = isGroupGone && host.cluster.featureLevel() >= featureLevels.queueOwners;
+    const staysGone = !hasWorkers && !groups.mayReturn;
     const claims = claimKeysOf(row.value).map((key) => ({ kind: "delete", key }) as const);
-    await table.delete(row.key, row.version, signal, [...claims, ...(staysGone ? [] : tombstonesOf(row))]);
+    await this.table.delete(row.key, row.version, signal, [...claims, ...(staysGone ? [] : tombstonesOf(row))]);
     return undefined;
   }
 
   async #releaseTopic(row: EntryRow<Attributes>, signal: AbortSignal): Promise<void> {
-    const { host, tableName: table } = this.#options;
+    const table = this.#tableName;
     const { topic, origin, group } = row.value;
-    const topicId = row.value.topicId ?? (await host.topics.leftoverOf(topic, newTopicConfigOf(row.value), signal));
+    const topicId =
+      row.value.topicId ?? (await this.#host.topics.leftoverOf(topic, newTopicConfigOf(row.value), signal));
     if (topicId === undefined) return;
-    const confirm = () => this.#confirm(row, signal);
+    const confirm = async () => {
+      if (!(await this.#exists(row, signal))) throw new Superseded();
+    };
     const departure = { topic, topicId, table, groupId: group?.id, isCreator: origin === "created", confirm };
-    await host.topics.release(departure, signal);
+    await this.#host.topics.release(departure, signal);
   }
 
-  async #confirm({ key, version }: EntryRow<Attributes>, signal: AbortSignal): Promise<void> {
-    if ((await this.#options.table.get(key, signal))?.version !== version) throw new Superseded();
+  async #exists({ key, version }: EntryRow<Attributes>, signal: AbortSignal): Promise<boolean> {
+    return (await this.table.get(key, signal))?.version === version;
   }
 }
 

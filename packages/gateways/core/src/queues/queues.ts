@@ -4,7 +4,6 @@ import type { Catalog, CatalogService, HostedTable } from "@varve/api";
 import { ClusterError, featureLevels, invariant, parseQueueConfig, temporaryQueueOwner } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
 import type { BusCaller } from "../bus/contract.ts";
-import { hasCode } from "../error-codes.ts";
 import { type NodeClient, shuttingDown } from "../node-client.ts";
 import type { GatewayOptions } from "../options.ts";
 import type { BusTopics } from "../publishing/bus-topics.ts";
@@ -16,9 +15,11 @@ import { QueueLoop } from "./queue-loop.ts";
 import type { QueueNode } from "./queue-node.ts";
 import { QueueReaper } from "./reaper.ts";
 import { type Claim, QueueRegistry } from "./registry.ts";
+import type { QueueGroups } from "./storage/queue-groups.ts";
 import { Suspects } from "./suspects.ts";
 
-export interface QueuesOptions extends Pick<GatewayOptions, "ports" | "nodeId" | "cluster"> {
+export interface QueuesOptions extends Pick<GatewayOptions, "ports" | "nodeId"> {
+  readonly groups: QueueGroups;
   readonly queueNode: QueueNode;
   readonly node: NodeClient;
   readonly busTopics: BusTopics;
@@ -60,7 +61,7 @@ export class Queues implements GatewayQueues {
   }
 
   reap(table: HostedTable): CatalogService {
-    return new QueueReaper(this.#options, table, (groupId, signal) => this.#delete(groupId, signal));
+    return new QueueReaper(this.#options.ports, table, this.#options.groups);
   }
 
   async consume(
@@ -115,15 +116,14 @@ export class Queues implements GatewayQueues {
     scope: string | undefined,
     claim: Claim | undefined,
   ): RunningQueue {
-    const { node, nodeId, busTopics } = this.#options;
+    const { node, nodeId, busTopics, groups } = this.#options;
     const groupId = claim?.groupId ?? queue.name;
     const key = JSON.stringify([groupId, queue.topic, scope, claim?.epoch]);
     const running = this.#loops.get(key);
     if (running !== undefined) return running;
-    const { raw, admin } = node.connected!;
     const { topic, from, isTemporary } = queue;
-    const create = () =>
-      raw.jobs.create(groupId, topic, { settings, from, isSoleTopic: isTemporary, signal: node.signal });
+    const guard = claim && this.#attached().guardOf(protocol, queue, groupId);
+    const spec = { groupId, topic, from, isSoleTopic: isTemporary, settings, ...guard };
     const loop: QueueLoop = new QueueLoop({
       node: this.#options.queueNode,
       topic,
@@ -132,12 +132,11 @@ export class Queues implements GatewayQueues {
       scope,
       ensureTopic: () => busTopics.ensure(queue.topic),
       open: async () => {
-        const owner = await (claim === undefined
-          ? create()
-          : this.#attached().createGroup(protocol, queue, groupId, create));
+        const owner = await groups.open(spec, undefined, "join", node.signal);
+        if (owner === undefined) throw new ClusterError("GROUP_ID_NOT_FOUND", `queue ${groupId} was deleted`);
         // A released leader does not send it with the jobs.
         if (node.featureLevel < featureLevels.queueOwners) {
-          const config = await admin.queues.config(groupId, { signal: node.signal });
+          const { config } = await groups.find(groupId, node.signal);
           loop.held.deliveryLimit = Number(config["share.delivery.count.limit"] ?? -1);
         }
         return owner;
@@ -146,14 +145,6 @@ export class Queues implements GatewayQueues {
     });
     this.#loops.set(key, { loop, epoch: claim?.epoch });
     return this.#loops.get(key)!;
-  }
-
-  async #delete(groupId: string, signal: AbortSignal): Promise<void> {
-    try {
-      await (await this.#options.node.client()).admin.queues.delete(groupId, { signal });
-    } catch (error) {
-      if (!hasCode(error, "GROUP_ID_NOT_FOUND")) throw error;
-    }
   }
 }
 

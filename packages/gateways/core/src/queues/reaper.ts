@@ -2,12 +2,13 @@
 // arrive between its check and its write.
 
 import type { CatalogChange, CatalogEntry, CatalogService, CatalogUpdate, HostedTable } from "@varve/api";
-import { ClusterError, featureLevels } from "@varve/model";
+import { failureOf } from "@varve/model";
 import { sleep, turn } from "@varve/runtime";
-import type { ClusterView } from "../cluster-view.ts";
-import type { GatewayOptions, GatewayPorts } from "../options.ts";
+import type { GatewayPorts } from "../options.ts";
 import { lateAcquireMs } from "./limits.ts";
 import { decodeKeepMs, decodeQueue, expiryOf, noValue, registryKeys } from "./registry-table.ts";
+import { Cleaner } from "./storage/cleaner.ts";
+import type { QueueGroups } from "./storage/queue-groups.ts";
 
 const retryMsMin = 200;
 const retryMsMax = 30_000;
@@ -15,21 +16,21 @@ const scanEntries = 200;
 
 export class QueueReaper implements CatalogService {
   readonly #ports: GatewayPorts;
-  readonly #cluster: ClusterView;
   readonly #table: HostedTable;
-  readonly #deleteGroup: (groupId: string, signal: AbortSignal) => Promise<void>;
-  /** The keys that are being reviewed, each with whether it has changed since. */
-  readonly #reviews = new Map<string, boolean>();
+  readonly #groups: QueueGroups;
+  readonly #cleaner: Cleaner;
 
-  constructor(
-    { ports, cluster }: Pick<GatewayOptions, "ports" | "cluster">,
-    table: HostedTable,
-    deleteGroup: (groupId: string, signal: AbortSignal) => Promise<void>,
-  ) {
+  constructor(ports: GatewayPorts, table: HostedTable, groups: QueueGroups) {
     this.#ports = ports;
-    this.#cluster = cluster;
     this.#table = table;
-    this.#deleteGroup = deleteGroup;
+    this.#groups = groups;
+    const failed = (error: unknown, failures: number) => {
+      const cause = failureOf(error).message;
+      const retryMs = Math.min(retryMsMin * 2 ** (failures - 1), retryMsMax);
+      if (retryMs === retryMsMax) ports.logger.warn("cannot delete a temporary queue yet", { cause });
+      return retryMs;
+    };
+    this.#cleaner = new Cleaner({ clock: ports.clock, signal: table.signal, failed });
     void this.#scan();
   }
 
@@ -37,7 +38,7 @@ export class QueueReaper implements CatalogService {
     for (const { key, entry } of updates) {
       const [kind, identity] = key.split("\0", 2);
       if (entry !== undefined) this.#consider(entry);
-      else if (kind === "claim") void this.#review(registryKeys.queue(identity!));
+      else if (kind === "claim") this.#review(registryKeys.queue(identity!));
     }
   }
 
@@ -53,31 +54,11 @@ export class QueueReaper implements CatalogService {
   }
 
   #consider({ key, releasedAtMs }: CatalogEntry): void {
-    if (releasedAtMs !== undefined || key.startsWith("queue\0") || key.startsWith("removed\0")) void this.#review(key);
+    if (releasedAtMs !== undefined || key.startsWith("queue\0") || key.startsWith("removed\0")) this.#review(key);
   }
 
-  async #review(key: string): Promise<void> {
-    const { clock, logger } = this.#ports;
-    const { signal } = this.#table;
-    const isRunning = this.#reviews.has(key);
-    this.#reviews.set(key, true);
-    if (isRunning) return;
-    // `updated` must not write.
-    await Promise.resolve();
-    for (let retryMs = retryMsMin; this.#reviews.get(key) && !signal.aborted; ) {
-      this.#reviews.set(key, false);
-      try {
-        await this.#act(key);
-      } catch (error) {
-        if (signal.aborted) break;
-        if (!(error instanceof ClusterError)) throw error;
-        if (retryMs === retryMsMax) logger.warn("cannot delete a temporary queue yet", { cause: error.message });
-        this.#reviews.set(key, true);
-        await sleep(clock, retryMs, signal).catch(() => {});
-        retryMs = Math.min(2 * retryMs, retryMsMax);
-      }
-    }
-    this.#reviews.delete(key);
+  #review(key: string): void {
+    this.#cleaner.schedule(key, () => this.#act(key));
   }
 
   async #act(key: string): Promise<unknown> {
@@ -87,10 +68,10 @@ export class QueueReaper implements CatalogService {
     const [kind, name] = key.split("\0", 2) as [string, string];
     if (kind === "removed") {
       await table.confirm();
-      await this.#deleteGroup(name, table.signal);
-      if (this.#cluster.featureLevel() < featureLevels.queueOwners) {
+      await this.#groups.deleteLeftover(name, table.signal);
+      if (this.#groups.mayReturn) {
         await sleep(this.#ports.clock, lateAcquireMs, table.signal);
-        await this.#deleteGroup(name, table.signal);
+        await this.#groups.deleteLeftover(name, table.signal);
       }
       return table.write([{ kind: "delete", key, ifVersion: entry.version }]);
     }

@@ -8,6 +8,7 @@ import type { GatewayPorts } from "../options.ts";
 import type { QueueKeeper, QueueSpec } from "./contract.ts";
 import { queueIdentityLengthMax, temporaryQueuesPerUserMax } from "./limits.ts";
 import { decodeQueue, encodeKeepMs, encodeQueue, expiryOf, noValue, registryKeys } from "./registry-table.ts";
+import type { GroupSpec } from "./storage/queue-groups.ts";
 
 export interface Claim {
   readonly groupId: string;
@@ -68,27 +69,16 @@ export class QueueRegistry {
     await this.#catalog.write(temporaryQueuesTable, [{ kind: "delete", key }], signal);
   }
 
-  /**
-   * Runs `create` unless the queue was deleted. A group that outlives its queue this way goes to the reaper.
-   * @throws {ClusterError} GROUP_ID_NOT_FOUND
-   */
-  async createGroup<Result>(
-    protocol: string,
-    queue: QueueSpec,
-    groupId: string,
-    create: () => Promise<Result>,
-  ): Promise<Result> {
+  /** Ties a group's creation to its queue's entry. A group that outlives its queue goes to the reaper. */
+  guardOf(protocol: string, queue: QueueSpec, groupId: string): Pick<GroupSpec, "exists" | "orphaned"> {
     const key = registryKeys.queue(identityOf(protocol, queue));
-    const exists = async () => {
-      const entry = await this.#catalog.get(temporaryQueuesTable, key, this.#closing);
-      return entry !== undefined && decodeQueue(entry).groupId === groupId;
+    return {
+      exists: async () => {
+        const entry = await this.#catalog.get(temporaryQueuesTable, key, this.#closing);
+        return entry !== undefined && decodeQueue(entry).groupId === groupId;
+      },
+      orphaned: () => this.#write({ kind: "put", key: registryKeys.removed(groupId), value: noValue }),
     };
-    if (!(await exists())) throw new ClusterError("GROUP_ID_NOT_FOUND", `queue ${groupId} was deleted`);
-    try {
-      return await create();
-    } finally {
-      if (!(await exists())) await this.#write({ kind: "put", key: registryKeys.removed(groupId), value: noValue });
-    }
   }
 
   /** @returns undefined if the queue does not exist. */

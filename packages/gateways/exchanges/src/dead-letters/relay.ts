@@ -107,11 +107,12 @@ export class Relay implements LoopConsumer {
   }
 
   async #review(): Promise<void> {
-    const { node, nodeId, links, busTopics } = this.#gateway;
+    const { node, nodeId, links, busTopics, queueGroups } = this.#gateway;
     for (const other of links.liveNodes()) if (other < nodeId && (await this.#relays(other))) return this.#stop();
     if (this.#loop !== undefined) return;
-    const { jobs } = (await node.client()).raw;
+    await node.client();
     const settings = new Map(Object.entries(baseSettings));
+    const spec = { groupId: stagingTopic, topic: stagingTopic, from: "earliest", settings } as const;
     const loop = new QueueLoop({
       node: this.#gateway.queueNode,
       topic: stagingTopic,
@@ -119,7 +120,7 @@ export class Relay implements LoopConsumer {
       clientId: `dead-letter relay of node ${nodeId}`,
       scope: this.#inFlight.filter,
       ensureTopic: () => busTopics.ensure(stagingTopic, stagingTopicConfig),
-      open: () => jobs.create(stagingTopic, stagingTopic, { settings, from: "earliest", signal: node.signal }),
+      open: async () => (await queueGroups.open(spec, undefined, "join", node.signal))!,
       stopped() {},
     });
     this.#loop = loop;

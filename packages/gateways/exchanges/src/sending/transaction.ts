@@ -1,12 +1,12 @@
 // Stores the copies of a commit in one short transaction.
 
 import { CommitUnknownError, type Receipt, type Varve } from "@varve/client";
-import { type DirectRecord, type Gateway, producedBytes } from "@varve/gateway";
+import { type DirectRecord, type Gateway, hasCode, producedBytes } from "@varve/gateway";
 import { ClusterError, failureOf } from "@varve/model";
 import { sleep, TimeSlicer, untilAborted } from "@varve/runtime";
 import { gatewayNodePrincipal } from "@varve/security";
 import { ExchangeError } from "../errors.ts";
-import { hasCode, retrying } from "../stores/group/failures.ts";
+import { retrying } from "../stores/group/failures.ts";
 import type { Topology } from "../topology/contract.ts";
 import { type Copy, recordOfCopy } from "./copies.ts";
 

@@ -6,6 +6,8 @@ import {
   type BusCaller,
   consumedBytes,
   type Gateway,
+  type GroupSpec,
+  hasCode,
   type ProtocolContext,
   QueueLoop,
   Suspects,
@@ -21,7 +23,7 @@ import type { Queue, Topology } from "../topology/contract.ts";
 import { Browser } from "./group/browser.ts";
 import { GroupConsumer, JobDelivery } from "./group/consumer.ts";
 import { dropHead } from "./group/drop-head.ts";
-import { deletedError, hasCode, retrying, translated } from "./group/failures.ts";
+import { deletedError, retrying, translated } from "./group/failures.ts";
 import * as layout from "./group/layout.ts";
 import { PerQueue } from "./group/per-queue.ts";
 import { type QueueSize, Sizes } from "./group/sizes.ts";
@@ -67,36 +69,33 @@ export class GroupStore {
 
   /** @returns the topic of a lasting queue, which it creates if it is missing. */
   create(queue: Queue, signal: AbortSignal): Promise<QueueTopic | undefined> {
-    const { busTopics } = this.#gateway;
+    const { busTopics, queueGroups } = this.#gateway;
     const { topic, groupId, isShared } = placeOf(queue);
     let created: TopicId | undefined;
     return retrying(this.#gateway.ports.clock, signal, async () => {
       if (queue.rules.deadLetterExchange !== undefined)
         await untilAborted(busTopics.ensure(layout.stagingTopic, layout.stagingTopicConfig), signal);
-      const varve = await this.#client(signal);
-      const stored = isShared ? {} : await this.#storedSettings(varve, queue, signal);
+      const found = isShared ? undefined : await queueGroups.describe(groupId, signal);
+      if (found?.partitions.some((partition) => partition.topic !== topic))
+        throw new ExchangeError("precondition", `the Varve queue '${groupId}' exists, and reads another topic`);
       if (isShared) await untilAborted(busTopics.ensure(topic, layout.commonTopicConfig), signal);
       const own = isShared ? undefined : await this.#topology.topics.ensure(topic, layout.queueTopicConfig, signal);
       if (own?.isNew) created = own.topicId;
-      const set = layout.isForeign(stored) ? layout.requestedSettingsOf(queue) : layout.settingsOf(queue);
+      const set = found && layout.isForeign(found) ? layout.requestedSettingsOf(queue) : layout.settingsOf(queue);
       const settings = new Map(Object.entries(set));
       const from = isShared || own?.isInherited ? "latest" : "earliest";
       // The group may be left from an earlier queue of that name, or be an SDK worker's.
-      await varve.raw.jobs.create(groupId, topic, { settings, overridesSettings: true, from, signal });
+      await queueGroups.open({ groupId, topic, from, settings }, found, "merge", signal);
       return own && { topicId: own.topicId, isNew: own.topicId === created };
     });
   }
 
   /** Only for a temporary queue. The reaper removes the storage of a lasting one. */
   remove(queue: Queue, signal: AbortSignal): Promise<void> {
-    const { groupId } = placeOf(queue);
-    return retrying(this.#gateway.ports.clock, signal, async () => {
-      const { queues } = (await this.#client(signal)).admin;
-      if (layout.isForeign(await queues.config(groupId, { signal }))) return;
-      await queues.delete(groupId, { signal }).catch((error) => {
-        if (!hasCode(error, "GROUP_ID_NOT_FOUND")) throw error;
-      });
-    });
+    const { ports, queueGroups } = this.#gateway;
+    return retrying(ports.clock, signal, () =>
+      queueGroups.deleteLeftover(placeOf(queue).groupId, signal, layout.isForeign),
+    );
   }
 
   depth(queue: Queue, signal: AbortSignal): Promise<number> {
@@ -186,7 +185,8 @@ export class GroupStore {
     work: (varve: Varve, owner: string) => Promise<Result>,
   ): Promise<Result> {
     return retrying(this.#gateway.ports.clock, signal, async () => {
-      const varve = await this.#client(signal);
+      const { node } = this.#gateway;
+      const varve = node.connected ?? (await untilAborted(node.client(), signal));
       const { groupId, topic } = placeOf(queue);
       for (const loop of this.#loops.find(queue)?.values() ?? []) loop.giveBack();
       await untilAborted(this.#gateway.queueNode.stored(groupId, topic), signal);
@@ -208,41 +208,21 @@ export class GroupStore {
    */
   async #restore(queue: Queue, signal: AbortSignal): Promise<string | undefined> {
     const { topic, groupId, isShared } = placeOf(queue);
-    const { admin, raw } = await this.#client(signal);
-    const stored = await admin.queues.config(groupId, { signal });
-    const owner = stored["share.owner"] ?? "";
-    const from = isShared ? "latest" : "earliest";
-    if (owner !== queue.id && !(await this.#topology.isDeclared(queue, signal))) return undefined;
-    if (owner === queue.id || layout.isForeign(stored)) {
-      await raw.jobs.start(groupId, topic, { from, ifOwner: owner, signal });
-      if (owner !== queue.id) this.#foreignOwners.set(queue, owner);
-      return owner;
-    }
-    const settings = new Map(Object.entries(layout.settingsOf(queue)));
-    await raw.jobs.create(groupId, topic, { settings, overridesSettings: true, from, signal });
-    this.#foreignOwners.delete(queue);
-    if (await this.#topology.isDeclared(queue, signal)) return queue.id;
-    // A temporary queue's group id is never reused, and its reaper may have finished.
-    if (isShared) await this.remove(queue, signal);
-    return undefined;
-  }
-
-  #client(signal: AbortSignal): Promise<Varve> | Varve {
-    const { node } = this.#gateway;
-    return node.connected ?? untilAborted(node.client(), signal);
-  }
-
-  /** @throws {ExchangeError} if the group is another topic's queue. */
-  async #storedSettings(varve: Varve, queue: Queue, signal: AbortSignal): Promise<Readonly<Record<string, string>>> {
-    const { topic, groupId } = placeOf(queue);
-    try {
-      const { config, partitions } = await varve.raw.jobs.describe(groupId, signal);
-      if (partitions.every((partition) => partition.topic === topic)) return config;
-    } catch (error) {
-      if (hasCode(error, "GROUP_ID_NOT_FOUND")) return {};
-      throw error;
-    }
-    throw new ExchangeError("precondition", `the Varve queue '${groupId}' exists, and reads another topic`);
+    const { queueGroups } = this.#gateway;
+    const spec: GroupSpec = {
+      groupId,
+      topic,
+      from: isShared ? "latest" : "earliest",
+      settings: new Map(Object.entries(layout.settingsOf(queue))),
+      exists: () => this.#topology.isDeclared(queue, signal),
+      // A temporary queue's group id is never reused, and its reaper may have finished.
+      orphaned: async () => isShared && this.remove(queue, signal),
+    };
+    const found = await queueGroups.find(groupId, signal);
+    const owner = await queueGroups.open(spec, found, layout.isForeign(found) ? "share" : "merge", signal);
+    if (owner === undefined || owner === queue.id) this.#foreignOwners.delete(queue);
+    else this.#foreignOwners.set(queue, owner);
+    return owner;
   }
 
   #loopOf(queue: Queue, filter: string | undefined): QueueLoop {

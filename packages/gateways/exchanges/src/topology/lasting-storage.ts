@@ -5,36 +5,29 @@
 // are read before the reaper confirms its turn.
 
 import { exchangesTable } from "@varve/api";
-import type { TopicId, Varve } from "@varve/client";
-import type { Gateway, QueueTopics } from "@varve/gateway";
-import { deletedQueueOwnerPrefix, hasOwnQueueSettings } from "@varve/model";
-import { hasCode } from "../stores/group/failures.ts";
+import type { TopicId } from "@varve/client";
+import { type Gateway, ignoreInUse } from "@varve/gateway";
+import { deletedQueueOwnerPrefix } from "@varve/model";
 import { baseSettings, isForeign, placeOf, queueTopicConfig } from "../stores/group/layout.ts";
 import type { Queue } from "./contract.ts";
+import type { Model } from "./model.ts";
 
-export interface Removal {
-  readonly gateway: Gateway;
-  readonly topics: QueueTopics;
-  readonly queue: Queue;
-  /** Resolves if the queue's name is still reserved, so that it has no successor. Also refreshes the metadata. */
-  confirm(): Promise<void>;
-  readonly signal: AbortSignal;
-}
+/** Resolves if the queue's name is still reserved, so that it has no successor. Also refreshes the metadata. */
+type Confirm = () => Promise<void>;
 
 /** Safe to repeat. @throws {ClusterError} */
-export async function removeLastingStorage(removal: Removal): Promise<void> {
-  const { gateway, topics, queue, confirm, signal } = removal;
+export async function removeLasting(model: Model, queue: Queue, confirm: Confirm, signal: AbortSignal): Promise<void> {
+  const { topics } = model;
+  const { gateway } = model.context;
   const { topic, groupId } = placeOf(queue);
-  const varve = await gateway.node.client();
-  const tryRemoveGroup = (deletedId?: TopicId) =>
-    removeGroup(removal, varve, deletedId).catch((error) => {
-      // Without its topic a group holds nothing, and the name must not wait for its workers to leave.
-      if (!hasCode(error, "GROUP_ID_NOT_FOUND", "NON_EMPTY_GROUP")) throw error;
-    });
+  // Without its topic a group holds nothing, and the name must not wait for its workers to leave.
+  const tryRemoveGroup = async (deletedId?: TopicId) => {
+    await removeGroup(gateway, queue, deletedId, confirm, signal).catch(ignoreInUse);
+  };
   const topicId = (queue.topicId as TopicId | undefined) ?? (await topics.leftoverOf(topic, queueTopicConfig, signal));
   if (topicId === undefined) return gateway.topicOf(topic) === undefined ? tryRemoveGroup() : undefined;
-  const config = await varve.admin.queues.config(groupId, { signal });
-  const isWorkers = isForeign(config) && config["share.owner"] !== queue.id;
+  const found = await gateway.queueGroups.find(groupId, signal);
+  const isWorkers = isForeign(found) && found.owner !== queue.id;
   const isCreator = queue.storage.kind === "topic" && queue.storage.ownsTopic;
   const own = { table: exchangesTable.name, groupId: isWorkers ? undefined : groupId };
   const release = () => topics.release({ ...own, topic, topicId, isCreator, confirm }, signal);
@@ -47,34 +40,31 @@ export async function removeLastingStorage(removal: Removal): Promise<void> {
 }
 
 /** Deletes the group, unless it is a worker's or still reads a topic. */
-async function removeGroup(removal: Removal, { admin, raw }: Varve, deletedId: TopicId | undefined): Promise<void> {
-  const { gateway, queue, confirm, signal } = removal;
+async function removeGroup(
+  gateway: Gateway,
+  queue: Queue,
+  deletedId: TopicId | undefined,
+  confirm: Confirm,
+  signal: AbortSignal,
+) {
   const { topic, groupId } = placeOf(queue);
-  const { config, partitions } = await raw.jobs.describe(groupId, signal);
-  // A group without settings is a Kafka client's.
-  if (!hasOwnQueueSettings(Object.keys(config)) || isForeign(config)) return;
-  const owner = config["share.owner"] ?? "";
+  const found = await gateway.queueGroups.describe(groupId, signal);
+  if (!found?.hasSettings || isForeign(found)) return;
+  const { owner, partitions } = found;
   const read = partitions.filter(
     (one) => one.topicId !== deletedId && gateway.topicOf(one.topic)?.topicId === one.topicId,
   );
   if (read.length === 0) {
     await confirm();
-    return raw.jobs.deleteIfOwner(groupId, owner, signal);
+    return gateway.queueGroups.delete(groupId, owner, signal);
   }
+  const { admin, raw } = await gateway.node.client();
   const adopted = read.filter(({ topicId }) => topicId === queue.topicId);
   const ends = adopted.length === 0 ? [] : await admin.listOffsets(topic, "latest", { signal });
   await confirm();
   // The group stays, or a new queue of that name would get the finished messages again.
-  const set = { ...baseSettings, "share.retention.strict": "true", "share.owner": deletedQueueOwnerPrefix + queue.id };
-  await raw.jobs.configureIfOwner(groupId, owner, new Map(Object.entries(set)), signal).catch((error) => {
-    // An earlier reaper's request has come first, and its purge may not follow.
-    if (!hasCode(error, "GROUP_ID_NOT_FOUND")) throw error;
-  });
+  const retired = { ...baseSettings, "share.owner": deletedQueueOwnerPrefix + queue.id };
+  await gateway.queueGroups.retire(groupId, owner, signal, retired);
   for (const one of adopted)
-    await raw.jobs.purgeBefore(
-      groupId,
-      one,
-      ends.find(({ partition }) => partition === one.partition)!.offset!,
-      signal,
-    );
+    await raw.jobs.purgeBefore(groupId, one, ends.find((end) => end.partition === one.partition)!.offset!, signal);
 }

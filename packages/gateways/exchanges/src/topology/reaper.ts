@@ -2,20 +2,28 @@
 // shard, and finds all its work in the entries, so a successor finishes it.
 
 import type { HostedTable } from "@varve/api";
-import type { ProtocolContext } from "@varve/gateway";
-import { forEachInSlices, type Timer } from "@varve/runtime";
+import { Cleaner, lateAcquireMs, type ProtocolContext } from "@varve/gateway";
+import { failureOf } from "@varve/model";
+import { forEachInSlices } from "@varve/runtime";
+import { ExchangeError } from "../errors.ts";
+import { retryMs } from "../limits.ts";
 import { type Entry, keys, type QueueEntry } from "./entries.ts";
+import { removeLasting } from "./lasting-storage.ts";
 import { type Model, modelOf } from "./model.ts";
 import { collect, dropQueue, expirySlackMs } from "./removal.ts";
-import { StorageRemover } from "./storage-remover.ts";
 import { Draft } from "./writer.ts";
 
 const changesInFlightMax = 500;
+const removalsInFlightMax = 16;
+const removalRetryMs = 1_000;
+const removalMsMax = 10_000;
 const topicCheckMs = 2_000;
+const changeGoal = "delete what has ended";
+const removalGoal = "remove a deleted queue's storage";
 
 /** Runs until the shard unloads. */
 export function reapExchanges(context: ProtocolContext, table: HostedTable): void {
-  void new Reaper(modelOf(context), table).start();
+  new Reaper(modelOf(context), table).start();
 }
 
 class Reaper {
@@ -24,32 +32,41 @@ class Reaper {
   /** The keys to look at. */
   #dirty = new Set<string>();
   #isReviewing = false;
-  /** By queue id. Each starts when this reaper sees the queue unused, so a failover only postpones it. */
-  readonly #expiries = new Map<string, Timer>();
-  readonly #remover: StorageRemover;
-  #topicCheck: Timer | undefined;
+  readonly #signal: AbortSignal;
+  /** By an entry's key its deletion, by a queue's id its expiry, and by `topic ID` the check of its topic. */
+  readonly #changes: Cleaner;
+  readonly #removals: Cleaner;
 
   constructor(model: Model, table: HostedTable) {
     this.#model = model;
     this.#table = table;
-    this.#remover = new StorageRemover(model, table);
+    this.#signal = AbortSignal.any([table.signal, model.tasks.closing]);
+    const cleanerOf = (goal: string, inFlightMax: number, backoffMs: number) => {
+      const failed = (error: unknown) => {
+        model.tasks.warn(goal, error);
+        return backoffMs;
+      };
+      return new Cleaner({ clock: model.context.gateway.ports.clock, signal: this.#signal, inFlightMax, failed });
+    };
+    this.#changes = cleanerOf(changeGoal, changesInFlightMax, retryMs);
+    this.#removals = cleanerOf(removalGoal, removalsInFlightMax, removalRetryMs);
   }
 
-  async start(): Promise<void> {
+  start(): void {
     const { mirror, state } = this.#model;
     const listener = (before: Entry | undefined, after: Entry | undefined) => this.#changed(before, after);
     mirror.listeners.add(listener);
-    this.#table.signal.addEventListener("abort", () => {
-      mirror.listeners.delete(listener);
-      this.#topicCheck?.cancel();
-      for (const timer of this.#expiries.values()) timer.cancel();
-    });
+    this.#table.signal.addEventListener("abort", () => mirror.listeners.delete(listener));
+    this.#followTopics().catch((error) => this.#signal.aborted || failureOf(error));
     this.#dirty = new Set(state.entries.keys());
-    await this.#reviewAll();
+    void this.#reviewAll();
   }
 
-  get #isStopped(): boolean {
-    return this.#table.signal.aborted || this.#model.tasks.closing.aborted;
+  async #followTopics(): Promise<void> {
+    const { state, context } = this.#model;
+    // A lasting queue's group has the name of its topic.
+    for await (const topics of context.gateway.cluster.topicChanges(this.#signal))
+      for (const topic of topics) this.#watchTopic(state.queueOfGroup(topic)?.id ?? "");
   }
 
   #changed(before: Entry | undefined, after: Entry | undefined): void {
@@ -62,7 +79,7 @@ class Reaper {
     else if (entry.kind === "use") mark(state.byId(entry.id));
     else if (before?.kind === "binding") mark(state.byId(before.sourceId));
     else if (before?.kind === "queue" || before?.kind === "exchange") {
-      this.#stopExpiry(before.id);
+      this.#changes.cancel(before.id);
       for (const binding of state.bindingsTo(before.id)) mark(binding);
       for (const binding of state.bindingsFrom(before.id)?.all ?? []) mark(binding);
     }
@@ -70,81 +87,98 @@ class Reaper {
   }
 
   async #reviewAll(): Promise<void> {
-    const { mirror, state, tasks, writer, context } = this.#model;
+    const { mirror, state, context } = this.#model;
     this.#isReviewing = true;
-    while (this.#dirty.size > 0 && !this.#isStopped) {
+    while (this.#dirty.size > 0 && !this.#signal.aborted) {
       // A listener runs in the middle of a write.
       await Promise.resolve();
       await mirror.until(() => true, this.#table.signal).catch(() => {});
       const dirty = this.#dirty;
       this.#dirty = new Set();
-      const due: string[] = [];
       const review = (key: string) => {
         const draft = new Draft(state);
         collect(draft, key);
-        if (!draft.isEmpty) due.push(key);
+        if (!draft.isEmpty) this.#changes.schedule(key, () => this.#store((current) => collect(current, key)));
         const entry = state.entries.get(key);
         if (entry?.kind === "queue") this.#watch(entry);
-        else if (entry?.kind === "removed") this.#remover.schedule(key);
+        else if (entry?.kind === "removed") this.#removeLater(key, false);
       };
-      await forEachInSlices(context.gateway.ports.clock, dirty, review, () => this.#isStopped);
-      const drop = (key: string) =>
-        tasks.runWithRetries("delete what has ended", async (signal) => {
-          if (!this.#isStopped) await writer.store((draft) => collect(draft, key), signal);
-        });
-      while (due.length > 0 && !this.#isStopped) await Promise.all(due.splice(-changesInFlightMax).map(drop));
+      await forEachInSlices(context.gateway.ports.clock, dirty, review, () => this.#signal.aborted);
     }
     this.#isReviewing = false;
   }
 
-  #watch(queue: QueueEntry): void {
-    const { state, tasks } = this.#model;
-    const { id, rules } = queue;
-    if (queue.topicId !== undefined) this.#topicCheck ??= tasks.after(topicCheckMs, () => void this.#checkTopics());
-    this.#stopExpiry(id);
-    if (rules.expiresMs === undefined || queue.isExclusive || queue.isCreating || state.claimsOn(id).size > 0) return;
+  /** An expiry starts when this reaper sees the queue unused, so a failover only postpones it. */
+  #watch({ id, rules: { expiresMs }, isExclusive, isCreating }: QueueEntry): void {
+    const { state } = this.#model;
+    this.#watchTopic(id);
+    this.#changes.cancel(id);
+    if (expiresMs === undefined || isExclusive || isCreating || state.claimsOn(id).size > 0) return;
     const useVersion = state.versionOf(keys.use(id));
-    const timer = tasks.after(rules.expiresMs + expirySlackMs(rules.expiresMs), () => {
-      this.#expiries.delete(id);
-      void this.#dropIf(id, () => state.versionOf(keys.use(id)) === useVersion);
-    });
-    this.#expiries.set(id, timer);
-  }
-
-  #stopExpiry(id: string): void {
-    this.#expiries.get(id)?.cancel();
-    this.#expiries.delete(id);
-  }
-
-  #dropIf(id: string, holds: () => boolean): Promise<void> {
-    const { state, tasks, writer } = this.#model;
-    const decide = (draft: Draft) => {
-      const queue = state.queueById(id);
-      if (queue !== undefined && holds()) dropQueue(draft, queue);
-    };
-    return tasks.runWithRetries("delete a queue", (signal) => writer.store(decide, signal));
+    const expire = () => this.#dropIf(id, () => state.versionOf(keys.use(id)) === useVersion);
+    this.#changes.schedule(id, expire, expiresMs + expirySlackMs(expiresMs));
   }
 
   /** Deleting a queue's topic deletes the queue, so that its consumers are cancelled and it can be declared again. */
-  async #checkTopics(): Promise<void> {
-    const { state, tasks, context } = this.#model;
-    const suspects = [...state.storedQueues].filter((queue) => !hasTopic(this.#model, queue));
-    if (suspects.length > 0)
-      await tasks.runWithRetries("check the topics of queues", async () => {
-        if (this.#isStopped) return;
-        // It also brings this node's metadata up to date, which may have lacked a new topic.
-        await this.#table.confirm();
-        const drops = suspects.filter((queue) => !hasTopic(this.#model, queue));
-        for (const { virtualHost, name } of drops)
-          context.gateway.ports.logger.warn("deleting a queue whose topic was deleted", { virtualHost, queue: name });
-        await Promise.all(drops.map(({ id }) => this.#dropIf(id, () => true)));
-      });
-    const isNeeded = !this.#isStopped && [...state.storedQueues].some(({ topicId }) => topicId !== undefined);
-    this.#topicCheck = isNeeded ? tasks.after(topicCheckMs, () => void this.#checkTopics()) : undefined;
+  #watchTopic(id: string): void {
+    const { state, context } = this.#model;
+    const isLost = ({ storage, topicId }: QueueEntry) =>
+      storage.kind === "topic" && topicId !== undefined && context.gateway.topicOf(storage.topic)?.topicId !== topicId;
+    const queue = state.queueById(id);
+    if (queue === undefined || !isLost(queue)) return;
+    const check = async () => {
+      // It also brings this node's metadata up to date, which may have lacked a new topic.
+      await this.#table.confirm();
+      if (state.queueById(id) === undefined || !isLost(queue)) return;
+      const fields = { virtualHost: queue.virtualHost, queue: queue.name };
+      context.gateway.ports.logger.warn("deleting a queue whose topic was deleted", fields);
+      await this.#dropIf(id, () => true);
+    };
+    this.#changes.schedule(`topic ${id}`, check, topicCheckMs);
   }
-}
 
-/** False if this node's metadata lacks the queue's topic, or has another of its name. */
-function hasTopic({ context }: Model, { storage, topicId }: QueueEntry): boolean {
-  return storage.kind !== "topic" || context.gateway.topicOf(storage.topic)?.topicId === topicId;
+  #dropIf(id: string, holds: () => boolean): Promise<unknown> {
+    return this.#store((draft) => {
+      const queue = draft.state.queueById(id);
+      if (queue !== undefined && holds()) dropQueue(draft, queue);
+    });
+  }
+
+  #store(decide: (draft: Draft) => void): Promise<unknown> {
+    return this.#model.tasks.run(changeGoal, (signal) => this.#model.writer.store(decide, signal));
+  }
+
+  /** @param isRepeat its group is deleted once more, since an older broker may have recreated it. */
+  #removeLater(key: string, isRepeat: boolean): void {
+    const remove = (signal: AbortSignal) => this.#remove(key, isRepeat, AbortSignal.any([signal, this.#table.signal]));
+    const run = () => this.#model.tasks.run(removalGoal, remove, removalMsMax);
+    this.#removals.schedule(key, run, isRepeat ? lateAcquireMs : 0);
+  }
+
+  async #remove(key: string, isRepeat: boolean, signal: AbortSignal): Promise<void> {
+    const { state, groupStore, leases, writer, context } = this.#model;
+    const queue = state.entries.get(key);
+    // The copy may lag behind an earlier reaper.
+    if (queue?.kind !== "removed" || this.#table.get(key) === undefined) return;
+    const { storage } = queue;
+    const confirm = async () => {
+      await this.#table.confirm();
+      signal.throwIfAborted();
+      if (this.#table.get(key) === undefined) throw new ExchangeError("unavailable", "an earlier attempt has finished");
+    };
+    if (storage.kind === "topic") {
+      // No node may commit a message for this queue once a successor has the topic's name.
+      await leases.spread(signal);
+      await removeLasting(this.#model, queue, confirm, signal);
+    } else {
+      await confirm();
+      await groupStore.remove(queue, signal);
+      if (!isRepeat && context.gateway.queueGroups.mayReturn) return this.#removeLater(key, true);
+    }
+    await writer.store((draft) => {
+      if (draft.state.versionOf(key) === 0) return;
+      draft.delete(key);
+      if (storage.kind === "topic") draft.delete(keys.topic(storage.topic));
+    }, signal);
+  }
 }

@@ -7,7 +7,6 @@ import { ExchangeError } from "../errors.ts";
 import { operationMsMax, retryMs } from "../limits.ts";
 
 const limitCodes: readonly ErrorCode[] = ["POLICY_VIOLATION", "THROTTLING_QUOTA_EXCEEDED"];
-const timerMsMax = 86_400_000;
 const warningIntervalMs = 30_000;
 
 /** @throws the error itself if it is a bug. */
@@ -76,23 +75,18 @@ export class Tasks {
     this.#restarts.set(signal, restartMs);
   }
 
-  /** As `Clock.setTimer`, for any delay. The callback does not run after the shutdown. */
+  /** As `Clock.setTimer`, but the callback does not run after the shutdown. */
   after(delayMs: number, callback: () => void): Timer {
-    let timer: Timer;
+    const timer = this.#ports.clock.setTimer(delayMs, () => {
+      this.#timers.delete(handle);
+      callback();
+    });
     const handle = {
       cancel: () => {
         timer.cancel();
         this.#timers.delete(handle);
       },
     };
-    const wait = (leftMs: number) => {
-      timer = this.#ports.clock.setTimer(Math.min(leftMs, timerMsMax), () => {
-        if (leftMs > timerMsMax) return wait(leftMs - timerMsMax);
-        this.#timers.delete(handle);
-        callback();
-      });
-    };
-    wait(delayMs);
     this.#timers.add(handle);
     if (this.closing.aborted) handle.cancel();
     return handle;

@@ -1,5 +1,6 @@
 // Turns the cluster's errors into the model's, and retries those of a failover.
 
+import { hasCode } from "@varve/gateway";
 import { ClusterError, type ErrorCode, type Failure } from "@varve/model";
 import { type Clock, retry } from "@varve/runtime";
 import { ExchangeError, type ExchangeErrorKind } from "../../errors.ts";
@@ -22,10 +23,6 @@ export function errorOfFailure({ code, message }: Failure): ExchangeError {
 /** Anything else, such as a signal's reason or a bug, stays as it is. */
 export function translated(error: unknown): unknown {
   return error instanceof ClusterError ? errorOfFailure(error) : error;
-}
-
-export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): boolean {
-  return error instanceof ClusterError && codes.includes(error.code);
 }
 
 /** Repeats `work` after a retriable error, until the signal aborts. @throws {ExchangeError} */

@@ -3,12 +3,11 @@
 
 import { exchangesTable } from "@varve/api";
 import type { TopicId, Varve } from "@varve/client";
-import { type LocalReplica, otherRegistriesOn, transientTopicConfig } from "@varve/gateway";
+import { hasCode, type LocalReplica, otherRegistriesOn, transientTopicConfig } from "@varve/gateway";
 import { failureOf } from "@varve/model";
 import { sleep, ThrottledLogger } from "@varve/runtime";
 import { gatewayNodePrincipal } from "@varve/security";
 import type { Model } from "../../topology/model.ts";
-import { hasCode } from "./failures.ts";
 import { placeOf, sharedTopic, stagingTopic } from "./layout.ts";
 
 interface Candidate extends LocalReplica {

@@ -1,11 +1,10 @@
 // The topics and group settings that hold queues. This is a stored format: docs/formats/amqp-queues.md.
 
 import { type ConsumerRecord, producerBounds, type TopicSpec } from "@varve/client";
-import { transientTopicConfig } from "@varve/gateway";
+import { type FoundGroup, transientTopicConfig } from "@varve/gateway";
 import {
   amqpCommonTopics,
   amqpHeaderPrefix,
-  hasOwnQueueSettings,
   invariant,
   type QueueConfigKey,
   queueConfigTable,
@@ -101,8 +100,9 @@ function limitSettingsOf({ rules: { deliveryLimit } }: Queue): Settings {
 }
 
 /** Whether an SDK worker or an operator made the group, whose settings a declaration must leave alone. */
-export function isForeign(stored: Readonly<Record<string, string>>): boolean {
+export function isForeign({ config, hasSettings }: FoundGroup): boolean {
   const key = "share.partition.max.record.locks";
-  const isOwn = stored[key] === baseSettings[key] && Object.keys(baseSettings).every((name) => name in stored);
-  return hasOwnQueueSettings(Object.keys(stored)) && !isOwn;
+  return (
+    hasSettings && !(config[key] === baseSettings[key] && Object.keys(baseSettings).every((name) => name in config))
+  );
 }

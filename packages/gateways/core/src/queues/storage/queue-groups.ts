@@ -1,0 +1,168 @@
+// Creates, configures and deletes the share groups of the queues of all protocols. Each step is safe to repeat.
+//
+// A request of a stalled node may arrive after a successor has taken the group's id. So a group changes only if it
+// still has the `share.owner` that was read, and an owner other than the queue's is read before its entry is checked.
+
+import type { QueueConfig } from "@varve/api";
+import type { TopicId, TopicPin, Varve } from "@varve/client";
+import { featureLevels, hasOwnQueueSettings, queueConfigTable } from "@varve/model";
+import { untilAborted } from "@varve/runtime";
+import { hasCode } from "../../error-codes.ts";
+import type { NodeClient } from "../../node-client.ts";
+
+export interface FoundGroup {
+  readonly config: Readonly<Record<string, string>>;
+  /** "" if it has none. */
+  readonly owner: string;
+  /** False for a missing group, and for that of a Kafka client. */
+  readonly hasSettings: boolean;
+}
+
+export interface DescribedGroup extends FoundGroup {
+  readonly hasMembers: boolean;
+  readonly partitions: readonly { readonly topic: string; readonly topicId: TopicId; readonly partition: number }[];
+}
+
+export interface GroupSpec {
+  readonly groupId: string;
+  readonly topic: string;
+  /** The topic that the node's client must know before the group starts. */
+  readonly pin?: TopicPin | undefined;
+  readonly from: "earliest" | "latest";
+  readonly isSoleTopic?: boolean | undefined;
+  /** With the queue's `share.owner`, if it has one. */
+  readonly settings: QueueConfig;
+  /** Whether the queue's entry is still there. Linearizable. */
+  exists?: (() => Promise<boolean>) | undefined;
+  /** An unconditional write may have outlived the queue's deletion, so the group must be deleted again. */
+  orphaned?(): Promise<unknown>;
+}
+
+/** What a queue does to a group that it does not own yet. The first two also apply to a successor's group. */
+export type Takeover =
+  /** Gives it the queue's settings only if it has none. */
+  | "join"
+  /** Adds the queue's settings to those that it has. */
+  | "merge"
+  /** Uses it as it is. */
+  | "share"
+  /** Replaces all its settings. */
+  | "reset"
+  /** Deletes it with its jobs, and creates it again. */
+  | "replace";
+
+const allKeys = Object.keys(queueConfigTable);
+
+export class QueueGroups {
+  readonly #node: NodeClient;
+
+  constructor(node: NodeClient) {
+    this.#node = node;
+  }
+
+  /** Whether an older broker may recreate a deleted group, whose deletion must be repeated after `lateAcquireMs`. */
+  get mayReturn(): boolean {
+    return this.#node.featureLevel < featureLevels.queueOwners;
+  }
+
+  /** Asks only the group's coordinator. */
+  async find(groupId: string, signal: AbortSignal): Promise<FoundGroup> {
+    return foundGroup(await (await this.#client(signal)).admin.queues.config(groupId, { signal }));
+  }
+
+  async describe(groupId: string, signal: AbortSignal): Promise<DescribedGroup | undefined> {
+    const found = await (await this.#client(signal)).raw.jobs.describe(groupId, signal).catch(ignoreAbsent);
+    return found && { ...foundGroup(found.config), hasMembers: found.members.length > 0, partitions: found.partitions };
+  }
+
+  /**
+   * Makes the group the queue's, and fixes its start in the topic unless it has one.
+   * @returns its `share.owner`; undefined if the queue was deleted.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND if its owner has changed since it was found.
+   */
+  async open(
+    spec: GroupSpec,
+    found: FoundGroup | undefined,
+    takeover: Takeover,
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
+    const { groupId, topic, pin, from, isSoleTopic, settings, exists = async () => true } = spec;
+    const { jobs } = (await this.#client(signal)).raw;
+    const own = settings.get("share.owner");
+    const isOwn = own !== undefined && found?.owner === own;
+    if (!isOwn && !(await exists())) return undefined;
+    if (!isOwn && (takeover === "join" || takeover === "merge")) {
+      const options = { settings, overridesSettings: takeover === "merge", from, isSoleTopic, signal };
+      const created = jobs.create(groupId, topic, options);
+      await created.catch(() => {});
+      if (await exists()) return created;
+      await spec.orphaned?.();
+      return undefined;
+    }
+    const ifOwner = isOwn || takeover === "share" ? found!.owner : own!;
+    if (ifOwner !== found?.owner) {
+      if (takeover === "replace") await jobs.deleteIfOwner(groupId, found!.owner, signal);
+      await this.reset(groupId, takeover === "replace" ? "" : (found?.owner ?? ""), settings, signal);
+    }
+    if (pin !== undefined) await jobs.awaitTopic(topic, pin, signal);
+    await jobs.start(groupId, topic, { from, ifOwner, signal });
+    return ifOwner;
+  }
+
+  /** Replaces all settings but the `kept` ones. @throws {ClusterError} GROUP_ID_NOT_FOUND */
+  async reset(
+    groupId: string,
+    owner: string,
+    set: QueueConfig,
+    signal: AbortSignal,
+    kept: string[] = [],
+  ): Promise<void> {
+    const { jobs } = (await this.#client(signal)).raw;
+    const unset = allKeys.filter((key) => !kept.includes(key));
+    // A conditional change cannot create the group. An empty one can, and harms no successor.
+    if (owner === "") await jobs.configureIfOwner(groupId, undefined, new Map(), signal);
+    await jobs.configureIfOwner(groupId, owner, set, signal, unset);
+  }
+
+  /** Keeps the group of a deleted queue from holding back retention, if it still has that owner. */
+  async retire(groupId: string, owner: string, signal: AbortSignal, more: Record<string, string> = {}): Promise<void> {
+    const set = new Map(Object.entries({ ...more, "share.retention.strict": "true" }));
+    await (await this.#client(signal)).raw.jobs.configureIfOwner(groupId, owner, set, signal).catch(ignoreAbsent);
+  }
+
+  /**
+   * Deletes the group, or only its state in some topics, if it still has that owner.
+   * @throws {ClusterError} NON_EMPTY_GROUP
+   */
+  async delete(groupId: string, owner: string, signal: AbortSignal, topicIds?: readonly TopicId[]): Promise<void> {
+    await (await this.#client(signal)).raw.jobs.deleteIfOwner(groupId, owner, signal, topicIds).catch(ignoreAbsent);
+  }
+
+  /** As `delete`, for a group that may have lost its owner. @param isForeign spares it. */
+  async deleteLeftover(
+    groupId: string,
+    signal: AbortSignal,
+    isForeign?: (found: FoundGroup) => boolean,
+  ): Promise<void> {
+    const found = await this.find(groupId, signal);
+    if (!isForeign?.(found)) await this.delete(groupId, found.owner, signal);
+  }
+
+  #client(signal: AbortSignal): Promise<Varve> | Varve {
+    return this.#node.connected ?? untilAborted(this.#node.client(), signal);
+  }
+}
+
+/** Catches the failure to delete a group that has workers. */
+export function ignoreInUse(error: unknown): "in use" {
+  if (!hasCode(error, "NON_EMPTY_GROUP")) throw error;
+  return "in use";
+}
+
+function ignoreAbsent(error: unknown): undefined {
+  if (!hasCode(error, "GROUP_ID_NOT_FOUND")) throw error;
+}
+
+function foundGroup(config: FoundGroup["config"]): FoundGroup {
+  return { config, owner: config["share.owner"] ?? "", hasSettings: hasOwnQueueSettings(Object.keys(config)) };
+}
