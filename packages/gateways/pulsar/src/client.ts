@@ -16,7 +16,7 @@ export interface Client {
   /** It may be sent batches, and its library acknowledges single messages of one by default. */
   readonly acksBatchIndexes: boolean;
   reply<Name extends CommandName>(name: Name, command: Command<Name>): void;
-  /** Sends whole frames. */
+  /** Sends whole frames. Leased bytes are borrowed. */
   send(frames: Uint8Array): void;
   /** Adds to the memory of its unfinished commands, or takes from it. Too much pauses the connection. */
   account(bytes: number): void;

@@ -128,6 +128,7 @@ export interface Connection {
   readAhead(bytesMax: number): void;
   /**
    * Queues bytes, which must not change afterwards. Those of one event loop turn leave in one write.
+   * A slab of at least `slabBytesMin` is retained, so the caller may release it on return.
    * @returns false if the client is behind. A caller that goes on may lose it as a "slow-reader".
    */
   send(bytes: Uint8Array): boolean;

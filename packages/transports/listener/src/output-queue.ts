@@ -1,6 +1,6 @@
 // A connection's output: collects a turn's frames for one write, and tracks how far behind the reader is.
 
-import { copyParts } from "@varve/runtime";
+import { copyParts, release, retain, slabBytesMin } from "@varve/runtime";
 import {
   behindBytes,
   connectionOutputBytesMax,
@@ -58,6 +58,7 @@ export class OutputQueue {
 
   /** @returns false if the reader is behind. */
   add(frame: Uint8Array): boolean {
+    if (frame.length >= slabBytesMin) retain(frame);
     if (this.#frames === undefined) this.#frames = [frame];
     else this.#frames.push(frame);
     this.#frameBytes += frame.length;
@@ -84,6 +85,8 @@ export class OutputQueue {
     this.#services.totals.sentBytes += bytes;
     const taken = this.#writingBytes > 0 || this.#isBehind ? 0 : (socket.tryWrite?.(frames) ?? 0);
     if (taken < bytes) this.#write(socket, taken === 0 ? frames : [copyParts(frames).subarray(taken)], bytes - taken);
+    // The socket retains what it still needs.
+    if (bytes >= slabBytesMin) for (const frame of frames) if (frame.length >= slabBytesMin) release(frame);
   }
 
   #write(socket: HostSocket, frames: readonly Uint8Array[], bytes: number): void {

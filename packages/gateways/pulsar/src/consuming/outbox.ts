@@ -1,7 +1,7 @@
 // Sends messages to one consumer or reader, within its permits and its user's fetch quota.
 
 import { quotaRecheckMs } from "@varve/gateway";
-import type { Timer } from "@varve/runtime";
+import { release, type Timer } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
 import type { Client } from "../client.ts";
 import type { LedPartition } from "../led-partition.ts";
@@ -88,7 +88,9 @@ export class Outbox {
     this.#pendingBytes = 0;
     this.#quota.charge(writer.length);
     // A copy, so that a slow client does not keep the shared buffer alive.
-    this.client.send(writer.takeCopy());
+    const frames = writer.takeCopy();
+    this.client.send(frames);
+    release(frames);
     this.#checkQuota();
   }
 

@@ -4,7 +4,7 @@
 import { type FairPool, quotaRecheckMs } from "@varve/gateway";
 import { ClusterError, failureOf, jobDelayMsMax } from "@varve/model";
 import { BatchBuilder, batchHeaderBytes, RecordRules } from "@varve/record";
-import { sleep, turn } from "@varve/runtime";
+import { release, slabs, sleep, turn } from "@varve/runtime";
 import type { Client, Disconnect, Endpoint } from "../client.ts";
 import { noTransactions, notAllowed, PulsarError, pulsarErrorOf } from "../errors.ts";
 import type { LedPartition } from "../led-partition.ts";
@@ -208,10 +208,12 @@ export class Producer implements Endpoint {
     const { partition, log } = this.#options;
     const limits = { bytesTarget: pulsarBatchBytesMax, bytesMax: pulsarBatchBytesMax };
     const builder = new BatchBuilder(limits, partition.gateway.ports.compression);
-    builder.reserve(sends.reduce((sum, { bytes }) => sum + bytes, batchHeaderBytes));
+    const buffer = slabs.take(sends.reduce((sum, { bytes }) => sum + bytes, batchHeaderBytes));
+    builder.provide(buffer);
     for (const { records, timestamp } of sends)
       for (const { key, value, headers } of records) builder.append(timestamp, key, value, headers);
     let offset = builder.recordCount === 0 ? 0 : await log.append(builder);
+    release(buffer);
     for (const { command, records, error } of sends) {
       this.#respond(command, records.length === 0 ? -1 : offset, error);
       offset += records.length;

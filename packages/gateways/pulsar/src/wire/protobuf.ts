@@ -1,6 +1,7 @@
 // A proto2 codec that is driven by field tables. It skips unknown fields, and decodes bytes as views.
 
 import { FrameError } from "@varve/listener";
+import { slabs } from "@varve/runtime";
 
 /** A 64-bit integer. It is a bigint only if a number cannot hold it, so equal values are identical. */
 export type Long = number | bigint;
@@ -162,9 +163,10 @@ export class Writer {
     return taken;
   }
 
-  /** As `take`, but the buffer is used again. */
+  /** As `take`, but the buffer is used again. The caller releases the copy. */
   takeCopy(): Uint8Array {
-    const taken = this.bytes.slice(this.#start, this.#at);
+    const taken = slabs.take(this.length);
+    taken.set(this.bytes.subarray(this.#start, this.#at));
     this.#at = this.#start;
     return taken;
   }
