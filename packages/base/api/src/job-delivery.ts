@@ -93,6 +93,8 @@ export interface AcquiredJobs {
   readonly timeMs?: number | undefined;
   /** The group's `share.delivery.count.limit`. Absent from a released broker. */
   readonly deliveryLimit?: number | undefined;
+  /** The chunks have not left the broker's process, whose log has verified their checksums. Never sent. */
+  readonly isVerified?: boolean | undefined;
 }
 
 export type JobAction = JobVerb & JobReport;

@@ -36,17 +36,18 @@ export function storedCodecsOf(compression: Compression): readonly Codec[] {
 export function forEachJob(
   { compression, heap }: Pick<ClientPorts, "compression" | "heap">,
   { topic, partition }: TopicPartition,
-  { ranges, chunks }: AcquiredJobs,
+  { ranges, chunks, isVerified }: AcquiredJobs,
   visit: (record: ConsumerRecord, deliveryCount: number) => void,
   sharesHeaders = false,
 ): number {
   const repeated = sharesHeaders ? new RepeatedHeaders() : undefined;
   const reader = new RecordReader(compression, heap?.preventTransfer);
+  const options = { verify: !isVerified };
   let next = 0;
   let bytes = 0;
   for (const chunk of chunks) {
     for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
-      reader.open(chunk, at);
+      reader.open(chunk, at, options);
       const leaderEpoch = leaderEpochOf(chunk, at);
       while (reader.next()) {
         const offset = reader.offset as Offset;

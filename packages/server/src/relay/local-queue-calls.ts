@@ -21,7 +21,7 @@ export function localQueueCalls(queues: Calls, metrics: TransportMetrics, isServ
   return {
     async acquire(request, signal) {
       admit(acquireLabels);
-      return countBytes(queues.acquire(request, signal), metrics);
+      return received(queues.acquire(request, signal), metrics);
     },
     async acknowledge(request, signal) {
       admit(otherLabels);
@@ -34,7 +34,7 @@ export function countedSubscription(subscription: JobSubscription, metrics: Tran
   return {
     acquire(request) {
       metrics.requests.add(1, acquireLabels);
-      return countBytes(subscription.acquire(request), metrics);
+      return received(subscription.acquire(request), metrics);
     },
     acknowledge(request) {
       metrics.requests.add(1, otherLabels);
@@ -46,10 +46,13 @@ export function countedSubscription(subscription: JobSubscription, metrics: Tran
   };
 }
 
-function countBytes(response: Acquired, { sentBytes }: TransportMetrics): Acquired {
-  return response.then((outcomes) => {
-    for (const outcome of outcomes)
-      if (outcome.kind === "ok") sentBytes.add(byteLengthOf(outcome.value.chunks), acquireLabels);
-    return outcomes;
-  });
+/** Counts the response's bytes, and spares the gateway a second pass over them. */
+function received(response: Acquired, { sentBytes }: TransportMetrics): Acquired {
+  return response.then((outcomes) =>
+    outcomes.map((outcome) => {
+      if (outcome.kind === "failed" || outcome.value.chunks.length === 0) return outcome;
+      sentBytes.add(byteLengthOf(outcome.value.chunks), acquireLabels);
+      return { kind: "ok", value: { ...outcome.value, isVerified: true } };
+    }),
+  );
 }
