@@ -58,12 +58,8 @@ export class StreamDirectory implements Disposable {
   /** Call only for a caller that may read the subscription. */
   notify(name: string, ackIds: readonly AckId[], lockMs: number): void {
     const { links, nodeId: ownId, node } = this.#gateway;
-    for (const [nodeId, ofNode] of Map.groupBy(ackIds, ({ holder }) => holder?.nodeId)) {
-      if (nodeId === undefined) continue;
-      const streams = Array.from(
-        Map.groupBy(ofNode, ({ holder }) => holder!.streamId),
-        ([streamId, ids]) => ({ streamId, receipts: ids.map(({ receipt }) => receipt) }),
-      );
+    for (const [nodeId, byStream] of receiptsByHolder(ackIds)) {
+      const streams = Array.from(byStream, ([streamId, receipts]) => ({ streamId, receipts }));
       if (nodeId === ownId) {
         for (const { streamId, receipts } of streams) this.#apply(name, streamId, receipts, lockMs);
       } else if (links.liveNodes().includes(nodeId as NodeId) && this.#count(nodeId, 0) < noticesPerNodeMax) {
@@ -88,4 +84,22 @@ export class StreamDirectory implements Disposable {
     this.#noticesInFlight.set(nodeId, count);
     return count;
   }
+}
+
+/** By node and stream. */
+function receiptsByHolder(ackIds: readonly AckId[]): Map<number, Map<number, string[]>> {
+  const byNode = new Map<number, Map<number, string[]>>();
+  let receipts: string[] = [];
+  let last: Holder | undefined;
+  for (const { holder, receipt } of ackIds) {
+    if (holder === undefined) continue;
+    if (holder !== last) {
+      const byStream = byNode.get(holder.nodeId) ?? new Map<number, string[]>();
+      receipts = byStream.get(holder.streamId) ?? [];
+      byNode.set(holder.nodeId, byStream.set(holder.streamId, receipts));
+      last = holder;
+    }
+    receipts.push(receipt);
+  }
+  return byNode;
 }

@@ -14,6 +14,7 @@ export interface ReceivedMessage {
 }
 
 const tags = { received: 0x0a, ackId: 0x0a, message: 0x12, deliveryAttempt: 0x18, data: 0x0a, messageId: 0x1a };
+const utf8 = new TextEncoder();
 const noBytes = new Uint8Array(0);
 
 /** @param rest the response's other fields. @returns a leased buffer, which the caller must release. */
@@ -27,14 +28,19 @@ export function encodeReceived(all: readonly ReceivedMessage[], rest: Uint8Array
   const bytes = slabs.take(
     all.reduce((sum, received, index) => sum + fieldSize(receivedSize(received, sizes[index]!)), rest.length),
   );
+  // One native pass over all texts is much faster than flattening each.
+  const texts = utf8.encode(all.map(({ ackId, message }) => ackId + message.messageId).join(""));
+  let textAt = 0;
   let at = 0;
   for (let index = 0; index < all.length; index += 1) {
     const { ackId, message, deliveryAttempt } = all[index]!;
     at = writeHead(bytes, at, tags.received, receivedSize(all[index]!, sizes[index]!));
-    at = writeAscii(bytes, at, tags.ackId, ackId);
+    at = writeText(bytes, at, tags.ackId, texts, textAt, ackId.length);
+    textAt += ackId.length;
     at = writeHead(bytes, at, tags.message, sizes[index]!);
     at = writeBytes(bytes, writeHead(bytes, at, tags.data, message.data.length), message.data);
-    at = writeAscii(bytes, at, tags.messageId, message.messageId);
+    at = writeText(bytes, at, tags.messageId, texts, textAt, message.messageId.length);
+    textAt += message.messageId.length;
     at = writeBytes(bytes, at, others[index]!);
     if (deliveryAttempt > 0) at = writeHead(bytes, at, tags.deliveryAttempt, deliveryAttempt);
   }
@@ -71,10 +77,16 @@ function writeHead(bytes: Uint8Array, from: number, tag: number, value: number):
   return at;
 }
 
-function writeAscii(bytes: Uint8Array, from: number, tag: number, text: string): number {
-  const { length } = text;
+function writeText(
+  bytes: Uint8Array,
+  from: number,
+  tag: number,
+  texts: Uint8Array,
+  start: number,
+  length: number,
+): number {
   const at = writeHead(bytes, from, tag, length);
-  for (let index = 0; index < length; index += 1) bytes[at + index] = text.charCodeAt(index);
+  for (let index = 0; index < length; index += 1) bytes[at + index] = texts[start + index]!;
   return at + length;
 }
 
