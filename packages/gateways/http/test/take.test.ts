@@ -89,3 +89,15 @@ test("a take whose caller leaves in the middle of the response returns its jobs"
   socket.destroy();
   expect(await retake()).toEqual([1]);
 });
+
+test("waiting takes share one acquire", async () => {
+  await queueOf("shared", []);
+  const take = vi.spyOn(Object.getPrototypeOf(varve.raw.jobs) as typeof varve.raw.jobs, "take");
+  const waitsOf = () => take.mock.calls.filter(([queue]) => queue === "shared").map(([, , { waitMs }]) => waitMs > 0);
+  take.mockClear();
+  const takes = [1, 2, 3].map(() => call("POST /v1/queues/shared/take", { topic: "shared", waitMs: 30_000 }));
+  await vi.waitFor(() => expect(waitsOf().toSorted()).toEqual([false, false, false, true]), patiently);
+  await varve.send("shared", [{ value: "a" }, { value: "b" }, { value: "c" }]);
+  const offsets = (await Promise.all(takes)).map(({ json }) => json.jobs[0].record.offset);
+  expect(offsets.sort()).toEqual([0, 1, 2]);
+});

@@ -53,6 +53,8 @@ type Take = Terms & Pick<TakeOptions, "limit" | "waitMs" | "stopWaiting">;
 
 /** Of one request. An added partition is noticed after it. */
 const pollMs = 20_000;
+/** With a backlog, this many large polls have takes of their own, so that reads and writes overlap with other work. */
+const overlappingTakesMax = 3;
 const recoveryBackoffMs = 500;
 const returningTake: Take = { limit: 0, waitMs: 0 };
 
@@ -66,6 +68,10 @@ export class PullQueue {
   readonly #failed: FailedAcquires[] = [];
   #isRecovering = false;
   #isServing = false;
+  /** The last take was large. */
+  #hasBacklog = false;
+  /** Takes in flight that serve only one poll. */
+  #ownTakes = 0;
   #failure: ClusterError | undefined;
 
   constructor(options: PullQueueOptions) {
@@ -79,15 +85,12 @@ export class PullQueue {
   /** @returns no jobs if the signal has aborted, or the caller is over its quota or no longer allowed. */
   async poll(request: Poll): Promise<readonly TakenJob[]> {
     const { clock } = this.#options;
-    const { limit, untilMs, signal, quota } = request;
+    const { untilMs, signal, quota } = request;
     if (!(await awaitQuota(clock, quota, untilMs + throttledMsMax, signal).catch(() => false))) return [];
     if (this.#failure !== undefined) throw this.#failure;
     if (signal.aborted) return [];
     const poll = { ...request, maxBytes: Number.isFinite(quota.bytesPerSecond) ? quota.bytesPerSecond : undefined };
-    const waitMs = untilMs - clock.monotonicMs();
-    // Without a wait it must see every partition, and cannot wait for the shared take to end.
-    const alone = () => this.#take({ ...termsOf(poll), limit, waitMs: 0, stopWaiting: signal });
-    const jobs = await (waitMs > 0 ? this.#wait(poll, waitMs) : alone());
+    const jobs = await this.#acquire(poll);
     if (jobs.length > 0 && (signal.aborted || !poll.isAllowed() || quota.delayMs() > debtMsMax)) {
       await this.#giveBack(jobs);
       return [];
@@ -100,6 +103,21 @@ export class PullQueue {
   close(failure: ClusterError): void {
     this.#failure = failure;
     for (const waiter of this.#waiters) waiter.end(failure);
+  }
+
+  async #acquire(poll: Poll & Terms): Promise<readonly TakenJob[]> {
+    const { limit, untilMs, signal } = poll;
+    const leftMs = () => untilMs - this.#options.clock.monotonicMs();
+    // Without a wait it must see every partition, and cannot wait for the shared take to end.
+    if (leftMs() <= 0 || (this.#hasBacklog && limit >= jobsPerTakeMax && this.#ownTakes < overlappingTakesMax)) {
+      this.#ownTakes += 1;
+      const jobs = await this.#take({ ...termsOf(poll), limit, waitMs: 0, stopWaiting: signal }).finally(() => {
+        this.#ownTakes -= 1;
+      });
+      if (jobs.length > 0 || leftMs() <= 0 || signal.aborted) return jobs;
+      if (this.#failure !== undefined) throw this.#failure;
+    }
+    return this.#wait(poll, leftMs());
   }
 
   /** The deliveries do not count. If that fails, the locks expire. */
@@ -189,16 +207,18 @@ export class PullQueue {
   }
 
   /** It repeats an earlier take's failed requests, so that an outage does not pile them up. */
-  #take(take: Take): Promise<readonly TakenJob[]> {
+  async #take(take: Take): Promise<readonly TakenJob[]> {
     const { jobs, groupId, topic, pin, ifOwner, from, closing } = this.#options;
     const failed: FailedAcquires | undefined = pin && (this.#failed.shift() ?? new Map());
     // Only a shutdown cancels it, since that could strand the jobs in its response.
     const options = { ...take, pin, ifOwner, from, pollMs, failed, isPrepared: true, signal: closing };
-    return jobs.take(groupId, topic, options).finally(() => {
+    const taken = await jobs.take(groupId, topic, options).finally(() => {
       if (!failed?.size) return;
       this.#failed.push(failed);
       if (!this.#isRecovering) void this.#recover();
     });
+    this.#hasBacklog = taken.length >= jobsPerTakeMax;
+    return taken;
   }
 
   /** Returns the jobs that failed requests may have locked, which could otherwise wait for hours. */

@@ -87,6 +87,21 @@ test("waiting polls share one acquire per leader, are served in turn, and lose n
     expect(jobs.map(({ record, deliveryCount }) => [record.text(), deliveryCount])).toEqual([["last", 1]]);
   }));
 
+test("large polls of a backlog have takes of their own, and wait together once it is gone", () =>
+  inNamedWorld(single, async ({ create, send, receive, run, pass, gateway }) => {
+    const queue = await create(1, "q");
+    await send(1, queue, numbered("j", 1_500));
+    const poll = () => receive(1, queue, { limit: 500, waitMs: 60_000 });
+    await run(poll());
+    const take = vi.spyOn(gateway(1).node.connected!.raw.jobs, "take");
+    const polls = [poll(), poll(), poll()];
+    await pass(1_000);
+    expect(take.mock.calls.map(([, , { waitMs }]) => waitMs > 0)).toEqual([false, false, false, true]);
+    await send(1, queue, ["last"]);
+    const hands = await run(Promise.all(polls));
+    expect(hands.map(({ length }) => length)).toEqual([500, 500, 1]);
+  }));
+
 test("concurrent accepts of jobs from different acquires share group commits", () =>
   inNamedWorld(single, async ({ registry, create, send, receive, run, varve }) => {
     const queue = await create(1, "q");
