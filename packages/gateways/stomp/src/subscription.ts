@@ -35,6 +35,7 @@ export class Subscription implements Subscriber {
   readonly #kind: Destination["kind"];
   readonly #ackMode: string;
   readonly #prefetch: number;
+  readonly #priority: number | undefined;
   /** By number, in the order of delivery. Undefined if the client does not acknowledge. */
   readonly #unsettled: Map<number, Delivery> | undefined;
   #consumer: Consumer | undefined;
@@ -55,6 +56,8 @@ export class Subscription implements Subscriber {
     const isUnbuffered = headers.get("consumer-window-size") === "0";
     const prefetch = wholeNumber(headers, "prefetch-count", "activemq.prefetchSize") ?? (isUnbuffered ? 1 : 0);
     this.#prefetch = Math.min(prefetch || stompPrefetchMax, stompPrefetchMax);
+    const priority = Number(headers.get("x-priority"));
+    this.#priority = Number.isFinite(priority) ? priority : undefined;
     if (this.#ackMode !== "auto" && !this.isBrowser) this.#unsettled = new Map();
   }
 
@@ -63,6 +66,7 @@ export class Subscription implements Subscriber {
     this.queue = queue;
     this.#consumer = await this.#client.host.consume(queue.name, this, {
       selector,
+      priority: this.#priority,
       isBrowser: this.isBrowser,
       followsGroups: this.#ackMode === "client",
     });

@@ -259,6 +259,19 @@ describe("transactions", () => {
   });
 });
 
+test("a receiver with a higher rabbitmq:priority gets the messages while it has credit", async () => {
+  const { client: low, queue, out, incoming } = await withQueue();
+  const high = await open();
+  const entry = `${symbol("rabbitmq:priority").encoded}\x54\x0a`;
+  const properties = { encoded: `\xc1${String.fromCharCode(entry.length + 1)}\x02${entry}` };
+  low.grant(incoming, 0, 10);
+  high.grant(await high.attach(true, described(0x28, [queue]), 0, properties), 0, 3);
+  await stage.settle();
+  for (const body of ["a", "b", "c", "d"]) low.transfer(out, text(body));
+  await stage.until(() => low.payloads.length + high.payloads.length === 4);
+  expect({ high: high.payloads, low: low.payloads }).toEqual({ high: ["a", "b", "c"], low: ["d"] });
+});
+
 test("a stopping node delivers no more, and waits for the acks of AMQP 1.0 and STOMP consumers", async () => {
   const { client, queue, out, incoming } = await withQueue();
   const other = await stage.publisher(stomp, { user });

@@ -138,11 +138,13 @@ export class Amqp10Client extends RawClient {
   }
 
   /** @returns the link's handle, once the node has responded. */
-  async attach(isReceiver: boolean, terminus: Item, senderSettleMode = 0): Promise<number> {
+  async attach(isReceiver: boolean, terminus: Item, senderSettleMode = 0, properties?: Item): Promise<number> {
     const handle = ++this.#lastHandle;
     const termini = isReceiver ? [terminus, described(0x29, [])] : [described(0x28, []), terminus];
     const start = [`link ${handle}`, handle, isReceiver, ubyte(senderSettleMode), null];
-    this.send(frame("attach", [...start, ...termini, null, null, 0]));
+    this.send(
+      frame("attach", [...start, ...termini, null, null, 0, ...(properties ? [null, null, null, properties] : [])]),
+    );
     const responds = ({ name, fields }: ReceivedFrame) =>
       name === "attach"
         ? fields[1] === handle && fields[isReceiver ? 5 : 6]

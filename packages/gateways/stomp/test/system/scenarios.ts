@@ -230,6 +230,14 @@ function testBroker(broker: Broker, cluster: ProtocolCluster<"stomp">): void {
     expect(await inbox.bodies(20)).toEqual(bodies);
   });
 
+  except("Artemis")("a subscription with a higher x-priority gets the messages while it has credit", async () => {
+    const [[sender, receiver], destination] = [await pair(), unique("/queue/q")];
+    const low = await receiver.subscribe(destination);
+    const high = await receiver.subscribe(destination, { ack: "client", "prefetch-count": "3", "x-priority": "10" });
+    await sender.send(destination, ["a", "b", "c", "d"]);
+    expect({ high: await high.bodies(3), low: await low.bodies(1) }).toEqual({ high: ["a", "b", "c"], low: ["d"] });
+  });
+
   test("an idle connection gets heart-beats", async () => {
     let beats = 0;
     const client = await reader({

@@ -3,6 +3,7 @@
 import type { Field } from "../codec/encoder.ts";
 import type { Fields } from "../codec/fields.ts";
 import type { AmqpError } from "../errors.ts";
+import { lookUp } from "../mapping/sections.ts";
 import type { OutgoingDeliveries } from "../outgoing-deliveries.ts";
 import type { Peer, StopCause } from "../peer.ts";
 
@@ -42,10 +43,13 @@ export interface Attach {
   /** Infinity without a limit. */
   readonly messageBytesMax: number;
   readonly desiredCapabilities: readonly unknown[];
+  /** The property `rabbitmq:priority`. */
+  readonly priority: number | undefined;
 }
 
 /** @throws {AmqpError} */
 export function readAttach(attach: Fields): Attach {
+  const priority = lookUp(attach.entries(13), "rabbitmq:priority");
   return {
     name: attach.text(0) ?? attach.missing(0),
     handle: attach.uint(1),
@@ -57,5 +61,6 @@ export function readAttach(attach: Fields): Attach {
     initialDeliveryCount: (attach.unsigned(9) ?? 0) >>> 0,
     messageBytesMax: attach.unsigned(10) || Number.POSITIVE_INFINITY,
     desiredCapabilities: attach.multiple(12),
+    priority: typeof priority === "number" || typeof priority === "bigint" ? Number(priority) : undefined,
   };
 }

@@ -63,7 +63,7 @@ export class Source {
 
   /** `close` cleans up after a failure too. */
   async open(attach: Attach, subscriber: Subscriber): Promise<OpenSource> {
-    const { source } = attach;
+    const { source, priority } = attach;
     if (source === undefined) return this.#recover(attach, subscriber);
     const { host } = this.#peer;
     const [isDynamic, capabilities, filters] = [source.flag(4), source.multiple(10), filtersOf(source)];
@@ -79,7 +79,7 @@ export class Source {
     if (address.kind === "queue") {
       this.isBrowser = isCopy;
       if (!isServerNamed(address.name)) await host.ensureQueue(address.name);
-      consumer = await host.consume(address.name, subscriber, { selector, isBrowser: isCopy });
+      consumer = await host.consume(address.name, subscriber, { selector, isBrowser: isCopy, priority });
     } else {
       this.isNoLocal = filters.noLocalKey !== undefined;
       const topic = { source: address.exchange, routingKey: bindingKeyOf(address), selector };
@@ -90,7 +90,7 @@ export class Source {
           isShared,
           isGlobal: capabilities.includes("global"),
         });
-        consumer = await this.#join(queue, topic, subscriber, { isDurable, isShared });
+        consumer = await this.#join(queue, topic, subscriber, { isDurable, isShared, priority });
       } else {
         this.#temporaryQueue = await declareTemporary(host);
         await host.bind(bindingOf(this.#temporaryQueue, topic));
@@ -135,7 +135,7 @@ export class Source {
     queue: string,
     topic: Topic,
     subscriber: Subscriber,
-    { isDurable, isShared }: { isDurable: boolean; isShared: boolean },
+    { isDurable, isShared, priority }: { isDurable: boolean; isShared: boolean; priority: number | undefined },
   ): Promise<Consumer> {
     const { host } = this.#peer;
     const deleteUnused = () => host.deleteQueue(queue, { ifUnused: true, ifEmpty: false });
@@ -160,7 +160,7 @@ export class Source {
             throw error;
           });
         }
-        const consumer = await host.consume(queue, subscriber, { isExclusive: !isShared });
+        const consumer = await host.consume(queue, subscriber, { isExclusive: !isShared, priority });
         if (isDurable) this.#durableQueue = queue;
         return consumer;
       } catch (error) {
