@@ -47,3 +47,13 @@ test("the batch after a small one starts small", () => {
   builder.append(0, null, new Uint8Array(100));
   expect(builder.capacityBytes).toBe(65_536);
 });
+
+test("small batches for many partitions take no slab each, and can still grow", () => {
+  const pool = new BuilderPool({ bytesTarget: 1_048_576, bytesMax: 1_048_576 }, nodeCompression);
+  const builders = Array.from({ length: 500 }, () => pool.take());
+  for (const builder of builders) builder.append(0, null, new Uint8Array(100).fill(1));
+  expect(builders.filter(({ capacityBytes }) => capacityBytes > 1_024)).toHaveLength(32);
+  const last = builders.at(-1)!;
+  last.append(0, null, new Uint8Array(2_000).fill(2));
+  expect([...readRecords(last.finish(), 0, nodeCompression)].map(({ value }) => value![0])).toEqual([1, 2]);
+});

@@ -8,6 +8,8 @@ import { release, slabs } from "@varve/runtime";
 const spareBuildersMax = 32;
 /** A builder's initial buffer size, unless the target batch size is smaller. */
 const firstBufferBytesMax = 65_536;
+/** The same while more builders are in use than can be spare. A record each for many partitions needs no slabs. */
+const smallBufferBytes = 1_024;
 const allocator: BufferAllocator = { take: (length) => slabs.take(length), release };
 
 export class BuilderPool {
@@ -15,6 +17,7 @@ export class BuilderPool {
   readonly #compression: Compression;
   readonly #firstBufferBytes: number;
   readonly #spare: BatchBuilder[] = [];
+  #inUse = 0;
 
   constructor(limits: BatchLimits, compression: Compression) {
     this.#limits = limits;
@@ -25,7 +28,8 @@ export class BuilderPool {
   /** @param previousBytes the size of the partition's unsent batch. After a full one, the next starts at full size. */
   take(previousBytes = 0): BatchBuilder {
     const { bytesTarget } = this.#limits;
-    const builder = this.#spare.pop() ?? new BatchBuilder(this.#limits, this.#compression, allocator);
+    this.#inUse += 1;
+    const builder = this.#spare.pop() ?? this.#create();
     if (previousBytes * 2 > bytesTarget && previousBytes <= bytesTarget) builder.reserve(bytesTarget);
     return builder;
   }
@@ -37,6 +41,7 @@ export class BuilderPool {
 
   /** Returns a builder to the pool. One that still holds records is discarded. */
   put(builder: BatchBuilder): void {
+    this.#inUse -= 1;
     if (builder.recordCount === 0 && this.#spare.length < spareBuildersMax) this.#spare.push(builder);
   }
 
@@ -47,5 +52,12 @@ export class BuilderPool {
       builder.sizeBytes,
       Math.min(builder.capacityBytes, this.#limits.bytesTarget) >> 1,
     );
+  }
+
+  #create(): BatchBuilder {
+    const builder = new BatchBuilder(this.#limits, this.#compression, allocator);
+    if (this.#inUse > spareBuildersMax)
+      builder.provide(new Uint8Array(Math.min(smallBufferBytes, this.#firstBufferBytes)));
+    return builder;
   }
 }
