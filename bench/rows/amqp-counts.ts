@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type ConfirmChannel, connect } from "amqplib";
 import { freePort, retry } from "../broker-process.ts";
 import { type CountedBroker, startCountedBroker } from "../delivery/counted-broker.ts";
-import { type Row, rowOfPairs, shown } from "../row.ts";
+import { type Row, rowOfPairs } from "../row.ts";
 
 const body = Buffer.alloc(1_024, "m");
 const unconfirmed = 1_000;
@@ -18,7 +18,7 @@ export const amqpCounts: Row = rowOfPairs(
     longSeconds: 60,
     measures: {
       allocation: { unit: "KB per message", goal: { kind: "at most", value: 4 } },
-      broadcast: { unit: "KB per delivery", goal: shown },
+      broadcast: { unit: "KB per delivery", goal: { kind: "ratio at most", ratio: 1.2 } },
       "idle timers": { unit: "per second", goal: { kind: "ratio at most", ratio: 1.2 } },
     },
   },
