@@ -30,6 +30,8 @@ export interface ClusterView {
   readonly memberId: string;
   /** The same object until the topic changes. */
   leadersOf(topicName: string): TopicLeaders | undefined;
+  /** Whether a topic has this name, if `.` and `_` count as equal and it has one of them. */
+  collides(topicName: string): boolean;
   /** For each change of this node's metadata, the names of the topics that it has touched. @throws the signal's reason. */
   topicChanges(signal: AbortSignal): AsyncIterable<readonly string[]>;
   readonly appender: OnceAppender;

@@ -4,7 +4,7 @@ import { nodeMemberId } from "@varve/api";
 import type { Broker } from "@varve/broker";
 import type { ClusterView } from "@varve/gateway";
 import type { LogStore } from "@varve/log";
-import { deltaBetween, effectiveSetting, topicByName } from "@varve/metadata";
+import { deltaBetween, effectiveSetting, topicByName, unifiedName } from "@varve/metadata";
 import { ClusterError, type Failure, type NodeId, type ServerConfig } from "@varve/model";
 import type { Disk } from "@varve/runtime";
 import type { TransportMetrics } from "@varve/transport-grpc";
@@ -27,6 +27,7 @@ export function clusterView(
     },
     memberId: nodeMemberId({ id: logs.identity.nodeId, incarnation: broker.incarnation }),
     leadersOf: (topicName) => topicByName(broker.image, topicName),
+    collides: (topicName) => broker.image.collidingNames.has(unifiedName(topicName)),
     async *topicChanges(signal) {
       for (let before = broker.image; ; ) {
         if (broker.image === before) await broker.nextImage(signal);

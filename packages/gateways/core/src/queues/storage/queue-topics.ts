@@ -10,7 +10,6 @@ import type { TopicRef } from "../../named-queues/contract.ts";
 import type { NodeClient } from "../../node-client.ts";
 import type { KnownTopic } from "../../options.ts";
 import type { BusTopics } from "../../publishing/bus-topics.ts";
-import { unifiedTopicName } from "../../topic-names.ts";
 import { type Departure, TopicClaims, type TopicClaimsOptions } from "./topic-claims.ts";
 
 type TopicConfig = NonNullable<TopicSpec["config"]>;
@@ -69,14 +68,8 @@ export class QueueTopics {
 
   /** Whether a queue can adopt the topic, or create it. Two topics cannot differ in `.` and `_` only. */
   isUsable(topic: string): boolean {
-    const { topicOf, catalog } = this.#options;
-    const known = topicOf(topic);
-    if (known !== undefined) return isAdoptable(known);
-    if (!/[._]/.test(topic)) return true;
-    const unified = unifiedTopicName(topic);
-    for (const other of catalog().topicIds.keys())
-      if (other.length === topic.length && unifiedTopicName(other) === unified) return false;
-    return true;
+    const known = this.#options.topicOf(topic);
+    return known === undefined ? !this.#options.cluster.collides(topic) : isAdoptable(known);
   }
 
   /** Creates the topic or adopts it. The queue's registry must already have its `topicClaimKey`. */
