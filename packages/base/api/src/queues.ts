@@ -63,6 +63,8 @@ export interface JobQuery extends QueuePartitionRef {
   readonly states: readonly JobState[];
   /** First turns unread records into jobs, so that later listings read no record and a status counts exactly. */
   readonly readsAhead?: boolean | undefined;
+  /** Leaves out the jobs that a gateway's node holds for a connection. Needs `featureLevels.unheldJobs`. */
+  readonly skipsHeld?: boolean | undefined;
 }
 
 export interface JobPage {

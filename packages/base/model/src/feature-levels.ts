@@ -78,6 +78,10 @@ export const featureLevels = {
   quorumDeliveryLimits: 6,
   /** Priorities in the claims of a queue's AMQP consumers. */
   consumerPriorities: 6,
+  /** A temporary queue's entry says whether its group is yet to start. */
+  temporaryQueueStarts: 6,
+  /** A listing of only the locked jobs that no connection holds. */
+  unheldJobs: 6,
   /** Every broker honours `ifOwner` in acquires, and the claims on the topics of deleted queues. */
   queueOwners: 6,
   /** The test `lists` in a queue's filter, by which one record serves several temporary AMQP queues. */

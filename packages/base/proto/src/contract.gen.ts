@@ -7865,7 +7865,12 @@ export interface ListJobsRequestInput {
    * them again. A broker that does not know this field returns the same jobs.
    */
   readsAhead?: boolean | undefined;
+  /**
+   * Leaves out the jobs that a gateway's node holds for a connection. Brokers below feature level 6 may ignore it.
+   */
+  skipsHeld?: boolean | undefined;
   _readsAhead?: "readsAhead" | undefined;
+  _skipsHeld?: "skipsHeld" | undefined;
 }
 
 export interface ListJobsRequest {
@@ -7886,7 +7891,12 @@ export interface ListJobsRequest {
    * them again. A broker that does not know this field returns the same jobs.
    */
   readsAhead?: boolean | undefined;
+  /**
+   * Leaves out the jobs that a gateway's node holds for a connection. Brokers below feature level 6 may ignore it.
+   */
+  skipsHeld?: boolean | undefined;
   _readsAhead?: "readsAhead" | undefined;
+  _skipsHeld?: "skipsHeld" | undefined;
 }
 
 export interface ListJobsResponseInput {

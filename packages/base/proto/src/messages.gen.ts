@@ -29613,10 +29613,16 @@ ListJobsRequest.prototype.fromOffset = $util.Long ? $util.Long.fromBits(0,0,fals
 ListJobsRequest.prototype.limit = 0;
 ListJobsRequest.prototype.states = $util.emptyArray;
 ListJobsRequest.prototype.readsAhead = null;
+ListJobsRequest.prototype.skipsHeld = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(ListJobsRequest.prototype, "_readsAhead", {
 get: $util.oneOfGetter($oneOfFields = ["readsAhead"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ListJobsRequest.prototype, "_skipsHeld", {
+get: $util.oneOfGetter($oneOfFields = ["skipsHeld"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 ListJobsRequest.encode = function encode(m, w, q) {
@@ -29642,6 +29648,8 @@ w.uint32(50).string(m.states[i]);
 }
 if (m.readsAhead != null && Object.hasOwnProperty.call(m, "readsAhead"))
 w.uint32(56).bool(m.readsAhead);
+if (m.skipsHeld != null && Object.hasOwnProperty.call(m, "skipsHeld"))
+w.uint32(64).bool(m.skipsHeld);
 return w;
 };
 ListJobsRequest.decode = function decode(r, l, e, n) {
@@ -29685,6 +29693,10 @@ break;
 }
 case 7: {
 m.readsAhead = r.bool();
+break;
+}
+case 8: {
+m.skipsHeld = r.bool();
 break;
 }
 default:
@@ -29752,6 +29764,11 @@ if (m.readsAhead != null && Object.hasOwnProperty.call(m, "readsAhead")) {
 d.readsAhead = m.readsAhead;
 if (o.oneofs)
 d._readsAhead = "readsAhead";
+}
+if (m.skipsHeld != null && Object.hasOwnProperty.call(m, "skipsHeld")) {
+d.skipsHeld = m.skipsHeld;
+if (o.oneofs)
+d._skipsHeld = "skipsHeld";
 }
 return d;
 };

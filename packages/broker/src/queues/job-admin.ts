@@ -23,12 +23,13 @@ const purgeReadJobsMax = 100_000;
 /** @throws {ClusterError} */
 export async function listJobs(
   queue: LoadedQueue,
-  { fromOffset, limit, states, readsAhead }: JobQuery,
+  { fromOffset, limit, states, readsAhead, skipsHeld }: JobQuery,
   clock: Clock,
 ): Promise<JobPage> {
   const { jobs, source, place } = queue;
   const wanted = Math.max(0, Math.min(limit, peekJobsMax));
-  const isListed = ({ state }: JobSummary) => states.length === 0 || states.includes(state);
+  const isListed = ({ state, offset }: JobSummary) =>
+    (states.length === 0 || states.includes(state)) && !(skipsHeld && jobs.isHeld(offset));
   const listsUnread = states.length === 0 || states.some((state) => state !== "locked" && state !== "blocked");
   const end = () => (listsUnread ? place.leadership.lastStableOffset : jobs.head.readOffset);
   const found: JobSummary[] = [];

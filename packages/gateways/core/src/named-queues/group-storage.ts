@@ -48,7 +48,10 @@ export async function createGroup(
   }
 }
 
-/** Creates the group again if an operator has deleted it, or an SDK worker has since created it with other settings. */
+/**
+ * Creates the group again if an operator has deleted it, or an SDK worker has since created it with other settings.
+ * Its position is lost, so it starts at the topic's first record, and skips no message.
+ */
 export async function restoreGroup(
   host: NamedHost,
   entry: StoredEntry,
@@ -59,7 +62,8 @@ export async function restoreGroup(
   const spec = specOf(host, entry, exists);
   const found = await groups.find(spec.groupId, signal);
   if (found.owner === ownerOf(host, entry)) return true;
-  if (spec.pin!.exists()) return (await groups.open(spec, found, "reset", signal)) !== undefined;
+  if (spec.pin!.exists())
+    return (await groups.open({ ...spec, from: "earliest" }, found, "reset", signal)) !== undefined;
   if (!(await exists())) return false;
   await groups.reset(spec.groupId, found.owner, spec.settings, signal);
   return true;

@@ -122,16 +122,16 @@ export class Pulls {
     const known = this.#queues.get(name);
     if (known?.entry.id === id) return known;
     if (known !== undefined) this.#close(known);
-    const { id: groupId, from } = storedOf(queue).group!;
     const polls = new PullQueue({
       clock: ports.clock,
       jobs: node.connected!.raw.jobs,
       closing: node.signal,
       topic,
       pin: pinOf(this.#host, queue),
-      groupId,
+      groupId: queue.groupId!,
       ifOwner: ownerOf(this.#host, queue),
-      from,
+      // The queue's creation has fixed its start, so this applies only to a position that was lost.
+      from: "earliest",
     });
     const open: OpenQueue = { polls, entry: current, restoring: undefined };
     this.#queues.set(name, open);

@@ -15,7 +15,7 @@ import { QueueLoop } from "./queue-loop.ts";
 import type { QueueNode } from "./queue-node.ts";
 import { QueueReaper } from "./reaper.ts";
 import { type Claim, QueueRegistry } from "./registry.ts";
-import type { QueueGroups } from "./storage/queue-groups.ts";
+import type { GroupSpec, QueueGroups } from "./storage/queue-groups.ts";
 import { Suspects } from "./suspects.ts";
 
 export interface QueuesOptions extends Pick<GatewayOptions, "ports" | "nodeId"> {
@@ -56,7 +56,8 @@ export class Queues implements GatewayQueues {
   attach(catalog: Catalog): void {
     const { ports, node, queueNode } = this.#options;
     if (this.#registry !== undefined) return;
-    this.#registry = new QueueRegistry(ports, catalog, node.signal);
+    const marksStarts = () => node.featureLevel >= featureLevels.temporaryQueueStarts;
+    this.#registry = new QueueRegistry(ports, catalog, node.signal, marksStarts);
     queueNode.watch(() => this.#endLostClaims());
   }
 
@@ -122,8 +123,9 @@ export class Queues implements GatewayQueues {
     const running = this.#loops.get(key);
     if (running !== undefined) return running;
     const { topic, from, isTemporary } = queue;
-    const guard = claim && this.#attached().guardOf(protocol, queue, groupId);
-    const spec = { groupId, topic, from, isSoleTopic: isTemporary, settings, ...guard };
+    const spec = { groupId, topic, from, isSoleTopic: isTemporary, settings };
+    const openGroup = (terms?: Partial<GroupSpec>) =>
+      groups.open({ ...spec, ...terms }, undefined, "join", node.signal);
     const loop: QueueLoop = new QueueLoop({
       node: this.#options.queueNode,
       topic,
@@ -132,7 +134,7 @@ export class Queues implements GatewayQueues {
       scope,
       ensureTopic: () => busTopics.ensure(queue.topic),
       open: async () => {
-        const owner = await groups.open(spec, undefined, "join", node.signal);
+        const owner = await (claim ? this.#attached().open(protocol, queue, groupId, openGroup) : openGroup());
         if (owner === undefined) throw new ClusterError("GROUP_ID_NOT_FOUND", `queue ${groupId} was deleted`);
         // A released leader does not send it with the jobs.
         if (node.featureLevel < featureLevels.queueOwners) {

@@ -18,6 +18,8 @@ export interface QueueEntry {
   /** New for each creation, so that a late deletion cannot hit a successor. */
   readonly groupId: string;
   readonly holder: string;
+  /** Until the group's start is fixed. A group that is missing later has lost its position. */
+  readonly isStarting?: true | undefined;
 }
 
 const encoder = new TextEncoder();

@@ -24,10 +24,13 @@ export class QueueRegistry {
   readonly #ports: GatewayPorts;
   readonly #catalog: Catalog;
   readonly #closing: AbortSignal;
+  /** Whether every node sets `isStarting` in a new entry. */
+  readonly #marksStarts: () => boolean;
   /** Per user, the last creation. They take turns, so that each counts the others. */
   readonly #creating = new Map<string, Promise<unknown>>();
 
-  constructor(ports: GatewayPorts, catalog: Catalog, closing: AbortSignal) {
+  constructor(ports: GatewayPorts, catalog: Catalog, closing: AbortSignal, marksStarts: () => boolean) {
+    this.#marksStarts = marksStarts;
     this.#ports = ports;
     this.#catalog = catalog;
     this.#closing = closing;
@@ -69,16 +72,32 @@ export class QueueRegistry {
     await this.#catalog.write(temporaryQueuesTable, [{ kind: "delete", key }], signal);
   }
 
-  /** Ties a group's creation to its queue's entry. A group that outlives its queue goes to the reaper. */
-  guardOf(protocol: string, queue: QueueSpec, groupId: string): Pick<GroupSpec, "exists" | "orphaned"> {
+  /**
+   * Ties a group's creation to its queue's entry. A group that outlives its queue goes to the reaper, and one that has
+   * lost its position starts at the topic's first record, so that it skips no job.
+   * @returns as `QueueGroups.open`.
+   */
+  async open(
+    protocol: string,
+    queue: QueueSpec,
+    groupId: string,
+    openGroup: (terms: Pick<GroupSpec, "from" | "exists" | "orphaned">) => Promise<string | undefined>,
+  ): Promise<string | undefined> {
     const key = registryKeys.queue(identityOf(protocol, queue));
-    return {
-      exists: async () => {
-        const entry = await this.#catalog.get(temporaryQueuesTable, key, this.#closing);
-        return entry !== undefined && decodeQueue(entry).groupId === groupId;
-      },
-      orphaned: () => this.#write({ kind: "put", key: registryKeys.removed(groupId), value: noValue }),
+    const read = async () => {
+      const entry = await this.#catalog.get(temporaryQueuesTable, key, this.#closing);
+      return entry !== undefined && decodeQueue(entry).groupId === groupId ? entry : undefined;
     };
+    const entry = await read();
+    if (entry === undefined) return undefined;
+    const { isStarting, ...started } = decodeQueue(entry);
+    const owner = await openGroup({
+      from: isStarting || !this.#marksStarts() ? queue.from : "earliest",
+      exists: async () => (await read()) !== undefined,
+      orphaned: () => this.#write({ kind: "put", key: registryKeys.removed(groupId), value: noValue }),
+    });
+    if (isStarting) await this.#write({ kind: "put", key, value: encodeQueue(started), ifVersion: entry.version });
+    return owner;
   }
 
   /** @returns undefined if the queue does not exist. */
@@ -111,7 +130,12 @@ export class QueueRegistry {
     }
     const groupId = `${protocol}.${name.slice(0, 64).replace(/[^\w-]/g, "_")}.${this.#randomId().slice(0, 11)}`;
     const changes: CatalogChange[] = [
-      { kind: "put", key, value: encodeQueue({ groupId, holder }), ifVersion: 0 },
+      {
+        kind: "put",
+        key,
+        value: encodeQueue({ groupId, holder, isStarting: this.#marksStarts() || undefined }),
+        ifVersion: 0,
+      },
       { kind: "put", key: registryKeys.created(holder, groupId), value: noValue },
       put,
     ];

@@ -316,3 +316,19 @@ test("a table's rows are compared and set, listed, and followed on other nodes",
       ["a", undefined],
     ]);
   }));
+
+test.each([
+  { loss: "group", topics: undefined, next: "receive" },
+  { loss: "group", topics: undefined, next: "repair" },
+  { loss: "position", topics: ["t"], next: "receive" },
+])("a subscription that has lost its $loss skips no waiting message at the next $next", ({ topics, next }) =>
+  inNamedWorld(single, async ({ registry, create, send, receive, run, pass, varve }) => {
+    const topic = await create(1, "t", { ...specOf("t"), group: undefined });
+    const subscription = await create(1, "s", subscriptionOf(topic, "s"));
+    await send(1, topic, ["waiting"]);
+    await run(varve.admin.queues.delete("sqs.s", { topics, force: true }));
+    await pass(6_000);
+    if (next === "repair") await run(registry(1).repair("s", signal));
+    expect(valuesOf(await run(receive(1, subscription, { waitMs: 1_000 })))).toEqual(["waiting"]);
+  }),
+);

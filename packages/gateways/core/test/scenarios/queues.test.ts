@@ -303,3 +303,27 @@ test("a job that two consumers have abandoned runs alone, but only for a while",
     await pass(1_000);
     expect(worker.values).toEqual(["a", "b", "c"]);
   }));
+
+test("a temporary queue whose group is deleted skips no job, whoever subscribes next", () =>
+  inGatewayWorld(single, async ({ gateway, run, pass, varve }) => {
+    const { consumer } = await run(Worker.open(gateway(1), { keeper: { id: "session", keepMs: 600_000 } }));
+    await run(consumer.close());
+    await run(new TestPublisher(gateway(1)).send("jobs/a", "while away"));
+    await pass(1_000);
+    await run(varve.admin.queues.delete(consumer.groupId));
+    const newcomer = await run(Worker.open(gateway(1)));
+    await pass(1_000);
+    expect(newcomer.values).toEqual(["while away"]);
+  }));
+
+test("prune spares the idle queues of MQTT and ZeroMQ, also without the owner that a released node omits", () =>
+  inGatewayWorld(single, async ({ gateway, run, pass, varve: { admin } }) => {
+    const queue: QueueSpec = { topic: "zeromq", name: "zeromq", from: "earliest", isTemporary: false };
+    await run((await run(Worker.open(gateway(1), { queue }))).consumer.close());
+    const { consumer } = await run(Worker.open(gateway(1), { keeper: { id: "session", keepMs: 600_000 } }));
+    await run(consumer.close());
+    await pass(1_000);
+    expect(await run(admin.queues.prune({ idleMs: 0 }))).toEqual([]);
+    await run(admin.queues.configure(consumer.groupId, { unset: ["share.owner"] }));
+    expect(await run(admin.queues.prune({ idleMs: 0 }))).toEqual([]);
+  }));

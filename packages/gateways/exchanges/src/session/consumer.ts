@@ -2,7 +2,7 @@
 
 import type { Clock } from "@varve/runtime";
 import type { Consumer, ConsumerOptions, Delivery, Subscriber } from "../contract.ts";
-import type { ExchangeError } from "../errors.ts";
+import { ExchangeError } from "../errors.ts";
 import type { Message } from "../message/message.ts";
 import type { Queue } from "../topology/contract.ts";
 import type { Claimant } from "./claims.ts";
@@ -27,6 +27,9 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant, LocalCon
   readonly #queue: Queue;
   readonly #subscriber: Subscriber;
   readonly #leave: (hasConsumed: boolean) => Promise<void>;
+  readonly #awaitReturns: ((signal: AbortSignal) => Promise<void>) | undefined;
+  /** The last wait of `#awaitReturns`. */
+  #activation: { readonly stop: AbortController; readonly ended: Promise<void> } | undefined;
   #inner: Consumer | undefined;
   /** Its deliveries whose verdict is not stored yet. Counted only for a queue that may need `whenSettled`. */
   #unsettled = 0;
@@ -36,13 +39,17 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant, LocalCon
   #failure: ExchangeError | undefined;
   #cancelled: Promise<void> | undefined;
 
-  /** @param leave gives up its claim. */
+  /**
+   * @param leave gives up its claim.
+   * @param awaitReturns delays each activation until its predecessor's messages are back in the queue.
+   */
   constructor(
     host: ConsumerHost,
     queue: Queue,
     subscriber: Subscriber,
     options: ConsumerOptions,
     leave: (hasConsumed: boolean) => Promise<void>,
+    awaitReturns?: (signal: AbortSignal) => Promise<void>,
   ) {
     this.isExclusive = options.isExclusive === true;
     this.isBrowser = options.isBrowser === true;
@@ -52,6 +59,7 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant, LocalCon
     this.#queue = queue;
     this.#subscriber = subscriber;
     this.#leave = leave;
+    this.#awaitReturns = awaitReturns;
   }
 
   /** @param open claims the queue and starts the store's consumer. */
@@ -66,6 +74,7 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant, LocalCon
       if (!this.isBrowser) this.#host.localConsumers.add(this.#queue, this);
     } catch (error) {
       this.#host.consumers.delete(this);
+      this.#activation?.stop.abort();
       void Promise.resolve(inner?.cancel()).then(() => this.#leave(false));
       throw this.#failure ?? error;
     }
@@ -78,10 +87,12 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant, LocalCon
 
   async drain(): Promise<void> {
     this.#isWoken = true;
+    if (this.#activation !== undefined) await this.#activation.ended;
     if (this.#isActive && this.#cancelled === undefined) await this.#inner!.drain();
   }
 
   cancel(): Promise<void> {
+    this.#activation?.stop.abort();
     this.#host.consumers.delete(this);
     this.#host.localConsumers.delete(this.#queue, this);
     // One that is still starting cleans up when its start ends.
@@ -140,12 +151,23 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant, LocalCon
   }
 
   setActive(isActive: boolean): void {
-    this.#isActive = isActive;
-    if (this.#isWoken) this.wake();
+    this.#activation?.stop.abort();
+    const stop = new AbortController();
+    const apply = () => {
+      if (stop.signal.aborted) return;
+      this.#isActive = isActive;
+      if (this.#isWoken) this.wake();
+    };
+    if (!isActive || this.#awaitReturns === undefined || this.#cancelled !== undefined) return apply();
+    const failed = (error: unknown) => {
+      // The store's consumer meets the same failure, and reports it.
+      if (!stop.signal.aborted && !(error instanceof ExchangeError)) throw error;
+    };
+    this.#activation = { stop, ended: this.#awaitReturns(stop.signal).catch(failed).then(apply) };
   }
 
   claimLost(): void {
-    this.#isActive = false;
+    this.setActive(false);
     if (this.#cancelled === undefined) this.#host.lose();
   }
 }

@@ -156,12 +156,17 @@ export class Session implements HostSession, Declarer, ConsumerHost {
       const hasUsers = model.context.config["access.control"] !== "off";
       if (hasUsers && queue.storage.kind !== "exclusive") requireNoUserId(options.selector ?? "");
       if (this.isClosed) throw closedError();
+      // The next sole consumer must get the messages of this one, or of a failed node, before later ones.
+      const isSole = !options.isBrowser && (queue.rules.isSingleActiveConsumer || options.isExclusive === true);
+      const awaitReturns =
+        isSole && queue.storage.kind !== "exclusive"
+          ? (within: AbortSignal) => model.groupStore.awaitReturns(queue, within)
+          : undefined;
       const leave = async (hasConsumed: boolean) => {
-        // The next active consumer must get the released messages before later ones.
-        if (queue.rules.isSingleActiveConsumer) await this.settled();
+        if (isSole) await this.settled();
         await claims.leave(queue, consumer, hasConsumed);
       };
-      const consumer: SessionConsumer = new SessionConsumer(this, queue, subscriber, options, leave);
+      const consumer: SessionConsumer = new SessionConsumer(this, queue, subscriber, options, leave, awaitReturns);
       await consumer.start(async () => {
         await claims.join(queue, consumer, signal);
         return queues.storeOf(queue).consume(this.caller, queue, consumer, options, signal);

@@ -13,7 +13,7 @@ import {
   Suspects,
   takeOne,
 } from "@varve/gateway";
-import { ClusterError } from "@varve/model";
+import { ClusterError, featureLevels } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
 import type { Consumer, ConsumerOptions, Delivery, Subscriber } from "../contract.ts";
 import { ExchangeError } from "../errors.ts";
@@ -28,6 +28,7 @@ import * as layout from "./group/layout.ts";
 import { PerQueue } from "./group/per-queue.ts";
 import { type QueueSize, Sizes } from "./group/sizes.ts";
 import { readMessage } from "./group/subscriber-link.ts";
+import { awaitUnheldJobs } from "./group/unheld-jobs.ts";
 
 export interface GroupStoreOptions {
   readonly context: Pick<ProtocolContext, "gateway">;
@@ -121,6 +122,15 @@ export class GroupStore {
     });
   }
 
+  /** Resolves once the messages that a failed node had delivered are back in the queue. */
+  async awaitReturns(queue: Queue, signal: AbortSignal): Promise<void> {
+    const { ports, node, topicOf } = this.#gateway;
+    if (node.featureLevel < featureLevels.unheldJobs) return;
+    const place = placeOf(queue);
+    const partitionCount = topicOf(place.topic)?.partitionCount ?? 1;
+    await this.#use(queue, signal, ({ raw }) => awaitUnheldJobs(ports, raw.jobs, place, partitionCount, signal));
+  }
+
   async consume(
     caller: BusCaller,
     queue: Queue,
@@ -212,7 +222,7 @@ export class GroupStore {
     const spec: GroupSpec = {
       groupId,
       topic,
-      from: isShared ? "latest" : "earliest",
+      from: "earliest",
       settings: new Map(Object.entries(layout.settingsOf(queue))),
       exists: () => this.#topology.isDeclared(queue, signal),
       // A temporary queue's group id is never reused, and its reaper may have finished.

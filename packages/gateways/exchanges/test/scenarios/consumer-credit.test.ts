@@ -1,18 +1,23 @@
-// What depends on the credit of a queue's consumers: their priorities, and a TTL of 0.
+// What depends on the credit of a queue's consumers: their priorities, a TTL of 0, and a sole consumer's successor.
 
 import { expect, test } from "vitest";
 import { numbered } from "../../../../../test/sim/scenarios/steps.ts";
-import { getAll, sendAll, single, toDead } from "./steps.ts";
-import { inExchangesWorld, type TestClient, TestConsumer } from "./world.ts";
+import { getAll, leaderOf, sendAll, single, toDead } from "./steps.ts";
+import { type ExchangesWorld, inExchangesWorld, type TestClient, TestConsumer } from "./world.ts";
 
 class PrefetchConsumer extends TestConsumer {
   override accepts = false;
   prefetch = 0;
   #acked = 0;
 
-  static async open(client: TestClient, prefetch: number, priority = 0): Promise<PrefetchConsumer> {
+  static async open(
+    client: TestClient,
+    prefetch: number,
+    priority = 0,
+    isExclusive = false,
+  ): Promise<PrefetchConsumer> {
     const consumer = Object.assign(new PrefetchConsumer(), { prefetch });
-    consumer.handle = await client.session.consume("q", consumer, { priority });
+    consumer.handle = await client.session.consume("q", consumer, { priority, isExclusive });
     consumer.handle.wake();
     return consumer;
   }
@@ -101,3 +106,55 @@ test("a slow write does not expire the messages with a TTL of 0 for which a cons
     expect(consumer.texts).toEqual(["a", "b", "c"]);
     expect(await run(getAll(client, "dead"))).toEqual(["d", "e"]);
   }));
+
+const soleKinds = ["single active", "exclusive"];
+
+/** A queue with ten messages, whose sole consumer holds the first three. */
+async function holdThree({ open, run, pass }: ExchangesWorld, kind: string, node: number) {
+  const client = await open(node);
+  await run(client.queue("q", {}, kind === "exclusive" ? {} : { "x-single-active-consumer": true }));
+  await run(sendAll(client, "q", numbered("m", 10)));
+  const first = await run(PrefetchConsumer.open(client, 3, 0, kind === "exclusive"));
+  await pass(500);
+  expect(first.texts).toEqual(numbered("m", 3));
+  return first;
+}
+
+test.each(
+  soleKinds.flatMap((kind) =>
+    ["leader", "follower"].flatMap((place) => [
+      [kind, place, "dies"],
+      [kind, place, "stalls"],
+    ]),
+  ),
+)("the next %s consumer starts with the unacked messages of a %s that %s", (kind, place, fault) =>
+  inExchangesWorld({}, async (fixture) => {
+    const { open, run, pass, kill, world } = fixture;
+    const isExclusive = kind === "exclusive";
+    await run((await open(1)).queue("q", {}, isExclusive ? {} : { "x-single-active-consumer": true }));
+    const leader = await leaderOf(fixture, "q");
+    const node = place === "leader" ? leader : (leader % 3) + 1;
+    await holdThree(fixture, kind, node);
+    const other = await open(((leader + 1) % 3) + 1);
+    let next = isExclusive ? undefined : await run(other.consume("q"));
+    if (fault === "dies") kill(node);
+    else world.node(`n${node}`).pause(40_000);
+    while (next === undefined) {
+      await pass(500);
+      next = await run(other.consume("q", { isExclusive }).catch(() => undefined));
+    }
+    await pass(25_000);
+    expect(next.texts).toEqual(numbered("m", 10));
+  }),
+);
+
+test.each(soleKinds)("a cancelled %s consumer that keeps its messages does not delay the next", (kind) =>
+  inExchangesWorld({}, async (fixture) => {
+    const { open, run, pass } = fixture;
+    const first = await holdThree(fixture, kind, 1);
+    await run(first.handle.cancel());
+    const next = await run((await open(2)).consume("q", { isExclusive: kind === "exclusive" }));
+    await pass(500);
+    expect(next.texts).toEqual(numbered("m", 10).slice(3));
+  }),
+);

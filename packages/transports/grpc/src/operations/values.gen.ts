@@ -4003,6 +4003,7 @@ export type ListJobsRequest = {
   readonly limit: number;
   readonly states: readonly string[];
   readonly readsAhead: boolean | undefined;
+  readonly skipsHeld: boolean | undefined;
 };
 export type ListJobsRequestInput = {
   readonly groupId?: string | undefined;
@@ -4011,6 +4012,7 @@ export type ListJobsRequestInput = {
   readonly limit?: number | undefined;
   readonly states?: readonly string[] | undefined;
   readonly readsAhead?: boolean | undefined;
+  readonly skipsHeld?: boolean | undefined;
 };
 export function toListJobsRequest(message: contract.ListJobsRequest, bounds: Bounds): ListJobsRequest {
 return {
@@ -4020,6 +4022,7 @@ return {
   limit: atLeast(1, message.limit, "limit"),
   states: withinBound(message.states, "states", bounds.states),
   readsAhead: message.readsAhead != null ? message.readsAhead : undefined,
+  skipsHeld: message.skipsHeld != null ? message.skipsHeld : undefined,
 };
 }
 export function fromListJobsRequest(value: ListJobsRequestInput): contract.ListJobsRequestInput {
@@ -4030,6 +4033,7 @@ return {
   limit: value.limit,
   states: value.states,
   readsAhead: value.readsAhead,
+  skipsHeld: value.skipsHeld,
 };
 }
 

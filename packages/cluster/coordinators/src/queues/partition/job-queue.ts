@@ -265,6 +265,12 @@ export class JobQueue {
     this.#holders.add(hashText(memberId));
   }
 
+  /** Whether the job is locked by a member with a hold, so that the lock does not expire. */
+  isHeld(offset: number): boolean {
+    const owner = this.#index.locks.ownerOf(offset);
+    return owner !== undefined && this.#holders.has(owner);
+  }
+
   /** The member's locks expire after their whole duration and `extraMs`. */
   restartLocks(memberId: string, now: Instant, extraMs = 0): void {
     const owner = hashText(memberId);
