@@ -109,6 +109,13 @@ describe("queue", () => {
     expect((await cli("queue desc tmp-1")).code).toBe(3);
   });
 
+  test("rm warns of a queue that a gateway uses, and deletes it", async () => {
+    await client.admin.queues.configure("zeromq", { set: { "share.retry.backoff.ms": "0" } });
+    const err = has("warning: queue zeromq is in use by the zeromq gateway");
+    expect(await cli("queue rm zeromq")).toMatchObject({ code: 7, err });
+    expect(await cli("queue rm zeromq --yes")).toMatchObject({ code: 0, err });
+  });
+
   test("delayed jobs are counted, shown and purged", async () => {
     await queueWithDeadLetters("later", "old");
     expect((await cli(`produce later ${file("x\ny\n")} --delay 2h`)).code).toBe(0);

@@ -11,13 +11,23 @@ import { counted, printable } from "../terminal/table.ts";
 export async function run(
   invocation: Invocation<QueueFlags & typeof topicFlags & typeof removeFlags & typeof changeFlags>,
 ): Promise<number> {
-  const { args, flags, output, signal } = invocation;
+  const { args, flags, output, say, signal } = invocation;
   const { topics } = scopeOf(flags);
   const deleted = isApproved(flags);
   const depth = await withQueue(invocation, async (queues, groupId) => {
     const { members, counts } = await queues.describe(groupId, { topics, signal });
     if (topics === undefined && members.length > 0) {
       throw new ClusterError("NON_EMPTY_GROUP", printable(`queue ${groupId} has ${counted(members.length, "worker")}`));
+    }
+    // An unavailable catalog must not prevent the deletion.
+    const gateway = await queues.gateway(groupId, { signal }).catch(() => undefined);
+    if (gateway !== undefined) {
+      const effect = "which will create it again and deliver all that its topic retains, even acknowledged messages";
+      say(
+        printable(
+          `varve: warning: queue ${groupId} is in use by the ${gateway} gateway, ${effect}; to empty it, use varve queue purge`,
+        ),
+      );
     }
     if (deleted) await queues.delete(groupId, { topics, force: flags.force, signal });
     return counts.depth;

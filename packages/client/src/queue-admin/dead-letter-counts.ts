@@ -4,7 +4,7 @@
 import { ClusterError } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import type { DeadLetterOwner } from "./dead-letter-owner.ts";
-import { batchesOf, type LetterPartition, originOf, unsettledPartitions } from "./dead-letters.ts";
+import { batchesOf, isLetterOf, type LetterPartition, unsettledPartitions } from "./dead-letters.ts";
 import { OffsetSet } from "./offset-set.ts";
 
 export interface DeadLetterCount {
@@ -86,8 +86,7 @@ export class DeadLetterCounts {
     try {
       for await (const batch of batchesOf(this.#context, part, index.to, noOffsets, signal)) {
         const before = index.own.ranges.length;
-        for (const letter of batch)
-          if (originOf(letter, "group") === groupId) index.own.add(letter.offset, letter.offset + 1);
+        for (const letter of batch) if (isLetterOf(letter, groupId)) index.own.add(letter.offset, letter.offset + 1);
         index.to = Math.max(index.to, batch.nextOffset);
         this.#size += index.own.ranges.length - before;
         for (const budget of budgets) budget.bytes -= batch.byteLength;

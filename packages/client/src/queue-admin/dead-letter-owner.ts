@@ -55,7 +55,7 @@ export function queueOwner(
   { groupId, config, partitions }: QueueState,
   deadLetterTopic: string | undefined = config[deadLetterTopicKey],
 ): DeadLetterOwner {
-  const isSqs = gatewayOf(config) === "sqs";
+  const isSqs = gatewayOf({ groupId, config }) === "sqs";
   if (deadLetterTopic) return { kind: "queue", groupId, deadLetterTopic, sources: partitions, isSqs };
   throw new ClusterError("INVALID_CONFIG", `queue ${groupId} has no dead-letter topic; ${deadLetterTopicKey} sets one`);
 }

@@ -8,6 +8,7 @@ import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { describeTopics, type PartitionRange, partitionsOf, rangesOf } from "../group-admin/partition-ranges.ts";
 import { fetchOffsets } from "../group-admin/queries.ts";
 import { type DeadLetterOwner, progressGroupOf } from "./dead-letter-owner.ts";
+import { isRelayed } from "./gateway-queues.ts";
 import type { JobPosition } from "./job-position.ts";
 import { OffsetSet } from "./offset-set.ts";
 
@@ -40,10 +41,10 @@ export function originPositionOf(letter: ConsumerRecord): JobPosition | undefine
 /** The partitions that have unsettled offsets now, in order. */
 export async function unsettledPartitions(
   context: ClientContext,
-  { groupId, deadLetterTopic: topic, isSqs }: DeadLetterOwner,
+  { groupId, deadLetterTopic: topic, sources, isSqs }: DeadLetterOwner,
   signal: AbortSignal | undefined,
 ): Promise<readonly LetterPartition[]> {
-  if (isSqs) return [];
+  if (isSqs || (sources.length > 0 && sources.every((source) => isRelayed(groupId, topic, source.topic)))) return [];
   const progressGroup = progressGroupOf(groupId);
   const partitions = partitionsOf(await describeTopics(context, [topic], "throw", signal));
   const readFilled = async () =>
@@ -85,9 +86,13 @@ export async function* batchesOf(
   }
 }
 
-/** A dead-letter topic may also hold the letters of other groups. */
+/** A dead-letter topic may also hold the letters of other groups, and those that a gateway settles. */
+export function isLetterOf(letter: ConsumerRecord, groupId: string): boolean {
+  return originOf(letter, "group") === groupId && !isRelayed(groupId, letter.topic, originOf(letter, "topic"));
+}
+
 export function isOutstanding(letter: ConsumerRecord, groupId: string, { settled, end }: LetterPartition): boolean {
-  return letter.offset < end && !settled.has(letter.offset) && originOf(letter, "group") === groupId;
+  return letter.offset < end && !settled.has(letter.offset) && isLetterOf(letter, groupId);
 }
 
 /** By partition and offset, starting behind `after`. */

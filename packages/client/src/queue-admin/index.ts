@@ -5,6 +5,7 @@ export type { CreateQueueOptions } from "./create.ts";
 export type { DeadLetterCount } from "./dead-letter-counts.ts";
 export type { DeadLetterOptions } from "./dead-letter-owner.ts";
 export type { QueuePartition, QueueScope } from "./describe.ts";
+export type { QueueGateway } from "./gateway-queues.ts";
 export type { CancelOptions, JobChange } from "./job-actions.ts";
 export type { JobDetails } from "./job-details.ts";
 export type { QueueCounts, QueueOverview } from "./overview.ts";

@@ -5,7 +5,7 @@ import type { ClientContext } from "../client-context.ts";
 import { describeTopics, partitionsOf, rangesOf } from "../group-admin/partition-ranges.ts";
 import type { CallOptions } from "../options/call-options.ts";
 import { deadLetterTopicKey, describeQueue, type QueueState } from "./describe.ts";
-import { gatewayOf } from "./gateway-queues.ts";
+import { gatewaysUsing } from "./gateway-queues.ts";
 import { inParallel } from "./in-parallel.ts";
 
 export interface PruneOptions extends CallOptions {
@@ -43,7 +43,10 @@ export async function prune(
     unlessChanged(describeQueue(context, groupId, signal)),
   );
   const topicUsers = Map.groupBy(queues.flatMap(topicsOf), (name) => name);
-  const unused = queues.filter((queue) => queue.groupId.startsWith(prefix) && isUnused(queue, options));
+  const idle = queues.filter((queue) => queue.groupId.startsWith(prefix) && isUnused(queue, options));
+  // A gateway's queue would get its group back, and with it the jobs that it has finished.
+  const gateways = await gatewaysUsing(context, idle, signal);
+  const unused = idle.filter(({ groupId }) => gateways.get(groupId) === undefined);
   return inParallel(unused, async (queue) => {
     const { groupId } = queue;
     const name = `dlq.${groupId}`;
@@ -59,8 +62,6 @@ export async function prune(
 /** A queue that reads no topic has no idle time, and may have been prepared for its workers. It takes `idleMs` 0. */
 function isUnused(queue: QueueState, { idleMs, withJobs }: PruneOptions & { idleMs: number }): boolean {
   const { members, partitions } = queue;
-  // A gateway's queue would get its group back, and with it the jobs that it has finished.
-  if (gatewayOf(queue.config) !== undefined) return false;
   const isIdle = partitions.every(
     ({ status, error }) => error === undefined && (status === undefined || status.idleMs >= idleMs),
   );

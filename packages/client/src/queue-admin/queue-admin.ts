@@ -20,7 +20,7 @@ import { type CreateQueueOptions, createQueue } from "./create.ts";
 import type { DeadLetterCount } from "./dead-letter-counts.ts";
 import { type DeadLetterOptions, findOwner } from "./dead-letter-owner.ts";
 import { deadLetterTopicKey, describeQueue, partitionsIn, type QueueScope, type QueueState } from "./describe.ts";
-import { requireDeletable } from "./gateway-queues.ts";
+import { gatewaysUsing, type QueueGateway, requireDeletable } from "./gateway-queues.ts";
 import { inParallel } from "./in-parallel.ts";
 import { describeJob, type JobDetails } from "./job-details.ts";
 import { Overviews, type QueueOverview } from "./overview.ts";
@@ -297,7 +297,14 @@ export class QueueAdmin {
     );
   }
 
-  /** Deletes the queues that have no workers and have long been unused, with their empty dead-letter topics. */
+  /** The protocol gateway that serves the queue to its clients, and would create it again after `delete`. */
+  async gateway(groupId: string, options: CallOptions = {}): Promise<QueueGateway | undefined> {
+    rejectUnknown("gateway", options, []);
+    const queue = await describeQueue(this.#context, groupId, options.signal);
+    return (await gatewaysUsing(this.#context, [queue], options.signal)).get(groupId);
+  }
+
+  /** Deletes the queues that have no workers or gateway and have long been unused, with their empty dead-letter topics. */
   async prune(options: PruneOptions = {}): Promise<readonly PrunedQueue[]> {
     rejectUnknown("prune", options, ["prefix", "idleMs", "withJobs", "dryRun"]);
     const { signal } = options;
