@@ -27,6 +27,8 @@ export const newWorkGroup: Settings = { "share.retry.backoff.ms": "1000" };
 export const deadLetterKey = "errors.deadletterqueue.topic.name";
 
 export class GroupSettings {
+  /** After `store`: whether the group has neither a backoff nor a delivery limit, and the options did not ask for that. */
+  retriesAtOnce = false;
   readonly #context: ClientContext;
   readonly #topics: readonly string[];
   readonly #group: string;
@@ -80,6 +82,8 @@ export class GroupSettings {
       0,
       wait,
     );
+    const isKept = (key: QueueConfigKey, text: string) => !this.#given.has(key) && stored.get(key) === text;
+    this.retriesAtOnce = isKept("share.retry.backoff.ms", "0") && isKept("share.delivery.count.limit", "-1");
     const set = new Map<string, string>(stored.size === 0 ? Object.entries(this.#newGroup) : []);
     // A newer broker may have more keys. The stored texts may have units.
     const current = parseQueueConfig(new Map([...stored].filter(([key]) => this.#given.has(key as QueueConfigKey))));

@@ -47,6 +47,7 @@ async function runLane(worker: QueueWorker, handler: JobHandler): Promise<void> 
       // A handler often throws a bare AbortError, which hides why its signal aborted.
       const error = lease.hasTimedOut ? lease.signal.reason : thrown;
       finish(worker, lease, reported, { kind: "release", delayMs: undefined, ...failureOf(error) });
+      if (!lease.isInterrupted && !lease.isRevoked) worker.warnings.handlerThrew();
       void report(worker, error, lease, job);
     }
     buffer.measure(clock.monotonicMs() - startMs);

@@ -214,6 +214,7 @@ export class QueueWorker {
       await Promise.all(this.#topics.map((name) => retry(() => context.metadata.resolve(name, closing))));
       const wait = context.waits.track(`a worker of queue ${this.options.group} is waiting to start`);
       await retry(() => settings.store(closing, wait));
+      this.warnings.retriesAtOnce = settings.retriesAtOnce;
       await retry(async () => prepare?.(closing));
       this.#partitions.watch();
       heartbeats = this.#sendHeartbeats(settings);

@@ -9,6 +9,8 @@ import type { Lease } from "./lease.ts";
 import type { QueuePartition } from "./queue-partitions.ts";
 
 export class WorkerWarnings {
+  /** See `GroupSettings`. */
+  retriesAtOnce = false;
   readonly #context: ClientContext;
   readonly #groupId: string;
   readonly #given = new Set<string>();
@@ -30,6 +32,16 @@ export class WorkerWarnings {
         "handler",
         () => `the handler failed on ${name}. ${advice}\n${describeFailure(error) ?? toFailure(error).message}`,
       );
+  }
+
+  handlerThrew(): void {
+    if (!this.retriesAtOnce) return;
+    const advice = "catch the error, and call job.release({ delayMs }) or job.reject()";
+    this.#once(
+      "retries",
+      () =>
+        `the queue has no backoff and no delivery limit, so a job whose handler throws runs again at once, without end; ${advice}`,
+    );
   }
 
   blocked({ name, grant }: Lease, blockedMs: number): void {

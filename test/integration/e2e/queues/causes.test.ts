@@ -102,3 +102,16 @@ test("a failure that ready() reports is no unhandled rejection", () =>
     process.off("unhandledRejection", note);
     expect(unhandled).toEqual([]);
   }));
+
+test("a handler that throws gets one warning if its queue has neither a backoff nor a delivery limit", () =>
+  scenario({}, async ({ varve, work, until, warnings }) => {
+    const set = { "share.retry.backoff.ms": "0", "share.delivery.count.limit": "-1" };
+    await varve.admin.queues.configure("g", { set });
+    await varve.send("jobs", { value: "a" });
+    let runs = 0;
+    work({ onError() {} }, () => {
+      if (++runs < 3) throw new Error("failed");
+    });
+    await until(() => runs === 3);
+    expect(warnings).toEqual([expect.stringContaining("no backoff and no delivery limit")]);
+  }));
