@@ -10,6 +10,8 @@ export interface HoldRequest extends Pick<AcquireRequest, "groupId" | "memberId"
   readonly partitions: readonly PartitionId[];
   /** By partition, the unfinished jobs that the member has got, ascending: first offset, last offset, delivery count, … */
   readonly received: readonly (readonly number[])[];
+  /** Only returns the other jobs, and holds none. Any worker may send it, repeatedly, with a rising `generation`. */
+  readonly onlyReturns?: boolean | undefined;
   /** A response with jobs may have been lost. Not sent: it decides whether a released broker's locks are searched. */
   readonly isInDoubt?: boolean | undefined;
 }
@@ -46,6 +48,17 @@ export function nodeMemberId({ id, incarnation }: { readonly id: NodeId; readonl
 
 export function isNodeMemberId(memberId: string): boolean {
   return /^node-\d+-/.test(memberId);
+}
+
+/** As `HoldRequest.received`, for the jobs of one partition. Only the last delivery of each counts. */
+export function receivedOf(jobs: readonly { readonly offset: number; readonly deliveryCount: number }[]): number[] {
+  const last = new Map(jobs.map(({ offset, deliveryCount }) => [offset, deliveryCount]));
+  const received: number[] = [];
+  for (const [offset, deliveryCount] of [...last].sort(([one], [other]) => one - other)) {
+    if (received.at(-2) === offset - 1 && received.at(-1) === deliveryCount) received[received.length - 2] = offset;
+    else received.push(offset, offset, deliveryCount);
+  }
+  return received;
 }
 
 /** @param ranges one partition's entry in `HoldRequest.received`. */

@@ -7751,6 +7751,10 @@ export interface JobSubscriptionRequestInput {
    * Ends the wait of all credit so far. The responses may still have jobs.
    */
   interrupt?: boolean | undefined;
+  /**
+   * The `hold` only returns jobs, and holds none. Any worker may send it, repeatedly, while it has no credit in these partitions.
+   */
+  onlyReturns?: boolean | undefined;
 }
 
 /**
@@ -7775,6 +7779,10 @@ export interface JobSubscriptionRequest {
    * Ends the wait of all credit so far. The responses may still have jobs.
    */
   interrupt: boolean;
+  /**
+   * The `hold` only returns jobs, and holds none. Any worker may send it, repeatedly, while it has no credit in these partitions.
+   */
+  onlyReturns: boolean;
 }
 
 /**

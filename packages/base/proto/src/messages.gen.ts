@@ -28676,6 +28676,7 @@ JobSubscriptionRequest.prototype.credit = null;
 JobSubscriptionRequest.prototype.acknowledge = null;
 JobSubscriptionRequest.prototype.hold = null;
 JobSubscriptionRequest.prototype.interrupt = false;
+JobSubscriptionRequest.prototype.onlyReturns = false;
 JobSubscriptionRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -28695,6 +28696,8 @@ if (m.hold != null && Object.hasOwnProperty.call(m, "hold"))
 $root.varve.v1.JobHold.encode(m.hold, w.uint32(42).fork(), q + 1).ldelim();
 if (m.interrupt != null && Object.hasOwnProperty.call(m, "interrupt"))
 w.uint32(48).bool(m.interrupt);
+if (m.onlyReturns != null && Object.hasOwnProperty.call(m, "onlyReturns"))
+w.uint32(56).bool(m.onlyReturns);
 return w;
 };
 JobSubscriptionRequest.decode = function decode(r, l, e, n) {
@@ -28734,6 +28737,10 @@ case 6: {
 m.interrupt = r.bool();
 break;
 }
+case 7: {
+m.onlyReturns = r.bool();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -28756,6 +28763,7 @@ d.credit = null;
 d.acknowledge = null;
 d.hold = null;
 d.interrupt = false;
+d.onlyReturns = false;
 }
 if (m.correlation != null && Object.hasOwnProperty.call(m, "correlation")) {
 d.correlation = m.correlation;
@@ -28774,6 +28782,9 @@ d.hold = $root.varve.v1.JobHold.toObject(m.hold, o, q + 1);
 }
 if (m.interrupt != null && Object.hasOwnProperty.call(m, "interrupt")) {
 d.interrupt = m.interrupt;
+}
+if (m.onlyReturns != null && Object.hasOwnProperty.call(m, "onlyReturns")) {
+d.onlyReturns = m.onlyReturns;
 }
 return d;
 };

@@ -17,10 +17,14 @@ export interface Hold {
   end(error: ClusterError): void;
 }
 
+const returningMembersMax = 4_096;
+
 export class Holds {
   readonly #broker: BrokerContext;
   /** By member. */
   readonly #byQueue = new Map<LoadedQueue, Map<string, Hold>>();
+  /** The generation of each member's last request that only returns jobs, oldest first. */
+  readonly #returns = new Map<string, number>();
 
   constructor(broker: BrokerContext) {
     this.#broker = broker;
@@ -40,6 +44,15 @@ export class Holds {
     this.#byQueue.set(queue, (this.#byQueue.get(queue) ?? new Map()).set(memberId, hold));
     hold.queues.push(queue);
     queue.jobs.hold(memberId);
+  }
+
+  /** @throws {ClusterError} for a request that a later one has overtaken, since its list of jobs is outdated. */
+  admitReturn(memberId: string, generation: number): void {
+    if (generation < (this.#returns.get(memberId) ?? 0))
+      throw new ClusterError("NETWORK_EXCEPTION", "the member has sent a later list of its jobs");
+    this.#returns.delete(memberId);
+    this.#returns.set(memberId, generation);
+    if (this.#returns.size > returningMembersMax) this.#returns.delete(this.#returns.keys().next().value!);
   }
 
   delete({ memberId, queues }: Hold): void {

@@ -79,13 +79,16 @@ export class Subscription implements JobSubscription {
         "INVALID_REQUEST",
         "a subscription has one hold, with ascending ranges for each partition",
       );
-    const hold: Hold = { memberId, generation, queues: [], end: (error) => this.#end(error) };
-    this.#hold = hold;
-    this.#grantor.holderId = memberId;
+    const { holds } = this.#host;
+    if (!request.onlyReturns) {
+      this.#hold = { memberId, generation, queues: [], end: (error) => this.#end(error) };
+      this.#grantor.holderId = memberId;
+    }
     const holdOne = async (id: PartitionId, ranges: readonly number[]) => {
       const queue = await this.#host.load(request, id, signal);
       signal.throwIfAborted();
-      this.#host.holds.add(hold, queue);
+      if (request.onlyReturns) holds.admitReturn(memberId, generation);
+      else holds.add(this.#hold!, queue);
       queue.jobs.returnAll(memberId, queue.advance(), (offset, count) => isReceived(ranges, offset, count));
       if (queue.jobs.hasChanges) await queue.commit();
     };

@@ -34,7 +34,8 @@ const workerClosed: Failure = { code: "INVALID_REQUEST", message: "the worker is
 export class Acknowledger {
   readonly #options: AcknowledgerOptions;
   readonly #waiting = new Map<QueuePartition, PendingAck[]>();
-  readonly #busyLeaders = new Set<NodeId>();
+  /** The request in flight at each leader. */
+  readonly #sent = new Map<NodeId, readonly AckRange[]>();
   readonly #alarm: Alarm;
   #unsettled = 0;
   #drained: PromiseWithResolvers<void> | undefined;
@@ -49,6 +50,11 @@ export class Acknowledger {
   /** Acks that are waiting or in flight. */
   get unsettled(): number {
     return this.#unsettled;
+  }
+
+  /** The jobs of those acks. */
+  get leases(): Lease[] {
+    return [...this.#waiting.values(), ...[...this.#sent.values()].flat()].flat().map(({ lease }) => lease);
   }
 
   /** Retries for up to `requestTimeoutMs`, then calls `done` with an error. */
@@ -102,7 +108,7 @@ export class Acknowledger {
       let live = acks.filter((ack) => this.#isLive(ack, nowMs));
       if (live.length === 0) continue;
       if (nowMs < ackRetry.retryAtMs) this.#alarm.at(ackRetry.retryAtMs);
-      else if (leader !== undefined && !this.#busyLeaders.has(leader)) {
+      else if (leader !== undefined && !this.#sent.has(leader)) {
         const request = byLeader.get(leader) ?? [];
         const ranges = rangesOf(live);
         const free = entriesPerCallMax - request.length;
@@ -131,7 +137,7 @@ export class Acknowledger {
     const { context, groupId, memberId, partitions, onSettled } = this.#options;
     const request = { groupId, memberId, acknowledgements: ranges.map(acknowledgementOf) };
     const sentAtMs = context.ports.clock.monotonicMs();
-    this.#busyLeaders.add(leader);
+    this.#sent.set(leader, ranges);
     const outcomes = await partitions.subscriptionAt(leader).call({
       partitions: [...new Set(ranges.map((range) => range[0]!.lease.grant.partition))],
       outcomeCount: ranges.length,
@@ -139,7 +145,7 @@ export class Acknowledger {
       isWaiting: false,
       send: (subscription) => subscription.acknowledge(request),
     });
-    this.#busyLeaders.delete(leader);
+    this.#sent.delete(leader);
     const confirmation = { sentAtMs, receivedAtMs: context.ports.clock.monotonicMs() };
     outcomes.forEach((outcome, at) => {
       if (outcome.kind === "ok") this.#onSuccess(ranges[at]!, confirmation);

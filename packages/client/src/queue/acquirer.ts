@@ -6,7 +6,7 @@
 // When a partition withholds a suspect, a job that may have killed workers, the worker finishes what it
 // holds and then asks that partition alone, one response at a time, until no suspect is left there.
 
-import type { AcquiredJobs, Outcome, QueueStart } from "@varve/api";
+import type { AcquiredJobs, Outcome } from "@varve/api";
 import { acquireRecordsMax, ClusterError, type NodeId, type PartitionId, toFailure } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
@@ -14,12 +14,11 @@ import { Alarm } from "../retries/alarm.ts";
 import { silentMsMax } from "../retries/retry-state.ts";
 import type { Wait, WaitCause } from "../retries/wait-warnings.ts";
 import { entriesPerCallMax } from "../routing/leader-calls.ts";
-import type { Acknowledger } from "./acknowledger.ts";
 import { forEachJob, storedCodecsOf } from "./acquired-jobs.ts";
-import type { JobLeases } from "./job-leases.ts";
 import { type Grant, Lease } from "./lease.ts";
+import { LostJobs, type LostJobsOptions } from "./lost-jobs.ts";
 import type { PrefetchBuffer } from "./prefetch-buffer.ts";
-import type { QueuePartition, QueuePartitions } from "./queue-partitions.ts";
+import type { QueuePartition } from "./queue-partitions.ts";
 import type { SuspectTurns, TurnTaker } from "./suspect-turns.ts";
 
 /** Standing credit outlasts the demand for at most this long, so that short jobs need no interrupt. */
@@ -35,17 +34,11 @@ const unsettledAcksMax = 20_000;
 const drainMsMax = 30_000;
 const drainPollMs = 100;
 
-export interface AcquirerOptions {
+export interface AcquirerOptions extends LostJobsOptions {
   readonly context: ClientContext;
-  readonly groupId: string;
-  readonly memberId: string;
-  readonly from: QueueStart;
   /** Jobs in progress at once. */
   readonly concurrency: number;
-  readonly partitions: QueuePartitions;
   readonly buffer: PrefetchBuffer;
-  readonly leases: JobLeases;
-  readonly acks: Acknowledger;
   readonly turns: SuspectTurns;
   readonly onPositioned: () => void;
   readonly onJobs: (partition: QueuePartition) => void;
@@ -72,6 +65,7 @@ interface Focus {
 }
 
 export class Acquirer implements TurnTaker {
+  readonly lost: LostJobs;
   readonly #options: AcquirerOptions;
   /** The least recently asked first. */
   readonly #sources = new Map<NodeId, Source>();
@@ -83,6 +77,7 @@ export class Acquirer implements TurnTaker {
 
   constructor(options: AcquirerOptions) {
     this.#options = options;
+    this.lost = new LostJobs(options);
     this.#alarm = new Alarm(options.context.ports.clock, () => this.wake());
     options.turns.takers.add(this);
   }
@@ -138,7 +133,7 @@ export class Acquirer implements TurnTaker {
       const partitions = byLeader.get(leader)!;
       if (source.request !== undefined) {
         const staleAtMs = source.request.sentAtMs + staleCreditMs;
-        if (wanted > 0 && isSameList(partitions, source.asked)) continue;
+        if (wanted > 0 && isSameList(partitions, source.asked) && !partitions.some(this.lost.isInDoubt)) continue;
         if (nowMs < staleAtMs) this.#alarm.at(staleAtMs);
         else this.#options.partitions.subscriptionAt(leader).interrupt();
         continue;
@@ -213,6 +208,7 @@ export class Acquirer implements TurnTaker {
         });
         continue;
       }
+      if (this.lost.isInDoubt(partition) && this.#isAskedElsewhere(partition)) continue;
       if (nowMs < acquireRetry.retryAtMs) this.#alarm.at(acquireRetry.retryAtMs);
       else if (byLeader.has(leader)) byLeader.get(leader)!.push(partition);
       else byLeader.set(leader, [partition]);
@@ -220,6 +216,12 @@ export class Acquirer implements TurnTaker {
         this.#sources.set(leader, { hasBacklog: false, request: undefined, asked: [], ids: [], rotation: 0 });
     }
     return byLeader;
+  }
+
+  #isAskedElsewhere(partition: QueuePartition): boolean {
+    for (const [leader, { request, asked }] of this.#sources)
+      if (leader !== partition.leader && request !== undefined && asked.includes(partition)) return true;
+    return false;
   }
 
   /** The jobs that are on their way. A silent broker's do not count, so it cannot idle the worker. */
@@ -250,6 +252,12 @@ export class Acquirer implements TurnTaker {
     const storedCodecs = storedCodecsOf(context.ports.compression);
     // The subscription sends the list only when it is another object.
     if (!isSameList(asked, source.asked)) Object.assign(source, { asked, ids: asked.map(({ id }) => id) });
+    if (asked.some(this.lost.isInDoubt)) {
+      for (const [partition, failure] of await this.lost.returnAt(leader, asked))
+        this.#onOutcome(partition, { kind: "failed", failure }, 0, false);
+      source.request = undefined;
+      return this.wake();
+    }
     const request = { groupId, memberId, partitions: source.ids, from, storedCodecs, ...limits };
     const sentAtMs = context.ports.clock.monotonicMs();
     const outcomes = await partitions.subscriptionAt(leader).call({
@@ -297,8 +305,9 @@ export class Acquirer implements TurnTaker {
       }
       return leases;
     } catch (error) {
-      // The jobs of a corrupt response return when their locks expire.
       const failure = toFailure(error);
+      // The jobs of a corrupt response return when their locks expire, so that their deliveries count.
+      if (outcome.kind === "failed") this.lost.acquireFailed(partition);
       if (this.#isStopped) return [];
       if (partitions.backOff(partition, partition.acquireRetry, failure)) this.#waiting(partition, failure);
       else onFailure(new ClusterError(failure.code, `${partition.topic}-${partition.partition}: ${failure.message}`));

@@ -69,6 +69,11 @@ export class JobLeases implements LeaseOwner {
     return this.#held.size;
   }
 
+  /** The running and prefetched jobs. */
+  get all(): Iterable<Lease> {
+    return this.#held;
+  }
+
   get holdsSuspects(): boolean {
     return [...this.#held].some(({ grant }) => grant.hasSuspects);
   }

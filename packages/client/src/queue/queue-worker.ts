@@ -104,7 +104,10 @@ export class QueueWorker {
     const acks = new Acknowledger({
       ...member,
       closing: this.closing,
-      onEnded: (ack, error, confirmation) => this.leases.ackEnded(ack, error, confirmation),
+      onEnded: (ack, error, confirmation) => {
+        if (error !== undefined) this.#acquirer.lost.ackFailed(ack, error);
+        this.leases.ackEnded(ack, error, confirmation);
+      },
       onSettled: onDemand,
     });
     const warnings = new WorkerWarnings(context, groupId);

@@ -83,17 +83,6 @@ function byPlace(one: HeldJob, other: HeldJob): number {
   return one.id.partition - other.id.partition || one.offset - other.offset;
 }
 
-/** As `HoldRequest.received`, for the jobs of one partition. Only the last delivery of each counts. */
-export function receivedOf(jobs: readonly HeldJob[]): number[] {
-  const last = new Map(jobs.map(({ offset, deliveryCount }) => [offset, deliveryCount]));
-  const received: number[] = [];
-  for (const [offset, deliveryCount] of [...last].sort(([one], [other]) => one - other)) {
-    if (received.at(-2) === offset - 1 && received.at(-1) === deliveryCount) received[received.length - 2] = offset;
-    else received.push(offset, offset, deliveryCount);
-  }
-  return received;
-}
-
 const actions: Readonly<Record<Verdict, JobAction>> = {
   accept: { kind: "accept" },
   release: { kind: "release", delayMs: undefined, cause: "released by a gateway's client" },

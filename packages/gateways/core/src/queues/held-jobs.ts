@@ -1,21 +1,13 @@
 // The jobs that a node holds in one queue. It stays subscribed at their leaders, which keeps them locked.
 
-import type { AcquiredJobs, JobAction, JobSubscription } from "@varve/api";
+import { type AcquiredJobs, type JobAction, type JobSubscription, receivedOf } from "@varve/api";
 import type { RawJobs } from "@varve/client";
 import { ClusterError, type Failure, type NodeId, type PartitionId } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 import type { ClusterView } from "../cluster-view.ts";
 import { shuttingDown } from "../node-client.ts";
 import type { GatewayPorts } from "../options.ts";
-import {
-  acknowledgeAll,
-  type Ending,
-  HeldJob,
-  HeldList,
-  type ReceivedJob,
-  receivedOf,
-  type Stored,
-} from "./held-job.ts";
+import { acknowledgeAll, type Ending, HeldJob, HeldList, type ReceivedJob, type Stored } from "./held-job.ts";
 import { errorOf, isOutage, LeaderLink, type LinkOwner } from "./leader-link.ts";
 import { Verdicts } from "./verdicts.ts";
 

@@ -9,13 +9,21 @@ import { WireReader } from "../wire/wire-reader.ts";
 import { type EncodedMessage, int64Size, lengthSize, uint32Size, WireWriter } from "../wire/wire-writer.ts";
 import { encodeAcquireResponse } from "./acquire-response.ts";
 
-const tags = { correlation: 0x08, terms: 0x12, credit: 0x1a, acknowledge: 0x22, hold: 0x2a, interrupt: 0x30 };
+const tags = {
+  correlation: 0x08,
+  terms: 0x12,
+  credit: 0x1a,
+  acknowledge: 0x22,
+  hold: 0x2a,
+  interrupt: 0x30,
+  onlyReturns: 0x38,
+};
 const creditTags = { maxRecords: 0x08, maxBytes: 0x10, mayWait: 0x18 };
 const holdTags = { generation: 0x08, received: 0x12, ranges: 0x0a };
 const responseTags = { correlation: 0x08, acquired: 0x12, done: 0x1a };
 
 export type Credit = Pick<AcquireRequest, "maxRecords" | "maxBytes" | "maxWaitMs">;
-export type Hold = Pick<HoldRequest, "generation" | "received">;
+export type Hold = Pick<HoldRequest, "generation" | "received" | "onlyReturns">;
 
 export interface SubscriptionRequest {
   correlation: number;
@@ -24,6 +32,7 @@ export interface SubscriptionRequest {
   credit: Credit | undefined;
   acknowledge: Uint8Array | undefined;
   hold: Uint8Array | undefined;
+  onlyReturns: boolean;
   interrupt: boolean;
 }
 
@@ -54,11 +63,11 @@ export function encodeAcknowledge(correlation: number, request: AcknowledgeReque
 export function encodeHold(
   correlation: number,
   terms: AcquireRequest,
-  { generation, received }: Hold,
+  { generation, received, onlyReturns }: Hold,
 ): OutgoingMessage {
   const sizes = received.map((numbers) => numbers.reduce((sum, number) => sum + int64Size(number), 0));
   const size = sizes.reduce((sum, bytes) => sum + 1 + lengthSize(1 + lengthSize(bytes)), 1 + int64Size(generation));
-  const writer = startRequest(correlation, terms, tags.hold, size);
+  const writer = startRequest(correlation, terms, tags.hold, size, 2);
   writer.tag(holdTags.generation);
   writer.int64(generation);
   for (const [at, numbers] of received.entries()) {
@@ -68,14 +77,22 @@ export function encodeHold(
     writer.uint32(sizes[at]!);
     for (const number of numbers) writer.int64(number);
   }
+  writer.tag(tags.onlyReturns);
+  writer.uint32(onlyReturns ? 1 : 0);
   return writer.finish();
 }
 
-/** Writes everything before the content of the last field. */
-function startRequest(correlation: number, terms: AcquireRequest | undefined, tag: number, size: number): WireWriter {
+/** Writes everything before the content of a field. @param restSize of the fields after it. */
+function startRequest(
+  correlation: number,
+  terms: AcquireRequest | undefined,
+  tag: number,
+  size: number,
+  restSize = 0,
+): WireWriter {
   const encoded = terms && queueOperations.acquire.encodeRequest([{ ...terms, maxRecords: 1, maxWaitMs: 0 }]);
   const termsSize = encoded === undefined ? 0 : 1 + lengthSize(encoded.length);
-  const writer = new WireWriter(1 + uint32Size(correlation) + termsSize + 1 + lengthSize(size));
+  const writer = new WireWriter(1 + uint32Size(correlation) + termsSize + 1 + lengthSize(size) + restSize);
   writer.tag(tags.correlation);
   writer.uint32(correlation);
   if (encoded !== undefined) {
@@ -96,6 +113,7 @@ export function decodeSubscriptionRequest(bytes: Uint8Array): SubscriptionReques
     credit: undefined,
     acknowledge: undefined,
     hold: undefined,
+    onlyReturns: false,
     interrupt: false,
   };
   while (reader.more) {
@@ -106,6 +124,7 @@ export function decodeSubscriptionRequest(bytes: Uint8Array): SubscriptionReques
     else if (tag === tags.acknowledge) request.acknowledge = embedded(reader);
     else if (tag === tags.hold) request.hold = reader.bytes();
     else if (tag === tags.interrupt) request.interrupt = reader.uint32() !== 0;
+    else if (tag === tags.onlyReturns) request.onlyReturns = reader.uint32() !== 0;
     else reader.skip(tag);
   }
   return request;
@@ -135,11 +154,12 @@ function decodeCredit(reader: WireReader): Credit {
  * Decodes the hold's fields when one is first read, which is after the permission check: a hold may have millions of
  * numbers. Reading one throws INVALID_REQUEST if the hold is malformed.
  */
-export function lazyHold(terms: AcquireRequest, bytes: Uint8Array): HoldRequest {
+export function lazyHold(terms: AcquireRequest, bytes: Uint8Array, onlyReturns: boolean): HoldRequest {
   let hold: Hold | undefined;
   const decoded = () => (hold ??= decodeHold(new WireReader(bytes)));
   return {
     ...terms,
+    onlyReturns,
     get generation() {
       return decoded().generation;
     },

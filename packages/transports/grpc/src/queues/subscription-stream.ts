@@ -162,7 +162,7 @@ export class SubscriptionStream implements ServedStream {
   }
 
   /** @throws {ClusterError} */
-  #change({ acknowledge, hold }: SubscriptionRequest, terms: AcquireRequest | undefined) {
+  #change({ acknowledge, hold, onlyReturns }: SubscriptionRequest, terms: AcquireRequest | undefined) {
     if (acknowledge !== undefined) {
       const plain = terms && decodePlainAcknowledgements(acknowledge, this.#context.topicIds);
       const request = plain === undefined ? queueOperations.acknowledge.decodeRequest(acknowledge)[0] : undefined;
@@ -174,8 +174,8 @@ export class SubscriptionStream implements ServedStream {
       });
     }
     if (hold === undefined || terms === undefined) throw invalidRequest("the request is empty, or a hold lacks terms");
-    return this.#subscription.hold(lazyHold(terms, hold)).then((outcomes) => {
-      this.#hasHold ||= outcomes?.some(({ kind }) => kind === "ok") ?? false;
+    return this.#subscription.hold(lazyHold(terms, hold, onlyReturns)).then((outcomes) => {
+      if (!onlyReturns) this.#hasHold ||= outcomes?.some(({ kind }) => kind === "ok") ?? false;
       return outcomes;
     });
   }

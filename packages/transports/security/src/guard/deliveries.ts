@@ -5,6 +5,7 @@ import type {
   AcquiredJobs,
   AcquireRequest,
   BrokerQueueApi,
+  HoldRequest,
   JobSubscription,
   Outcome,
 } from "@varve/api";
@@ -59,6 +60,13 @@ export function guardDeliveries(queues: Deliveries, caller: Caller, topics: Topi
     );
   }
 
+  /** A hold makes no further request that could be denied, so it would outlast a revoked permission. */
+  function checkHold({ onlyReturns, groupId, partitions }: HoldRequest): Failure | undefined {
+    if (!onlyReturns)
+      return { code: "CLUSTER_AUTHORIZATION_FAILED", message: "only a node or a super user may hold jobs" };
+    return checkGroup(groupId) ?? partitions.map(checkTopic).find((denial) => denial !== undefined);
+  }
+
   const unary = (signal: AbortSignal): Calls => ({
     acquire: (request) => queues.acquire(request, signal),
     acknowledge: (request) => queues.acknowledge(request, signal),
@@ -74,11 +82,10 @@ export function guardDeliveries(queues: Deliveries, caller: Caller, topics: Topi
         acknowledge: (request) => acknowledge(subscription, request),
         interrupt: () => subscription.interrupt(),
         close: () => subscription.close(),
-        // A hold makes no further request that could be denied, so it would outlast a revoked permission.
-        hold: (request) =>
-          caller.isUnrestricted || caller.isNode
-            ? subscription.hold(request)
-            : denied({ code: "CLUSTER_AUTHORIZATION_FAILED", message: "only a node or a super user may hold jobs" }),
+        hold(request) {
+          const denial = caller.isUnrestricted || caller.isNode ? undefined : checkHold(request);
+          return denial === undefined ? subscription.hold(request) : denied(denial);
+        },
       };
     },
   };
