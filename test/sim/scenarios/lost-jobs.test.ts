@@ -1,46 +1,32 @@
 // Jobs that were locked for a live worker, which never received them, do not wait for their locks.
 
 import { expect, test } from "vitest";
-import { inJobWorld, type JobWorld } from "./job-world.ts";
+import { inJobWorld } from "./job-world.ts";
 
-/** Sends keyed jobs all the while. @returns how long the slowest one waited, and the jobs that ran more than once. */
-async function underLoad({ cluster, varve, run, work, ran }: JobWorld, disturb: (load) => Promise<void>) {
-  const sentMs = new Map<string, number>();
-  let longestMs = 0;
-  const stop = await work(
-    (job) => {
-      longestMs = Math.max(longestMs, cluster.now() - (sentMs.get(job.text()) ?? cluster.now()));
-    },
-    { orderBy: "key" },
-  );
-  const sends = [];
-  const load = async (until: Promise<unknown> | number) => {
-    let isOver = false;
-    if (typeof until !== "number") void until.finally(() => (isOver = true));
-    for (let step = 0; typeof until === "number" ? step < until : !isOver; step++) {
-      const value = String(sends.length);
-      sends.push(varve.send("t", { key: `k${sends.length % 6}`, value }).then(() => sentMs.set(value, cluster.now())));
-      await cluster.pass(step < 100 ? 1 : 20);
-    }
-  };
-  await load(20);
-  await disturb(load);
-  await run(Promise.all(sends));
-  await cluster.drained("g", { timeoutMs: 100_000 });
-  await stop();
-  return { longestMs, runs: ran.length, sent: sentMs.size };
-}
-
-test("a rolling restart strands no job", () =>
-  inJobWorld({ brokers: 3 }, async (world) => {
-    const { cluster } = world;
-    const { longestMs, runs, sent } = await underLoad(world, async (load) => {
-      for (const node of [3, 2, 1]) {
-        await load(cluster.stop(node));
-        await load(cluster.restart(node));
-        await load(120);
-      }
-    });
-    expect(longestMs).toBeLessThan(10_000);
-    expect(runs).toBe(sent);
-  }));
+test.each([1, 3])("with %i brokers, a worker returns a job whose response was lost, and keeps its running one", (brokers) =>
+  inJobWorld({ brokers }, async ({ cluster, varve, run, work, ran }) => {
+    const done = Promise.withResolvers<void>();
+    const counts = [];
+    const stop = await work(
+      (job) => {
+        counts.push(job.deliveryCount);
+        return job.text() === "running" ? done.promise : undefined;
+      },
+      { lockMs: 300_000 },
+    );
+    await run(varve.send("t", { value: "running", partition: 0 }));
+    await run(varve.send("t", { value: "lost", partition: 0 }, { delayMs: 500 }));
+    const { leader } = (await run(varve.admin.describeTopic("t"))).partitions[0];
+    const nodes = Array.from({ length: brokers }, (_, at) => at + 1);
+    cluster.partition([], nodes);
+    await cluster.pass(1_000);
+    expect(ran).toEqual(["running"]);
+    cluster.kill(leader);
+    cluster.heal();
+    await cluster.restart(leader);
+    await cluster.pass(15_000);
+    expect({ ran, counts }).toEqual({ ran: ["running", "lost"], counts: [1, 1] });
+    done.resolve();
+    await stop();
+  }),
+);

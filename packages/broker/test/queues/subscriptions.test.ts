@@ -61,6 +61,23 @@ test("held locks last as long as the subscription, and one lock duration more", 
     await expect(subscription.acquire(credit)).rejects.toMatchObject({ code: "NETWORK_EXCEPTION" });
   }));
 
+test("a request that only returns jobs holds none, may be repeated, and fences a late one", () =>
+  withQueues(async (rig) => {
+    await rig.configure({ "share.record.lock.duration.ms": 8_000, "share.retry.backoff.ms": 0 });
+    await rig.send(["a", "b"]);
+    const { subscription } = subscribe(rig);
+    const list = (generation: number, received: number[]) =>
+      subscription.hold({ ...member, generation, received: [received], onlyReturns: true });
+    await subscription.acquire(credit);
+    await list(1, [0, 1, 1]);
+    await list(3, [0, 0, 1]);
+    expect(await list(2, [])).toMatchObject([{ kind: "failed" }]);
+    expect(await rig.acquire()).toMatchObject([{ value: "b", count: 1 }]);
+    await rig.ack(1);
+    await rig.sleep(8_500);
+    expect(await rig.acquire()).toMatchObject([{ value: "a", count: 2 }]);
+  }));
+
 test("a hold ends the earlier one, returns the jobs that never arrived, and fences a late one", () =>
   withQueues(async (rig) => {
     await rig.send(["a", "b", "c", "d", "e"]);
