@@ -52,6 +52,27 @@ test("jobs that arrive while the coordinator fails over wait for no lock", () =>
     await stop();
   }));
 
+test("a former leader frees the reserved job that it never delivered, and not the running one", () =>
+  inJobWorld({ brokers: 3 }, async (world) => {
+    const { cluster, varve, run, work, ran } = world;
+    const { partition, leader } = await placeOf(world);
+    const send = (value: string) => run(varve.send("t", { value, partition }));
+    const done = Promise.withResolvers<void>();
+    const handler = (job) => (job.text() === "held" ? done.promise : undefined);
+    const stopBusy = await work(handler, { concurrency: 1, prefetch: 0 });
+    await send("first");
+    await cluster.pass(100);
+    await send("held");
+    await send("next");
+    cluster.pause(leader, 10_000);
+    const stop = await work(handler);
+    await cluster.pass(12_000);
+    expect(ran).toEqual(["first", "held", "next"]);
+    done.resolve();
+    await stopBusy();
+    await stop();
+  }));
+
 test("a pause that cannot reach a leader outlasts its reservation", () =>
   inJobWorld({ brokers: 3 }, async (world) => {
     const { cluster, varve, run, work } = world;

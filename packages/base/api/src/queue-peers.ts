@@ -137,6 +137,17 @@ export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
    */
   storeDeadLetters(letters: LetterBatch, signal: AbortSignal): Promise<StoredLetters>;
   /**
+   * Frees the reserved jobs from `fromOffset` on, which the leader of `leaderEpoch` and its predecessors never delivered.
+   * Goes to the partition's leader, which ignores it unless it leads the next epoch.
+   */
+  releaseReservation(
+    groupId: string,
+    id: PartitionId,
+    leaderEpoch: number,
+    fromOffset: Offset,
+    signal: AbortSignal,
+  ): Promise<void>;
+  /**
    * Appends the records of schedules with acks=all, unless the partition has them, and returns their
    * offset. A failed outcome means that it lacks and rejects them. Goes to the partition's leader.
    * @throws {ClusterError} if the outcome is unknown.

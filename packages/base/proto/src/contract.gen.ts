@@ -3964,6 +3964,46 @@ export interface QueueStatusResponse {
 }
 
 /**
+ * From feature level 6. A former leader tells its successor which reserved jobs no worker has.
+ */
+export interface ReleaseReservationRequestInput {
+  groupId?: string | undefined;
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  /**
+   * The sender's. Only the leader of the next epoch acts on the request.
+   */
+  leaderEpoch?: number | undefined;
+  /**
+   * No job from here on was delivered without a stored lock.
+   */
+  fromOffset?: number | undefined;
+}
+
+/**
+ * From feature level 6. A former leader tells its successor which reserved jobs no worker has.
+ */
+export interface ReleaseReservationRequest {
+  groupId: string;
+  topicId: Uint8Array;
+  partition: number;
+  /**
+   * The sender's. Only the leader of the next epoch acts on the request.
+   */
+  leaderEpoch: number;
+  /**
+   * No job from here on was delivered without a stored lock.
+   */
+  fromOffset: number;
+}
+
+export interface ReleaseReservationResponseInput {
+}
+
+export interface ReleaseReservationResponse {
+}
+
+/**
  * From feature level 6. The leader appends the batch unless the partition has one of its letters.
  */
 export interface StoreDeadLettersRequestInput {

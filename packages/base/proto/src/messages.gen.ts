@@ -27109,6 +27109,167 @@ return d;
 };
 return StoreDeadLettersResponse;
 })();
+v1.ReleaseReservationRequest = (function() {
+function ReleaseReservationRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ReleaseReservationRequest.prototype.groupId = "";
+ReleaseReservationRequest.prototype.topicId = $util.newBuffer([]);
+ReleaseReservationRequest.prototype.partition = 0;
+ReleaseReservationRequest.prototype.leaderEpoch = 0;
+ReleaseReservationRequest.prototype.fromOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ReleaseReservationRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(18).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(24).int32(m.partition);
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
+w.uint32(32).int32(m.leaderEpoch);
+if (m.fromOffset != null && Object.hasOwnProperty.call(m, "fromOffset"))
+w.uint32(40).int64(m.fromOffset);
+return w;
+};
+ReleaseReservationRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReleaseReservationRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.topicId = r.bytes();
+break;
+}
+case 3: {
+m.partition = r.int32();
+break;
+}
+case 4: {
+m.leaderEpoch = r.int32();
+break;
+}
+case 5: {
+m.fromOffset = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ReleaseReservationRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+d.leaderEpoch = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.fromOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.fromOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
+d.leaderEpoch = m.leaderEpoch;
+}
+if (m.fromOffset != null && Object.hasOwnProperty.call(m, "fromOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.fromOffset = typeof m.fromOffset === "number" ? BigInt(m.fromOffset) : $util.Long.fromBits(m.fromOffset.low >>> 0, m.fromOffset.high >>> 0, false).toBigInt();
+else if (typeof m.fromOffset === "number")
+d.fromOffset = o.longs === String ? String(m.fromOffset) : m.fromOffset;
+else
+d.fromOffset = o.longs === String ? $util.Long.prototype.toString.call(m.fromOffset) : o.longs === Number ? new $util.LongBits(m.fromOffset.low >>> 0, m.fromOffset.high >>> 0).toNumber() : m.fromOffset;
+}
+return d;
+};
+return ReleaseReservationRequest;
+})();
+v1.ReleaseReservationResponse = (function() {
+function ReleaseReservationResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ReleaseReservationResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+ReleaseReservationResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReleaseReservationResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ReleaseReservationResponse.toObject = function toObject() {
+return {};
+};
+return ReleaseReservationResponse;
+})();
 v1.AppendTicksRequest = (function() {
 function AppendTicksRequest(p) {
 if (p)

@@ -343,6 +343,7 @@ export const coordinationMethods: {
   readonly ResetQueue: MethodCodec<contract.ResetQueueRequestInput, contract.ResetQueueRequest, contract.ResetQueueResponseInput, contract.ResetQueueResponse>;
   readonly AppendDeadLetters: MethodCodec<contract.AppendDeadLettersRequestInput, contract.AppendDeadLettersRequest, contract.AppendDeadLettersResponseInput, contract.AppendDeadLettersResponse>;
   readonly StoreDeadLetters: MethodCodec<contract.StoreDeadLettersRequestInput, contract.StoreDeadLettersRequest, contract.StoreDeadLettersResponseInput, contract.StoreDeadLettersResponse>;
+  readonly ReleaseReservation: MethodCodec<contract.ReleaseReservationRequestInput, contract.ReleaseReservationRequest, contract.ReleaseReservationResponseInput, contract.ReleaseReservationResponse>;
   readonly AppendTicks: MethodCodec<contract.AppendTicksRequestInput, contract.AppendTicksRequest, contract.AppendTicksResponseInput, contract.AppendTicksResponse>;
 } = /* @__PURE__ */ methodCodecs("varve.v1.Coordination", varveMessages, {
   VerifyTransactions: ["VerifyTransactionsRequest", "VerifyTransactionsResponse"],
@@ -363,6 +364,7 @@ export const coordinationMethods: {
   ResetQueue: ["ResetQueueRequest", "ResetQueueResponse"],
   AppendDeadLetters: ["AppendDeadLettersRequest", "AppendDeadLettersResponse"],
   StoreDeadLetters: ["StoreDeadLettersRequest", "StoreDeadLettersResponse"],
+  ReleaseReservation: ["ReleaseReservationRequest", "ReleaseReservationResponse"],
   AppendTicks: ["AppendTicksRequest", "AppendTicksResponse"],
 });
 

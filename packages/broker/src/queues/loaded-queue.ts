@@ -7,6 +7,7 @@ import { ClusterError, failureOf, featureLevels, type Offset, parseQueueConfig }
 import { type Timer, turn } from "@varve/runtime";
 import { takeJobChanges } from "../jobs/job-changes.ts";
 import { JobTracker } from "../jobs/job-tracker.ts";
+import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { ExpiryReader } from "./expiry-reader.ts";
 import { FilterReader } from "./filter-reader.ts";
@@ -15,6 +16,7 @@ import { GroupCommit } from "./group-commit.ts";
 import { withInherited } from "./inherited-config.ts";
 import { queueIdleMsMax, queueTickMs } from "./limits.ts";
 import { instant, type QueueContext, type QueuePlace } from "./queue-context.ts";
+import { isLeaderMoving } from "./queue-router.ts";
 import { QueueSource, type Reading } from "./queue-source.ts";
 import { RecordCache } from "./record-cache.ts";
 import type { TakenRun } from "./record-run.ts";
@@ -75,6 +77,8 @@ export class LoadedQueue {
   #isStoreKnown = true;
   /** The read position as of the last write. */
   #storedReadOffset = 0;
+  /** The same as of the last one that succeeded. */
+  #durableReadOffset = 0;
 
   constructor(context: QueueContext, place: QueuePlace, options: LoadedQueueOptions) {
     this.place = place;
@@ -121,6 +125,7 @@ export class LoadedQueue {
       this.#releaseReservation().catch(failureOf);
     });
     this.#storedReadOffset = this.jobs.head.readOffset;
+    this.#durableReadOffset = this.#storedReadOffset;
     this.markUsed();
   }
 
@@ -135,6 +140,13 @@ export class LoadedQueue {
     if (end > jobs.head.readOffset) await this.readAhead(end).catch(failureOf);
     // A later read locks the rest, after their owner may have said which jobs it has. Such locks must expire.
     jobs.lockReserved(end, unknownOwner, instant(clock));
+  }
+
+  /** As `QueuePeerApi.releaseReservation`. */
+  returnReserved(leaderEpoch: number, from: number): void {
+    if (leaderEpoch + 1 !== this.place.leadership.leaderEpoch) return;
+    const end = this.#reservation.predecessorsEnd;
+    this.jobs.returnAll(undefined, this.advance(), (offset) => offset < from || offset >= end);
   }
 
   /** @returns whether a response may carry these new locks without a commit. */
@@ -323,6 +335,7 @@ export class LoadedQueue {
       throw signal.reason;
     }
     this.#isStoreKnown = true;
+    this.#durableReadOffset = this.#storedReadOffset;
     if (isReal) this.#reservation.stored(reserving);
   }
 
@@ -332,15 +345,29 @@ export class LoadedQueue {
     this.#schedule();
   }
 
-  /** The last write. If it comes before the next leader's load, no undelivered job waits there. */
+  /** So that no undelivered job waits at the next leader: a last write, or a call if its load has come first. */
   async #releaseReservation(): Promise<void> {
-    const { writes, signal } = this.#context;
-    if (!this.#reservation.isOpen) return;
+    const { writes, router, broker, signal } = this.#context;
+    const { groupId, partition, leadership } = this.place;
+    if (!this.#reservation.isOpen && this.#isStoreKnown) return;
+    const { loads } = this.#reservation;
     await this.#commits.commit().catch(failureOf);
-    if (!this.#isStoreKnown || !this.#reservation.isOpen || signal.aborted) return;
-    const blocks = [this.jobs.takenHead(this.#reservation.neededEnd)];
-    const { groupId, partition } = this.place;
-    await writes.write({ groupId, id: partition.id, stateEpoch: this.#options.stateEpoch, blocks }, signal);
+    if (signal.aborted || broker.metadata.image.featureLevel < featureLevels.queueReservations) return;
+    if (this.#isStoreKnown) {
+      if (!this.#reservation.isOpen) return;
+      const blocks = [this.jobs.takenHead(this.#reservation.neededEnd)];
+      const write = { groupId, id: partition.id, stateEpoch: this.#options.stateEpoch, blocks };
+      if (await writes.write(write, signal).catch((error) => void failureOf(error))) return;
+    }
+    if (partition.leaderEpoch === leadership.leaderEpoch) await awaitCurrentMetadata(broker, signal);
+    // A later load here may have delivered more.
+    if (partition.leaderEpoch === leadership.leaderEpoch || loads !== this.#reservation.loads) return;
+    const from = Math.max(this.#reservation.neededEnd, this.#durableReadOffset) as Offset;
+    await router.retrying(isLeaderMoving, signal, () =>
+      router.toLeader(partition.id, signal, (peer, within) =>
+        peer.releaseReservation(groupId, partition.id, leadership.leaderEpoch, from, within),
+      ),
+    );
   }
 
   #configure(own: QueueConfig): void {

@@ -30,6 +30,10 @@ export function isCoordinatorMoving({ code }: Failure): boolean {
   return code === "NOT_COORDINATOR" || code === "COORDINATOR_LOAD_IN_PROGRESS";
 }
 
+export function isLeaderMoving({ code }: Failure): boolean {
+  return code === "NOT_LEADER_OR_FOLLOWER";
+}
+
 export class QueueRouter {
   readonly #context: BrokerContext;
   readonly #local: () => QueuePeerApi;

@@ -11,8 +11,17 @@ import type { TakenRun } from "./record-run.ts";
 /** Also bounds the undelivered jobs that wait for a lock to expire after a crash. */
 const reservedOffsets = 1_024;
 
-/** By group, the end of the jobs whose locks may not be stored. It outlasts a reload of the queue. */
-const unstoredEnds = new WeakMap<Leadership, Map<string, number>>();
+/** What a leader has delivered before storing the locks. It outlasts a reload of the queue. */
+interface Unstored {
+  /** By group, the end of the jobs whose locks may still not be stored. */
+  readonly ends: Map<string, number>;
+  /** The lowest such offset ever, in any group. */
+  first: number;
+  /** Of all groups. */
+  loads: number;
+}
+
+const unstoredByLeadership = new WeakMap<Leadership, Unstored>();
 
 /** What a write, once durable, has stored. */
 export interface ReservingWrite {
@@ -27,7 +36,7 @@ export interface ReservingWrite {
 export class Reservation {
   readonly #jobs: JobQueue;
   readonly #groupId: string;
-  readonly #unstoredEnds: Map<string, number>;
+  readonly #unstored: Unstored;
   /** No predecessor has delivered a record at or above it. */
   readonly #epochStart: number;
   /** Both the durable state and any write in flight reserve [from, end) for this lock owner. */
@@ -46,8 +55,9 @@ export class Reservation {
     this.#jobs = jobs;
     this.#groupId = groupId;
     this.#epochStart = leadership.epochStart;
-    this.#unstoredEnds = unstoredEnds.get(leadership) ?? new Map();
-    unstoredEnds.set(leadership, this.#unstoredEnds);
+    this.#unstored = unstoredByLeadership.get(leadership) ?? { ends: new Map(), first: Number.POSITIVE_INFINITY, loads: 0 };
+    unstoredByLeadership.set(leadership, this.#unstored);
+    this.#unstored.loads += 1;
   }
 
   /** Whether the mark lies beyond all that may have been delivered. */
@@ -57,7 +67,17 @@ export class Reservation {
 
   /** The lowest mark that covers every delivery whose lock may not be stored. */
   get neededEnd(): number {
-    return Math.max(this.#inheritedEnd, this.#unstoredEnds.get(this.#groupId) ?? 0);
+    return Math.max(this.#inheritedEnd, this.#unstored.ends.get(this.#groupId) ?? 0);
+  }
+
+  /** How many queues this leader has loaded in the partition. */
+  get loads(): number {
+    return this.#unstored.loads;
+  }
+
+  /** Below it, only a predecessor can have delivered a job without a stored lock. */
+  get predecessorsEnd(): number {
+    return Math.min(this.#epochStart, this.#unstored.first);
   }
 
   /** Call once the state is restored. @returns the end of the jobs to treat as locked. */
@@ -67,7 +87,7 @@ export class Reservation {
   }
 
   reset(): void {
-    this.#unstoredEnds.delete(this.#groupId);
+    this.#unstored.ends.delete(this.#groupId);
     this.#inheritedEnd = 0;
     this.#from = Number.POSITIVE_INFINITY;
   }
@@ -96,13 +116,14 @@ export class Reservation {
     if (nowMs >= this.#leaseEndMs || owner !== this.#owner) return false;
     // A job whose ending is lost would run again, after the next job of its key.
     if (settings["share.order"] === "key" && history !== this.#storedHistory && runs.some(hasKey)) return false;
-    let end = this.#unstoredEnds.get(this.#groupId) ?? 0;
+    let end = this.#unstored.ends.get(this.#groupId) ?? 0;
     for (let at = 0; at < runs.length; at += 1) {
       const { firstOffset, lastOffset, deliveryCount } = runs[at]!;
       end = Math.max(end, lastOffset + 1);
       if (deliveryCount > 1 || firstOffset < this.#from || end > this.#end) return false;
+      this.#unstored.first = Math.min(this.#unstored.first, firstOffset);
     }
-    this.#unstoredEnds.set(this.#groupId, end);
+    this.#unstored.ends.set(this.#groupId, end);
     return true;
   }
 
@@ -140,7 +161,7 @@ export class Reservation {
     this.#end = end;
     this.#leaseEndMs = sentMs + reservationLeaseMs;
     if (this.#inheritedEnd <= readOffset) this.#inheritedEnd = 0;
-    if (this.#unstoredEnds.get(this.#groupId)! <= readOffset) this.#unstoredEnds.delete(this.#groupId);
+    if (this.#unstored.ends.get(this.#groupId)! <= readOffset) this.#unstored.ends.delete(this.#groupId);
   }
 }
 

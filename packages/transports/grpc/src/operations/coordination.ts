@@ -116,6 +116,7 @@ export const queuePeerOperations: Operations<QueuePeerApi> = {
       result: "*",
       large: "request",
     },
+    releaseReservation: { route: "leader", request: ["groupId", "id", "leaderEpoch", "fromOffset"], result: "nothing" },
     appendTicks: {
       route: "leader",
       request: ["*"],

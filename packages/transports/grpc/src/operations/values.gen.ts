@@ -376,6 +376,7 @@ export interface CoordinationService {
   readonly resetQueue: Rpc<ValueCodec<ResetQueueRequestInput, ResetQueueRequest, never>, ValueCodec<ResetQueueResponseInput, ResetQueueResponse, never>>;
   readonly appendDeadLetters: Rpc<ValueCodec<AppendDeadLettersRequestInput, AppendDeadLettersRequest, never>, ValueCodec<AppendDeadLettersResponseInput, AppendDeadLettersResponse, never>>;
   readonly storeDeadLetters: Rpc<ValueCodec<StoreDeadLettersRequestInput, StoreDeadLettersRequest, never>, ValueCodec<StoreDeadLettersResponseInput, StoreDeadLettersResponse, "jobOffsets">>;
+  readonly releaseReservation: Rpc<ValueCodec<ReleaseReservationRequestInput, ReleaseReservationRequest, never>, ValueCodec<ReleaseReservationResponseInput, ReleaseReservationResponse, never>>;
   readonly appendTicks: Rpc<ValueCodec<AppendTicksRequestInput, AppendTicksRequest, never>, ValueCodec<AppendTicksResponseInput, AppendTicksResponse, never>>;
 }
 export function coordinationService(): CoordinationService {
@@ -398,6 +399,7 @@ return {
   resetQueue: rpc(proto.coordinationMethods.ResetQueue, toResetQueueRequest, fromResetQueueRequest, toResetQueueResponse, fromResetQueueResponse),
   appendDeadLetters: rpc(proto.coordinationMethods.AppendDeadLetters, toAppendDeadLettersRequest, fromAppendDeadLettersRequest, toAppendDeadLettersResponse, fromAppendDeadLettersResponse),
   storeDeadLetters: rpc(proto.coordinationMethods.StoreDeadLetters, toStoreDeadLettersRequest, fromStoreDeadLettersRequest, toStoreDeadLettersResponse, fromStoreDeadLettersResponse),
+  releaseReservation: rpc(proto.coordinationMethods.ReleaseReservation, toReleaseReservationRequest, fromReleaseReservationRequest, toReleaseReservationResponse, fromReleaseReservationResponse),
   appendTicks: rpc(proto.coordinationMethods.AppendTicks, toAppendTicksRequest, fromAppendTicksRequest, toAppendTicksResponse, fromAppendTicksResponse),
 };
 }
@@ -9716,6 +9718,48 @@ return {
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
   batch: value.batch,
   searchFrom: value.searchFrom,
+};
+}
+
+export type ReleaseReservationResponse = {
+};
+export type ReleaseReservationResponseInput = {
+};
+export function toReleaseReservationResponse(_message: contract.ReleaseReservationResponse, _bounds: Bounds): ReleaseReservationResponse {
+return {
+};
+}
+export function fromReleaseReservationResponse(_value: ReleaseReservationResponseInput): contract.ReleaseReservationResponseInput {
+return {
+};
+}
+
+export type ReleaseReservationRequest = {
+  readonly groupId: string;
+  readonly id: PartitionId;
+  readonly leaderEpoch: number;
+  readonly fromOffset: Offset;
+};
+export type ReleaseReservationRequestInput = {
+  readonly groupId?: string | undefined;
+  readonly id: PartitionId;
+  readonly leaderEpoch?: number | undefined;
+  readonly fromOffset?: number | undefined;
+};
+export function toReleaseReservationRequest(message: contract.ReleaseReservationRequest, _bounds: Bounds): ReleaseReservationRequest {
+return {
+  groupId: message.groupId,
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  leaderEpoch: message.leaderEpoch,
+  fromOffset: toOffset(message.fromOffset, "from_offset"),
+};
+}
+export function fromReleaseReservationRequest(value: ReleaseReservationRequestInput): contract.ReleaseReservationRequestInput {
+return {
+  groupId: value.groupId,
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  leaderEpoch: value.leaderEpoch,
+  fromOffset: value.fromOffset,
 };
 }
 

@@ -13,7 +13,7 @@ import { JobEndings, type JobQueueObserver } from "./job-endings.ts";
 import type { JobIndex, Selection } from "./job-index.ts";
 import { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";
-import { type Lock, type Locks, newLock, unclaimedLock } from "./locks.ts";
+import { type Lock, type Locks, newLock, unclaimedLock, unknownOwner } from "./locks.ts";
 import type { NewJob } from "./new-job.ts";
 import type { ReadyView } from "./ready-view.ts";
 import { ReservedJobs } from "./reserved-jobs.ts";
@@ -278,9 +278,13 @@ export class JobQueue {
     this.#index.locks.restart(owner, now.monotonicMs, extraMs);
   }
 
-  /** Takes back the jobs of a member that never received them, so their deliveries do not count. */
-  returnAll(memberId: string, now: Instant, wasReceived?: (offset: number, deliveryCount: number) => boolean): void {
-    const owner = hashText(memberId);
+  /** Takes back the jobs that a member, or without one any worker, never received. Their deliveries do not count. */
+  returnAll(
+    memberId: string | undefined,
+    now: Instant,
+    wasReceived?: (offset: number, deliveryCount: number) => boolean,
+  ): void {
+    const owner = memberId === undefined ? unknownOwner : hashText(memberId);
     const action = { kind: "return" } as const;
     const jobAt = (offset: number) => this.#index.table.get(offset) ?? this.#index.revoked.get(offset)!.job;
     const lostOf = (locks: Locks) =>
