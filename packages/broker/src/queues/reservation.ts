@@ -55,7 +55,11 @@ export class Reservation {
     this.#jobs = jobs;
     this.#groupId = groupId;
     this.#epochStart = leadership.epochStart;
-    this.#unstored = unstoredByLeadership.get(leadership) ?? { ends: new Map(), first: Number.POSITIVE_INFINITY, loads: 0 };
+    this.#unstored = unstoredByLeadership.get(leadership) ?? {
+      ends: new Map(),
+      first: Number.POSITIVE_INFINITY,
+      loads: 0,
+    };
     unstoredByLeadership.set(leadership, this.#unstored);
     this.#unstored.loads += 1;
   }
