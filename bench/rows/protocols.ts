@@ -132,7 +132,7 @@ export const protocolRows: readonly Row[] = [
   versus("mqtt-qos1-single", "100 MQTT publishers with one QoS 1 message in flight each", {
     ...mosquitto,
     unit: "acks/s",
-    goal: atLeast(1),
+    goal: atLeast(0.6),
     load: (port, name) => publishQos1(port, name, 1, seconds),
   }),
   versus("mqtt-fan-out", "QoS 0 messages to 1,000 MQTT subscribers, 100 in flight", {

@@ -56,7 +56,7 @@ export const pubsubPull: Row = {
   about: `${workerCount} streaming pulls drain a backlog of 1 KiB messages with unary acks, one broker with fsync: against work()`,
   pairs: 3,
   longSeconds: 2,
-  measures: { "pubsub-pull": { unit: "messages/s", goal: { kind: "ratio at least", ratio: 0.5 } } },
+  measures: { "pubsub-pull": { unit: "messages/s", goal: { kind: "ratio at least", ratio: 0.7 } } },
   async open({ directory, isQuick }) {
     const broker = await startGateway(directory, "pubsub");
     const count = isQuick ? 2_000 : 200_000;
