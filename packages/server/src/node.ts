@@ -16,6 +16,7 @@ import {
   nodePorts,
   startBufferCollector,
   stopPretenuring,
+  widenHeapGrowth,
 } from "@varve/runtime/node";
 import { loadGrpcNetwork, loadHttp2Network } from "@varve/transport-grpc";
 import { type RunningServer, startServer } from "./compose.ts";
@@ -123,6 +124,7 @@ export async function startNodeServer(
   };
   const server = await startServer(config, serverPorts, { ...hooks, version }, signal);
   startBufferCollector();
+  widenHeapGrowth();
   if (enabledProtocols(config).length > 0) stopPretenuring();
   const { stop } = server;
   return Object.assign(server, { stop: () => stop().finally(() => stopped.abort()) });
