@@ -304,7 +304,7 @@ test("a job that two consumers have abandoned runs alone, but only for a while",
     expect(worker.values).toEqual(["a", "b", "c"]);
   }));
 
-test("a temporary queue whose group is deleted skips no job, whoever subscribes next", () =>
+test("a temporary queue whose group is deleted skips no job for its next subscriber", () =>
   inGatewayWorld(single, async ({ gateway, run, pass, varve }) => {
     const { consumer } = await run(Worker.open(gateway(1), { keeper: { id: "session", keepMs: 600_000 } }));
     await run(consumer.close());
