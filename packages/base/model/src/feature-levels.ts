@@ -88,6 +88,8 @@ export const featureLevels = {
   listFilters: 6,
   /** Every node accepts a node's certificate from its extra brokers, and places one replica per node. */
   extraBrokers: 6,
+  /** AMQP dead letters wait for their targets in a topic of their own. */
+  waitingLetters: 6,
 } as const;
 
 /** Both bounds are inclusive. */

@@ -31,4 +31,5 @@ export const amqpCommonTopics = {
   temporary: "amqp.temporary",
   exclusive: "amqp.exclusive",
   deadLetters: "amqp.dead-letters",
+  waitingLetters: "amqp.waiting-letters",
 } as const;

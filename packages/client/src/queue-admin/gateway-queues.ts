@@ -25,8 +25,8 @@ export function gatewayOf({ groupId, config }: Pick<QueueState, "groupId" | "con
   const isShared = /^mqtt\.[\w-]+\.[\w-]{11}$/.test(groupId) && config["share.retention.strict"] === "true";
   if (owner === temporaryQueueOwner || isShared) return "mqtt";
   if (groupId === "zeromq") return "zeromq";
-  const isAmqp =
-    groupId === amqpCommonTopics.deadLetters || (owner !== "" && !owner.startsWith(deletedQueueOwnerPrefix));
+  const isRelay = groupId === amqpCommonTopics.deadLetters || groupId === amqpCommonTopics.waitingLetters;
+  const isAmqp = isRelay || (owner !== "" && !owner.startsWith(deletedQueueOwnerPrefix));
   return isAmqp ? "amqp" : undefined;
 }
 

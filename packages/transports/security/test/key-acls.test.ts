@@ -163,7 +163,7 @@ test("neither a prefix nor the lack of an ACL grants a topic that holds many use
   };
   const prefix = acl("ann", "all", "amqp.", { patternType: "prefixed" });
   expect([writes("amqp.other"), writes("amqp.other", prefix)]).toEqual([true, true]);
-  for (const name of ["amqp.temporary", "amqp.exclusive", "amqp.dead-letters"]) {
+  for (const name of ["amqp.temporary", "amqp.exclusive", "amqp.dead-letters", "amqp.waiting-letters"]) {
     const [exact, all] = [acl("ann", "write", name), acl("ann", "all", "*")];
     expect([writes(name), writes(name, prefix), writes(name, all, { ...prefix, ...deny })]).not.toContain(true);
     expect([writes(name, exact), writes(name, all)]).toEqual([true, true]);

@@ -4,22 +4,36 @@
 // Of the nodes with the gateway, only the one with the lowest id takes letters, which keeps their order.
 // Two that disagree for a moment share the letters.
 //
-// An at-least-once letter that a target does not store waits in the topic as a delayed job. So it takes no
-// memory here, holds up no other letter, and survives this node.
+// An at-least-once letter that a target does not store moves to the waiting topic, whose own relay retries it
+// as a delayed job. So it takes no memory here, and survives this node. It also holds up no new letter, which
+// it would in the staging topic once the group had reached its limit of delayed jobs.
 
 import type { ConsumerRecord } from "@varve/client";
 import { type Gateway, type LoopConsumer, QueueLoop, type ReceivedJob, rejectedJobCause } from "@varve/gateway";
-import { ClusterError, deadLetterHeaderPrefix, expiredJobCause, failureOf, type NodeId } from "@varve/model";
+import {
+  ClusterError,
+  deadLetterHeaderPrefix,
+  expiredJobCause,
+  failureOf,
+  featureLevels,
+  type NodeId,
+} from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { ExchangeError } from "../errors.ts";
 import type { Death, Message } from "../message/message.ts";
 import type { DeadLetter } from "../stores/contract.ts";
 import { overflowCause } from "../stores/group/drop-head.ts";
-import { baseSettings, namesQueue, placeOf, stagingTopic, stagingTopicConfig } from "../stores/group/layout.ts";
+import {
+  baseSettings,
+  namesQueue,
+  placeOf,
+  stagingTopic,
+  stagingTopicConfig,
+  waitingTopic,
+} from "../stores/group/layout.ts";
 import type { Queue, Topology } from "../topology/contract.ts";
 import { groupHeader, LettersInFlight } from "./letters-in-flight.ts";
 
-const service = "amqp.dead-letter-relay";
 const noBytes = new Uint8Array(0);
 const reviewMs = 1_000;
 const probeMsMax = 2_000;
@@ -45,6 +59,9 @@ export type OfferLetter = (
 ) => Promise<{ readonly isDone: boolean; readonly storedIn: readonly string[] }>;
 
 export class Relay implements LoopConsumer {
+  /** Also the id of its group. */
+  readonly #topic: string;
+  readonly #service: string;
   readonly #gateway: Gateway;
   readonly #topology: Topology;
   readonly #deadLetter: DeadLetter;
@@ -55,7 +72,10 @@ export class Relay implements LoopConsumer {
   #reviewing = new AbortController();
   #hasTopic = false;
 
-  constructor(gateway: Gateway, topology: Topology, deadLetter: DeadLetter, offerLetter: OfferLetter) {
+  /** Runs until the node stops. @param topic the staging topic or the waiting topic. */
+  constructor(topic: string, gateway: Gateway, topology: Topology, deadLetter: DeadLetter, offerLetter: OfferLetter) {
+    this.#topic = topic;
+    this.#service = topic === stagingTopic ? "amqp.dead-letter-relay" : "amqp.waiting-letter-relay";
     this.#gateway = gateway;
     this.#topology = topology;
     this.#deadLetter = deadLetter;
@@ -90,7 +110,7 @@ export class Relay implements LoopConsumer {
 
   async #run(): Promise<void> {
     const { ports, node, links, topicOf } = this.#gateway;
-    using _served = links.serve(service, () => {
+    using _served = links.serve(this.#service, () => {
       // A peer that knows of the topic relies on this node from now on.
       this.expectLetters();
       return noBytes;
@@ -99,7 +119,7 @@ export class Relay implements LoopConsumer {
     node.signal.addEventListener("abort", stop);
     while (!node.signal.aborted) {
       this.#reviewing = new AbortController();
-      this.#hasTopic = topicOf(stagingTopic) !== undefined;
+      this.#hasTopic = topicOf(this.#topic) !== undefined;
       if (this.#hasTopic) await this.#review().catch((error) => node.signal.aborted || failureOf(error));
       await sleep(ports.clock, reviewMs, this.#reviewing.signal).catch(() => {});
     }
@@ -111,15 +131,16 @@ export class Relay implements LoopConsumer {
     for (const other of links.liveNodes()) if (other < nodeId && (await this.#relays(other))) return this.#stop();
     if (this.#loop !== undefined) return;
     await node.client();
+    const topic = this.#topic;
     const settings = new Map(Object.entries(baseSettings));
-    const spec = { groupId: stagingTopic, topic: stagingTopic, from: "earliest", settings } as const;
+    const spec = { groupId: topic, topic, from: "earliest", settings } as const;
     const loop = new QueueLoop({
       node: this.#gateway.queueNode,
-      topic: stagingTopic,
-      groupId: stagingTopic,
+      topic,
+      groupId: topic,
       clientId: `dead-letter relay of node ${nodeId}`,
       scope: this.#inFlight.filter,
-      ensureTopic: () => busTopics.ensure(stagingTopic, stagingTopicConfig),
+      ensureTopic: () => busTopics.ensure(topic, stagingTopicConfig),
       open: async () => (await queueGroups.open(spec, undefined, "join", node.signal))!,
       stopped() {},
     });
@@ -136,7 +157,7 @@ export class Relay implements LoopConsumer {
     const late = () => deadline.abort(new ClusterError("REQUEST_TIMED_OUT", `node ${nodeId} does not respond`));
     const timer = ports.clock.setTimer(probeMsMax, late);
     const response = await links
-      .call(nodeId, service, noBytes, deadline.signal)
+      .call(nodeId, this.#service, noBytes, deadline.signal)
       .catch((error) => void failureOf(error));
     timer.cancel();
     return response !== undefined;
@@ -178,19 +199,29 @@ export class Relay implements LoopConsumer {
     const { isDone, storedIn } = await this.#offerLetter(queue, message, reason, earlier);
     // Waiting letters end with their queue, as its other messages do.
     if (isDone || this.#topology.queueById(queue.id) === undefined) return true;
-    if (storedIn.length === earlier.length && attempt < attemptsPerRecordMax) return false;
+    const target = this.#placeToWait();
+    if (target === this.#topic && storedIn.length === earlier.length && attempt < attemptsPerRecordMax) return false;
     const headers = [
       ...record.headers.filter(({ key }) => key !== storedInHeader).map(({ key, value }) => [key, value] as const),
       [storedInHeader, storedIn.join()] as const,
     ];
     const varve = await this.#gateway.node.client();
-    return varve.send(stagingTopic, [{ key, value, headers }]).then(
+    return varve.send(target, [{ key, value, headers }]).then(
       () => true,
       (error) => {
         failureOf(error);
         return false;
       },
     );
+  }
+
+  /** Until the waiting topic exists, letters wait where they are. */
+  #placeToWait(): string {
+    const { busTopics, cluster, node, topicOf } = this.#gateway;
+    if (cluster.featureLevel() < featureLevels.waitingLetters) return this.#topic;
+    if (topicOf(waitingTopic) !== undefined) return waitingTopic;
+    busTopics.ensure(waitingTopic, stagingTopicConfig).catch((error) => node.signal.aborted || failureOf(error));
+    return this.#topic;
   }
 
   #waitMsAfter(attempt: number): number {

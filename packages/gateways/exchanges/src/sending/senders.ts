@@ -8,6 +8,7 @@ import { deadMessage } from "../dead-letters/deaths.ts";
 import { type OfferLetter, Relay } from "../dead-letters/relay.ts";
 import { ExchangeError } from "../errors.ts";
 import type { DeadLetter } from "../stores/contract.ts";
+import { stagingTopic, waitingTopic } from "../stores/group/layout.ts";
 import { PerQueue } from "../stores/group/per-queue.ts";
 import type { GroupStore } from "../stores/group-store.ts";
 import type { Queue, Topology } from "../topology/contract.ts";
@@ -41,7 +42,8 @@ export class Senders {
 
   constructor({ context: { gateway, config }, topology, consumers, stores }: SendersOptions) {
     const { deadLetter } = this;
-    const relay = new Relay(gateway, topology, deadLetter, this.#offerLetter);
+    const relay = new Relay(stagingTopic, gateway, topology, deadLetter, this.#offerLetter);
+    new Relay(waitingTopic, gateway, topology, deadLetter, this.#offerLetter);
     const copier = new Copier({
       gateway,
       topology,

@@ -1,5 +1,6 @@
 // Dead letters of AMQP's and STOMP's queues.
 
+import type { Varve } from "@varve/client";
 import type { Delivery } from "@varve/gateway-exchanges";
 import { expect, test } from "vitest";
 import { numbered } from "../../../../../test/sim/scenarios/steps.ts";
@@ -113,6 +114,11 @@ test("only a queue's own messages pass its dead-letter exchange", () =>
   }));
 
 const atLeastOnce = { "x-dead-letter-strategy": "at-least-once", "x-overflow": "reject-publish" };
+async function depthsOf({ admin }: Varve) {
+  const depthOf = async (queue: string) => (await admin.queues.describe(queue)).counts.depth;
+  return { staging: await depthOf("amqp.dead-letters"), waiting: await depthOf("amqp.waiting-letters") };
+}
+
 const short = { "x-max-length": 2n, "x-overflow": "reject-publish" };
 
 test("an at-least-once letter waits for a full target, and reaches each of its targets once", () =>
@@ -134,7 +140,7 @@ test("an at-least-once letter waits for a full target, and reaches each of its t
     expect(late.texts.toSorted()).toEqual(all.toSorted());
     expect(late.received.at(-1)!.message.deaths).toMatchObject([{ queue: "q", reason: "expired", count: 1 }]);
     for (const { texts } of others) expect(texts).toEqual(all);
-    expect((await run(varve.admin.queues.describe("amqp.dead-letters"))).counts).toMatchObject({ depth: 0 });
+    expect(await run(depthsOf(varve))).toEqual({ staging: 0, waiting: 0 });
   }));
 
 test("at-least-once letters without a target hold up no others, survive a restart, and end with their queue", () =>
@@ -151,6 +157,9 @@ test("at-least-once letters without a target hold up no others, survive a restar
     await run(sendAll(client, "served", ["passes"]));
     await pass(1_000);
     expect(await run(getAll(client, "there"))).toEqual(["passes"]);
+    // However many wait, they take none of the jobs that the staging topic's group may hold.
+    await pass(3_000);
+    expect(await run(depthsOf(varve))).toEqual({ staging: 0, waiting: 2_420 });
 
     kill(1);
     await start(1);
@@ -159,17 +168,17 @@ test("at-least-once letters without a target hold up no others, survive a restar
     const letters = await run(client.consume("dead"));
     await pass(30_000);
     expect(new Set(letters.texts).size).toBe(2_200);
-    expect((await run(varve.admin.queues.describe("amqp.dead-letters"))).counts).toMatchObject({ depth: 0 });
+    expect(await run(depthsOf(varve))).toEqual({ staging: 0, waiting: 0 });
   }));
 
-test("an exclusive queue's at-least-once letter waits too, and moves along the staging topic", () =>
+test("an exclusive queue's at-least-once letter waits too, and moves along its topic", () =>
   inExchangesWorld(single, async ({ open, run, pass, varve }) => {
     const client = await open(1);
     await run(client.queue("q", { isExclusive: true }, { "x-dead-letter-strategy": "at-least-once", ...toDead }));
     await run(client.publish("", "q", "m"));
     (await run(client.session.get("q")))!.delivery.settle("reject");
     for (let minute = 0; minute < 35; minute += 1) await pass(60_000);
-    expect((await run(varve.admin.queues.describe("amqp.dead-letters"))).partitions).toMatchObject([
+    expect((await run(varve.admin.queues.describe("amqp.waiting-letters"))).partitions).toMatchObject([
       { status: { startOffset: 1, depth: 1 } },
     ]);
     await run(client.queue("dead"));

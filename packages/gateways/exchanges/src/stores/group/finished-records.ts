@@ -8,7 +8,7 @@ import { failureOf } from "@varve/model";
 import { sleep, ThrottledLogger } from "@varve/runtime";
 import { gatewayNodePrincipal } from "@varve/security";
 import type { Model } from "../../topology/model.ts";
-import { placeOf, sharedTopic, stagingTopic } from "./layout.ts";
+import { placeOf, sharedTopic, stagingTopic, waitingTopic } from "./layout.ts";
 
 interface Candidate extends LocalReplica {
   readonly topic: string;
@@ -99,7 +99,7 @@ export class FinishedRecords {
       return replicas.map((replica) => ({ ...replica, topic, topicId: known.topicId, groupId }));
     };
     yield* replicasOf(sharedTopic, gateway.topicOf(sharedTopic)?.topicId, undefined);
-    yield* replicasOf(stagingTopic, gateway.topicOf(stagingTopic)?.topicId, stagingTopic);
+    for (const topic of [stagingTopic, waitingTopic]) yield* replicasOf(topic, gateway.topicOf(topic)?.topicId, topic);
     for (const queue of this.#model.state.storedQueues)
       if (queue.storage.kind === "topic" && queue.storage.ownsTopic)
         yield* replicasOf(queue.storage.topic, queue.topicId, placeOf(queue).groupId);
@@ -144,7 +144,7 @@ export class FinishedRecords {
             (each) => each.topicId === candidate.topicId && each.partition === partition,
           )?.status?.startOffset;
     if (before === undefined || before <= logStart) return undefined;
-    const isCommon = topic === sharedTopic || topic === stagingTopic;
+    const isCommon = [sharedTopic, stagingTopic, waitingTopic].includes(topic);
     const isHistoryWanted = (await admin.describeConfigs(topic, { signal })).some(({ key, value, isSet }) => {
       if (key === "retention.ms")
         return value === "-1" || (isSet && !(isCommon && Number(value) === transientTopicConfig[key]));

@@ -19,6 +19,8 @@ export const sharedTopic: string = amqpCommonTopics.temporary;
 /** In `sharedTopic`, the ids of the record's queues, separated by commas. */
 export const sharedQueueHeader: string = `${amqpHeaderPrefix}queue`;
 export const stagingTopic: string = amqpCommonTopics.deadLetters;
+/** Dead letters that a target has not stored yet. It has the settings of `stagingTopic`. */
+export const waitingTopic: string = amqpCommonTopics.waitingLetters;
 
 /** Whatever the cluster's defaults are, it takes records without a key and keeps unfinished ones. */
 export const queueTopicConfig: TopicConfig = {
