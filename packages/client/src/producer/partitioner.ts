@@ -1,9 +1,11 @@
 // Partitions keyed records by murmur2, like Kafka's Java client. Keyless records stick to one
 // partition for a batch's worth of bytes, then switch to another available one.
 
-import { partitionForKey } from "@varve/record";
+import { batchHeaderBytes, partitionForKey } from "@varve/record";
 import type { Entropy } from "@varve/runtime";
 
+/** What a keyless record usually takes besides its value: attributes and varints. */
+const recordOverheadBytes = 12;
 const encoder = new TextEncoder();
 const utf8BytesPerUnitMax = 3;
 /** Keys up to this size are encoded without allocating. */
@@ -46,16 +48,16 @@ export class StickyPartition {
   }
 
   /**
-   * @param recordBytes an estimate.
+   * @param valueBytes an estimate.
    * @param partitionCount at least 1.
    */
-  choose(recordBytes: number, partitionCount: number, isAvailable: (partition: number) => boolean): number {
+  choose(valueBytes: number, partitionCount: number, isAvailable: (partition: number) => boolean): number {
     const current = this.#partition;
-    if (current !== undefined && current < partitionCount && this.#bytes < this.#switchBytes) {
-      this.#bytes += recordBytes;
-      return current;
-    }
-    this.#bytes = recordBytes;
+    const recordBytes = valueBytes + recordOverheadBytes;
+    this.#bytes += recordBytes;
+    // Switches before the batch overflows, or each full batch would be followed by a tiny one.
+    if (current !== undefined && current < partitionCount && this.#bytes <= this.#switchBytes) return current;
+    this.#bytes = batchHeaderBytes + recordBytes;
     this.#partition = this.#pickNext(partitionCount, isAvailable);
     return this.#partition;
   }
