@@ -30,7 +30,7 @@ describe("with a fake clock", () => {
   test("a consumer with a full prefetch buffer gets later collections", () => {
     const ballast = new YoungBallast("26.10.0");
     consume(ballast, 100, 2);
-    consume(ballast, 100, 2, 8);
+    consume(ballast, 100, 2, 9);
     expect(ballast.youngBytes).toBe(32 * mebibyte);
   });
 

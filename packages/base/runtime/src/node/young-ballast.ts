@@ -13,9 +13,8 @@ const mebibyte = 1_048_576;
 const pieceBytes = 8 * mebibyte;
 /** Young buffers at which V8 is made to collect, while few are alive. */
 const earlyBytes = 8 * mebibyte;
-/** The same while more than `fewBytesMax` are alive, since a buffer that survives twice is promoted. */
+/** The same while more than that are alive, since a buffer that survives twice is promoted. */
 const lateBytes = 32 * mebibyte;
-const fewBytesMax = 3 * mebibyte;
 /** Ballast must be renewed between any two collections. */
 const renewAfterBytes = mebibyte / 2;
 /** Ballast is taken or kept when this much is consumed within `busyMsMax`. */
@@ -53,7 +52,7 @@ export class YoungBallast {
     if (this.#limitBytes === undefined) return;
     const period = this.#period;
     period.bytes += bytes;
-    if (aliveBytes > fewBytesMax) period.crowdedBytes += bytes;
+    if (aliveBytes > earlyBytes) period.crowdedBytes += bytes;
     if (period.bytes >= periodBytes) {
       const nowMs = performance.now();
       const collectAtBytes = period.crowdedBytes * 2 > period.bytes ? lateBytes : earlyBytes;
