@@ -218,7 +218,7 @@ const join = tieredRow(
 
 export const tieredRows: readonly Row[] = [
   produce,
-  replayRow("tiered-replay", 0, 0.7),
+  replayRow("tiered-replay", 0, 0.8),
   replayRow("tiered-distant-replay", addedMs, 0.5),
   join,
   tieredManifest,

@@ -6,7 +6,8 @@ import { DiskError } from "@varve/runtime";
 import { liveSegments, withEnd, withSegments, withStart } from "./manifest.ts";
 import type { Tier } from "./tier.ts";
 
-const chunkBytes = 1_048_576;
+/** Each chunk is hashed on the event loop, which takes 2 ms per MiB with MD5. */
+const chunkBytes = 262_144;
 
 /** The local log cannot be read from `from` to `resumeAt`. */
 export class LocalCorruptionError extends ClusterError {
