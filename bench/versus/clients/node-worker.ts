@@ -1,5 +1,6 @@
 // The process behind node.ts: runs jobs with a Node library. See client.ts for the protocol.
 
+import { performance } from "node:perf_hooks";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { LatencyHistogram, OpenLoop } from "@varve/cli/load";
