@@ -15,6 +15,7 @@ import {
   nodeMetrics,
   nodePorts,
   startBufferCollector,
+  startMallocTrim,
   stopPretenuring,
   tuneHeapGrowth,
 } from "@varve/runtime/node";
@@ -105,12 +106,13 @@ export async function startNodeServer(
     config["remote.storage.url"] !== "" && config.roles.includes("broker")
       ? await loadObjectStore(config, process.env)
       : undefined;
+  const dataPath = chooseDataPath(config["data.path"], logger, metrics);
   const ports = nodePorts({
     dataFolder: config["data.dir"],
     compression: nodeCompression,
     logger,
     metrics,
-    dataPath: chooseDataPath(config["data.path"], logger, metrics),
+    dataPath,
     whileStoreOpens,
   });
   const serveGateway: ServeGateway = async (options) => (await import("@varve/gateway-http")).serveGateway(options);
@@ -138,6 +140,7 @@ export async function startNodeServer(
   };
   const server = await startServer(config, serverPorts, { ...hooks, version, siblings }, signal);
   startBufferCollector();
+  startMallocTrim(dataPath);
   tuneHeapGrowth();
   if (enabledProtocols(config).length > 0) stopPretenuring();
   const { stop } = server;

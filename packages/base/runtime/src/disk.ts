@@ -42,15 +42,15 @@ export const syncWriteBytesMax = 1_048_576;
 
 /** The pages of an open file in the page cache. No call waits for the disk. */
 export interface CachedPages {
-  /** Shorter ranges are cheaper to copy. */
+  /** Shorter ranges are cheaper to copy. It exceeds every chunk that an encoder copies into its message. */
   readonly mappedBytesMin: number;
   /** When any process last wrote to the file, as wall-clock milliseconds; NaN if unknown. */
   modifiedMs(): number;
   /** Whether the whole range is cached. */
   has(position: number, length: number): boolean;
   /**
-   * A leased, read-only view of a range that `has` just confirmed. The range must not be written or
-   * truncated afterwards, even once the view is released: a socket may still refer to its pages.
+   * A leased view that stands for a range that `has` just confirmed; see `loadMapped`. The range must not be
+   * written or truncated afterwards, even once the view is released: a socket may still refer to its pages.
    * @param verify called if the range is read again, because the view is held for long or the file
    * closes. If it returns false, the view is filled with zeros and a TCP socket that sends it closes.
    * @returns undefined if the caller has to read the range instead.

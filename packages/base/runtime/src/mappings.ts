@@ -1,12 +1,22 @@
-// Recognizes views of mapped files, so that code on their way to a socket can avoid reading them.
+// Recognizes views that stand for a range of a file. Such a view has no content until it is loaded,
+// since a socket takes the bytes straight from the file.
 
-const mappedBuffers = new WeakSet<ArrayBufferLike>();
+const loaders = new WeakMap<ArrayBufferLike, () => boolean>();
 
-/** For implementations of `DiskFile.map`. */
-export function markMapped(buffer: ArrayBufferLike): void {
-  mappedBuffers.add(buffer);
+/** For implementations of `CachedPages.map`. @param load see `loadMapped`. */
+export function markMapped(buffer: ArrayBufferLike, load: () => boolean): void {
+  loaders.set(buffer, load);
 }
 
 export function isMapped(bytes: Uint8Array): boolean {
-  return mappedBuffers.has(bytes.buffer);
+  return loaders.has(bytes.buffer);
+}
+
+/**
+ * Gives a mapped view its content, for a transport that cannot send from a file. Only the kernel may
+ * then read it: in user space, a page that fails to load ends the process.
+ * @returns false if the view is unusable.
+ */
+export function loadMapped(bytes: Uint8Array): boolean {
+  return loaders.get(bytes.buffer)?.() ?? true;
 }

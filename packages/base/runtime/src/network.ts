@@ -115,7 +115,7 @@ export interface IncomingStream extends StreamEnd {
   readonly authorization: string | undefined;
   /** The request's `traceparent` header, if it has the length of one. */
   readonly traceparent?: string | undefined;
-  /** Only the kernel reads the large parts of a written message, so they may map a file. */
+  /** Whether the large parts of a written message may map a file. */
   readonly acceptsMappings?: boolean;
   /**
    * Sends the status after pending messages. If the client reads nothing for a minute, the stream

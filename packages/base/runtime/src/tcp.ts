@@ -29,7 +29,7 @@ export interface TcpSocket {
   readonly remoteAddress: string;
   readonly security: ConnectionSecurity;
   /**
-   * Sends the chunks with one vectored write, without copying them. It retains leased ones.
+   * Sends the chunks with one vectored write, without copying them. It retains leased ones, which may map a file.
    * @param done called once, asynchronously, when the kernel has taken them or the socket has closed.
    */
   write(chunks: readonly Uint8Array[], done: () => void): void;

@@ -5,10 +5,12 @@ import { randomBytes } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { isMapped, release, retain, type TcpSocket } from "@varve/runtime";
-import { DataPath, nodeDisk, nodeTcp } from "@varve/runtime/node";
+import { buffer } from "node:stream/consumers";
+import { isMapped, loadMapped, release, retain, type TcpSocket } from "@varve/runtime";
+import { DataPath, nodeDisk, nodeTcp, SocketWriter } from "@varve/runtime/node";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { loadSystemCalls, missingSystemCalls, SystemCallError, type SystemCalls } from "../src/node/system-calls.ts";
+import { socketPair } from "./socket-pair.ts";
 
 /** More than the socket buffers of both ends hold. */
 const floodBytes = 24 * 1_048_576;
@@ -112,9 +114,11 @@ describe.skipIf(missingSystemCalls() !== undefined)("the native path", () => {
     expect(references()).toBe(0);
   });
 
-  test("the last release unmaps the file", async () => {
+  test("a view maps the file only from `loadMapped` until its last release", async () => {
     const { file, map, references } = await openFile(100_000);
     const view = map(10, 50_000);
+    expect(references()).toBe(1);
+    expect(loadMapped(view)).toBe(true);
     retain(view);
     release(view);
     expect([isMapped(view), content.subarray(10, 50_010).equals(view), references()]).toEqual([true, true, 2]);
@@ -126,6 +130,7 @@ describe.skipIf(missingSystemCalls() !== undefined)("the native path", () => {
   test("a view that is held for long becomes a copy", async () => {
     const { path, file, map, references } = await openFile(100_000);
     const view = map(10, 50_000);
+    loadMapped(view);
     await vi.waitFor(() => expect(references()).toBe(1), { timeout: 10_000 });
     truncateSync(path, 0);
     expect(content.subarray(10, 50_010).equals(view)).toBe(true);
@@ -201,8 +206,67 @@ describe.skipIf(missingSystemCalls() !== undefined)("the native path", () => {
 
   test("without mmap, the portable path takes over", async () => {
     const { file, map, dataPath } = await openFile(100_000, () => ({ mapFile: failing("mmap", "ENODEV") }));
+    expect(loadMapped(map(0, 100))).toBe(false);
     expect([map(0, 100), dataPath.portableReason]).toEqual([undefined, "mmap failed with ENODEV"]);
     await file.close();
+  });
+
+  describe("over TLS", () => {
+    async function connectTls() {
+      const { socket, peer } = await socketPair(true);
+      const writer = new SocketWriter(socket, false);
+      const send = (...parts: Uint8Array[]) =>
+        new Promise<void>((resolve) => {
+          writer.write(parts, resolve);
+          for (const part of parts) release(part);
+        });
+      return { socket, peer, writer, send };
+    }
+
+    test("sends mapped and ordinary chunks in order, and maps nothing", async () => {
+      const mapFile = vi.fn();
+      const { file, map } = await openFile(floodBytes, () => ({ mapFile }));
+      const { peer, writer, send } = await connectTls();
+      const [head, large] = [Buffer.from("head"), content.subarray(7, 1_000_000)];
+      void send(head, map(5, 600_000), head, map(4_097, 70_000).subarray(3), large);
+      void send(head);
+      void send(map(0, 262_144));
+      writer.end(true);
+      const parts = [head, content.subarray(5, 600_005), head, content.subarray(4_100, 74_097), large, head];
+      expect((await buffer(peer)).equals(Buffer.concat([...parts, content.subarray(0, 262_144)]))).toBe(true);
+      expect(mapFile).not.toHaveBeenCalled();
+      await file.close();
+    });
+
+    test("a stalled reader keeps no closed file open, and later gets the right bytes", async () => {
+      const { file, map, references } = await openFile(floodBytes);
+      const { peer, writer, send } = await connectTls();
+      void send(map(0, floodBytes));
+      await file.close();
+      expect(references()).toBe(0);
+      writer.end(true);
+      expect((await buffer(peer)).equals(content)).toBe(true);
+    });
+
+    test("a file that another process truncates closes the socket", async () => {
+      const { path, file, map } = await openFile(100_000);
+      const { socket, send } = await connectTls();
+      const view = map(0, 100_000);
+      truncateSync(path, 50_000);
+      await send(view);
+      expect({ isDestroyed: socket.destroyed, bytes: socket.bytesWritten }).toEqual({ isDestroyed: true, bytes: 0 });
+      await file.close();
+    });
+
+    test("a reset in the middle of a write completes it", async () => {
+      const { file, map, references } = await openFile(floodBytes);
+      const { peer, send } = await connectTls();
+      const sent = send(map(0, floodBytes));
+      peer.once("data", () => peer.destroy());
+      await sent;
+      await file.close();
+      expect(references()).toBe(0);
+    });
   });
 });
 

@@ -3,40 +3,15 @@
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import type { Socket } from "node:net";
 import { setImmediate } from "node:timers/promises";
-import { connect as connectTls, createServer as createTlsServer } from "node:tls";
 import { promisify } from "node:util";
 import { lease, plaintextConnection, release, type TcpEvents, type TcpSocket } from "@varve/runtime";
 import { adoptSocket, SocketReader } from "@varve/runtime/node";
-import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, test, vi } from "vitest";
+import { socketPair } from "./socket-pair.ts";
 
-/** A pre-shared key needs no certificate. */
-const psk = randomBytes(32);
-const tlsOptions = { ciphers: "PSK+HIGH", maxVersion: "TLSv1.2" } as const;
 const waitFor = (check: () => void) => vi.waitFor(check, { interval: 2, timeout: 20_000 });
-
-async function socketPair(isTls: boolean, isDirect: boolean): Promise<{ socket: Socket; peer: Socket }> {
-  const server = isTls ? createTlsServer({ ...tlsOptions, pskCallback: () => psk }) : createServer();
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  const address = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
-  const peer = isTls
-    ? connectTls({
-        ...address,
-        ...tlsOptions,
-        pskCallback: () => ({ psk, identity: "test" }),
-        checkServerIdentity: () => undefined,
-      })
-    : connect(address);
-  const [socket] = (await once(server, isTls ? "secureConnection" : "connection")) as [Socket];
-  server.close();
-  for (const end of [socket, peer]) end.on("error", () => {});
-  onTestFinished(() => {
-    for (const end of [socket, peer]) end.destroy();
-  });
-  if (!isDirect) Object.assign((socket as Socket & { _handle: object })._handle, { useUserBuffer: undefined });
-  return { socket, peer };
-}
 
 /** Reads the socket through the TCP port. */
 function adopt(socket: Socket, events: Partial<TcpEvents> = {}) {

@@ -323,7 +323,6 @@ export class Connection implements TcpEvents {
       connection: this.#socket,
       throttle: this.#throttle,
       signal: this.#closing.signal,
-      isTls: this.#socket.security.isTls,
       releaseAfterResponse: (chunks) => {
         exchange.leased = exchange.leased?.concat(chunks) ?? chunks;
       },

@@ -45,8 +45,6 @@ export interface RequestContext
   readonly throttle: Pick<ConnectionThrottle, "inheritDebt" | "charge" | "unmuted">;
   /** One per connection. Aborts with a `ClusterError` when the connection closes or the broker stops. */
   readonly signal: AbortSignal;
-  /** Whether the connection is encrypted, so that sending a response reads its bytes in user space. */
-  readonly isTls: boolean;
   /** Takes over one reference to each chunk, and releases it once the socket has the response. */
   releaseAfterResponse(chunks: readonly Uint8Array[]): void;
   /** Lets the connection start its next request before this one has its response. */

@@ -48,14 +48,6 @@ test.each([false, true])("a fetch releases its chunks (connection closed: %s)", 
   expect([socket.written.includes(chunk), free.mock.calls.length]).toEqual([!isClosed, 1]);
 });
 
-test("a fetch over TLS does not ask for mappings", async () => {
-  const { connect, calls } = await startRig();
-  const socket = connect();
-  socket.security = { isTls: true, certificate: undefined };
-  socket.send(Fetch, 12, fetchOf());
-  expect(calls[0].request.memory).toBe("pooled");
-});
-
 test("a write waits for a new topic and its log, but only once for a topic that never appears", async () => {
   const { connect, calls, api } = await startRig();
   const { findTopic } = api;

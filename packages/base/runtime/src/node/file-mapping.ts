@@ -1,7 +1,11 @@
-// A leased view of a file range. It refers to the file only briefly: if it is still held after
-// `mappedMsMax`, or when the file closes, a verified copy replaces it at the same address. So a
-// stalled reader pins neither file nor descriptor, and never waits for a page that has been evicted.
+// A leased view of a file range. Its address range is only reserved until `loadMapped`, because
+// mapping and unmapping cost a quarter of a read.
+//
+// It refers to the file only briefly: if it is still held after `mappedMsMax`, or when the file
+// closes, it gets a verified copy of the range. So a stalled reader pins neither file nor
+// descriptor, and never waits for a page that has been evicted.
 
+import { readSync } from "node:fs";
 import type { CachedPages, DiskFile } from "../disk.ts";
 import { lease, release } from "../leases.ts";
 import { markMapped } from "../mappings.ts";
@@ -10,7 +14,7 @@ import type { DataPath } from "./data-path.ts";
 import { SystemCallError, type SystemCalls } from "./system-calls.ts";
 
 const mappedMsMax = 500;
-/** `sendTo` checks the page cache again for a mapping that is older. */
+/** The page cache is checked again before an older mapping is used. */
 const cachedMsMax = 5;
 /** Of each size. */
 const spareBuffersMax = 32;
@@ -33,12 +37,12 @@ export interface MappingSource {
 }
 
 /**
- * - a number: the bytes that the socket took, possibly none.
+ * - a number: the bytes that were taken from the file, possibly none.
  * - `evicted`: call `detach` first.
- * - `write`: send the bytes with an ordinary write.
+ * - `detached`: the view is ordinary memory now.
  * - `failed`: the connection is lost, or the bytes are.
  */
-export type SendResult = number | "evicted" | "write" | "failed";
+export type TransferResult = number | "evicted" | "detached" | "failed";
 
 export function mappingOf(bytes: Uint8Array): FileMapping | undefined {
   return mappings.get(bytes.buffer);
@@ -53,6 +57,8 @@ export class FileMapping {
   readonly #verify: (bytes: Uint8Array) => boolean;
   readonly #timer: NodeJS.Timeout;
   #state: "attached" | "detached" | "lost" | "freed" = "attached";
+  /** Whether the buffer holds anything but zeros. */
+  #hasContent = false;
   #detaching: Promise<void> | undefined;
   readonly #mappedAtMs = performance.now();
 
@@ -67,7 +73,6 @@ export class FileMapping {
     const skip = position % calls.pageBytes;
     const size = Math.max(calls.pageBytes, 2 ** Math.ceil(Math.log2(skip + length)));
     const buffer = spareBuffers.get(size)?.pop() ?? calls.reserve(size);
-    calls.mapFile(buffer, source.descriptor, position - skip, skip + length);
     this.bytes = new Uint8Array(buffer, skip, length);
     this.#calls = calls;
     this.#source = source;
@@ -76,7 +81,7 @@ export class FileMapping {
     this.#timer = setTimeout(() => void this.detach(), mappedMsMax).unref();
     source.attached.add(this);
     mappings.set(buffer, this);
-    markMapped(buffer);
+    markMapped(buffer, () => this.#load());
     lease(buffer, () => this.#free());
   }
 
@@ -86,21 +91,32 @@ export class FileMapping {
   }
 
   /** Sends as much of `part`, a view of this mapping, as the socket takes without blocking. */
-  sendTo(socket: number, part: Uint8Array): SendResult {
-    if (this.#state !== "attached") return this.#state === "detached" ? "write" : "failed";
-    const { file, descriptor, dataPath } = this.#source;
-    const position = this.#start + part.byteOffset;
-    if (this.#detaching !== undefined) return "evicted";
-    if (performance.now() - this.#mappedAtMs > cachedMsMax && !file.has(position, part.length)) return "evicted";
+  sendTo(socket: number, part: Uint8Array): TransferResult {
+    const obstacle = this.#obstacleTo(part);
+    if (obstacle !== undefined) return obstacle;
+    const { descriptor, dataPath } = this.#source;
     try {
-      const sent = this.#calls.sendfile(socket, descriptor, position, part.length);
+      const sent = this.#calls.sendfile(socket, descriptor, this.#start + part.byteOffset, part.length);
       // Another process has truncated the file.
       return sent === 0 ? "failed" : (sent ?? 0);
     } catch (error) {
       if (!(error instanceof SystemCallError)) throw error;
       if (!unsupportedCodes.has(error.code)) return "failed";
       dataPath.fallBack(error);
-      return "write";
+      return "evicted";
+    }
+  }
+
+  /** Reads all of `part`, a view of this mapping, from the page cache into the start of `target`. */
+  copyTo(target: Uint8Array, part: Uint8Array): TransferResult {
+    const obstacle = this.#obstacleTo(part);
+    if (obstacle !== undefined) return obstacle;
+    try {
+      const bytesRead = readSync(this.#source.descriptor, target, 0, part.length, this.#start + part.byteOffset);
+      return bytesRead === part.length ? bytesRead : "failed";
+    } catch {
+      // The client's next fetch reads the file again, and reports the error.
+      return "failed";
     }
   }
 
@@ -110,29 +126,48 @@ export class FileMapping {
     return this.#detaching;
   }
 
+  /** Why `part` cannot be taken from the file, if so. */
+  #obstacleTo(part: Uint8Array): Exclude<TransferResult, number> | undefined {
+    if (this.#state !== "attached") return this.#state === "detached" ? "detached" : "failed";
+    if (this.#detaching !== undefined) return "evicted";
+    const isRecent = performance.now() - this.#mappedAtMs <= cachedMsMax;
+    return isRecent || this.#source.file.has(this.#start + part.byteOffset, part.length) ? undefined : "evicted";
+  }
+
+  #load(): boolean {
+    if (this.#state !== "attached" || this.#hasContent) return this.#state === "attached" || this.#state === "detached";
+    const { buffer, byteOffset, length } = this.bytes;
+    return this.#remap(() => this.#calls.mapFile(buffer, this.#source.descriptor, this.#start, byteOffset + length));
+  }
+
   async #copy(): Promise<void> {
     const { bytes } = this;
     const copy = slabs.take(bytes.length);
     const bytesRead = await this.#source.file.read(copy, this.#start + bytes.byteOffset).catch(() => 0);
     if (this.#state === "attached") {
       const isIntact = this.#verify(copy.subarray(0, bytesRead)) && bytesRead === bytes.length;
-      if (this.#unmap(isIntact ? "detached" : "lost") && isIntact) bytes.set(copy);
+      this.#leaveFile(isIntact ? "detached" : "lost");
+      if (this.#remap(() => this.#calls.mapZeros(bytes.buffer)) && isIntact) bytes.set(copy);
     }
     release(copy);
   }
 
-  /** @returns false if the address range is no longer usable. */
-  #unmap(state: "detached" | "lost" | "freed"): boolean {
+  #leaveFile(state: "detached" | "lost" | "freed"): void {
     this.#state = state;
     clearTimeout(this.#timer);
     this.#source.attached.delete(this);
+  }
+
+  /** @returns false if the address range is no longer usable. */
+  #remap(map: () => void): boolean {
+    this.#hasContent = true;
     try {
-      this.#calls.mapZeros(this.bytes.buffer);
+      map();
       return true;
     } catch (error) {
       if (!(error instanceof SystemCallError)) throw error;
       this.#source.dataPath.fallBack(error);
-      this.#state = "lost";
+      this.#leaveFile("lost");
       return false;
     }
   }
@@ -140,7 +175,10 @@ export class FileMapping {
   #free(): void {
     const { buffer } = this.bytes;
     mappings.delete(buffer);
-    if (!this.#unmap("freed")) return;
+    // After a failed call, the address range may belong to other code.
+    const isLost = this.#state === "lost";
+    this.#leaveFile("freed");
+    if (isLost || (this.#hasContent && !this.#remap(() => this.#calls.mapZeros(buffer)))) return;
     const spares = spareBuffers.get(buffer.byteLength) ?? [];
     spareBuffers.set(buffer.byteLength, spares);
     if (spares.length < spareBuffersMax) spares.push(buffer);

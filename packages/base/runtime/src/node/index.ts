@@ -14,6 +14,7 @@ export { lockHolder } from "./lock.ts";
 export { LogOutput } from "./log-output.ts";
 export { type LogLevel, type LogOptions, logLevels, type NodeLogger, nodeLogger } from "./logger.ts";
 export { LoopDelay, loopDelayWindowMs } from "./loop-delay.ts";
+export { startMallocTrim } from "./malloc-trim.ts";
 export { type NodeMetrics, nodeMetrics } from "./metrics.ts";
 export { registeredOpenTelemetry } from "./open-telemetry.ts";
 export { type NodePortsOptions, nodePorts } from "./ports.ts";

@@ -1,14 +1,21 @@
-// The output of a TCP socket. It retains leased chunks until the kernel has taken them, and sends
-// views of mapped files with sendfile.
+// The output of a TCP or TLS socket. It retains leased chunks until the kernel has taken them, and
+// sends views of mapped files from the page cache.
 
 import { writeSync } from "node:fs";
 import type { Socket } from "node:net";
-import { releaseAll, retainAll } from "../leases.ts";
+import { release, releaseAll, retainAll } from "../leases.ts";
 import { isMapped } from "../mappings.ts";
+import { byteLengthOf } from "../outgoing-message.ts";
+import { slabs } from "../slab-pool.ts";
 import { type FileMapping, mappingOf } from "./file-mapping.ts";
 
 /** Node has no event for a writable socket, so an ordinary write of this size waits for one. */
 const waitingWriteBytes = 4096;
+/**
+ * Node encrypts a whole write before it sends any of it. In pieces, the peer decrypts meanwhile, and
+ * the bytes stay in the processor's cache.
+ */
+const pieceBytesMax = 262_144;
 /** Joins the chunks of a `tryWrite`, and limits their size. All sockets share it, since that write is synchronous. */
 const joined = new Uint8Array(4096);
 
@@ -36,8 +43,7 @@ export class SocketWriter {
       releaseAll(chunks);
       done();
     };
-    if (this.#lastQueued === undefined && !(this.#isPlaintext && chunks.some(isMapped)))
-      return this.#writeThroughNode(chunks, finish);
+    if (this.#lastQueued === undefined && !this.#needsPieces(chunks)) return this.#writeThroughNode(chunks, finish);
     const queued = (this.#lastQueued?.then(() => this.#send(chunks)) ?? this.#send(chunks)).then(() => {
       if (this.#lastQueued === queued) this.#lastQueued = undefined;
       finish();
@@ -72,7 +78,13 @@ export class SocketWriter {
     else void this.#lastQueued.then(end);
   }
 
+  /** Whether Node's own write would be wrong or slow. */
+  #needsPieces(chunks: readonly Uint8Array[]): boolean {
+    return chunks.some(isMapped) || (!this.#isPlaintext && byteLengthOf(chunks) > pieceBytesMax);
+  }
+
   async #send(chunks: readonly Uint8Array[]): Promise<void> {
+    if (!this.#isPlaintext) return this.#sendInPieces(chunks);
     let first = 0;
     for (let index = 0; index < chunks.length; index++) {
       let rest = chunks[index]!;
@@ -83,19 +95,43 @@ export class SocketWriter {
       first = index + 1;
       while (rest.length > 0) {
         const descriptor = this.#descriptor;
-        const result = descriptor === undefined ? "write" : mapping.sendTo(descriptor, rest);
+        const result = descriptor === undefined ? undefined : mapping.sendTo(descriptor, rest);
         if (result === "failed") return void this.#raw.destroy();
         if (result === rest.length) break;
         if (result === "evicted") {
           await mapping.detach();
           continue;
         }
-        const written = result === "write" ? rest : rest.subarray(result, result + waitingWriteBytes);
-        await this.#flush([written]);
+        const written = typeof result === "number" ? rest.subarray(result, result + waitingWriteBytes) : rest;
+        await this.#sendInPieces([written]);
         rest = rest.subarray(written.byteOffset + written.length - rest.byteOffset);
       }
     }
     await this.#flush(chunks.slice(first));
+  }
+
+  /** Writes one piece at a time, and copies mapped ranges from the page cache. */
+  async #sendInPieces(chunks: readonly Uint8Array[]): Promise<void> {
+    const piece = slabs.take(Math.min(byteLengthOf(chunks), pieceBytesMax));
+    let filled = 0;
+    for (const chunk of chunks) {
+      const mapping = mappingOf(chunk);
+      for (let at = 0; at < chunk.length && this.#raw.writable; ) {
+        const part = chunk.subarray(at, at + piece.length - filled);
+        const result = mapping?.copyTo(piece.subarray(filled), part) ?? "detached";
+        if (result === "failed") this.#raw.destroy();
+        else if (result === "evicted") await mapping!.detach();
+        else {
+          const isInPlace = result === "detached" && part.length === piece.length;
+          if (result === "detached" && !isInPlace) piece.set(part, filled);
+          at += part.length;
+          filled = (filled + part.length) % piece.length;
+          if (filled === 0) await this.#flush([isInPlace ? part : piece]);
+        }
+      }
+    }
+    if (filled > 0) await this.#flush([piece.subarray(0, filled)]);
+    release(piece);
   }
 
   /** Saves a packet and a pass through Node's stream for a header. @returns what remains to be written. */

@@ -6,7 +6,7 @@ import { getSystemErrorName } from "node:util";
 
 export interface SystemCalls {
   readonly pageBytes: number;
-  /** Reserves address space. It is inaccessible until mapped, and freed when the buffer is collected. */
+  /** Reserves address space. It reads as zeros until mapped, and is freed when the buffer is collected. */
   reserve(length: number): ArrayBuffer;
   /** Maps a file read-only at the start of a reserved buffer. @param position a multiple of `pageBytes`. */
   mapFile(reserved: ArrayBuffer, descriptor: number, position: number, length: number): void;
@@ -18,6 +18,8 @@ export interface SystemCalls {
   sendMore(socket: number, bytes: Uint8Array): number;
   /** @returns the bytes that the socket took, which is 0 at the end of the file; undefined if it is full. */
   sendfile(socket: number, descriptor: number, position: number, length: number): number | undefined;
+  /** Returns the allocator's free pages to the kernel, if the C library is glibc. */
+  trimHeap(): void;
 }
 
 export interface CacheProbe {
@@ -112,7 +114,7 @@ function bindSystemCalls(): SystemCalls {
   const calls: SystemCalls = {
     pageBytes,
     reserve(length) {
-      const address = mmap(0n, length, protection.none, mapAnonymous);
+      const address = mmap(0n, length, protection.read, mapAnonymous);
       const reserved = ffi.toArrayBuffer(address, length, false);
       addresses.set(reserved, address);
       collected.register(reserved, [address, BigInt(length)], reserved);
@@ -140,6 +142,7 @@ function bindSystemCalls(): SystemCalls {
       if (ffi.getInt32(errnoAddress) === eagain) return undefined;
       throw failure("sendfile");
     },
+    trimHeap: bindTrim(ffi),
   };
 
   // A seccomp filter shows as another error than the one that these arguments cause.
@@ -150,6 +153,15 @@ function bindSystemCalls(): SystemCalls {
     if (!(error instanceof SystemCallError) || error.code !== "EBADF") throw error;
   }
   return calls;
+}
+
+function bindTrim(ffi: typeof import("node:ffi")): () => void {
+  try {
+    const { malloc_trim } = ffi.dlopen(null, { malloc_trim: { arguments: ["uint64"], return: "int32" } }).functions;
+    return () => void malloc_trim(0n);
+  } catch {
+    return () => {};
+  }
 }
 
 /** Node warns that the module is experimental, in plain text among the JSON lines of the log. */

@@ -1,5 +1,5 @@
-// The simulated page cache of one process. A mapping is a copy that its last release overwrites, and
-// a change to bytes that were ever mapped is counted, since a real socket could still refer to them.
+// The simulated page cache of one process. A mapping holds its bytes only from `loadMapped` until its last
+// release. A change to bytes that were ever mapped is counted, since a real socket could still refer to them.
 
 import { invariant } from "@varve/model";
 import { type CachedPages, lease, markMapped } from "@varve/runtime";
@@ -7,6 +7,8 @@ import type { FileContent } from "./content.ts";
 import type { SimDisk } from "./sim-disk.ts";
 
 const poisonByte = 0xdf;
+/** Encoders copy shorter chunks, which a real disk never maps. So these have their bytes from the start. */
+const copiedBytesMax = 4_096;
 
 export class SimPages {
   readonly #disk: SimDisk;
@@ -34,12 +36,16 @@ export class SimPages {
   }
 
   #map(content: FileContent, position: number, length: number): Uint8Array {
-    const view = new Uint8Array(length);
-    invariant(content.read(view, position) === length, "a mapping reaches past the end of its file");
+    const bytes = new Uint8Array(length);
+    const view = length < copiedBytesMax ? bytes : new Uint8Array(length).fill(poisonByte);
+    invariant(content.read(bytes, position) === length, "a mapping reaches past the end of its file");
     this.#mappedEnds.set(content, Math.max(position + length, this.#mappedEnds.get(content) ?? 0));
     this.#disk.count("disk.mapped");
-    markMapped(view.buffer);
-    lease(view.buffer, () => view.fill(poisonByte));
+    markMapped(view.buffer, () => {
+      view.set(bytes);
+      return true;
+    });
+    lease(view.buffer, () => view.set(bytes.fill(poisonByte)));
     return view;
   }
 }

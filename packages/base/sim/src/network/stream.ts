@@ -4,8 +4,10 @@
 import {
   copyParts,
   lease,
+  loadMapped,
   type OutgoingMessage,
   type OutgoingStream,
+  partsOf,
   release,
   type StreamEvents,
   type StreamStatus,
@@ -109,6 +111,7 @@ export class SimStream implements OutgoingStream {
 
   write(message: OutgoingMessage): boolean {
     if (!this.#isOpen || this.#finalFrame !== undefined || !this.#incarnation.alive) return true;
+    for (const part of partsOf(message)) loadMapped(part);
     const copy = copyParts(message);
     const { scheduler, node } = this.#incarnation;
     if (this.#outbox.length === 0) this.#waitsSinceMs = scheduler.nowMs;

@@ -1,7 +1,13 @@
 // One end of a simulated TCP connection: socket buffers, flow control, keepalive and resets.
 // Like a kernel, it keeps working while its process is paused. Retransmission is in pipe.ts.
 
-import { type ConnectionSecurity, plaintextConnection, type TcpEvents, type TcpSocket } from "@varve/runtime";
+import {
+  type ConnectionSecurity,
+  loadMapped,
+  plaintextConnection,
+  type TcpEvents,
+  type TcpSocket,
+} from "@varve/runtime";
 import type { Death, Incarnation } from "../incarnation.ts";
 import type { Random } from "../random.ts";
 import { quiet, type ScheduledEvent } from "../scheduler.ts";
@@ -88,6 +94,7 @@ export class SimSocket implements TcpSocket {
   }
 
   write(chunks: readonly Uint8Array[], done: () => void): void {
+    for (const chunk of chunks) loadMapped(chunk);
     const unsent = concatBytes(chunks);
     if (this.#state !== "open" || unsent.length === 0) return this.#notify(done);
     const { scheduler, node } = this.#incarnation;

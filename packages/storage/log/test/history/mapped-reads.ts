@@ -1,6 +1,6 @@
 // Maps a log's batches, so that the truncation or reset that follows has to replace its segment file.
 
-import { DiskError, releaseAll } from "@varve/runtime";
+import { DiskError, loadMapped, releaseAll } from "@varve/runtime";
 import type { PartitionLog } from "../../src/log.ts";
 import { joined } from "./batches.ts";
 import { Violation } from "./model.ts";
@@ -16,6 +16,7 @@ export async function mapAll(log: PartitionLog): Promise<void> {
       if (verified.kind !== "batches") return;
       const mapped = await log.read(from, readBytesMax, verified.nextOffset, "mapped");
       if (mapped.kind !== "batches") return;
+      for (const chunk of [...verified.chunks, ...mapped.chunks]) loadMapped(chunk);
       if (Buffer.compare(joined(mapped.chunks), joined(verified.chunks).subarray(0, mapped.byteLength)) !== 0)
         throw new Violation(`two reads at ${from} return different bytes`);
       releaseAll([...verified.chunks, ...mapped.chunks]);

@@ -20,7 +20,7 @@ import { buffer } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { toOffset } from "@varve/model";
 import { emptyBatch, stampBatch } from "@varve/record";
-import { DiskError, isMapped, releaseAll, type TcpSocket } from "@varve/runtime";
+import { DiskError, isMapped, loadMapped, releaseAll, type TcpSocket } from "@varve/runtime";
 import { DataPath, nodeClock, nodeDisk, nodeTcp } from "@varve/runtime/node";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { KeyMap } from "../../src/compaction/key-map.ts";
@@ -64,8 +64,11 @@ async function startLog(choice: "native" | "portable", batchCount = 30, config =
       await rig.log.close();
       rig.log = await openSegmentedLog(newContext(), logDirectory, config, { kind: "all" }, zero);
     },
-    read: async (from: number, bytesMax = 1 << 23, below: number = rig.log.logEnd) =>
-      rig.log.read(toOffset(from), bytesMax, toOffset(below), "mapped"),
+    async read(from: number, bytesMax = 1 << 23, below: number = rig.log.logEnd) {
+      const result = await rig.log.read(toOffset(from), bytesMax, toOffset(below), "mapped");
+      if (result.kind === "batches") expect(result.chunks.every(loadMapped)).toBe(true);
+      return result;
+    },
     /** The chunks from offset 0, mapped on the native path even if the kernel has evicted a page. */
     hold: () =>
       vi.waitFor(async () => {

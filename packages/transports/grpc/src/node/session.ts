@@ -8,6 +8,7 @@ export const initialWindowBytes = 65_535;
 export const errorCodes = {
   none: 0,
   protocol: 1,
+  internal: 2,
   flowControl: 3,
   streamClosed: 5,
   frameSize: 6,
@@ -51,6 +52,8 @@ export interface Http2Stream {
 }
 
 export interface ServerStream extends Http2Stream {
+  /** See `IncomingStream.acceptsMappings`. */
+  readonly acceptsMappings: boolean;
   /** Sends the response's headers. */
   respond(headers: Headers): void;
   /** Half-closes the stream with trailers, or with the only headers if there was no `respond`. */

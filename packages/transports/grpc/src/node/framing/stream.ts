@@ -25,6 +25,7 @@ export type Output =
   | { readonly kind: "end"; readonly headers: Headers | undefined; readonly sent: (() => void) | undefined };
 
 export class FramedStream implements ServerStream {
+  readonly acceptsMappings = true;
   /** 0 while a client's stream waits for the server to allow another. */
   id = 0;
   /** What the peer's window allows. A change of its settings can make it negative. */

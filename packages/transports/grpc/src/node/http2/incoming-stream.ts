@@ -58,7 +58,7 @@ export class Http2IncomingStream implements IncomingStream {
     this.connection = connection;
     this.authorization = headers.authorization;
     this.traceparent = headers.traceparent?.length === traceparentLength ? headers.traceparent : undefined;
-    this.acceptsMappings = !connection.isTls;
+    this.acceptsMappings = stream.acceptsMappings;
     this.#stream = stream;
     this.#flushStallMsMax = flushStallMsMax;
     this.#checkLogin = unauthenticatedBytesMax;

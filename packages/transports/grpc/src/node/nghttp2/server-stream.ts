@@ -2,17 +2,19 @@
 
 import type { ServerHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
-import { releaseAll } from "@varve/runtime";
-import type { Headers, Http2StreamEvents, ServerStream } from "../session.ts";
+import { loadMapped, releaseAll } from "@varve/runtime";
+import { errorCodes, type Headers, type Http2StreamEvents, type ServerStream } from "../session.ts";
 import { afterPendingWrites } from "./pending-writes.ts";
 
 export class NodeServerStream implements ServerStream {
+  readonly acceptsMappings: boolean;
   readonly #stream: ServerHttp2Stream;
   /** The chunks of each vectored write that the socket may still read. */
   readonly #held = new Set<Uint8Array[]>();
 
   constructor(stream: ServerHttp2Stream, socket: Socket) {
     this.#stream = stream;
+    this.acceptsMappings = !("encrypted" in socket);
     // After a reset without an error code, Node would wait until a paused reader has read everything.
     stream.on("aborted", () => process.nextTick(() => stream.destroy()));
     stream.on("close", () => {
@@ -40,6 +42,10 @@ export class NodeServerStream implements ServerStream {
     const stream = this.#stream;
     // The first chunk holds the length prefix, and is never leased.
     if (chunks.length === 1) return void stream.write(chunks[0], sent);
+    if (!chunks.every(loadMapped)) {
+      releaseAll(chunks);
+      return this.reset(errorCodes.internal);
+    }
     this.#held.add(chunks);
     stream.cork();
     for (let index = 0; index < chunks.length - 1; index++) stream.write(chunks[index]);

@@ -123,11 +123,11 @@ function partitionResponse(partition: FetchedPartition, result: FetchResult, ver
 async function read(
   request: Request<typeof Fetch>,
   requested: readonly FetchEntry[],
-  { api, signal, clock, version, compression, sendPressure, fetchQuota, isTls, releaseAfterResponse }: RequestContext,
+  { api, signal, clock, version, compression, sendPressure, fetchQuota, releaseAfterResponse }: RequestContext,
 ): Promise<readonly FetchResult[]> {
   const bounds = {
     isolation: isolationOf(request.isolationLevel),
-    memory: isTls ? ("pooled" as const) : ("mapped" as const),
+    memory: "mapped" as const,
     rack: request.rackId || undefined,
     isOldClient: request.rackId === "" ? undefined : version <= oldClientVersionMax,
     minBytes: request.minBytes,
