@@ -258,6 +258,23 @@ describe.skipIf(missingSystemCalls() !== undefined)("the native path", () => {
       await file.close();
     });
 
+    test("slow turns of the event loop get larger pieces, and the writes behind them leave together", async () => {
+      const { socket, peer, writer, send } = await connectTls();
+      const write = vi.spyOn(socket, "write");
+      let nowMs = 0;
+      const slow = vi.spyOn(performance, "now").mockImplementation(() => (nowMs += 10));
+      onTestFinished(() => slow.mockRestore());
+      const received = buffer(peer);
+      const lengths = [1, 2, 4, 8, 16, 16].map((count) => count * 262_144);
+      const large = content.subarray(0, 47 * 262_144);
+      void send(large);
+      const behind = [1, 2, 3].map((byte) => send(Uint8Array.of(byte)));
+      await behind[0];
+      expect(write.mock.calls.map(([chunk]) => chunk.length)).toEqual([...lengths, 1, 1, 1]);
+      writer.end(true);
+      expect((await received).equals(Buffer.concat([large, Uint8Array.of(1, 2, 3)]))).toBe(true);
+    });
+
     test("a reset in the middle of a write completes it", async () => {
       const { file, map, references } = await openFile(floodBytes);
       const { peer, send } = await connectTls();

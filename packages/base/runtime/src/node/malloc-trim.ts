@@ -2,20 +2,26 @@
 // buffers and V8's compilers leave below it would stay resident: about 25 MB in a busy broker.
 
 import type { DataPath } from "./data-path.ts";
+import { residentBytes } from "./resident-size.ts";
 
 /** Trimming takes a few milliseconds, and memory that is needed again is faulted in. */
 const pollMs = 2_000;
 /** Growth of the resident size that is worth a trim. */
 const growthBytesMin = 4_194_304;
+/** Memory that is freed after a load causes no growth, so a trim is repeated after this many polls. */
+const repeatPolls = 30;
 
 /** Only an entry point may call this. It does nothing on the portable path, and does not keep the process alive. */
-export function startMallocTrim(dataPath: DataPath, residentBytes: () => number = process.memoryUsage.rss): void {
-  let lowBytes = residentBytes();
+export function startMallocTrim(dataPath: DataPath, sample: () => number | undefined = residentBytes): void {
+  let lowBytes = sample() ?? 0;
+  let pollsLeft = Number.POSITIVE_INFINITY;
   setInterval(() => {
-    const bytes = residentBytes();
+    const bytes = sample() ?? lowBytes;
     lowBytes = Math.min(lowBytes, bytes);
-    if (bytes - lowBytes < growthBytesMin) return;
+    pollsLeft -= 1;
+    if (bytes < lowBytes + growthBytesMin && pollsLeft > 0) return;
     dataPath.attempt((calls) => calls.trimHeap());
-    lowBytes = residentBytes();
+    lowBytes = sample() ?? bytes;
+    pollsLeft = repeatPolls;
   }, pollMs).unref();
 }

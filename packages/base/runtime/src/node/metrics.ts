@@ -15,6 +15,7 @@ import {
   type Metrics,
 } from "../metrics.ts";
 import { descriptorLimit, openDescriptors } from "./descriptors.ts";
+import { residentBytes } from "./resident-size.ts";
 
 export interface NodeMetrics extends Metrics {
   /** The scrape response, in the Prometheus text format. */
@@ -217,8 +218,9 @@ class PromMetrics implements NodeMetrics {
     const startSeconds = performance.timeOrigin / 1_000;
     const start = { name: "process_start_time_seconds", help: "Start of the process, seconds since the Unix epoch." };
     this.#gauge(start, () => startSeconds);
-    this.#gauge({ name: "process_resident_memory_bytes", help: "Resident memory of the process." }, () =>
-      process.memoryUsage.rss(),
+    this.#gauge(
+      { name: "process_resident_memory_bytes", help: "Resident memory of the process." },
+      () => residentBytes() ?? [],
     );
     const limit = descriptorLimit();
     this.#gauge({ name: "process_max_fds", help: "Limit on open file descriptors." }, () => limit ?? []);

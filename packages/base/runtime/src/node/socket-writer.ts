@@ -15,16 +15,19 @@ const waitingWriteBytes = 4096;
  * Node encrypts a whole write before it sends any of it. In pieces, the peer decrypts meanwhile, and
  * the bytes stay in the processor's cache.
  */
-const pieceBytesMax = 262_144;
+const pieceBytesMin = 262_144;
+const pieceBytesMax = 4_194_304;
+const pieceMsMax = 2;
 /** Joins the chunks of a `tryWrite`, and limits their size. All sockets share it, since that write is synchronous. */
 const joined = new Uint8Array(4096);
 
 export class SocketWriter {
   readonly #raw: Socket;
   readonly #isPlaintext: boolean;
-  /** Settles after the last write that bypasses Node's queue, or waits behind one that does. */
+  /** Settles when the last write that bypasses Node's queue has ended, and the writes behind it are in that queue. */
   #lastQueued: Promise<void> | undefined;
   #isEnding = false;
+  #pieceBytes = pieceBytesMin;
 
   constructor(raw: Socket, isPlaintext: boolean) {
     this.#raw = raw;
@@ -43,11 +46,17 @@ export class SocketWriter {
       releaseAll(chunks);
       done();
     };
-    if (this.#lastQueued === undefined && !this.#needsPieces(chunks)) return this.#writeThroughNode(chunks, finish);
-    const queued = (this.#lastQueued?.then(() => this.#send(chunks)) ?? this.#send(chunks)).then(() => {
+    const isOrdinary = !this.#needsPieces(chunks);
+    if (isOrdinary && this.#lastQueued === undefined) return this.#writeThroughNode(chunks, finish);
+    const start = async () => {
+      if (!isOrdinary) await this.#send(chunks);
+      // Ordinary writes do not wait for each other, so that Node joins them.
+      const goesThroughNode = isOrdinary && this.#raw.writable;
       if (this.#lastQueued === queued) this.#lastQueued = undefined;
-      finish();
-    });
+      if (goesThroughNode) this.#writeThroughNode(chunks, finish);
+      else finish();
+    };
+    const queued: Promise<void> = this.#lastQueued?.then(start) ?? start();
     this.#lastQueued = queued;
   }
 
@@ -80,7 +89,7 @@ export class SocketWriter {
 
   /** Whether Node's own write would be wrong or slow. */
   #needsPieces(chunks: readonly Uint8Array[]): boolean {
-    return chunks.some(isMapped) || (!this.#isPlaintext && byteLengthOf(chunks) > pieceBytesMax);
+    return chunks.some(isMapped) || (!this.#isPlaintext && byteLengthOf(chunks) > pieceBytesMin);
   }
 
   async #send(chunks: readonly Uint8Array[]): Promise<void> {
@@ -112,26 +121,38 @@ export class SocketWriter {
 
   /** Writes one piece at a time, and copies mapped ranges from the page cache. */
   async #sendInPieces(chunks: readonly Uint8Array[]): Promise<void> {
-    const piece = slabs.take(Math.min(byteLengthOf(chunks), pieceBytesMax));
+    let leftBytes = byteLengthOf(chunks);
+    let piece: Uint8Array | undefined;
     let filled = 0;
     for (const chunk of chunks) {
       const mapping = mappingOf(chunk);
       for (let at = 0; at < chunk.length && this.#raw.writable; ) {
+        piece ??= slabs.take(Math.min(leftBytes, this.#pieceBytes));
         const part = chunk.subarray(at, at + piece.length - filled);
         const result = mapping?.copyTo(piece.subarray(filled), part) ?? "detached";
         if (result === "failed") this.#raw.destroy();
-        else if (result === "evicted") await mapping!.detach();
-        else {
-          const isInPlace = result === "detached" && part.length === piece.length;
-          if (result === "detached" && !isInPlace) piece.set(part, filled);
-          at += part.length;
-          filled = (filled + part.length) % piece.length;
-          if (filled === 0) await this.#flush([isInPlace ? part : piece]);
-        }
+        if (result === "evicted") await mapping!.detach();
+        if (result === "failed" || result === "evicted") continue;
+        const isInPlace = result === "detached" && part.length === piece.length;
+        if (result === "detached" && !isInPlace) piece.set(part, filled);
+        at += part.length;
+        filled += part.length;
+        if (filled < piece.length) continue;
+        await this.#sendPiece(isInPlace ? part : piece);
+        release(piece);
+        [leftBytes, piece, filled] = [leftBytes - filled, undefined, 0];
       }
     }
-    if (filled > 0) await this.#flush([piece.subarray(0, filled)]);
-    release(piece);
+    if (piece !== undefined) release(piece);
+  }
+
+  /** A piece takes at least a turn of the event loop, so slow turns call for larger ones. */
+  async #sendPiece(piece: Uint8Array): Promise<void> {
+    const flushing = this.#flush([piece]);
+    const startMs = performance.now();
+    await flushing;
+    const wanted = this.#pieceBytes * (performance.now() - startMs > pieceMsMax ? 2 : 0.5);
+    this.#pieceBytes = Math.min(Math.max(wanted, pieceBytesMin), pieceBytesMax);
   }
 
   /** Saves a packet and a pass through Node's stream for a header. @returns what remains to be written. */

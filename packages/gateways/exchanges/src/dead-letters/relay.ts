@@ -119,7 +119,7 @@ export class Relay implements LoopConsumer {
     node.signal.addEventListener("abort", stop);
     while (!node.signal.aborted) {
       this.#reviewing = new AbortController();
-      this.#hasTopic = topicOf(this.#topic) !== undefined;
+      this.#hasTopic = topicOf(this.#topic) !== undefined && (this.#topic === stagingTopic || this.#mayUseWaitingTopic);
       if (this.#hasTopic) await this.#review().catch((error) => node.signal.aborted || failureOf(error));
       await sleep(ports.clock, reviewMs, this.#reviewing.signal).catch(() => {});
     }
@@ -215,10 +215,14 @@ export class Relay implements LoopConsumer {
     );
   }
 
+  get #mayUseWaitingTopic(): boolean {
+    return this.#gateway.cluster.featureLevel() >= featureLevels.waitingLetters;
+  }
+
   /** Until the waiting topic exists, letters wait where they are. */
   #placeToWait(): string {
-    const { busTopics, cluster, node, topicOf } = this.#gateway;
-    if (cluster.featureLevel() < featureLevels.waitingLetters) return this.#topic;
+    const { busTopics, node, topicOf } = this.#gateway;
+    if (!this.#mayUseWaitingTopic) return this.#topic;
     if (topicOf(waitingTopic) !== undefined) return waitingTopic;
     busTopics.ensure(waitingTopic, stagingTopicConfig).catch((error) => node.signal.aborted || failureOf(error));
     return this.#topic;
