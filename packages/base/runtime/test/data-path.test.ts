@@ -49,6 +49,15 @@ function linkOf(path: string): string {
   }
 }
 
+/** A function that writes and releases chunks. */
+function senderOf(output: Pick<TcpSocket, "write">) {
+  return (...parts: Uint8Array[]) =>
+    new Promise<void>((resolve) => {
+      output.write(parts, resolve);
+      for (const part of parts) release(part);
+    });
+}
+
 async function connect() {
   const accepted = Promise.withResolvers<TcpSocket>();
   const listener = await nodeTcp.listen("127.0.0.1:0", (socket) => {
@@ -65,12 +74,7 @@ async function connect() {
     client.destroy();
     server.destroy();
   });
-  /** Writes and releases the chunks. */
-  const send = (...parts: Uint8Array[]) =>
-    new Promise<void>((resolve) => {
-      server.write(parts, resolve);
-      for (const part of parts) release(part);
-    });
+  const send = senderOf(server);
   return { client, server, send, received: () => closed.promise.then(() => Buffer.concat(chunks)) };
 }
 
@@ -215,11 +219,7 @@ describe.skipIf(missingSystemCalls() !== undefined)("the native path", () => {
     async function connectTls() {
       const { socket, peer } = await socketPair(true);
       const writer = new SocketWriter(socket, false);
-      const send = (...parts: Uint8Array[]) =>
-        new Promise<void>((resolve) => {
-          writer.write(parts, resolve);
-          for (const part of parts) release(part);
-        });
+      const send = senderOf(writer);
       return { socket, peer, writer, send };
     }
 
