@@ -9,8 +9,16 @@ import { type App, closeAll, eventually, startApp } from "./servers.ts";
 
 export const recovering = { connectionStateRecovery: {} };
 
+interface SharedCluster {
+  readonly cluster: Awaited<ReturnType<typeof startCluster>>;
+  startPair(
+    options?: Partial<ServerOptions>,
+    given?: AdapterOptions,
+  ): Promise<{ one: App; two: App; start: () => Promise<App>; topic: string }>;
+}
+
 /** The cluster and all servers close after the file's last test. */
-export async function startSharedCluster() {
+export async function startSharedCluster(): Promise<SharedCluster> {
   const cluster = await startCluster({ brokers: 1 });
   afterAll(async () => {
     await closeAll();
