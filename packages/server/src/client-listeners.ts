@@ -9,6 +9,7 @@ import { type GatewayRoute, type Health, requestPool, serveGrpc, type TransportM
 import type { KafkaListener } from "@varve/transport-kafka";
 import { hashingOf } from "./access.ts";
 import { kafkaListenerName } from "./advertised.ts";
+import { affordableConnections } from "./affordable-connections.ts";
 import { type RelayEndpoint, relayGatekeeper } from "./relay/endpoint.ts";
 import type { ServerPorts } from "./server-ports.ts";
 import { transportLimits } from "./settings.ts";
@@ -91,7 +92,10 @@ async function listenForKafka(
     hashing: hashingOf(ports),
     endpoints: config["kafka.listener"].map((address, at) => endpointOf(address, kafkaListenerName(at), ports, served)),
     pool,
-    limits: { connectionsMax: config.connections, idleMsMax: config["connections.max.idle.ms"] },
+    limits: {
+      connectionsMax: affordableConnections(config.connections, ports),
+      idleMsMax: config["connections.max.idle.ms"],
+    },
     autoCreateTopics: () => effectiveSetting(broker.image, config, "auto.create.topics.enable", config["node.id"]),
     listsInternalTopics: () => settingAcrossUpgrade(broker.image, config, "kafka.list.internal.topics"),
     isServing: () => health.isServing && canServeKafka(broker.image, config["node.id"]),

@@ -13,6 +13,7 @@ import {
 import type { MemoryPool } from "@varve/runtime";
 import type { Gatekeeper } from "@varve/security";
 import { serveGrpcProtocol } from "@varve/transport-grpc";
+import { affordableConnections } from "./affordable-connections.ts";
 import { loadProtocolModules } from "./protocol-modules.ts";
 import type { ServerPorts } from "./server-ports.ts";
 import { transportLimits } from "./settings.ts";
@@ -32,19 +33,12 @@ interface Served {
   readonly featureLevel: () => number;
 }
 
-/** Of the process's file descriptors. The rest is for the log and the other listeners. */
-const descriptorShare = 0.8;
-/** That rest is at least this many, or half of a lower limit. */
-const otherDescriptorsMin = 640;
 const level = featureLevels.protocolGateways;
 const belowLevel = `the protocol gateways are served once all nodes are up and the cluster reaches feature level ${level}`;
 
 /** The connections of all protocol gateways. The log leaves them that many file descriptors. */
-export function protocolConnectionsMax(config: ServerConfig, { disk }: Pick<ServerPorts, "disk">): number {
-  if (enabledProtocols(config).length === 0) return 0;
-  const limit = disk.descriptorLimit?.() ?? Number.POSITIVE_INFINITY;
-  const affordable = Math.min(limit * descriptorShare, Math.max(limit / 2, limit - otherDescriptorsMin));
-  return Math.min(config["gateway.connections"], Math.floor(affordable));
+export function protocolConnectionsMax(config: ServerConfig, ports: Pick<ServerPorts, "disk">): number {
+  return enabledProtocols(config).length === 0 ? 0 : affordableConnections(config["gateway.connections"], ports);
 }
 
 /** @throws if an address cannot be bound; nothing is left open then. */

@@ -167,6 +167,12 @@ class KafkaServer implements KafkaListener {
     this.#onEmpty = resolve;
     await promise;
     timer.cancel();
+    const { size: connections } = this.#connections;
+    if (connections > 0 && graceMs > 0)
+      this.#options.logger.warn("shutdown waited in vain for Kafka clients to take their responses", {
+        connections,
+        graceMs,
+      });
     for (const connection of this.#connections) connection.destroy();
   }
 

@@ -44,7 +44,9 @@ export function diskError(error: unknown, path: string, action: string, isOfDire
   if (error instanceof DiskError) return error;
   const kind = kindOf(error);
   const advice =
-    kind === "too-many-files" ? "; raise the open file limit (ulimit -n, or LimitNOFILE under systemd)" : "";
+    kind === "too-many-files"
+      ? "; raise the open file limit (ulimit -n, or LimitNOFILE under systemd), or lower the connections setting"
+      : "";
   return new DiskError(
     kind,
     path,
