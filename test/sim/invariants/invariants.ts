@@ -149,7 +149,11 @@ export class Invariants {
         : undefined;
       const stored = new StoredBatches(server.node.disk, partitionKey(id));
       this.#replicas.set(log, { state: change.after, stored, readTo: 0, history, checkedAt: -1 });
-    } else known.state = change.after;
+    } else {
+      // A reset past the log end discards the old segments before it has deleted their files.
+      if (log.logStart > known.state.logEnd) known.stored.seek(log.logStart);
+      known.state = change.after;
+    }
     this.#leadership.changed(change);
     this.#bounds.changed(change, this.#contextOf(id));
   }
