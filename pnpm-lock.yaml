@@ -1658,9 +1658,15 @@ importers:
       aws4fetch:
         specifier: 'catalog:'
         version: 1.0.20
+      bullmq:
+        specifier: 'catalog:'
+        version: 6.9.0(ioredis@6.2.0(supports-color@7.2.0))(redis@6.4.0(@opentelemetry/api@1.9.1))
       diff:
         specifier: 'catalog:'
         version: 10.0.1
+      ioredis:
+        specifier: 'catalog:'
+        version: 6.2.0(supports-color@7.2.0)
       jose:
         specifier: 'catalog:'
         version: 6.3.1

@@ -1,7 +1,7 @@
 // Loads that add and finish jobs at the same time, on any job queue, and Varve's side of them.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect } from "@varve/client";
+import { connect, type QueueJob } from "@varve/client";
 
 export interface JobData {
   readonly addedMs: number;
@@ -13,13 +13,21 @@ export interface JobQueue extends AsyncDisposable {
   add(jobs: readonly JobData[]): Promise<unknown>;
 }
 
+/** A queue that also has flows and debouncing. */
+export interface FeatureQueue extends JobQueue {
+  /** The parent reads its children's results. */
+  addFlow(parent: JobData, children: readonly JobData[]): Promise<unknown>;
+  /** Replaces the waiting job with this id, and restarts its delay. */
+  debounce(id: string, job: JobData, delayMs: number): Promise<unknown>;
+}
+
 /** Opens a new queue with one worker. @param finished is called once the server has confirmed a job's end. */
-export type OpenQueue = (
+export type OpenQueue<Opened = JobQueue> = (
   name: string,
   concurrency: number,
   started: (job: JobData) => void,
   finished: () => void,
-) => Promise<JobQueue>;
+) => Promise<Opened>;
 
 /** About 1 KiB as JSON. */
 const text = "job ".repeat(246);
@@ -51,8 +59,67 @@ export function varveQueues(bootstrap: readonly string[]): OpenQueue {
   };
 }
 
+/** As `varveQueues`, with queue objects and job names. */
+export function varveQueueObjects(bootstrap: readonly string[]): OpenQueue<FeatureQueue> {
+  return async (name, concurrency, started, finished) => {
+    const [sender, receiver] = await Promise.all([connect(bootstrap), connect(bootstrap)]);
+    const queue = sender.queue(name);
+    const finish = ({ data, raw }: QueueJob, result?: number) => {
+      started(data as JobData);
+      void raw.accept(result).then(finished);
+    };
+    const handlers = {
+      job: finish,
+      child: (job: QueueJob) => finish(job, 1),
+      parent: async (job: QueueJob) => finish(job, (await job.children()).length),
+    };
+    await receiver.queue(name).work(handlers, { concurrency }).ready();
+    return {
+      add: (jobs) =>
+        jobs.length === 1 ? queue.add("job", jobs[0]) : queue.addBulk(jobs.map((data) => ({ name: "job", data }))),
+      addFlow: (data, children) =>
+        queue.addFlow({ name: "parent", data, children: children.map((child) => ({ name: "child", data: child })) }),
+      debounce: (id, data, delayMs) => queue.add("job", data, { delayMs, deduplication: { id, mode: "debounce" } }),
+      async [Symbol.asyncDispose]() {
+        await receiver.close();
+        await queue.delete();
+        await sender.close();
+      },
+    };
+  };
+}
+
 /** @returns jobs per second, from the first add to the last confirmed end. */
-export async function addAndFinish(open: OpenQueue, name: string, seconds: number, perCall: number): Promise<number> {
+export function addAndFinish(open: OpenQueue, name: string, seconds: number, perCall: number): Promise<number> {
+  return finishAll(open, name, seconds, perCall, (queue, jobs) => queue.add(jobs));
+}
+
+/** As `addAndFinish`, with flows of a parent and four children. */
+export function addAndFinishFlows(open: OpenQueue<FeatureQueue>, name: string, seconds: number): Promise<number> {
+  return finishAll(open, name, seconds, 5, (queue, [parent, ...children]) => queue.addFlow(parent!, children));
+}
+
+/** Each sender debounces its own id, with a delay that outlasts the load. @returns confirmed sends per second. */
+export async function debounce(open: OpenQueue<FeatureQueue>, name: string, seconds: number): Promise<number> {
+  const ignore = () => {};
+  await using queue = await open(name, concurrency, ignore, ignore);
+  const startMs = performance.now();
+  let sent = 0;
+  const send = async (_: unknown, id: number) => {
+    for (; performance.now() - startMs < 1_000 * seconds; sent += 1)
+      await queue.debounce(`id-${id}`, { addedMs: 0, text }, 60_000);
+  };
+  await Promise.all(Array.from({ length: jobsInFlight }, send));
+  return sent / ((performance.now() - startMs) / 1_000);
+}
+
+async function finishAll<Opened extends JobQueue>(
+  open: OpenQueue<Opened>,
+  name: string,
+  seconds: number,
+  perCall: number,
+  addJobs: (queue: Opened, jobs: readonly JobData[]) => Promise<unknown>,
+): Promise<number> {
   const drained = Promise.withResolvers<void>();
   let added = 0;
   let finished = 0;
@@ -69,7 +136,10 @@ export async function addAndFinish(open: OpenQueue, name: string, seconds: numbe
   const add = async () => {
     while (performance.now() - startMs < 1_000 * seconds) {
       added += perCall;
-      await queue.add(Array.from({ length: perCall }, () => ({ addedMs: 0, text })));
+      await addJobs(
+        queue,
+        Array.from({ length: perCall }, () => ({ addedMs: 0, text })),
+      );
     }
   };
   await Promise.all(Array.from({ length: jobsInFlight / perCall }, add));

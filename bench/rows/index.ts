@@ -11,6 +11,7 @@ import { fetch1m } from "./fetch.ts";
 import { restProduce, subscribers } from "./gateway.ts";
 import { groupConsume, groupTakeover, idleGroups } from "./groups.ts";
 import { jobRows } from "./jobs.ts";
+import { limitedKeys } from "./limited-keys.ts";
 import { createPartitions, manyPartitions } from "./many-partitions.ts";
 import { manyQueues } from "./many-queues.ts";
 import { partitions100 } from "./partitions.ts";
@@ -78,6 +79,7 @@ export const rows: readonly Row[] = [
   ...jobRows,
   queueCounts,
   queueBacklog,
+  limitedKeys,
   manyQueues,
   queueDelayed,
   schedules,

@@ -2,7 +2,16 @@
 
 import { startBullMq } from "../delivery/bullmq.ts";
 import { startJetStream } from "../delivery/jetstream.ts";
-import { addAndFinish, addToStart, type OpenQueue, varveQueues } from "../delivery/job-loads.ts";
+import {
+  addAndFinish,
+  addAndFinishFlows,
+  addToStart,
+  debounce,
+  type FeatureQueue,
+  type OpenQueue,
+  varveQueueObjects,
+  varveQueues,
+} from "../delivery/job-loads.ts";
 import { pairedRow } from "../delivery/paired-row.ts";
 import type { Goal } from "../figures.ts";
 import { type Row, shown } from "../row.ts";
@@ -25,6 +34,24 @@ function versusBullMq(name: string, about: string, unit: string, goal: Goal, loa
   );
 }
 
+function queueObjectRow(
+  name: string,
+  about: string,
+  unit: string,
+  ratio: number,
+  load: (open: OpenQueue<FeatureQueue>, name: string, seconds: number) => Promise<number>,
+): Row {
+  return pairedRow(
+    name,
+    `${about}: a queue object on one broker with fsync against BullMQ on Redis with appendfsync always`,
+    { unit, goal: { kind: "ratio at least", ratio } },
+    async ({ bootstrap, directory, resources, isQuick }) => {
+      const cell = (open: OpenQueue<FeatureQueue>) => (queue: string) => load(open, queue, isQuick ? 1 : 2);
+      return [cell(varveQueueObjects(bootstrap)), cell(await startBullMq(directory, resources, true))];
+    },
+  );
+}
+
 const threeTimes: Goal = { kind: "ratio at least", ratio: 3 };
 
 export const jobRows: readonly Row[] = [
@@ -41,6 +68,17 @@ export const jobRows: readonly Row[] = [
     { kind: "ratio at most", ratio: 0.8 },
     (...load) => addToStart(...load, 500),
   ),
+  queueObjectRow("jobs-named", "1 KiB named jobs added one by one and finished", "jobs/s", 5, (...load) =>
+    addAndFinish(...load, 1),
+  ),
+  queueObjectRow(
+    "jobs-flows",
+    "flows of a parent and four children, added and finished",
+    "jobs/s",
+    3,
+    addAndFinishFlows,
+  ),
+  queueObjectRow("jobs-debounce", "debounced sends to 1,000 ids", "sends/s", 3, debounce),
   pairedRow(
     "jobs-jetstream",
     "1 KiB jobs added one by one and finished: one broker with fsync against a JetStream work queue with sync_interval always",

@@ -95,7 +95,9 @@ export function inputOptions({ directory, kind, shares }) {
     input: { [entry]: join(root, directory, "src", `${entry}.ts`) },
     platform: "node",
     external: (specifier, _importer, isResolved) =>
-      !isResolved && (shares.includes(specifier) || !(isBundled(specifier) || inlinedLibraries.includes(specifier))),
+      !isResolved &&
+      (shares.some((name) => `${specifier}/`.startsWith(`${name}/`)) ||
+        !(isBundled(specifier) || inlinedLibraries.includes(specifier))),
     treeshake: { moduleSideEffects: false },
     // The command imports eagerly some modules that a library imports lazily.
     checks: { ineffectiveDynamicImport: false },

@@ -17,6 +17,7 @@ import { join, resolve } from "node:path";
 import process from "node:process";
 import { type OutputChunk, rolldown } from "rolldown";
 import { dts } from "rolldown-plugin-dts";
+import * as tooling from "../../packages/client/src/tooling.ts";
 import { buildPackage, inlinedLibraries, inputOptions, type PackageSource } from "./build.mjs";
 
 const root = join(import.meta.dirname, "../..");
@@ -33,19 +34,23 @@ const packages: Readonly<Record<string, PackageSource>> = {
   varve: { directory: "packages/cli", kind: "command", shares: [] },
 };
 
+const exportOf = (entry: string) => ({
+  import: { types: `./dist/${entry}.d.mts`, default: `./dist/${entry}.mjs` },
+  default: { types: `./dist/${entry}.d.cts`, default: `./dist/${entry}.cjs` },
+});
+
 const entryFields = {
   library: {
     main: "./dist/index.cjs",
     types: "./dist/index.d.cts",
-    exports: {
-      ".": {
-        import: { types: "./dist/index.d.mts", default: "./dist/index.mjs" },
-        default: { types: "./dist/index.d.cts", default: "./dist/index.cjs" },
-      },
-      "./package.json": "./package.json",
-    },
+    exports: { ".": exportOf("index"), "./package.json": "./package.json" },
   },
   command: { bin: { varve: "dist/varve.cjs" }, exports: { "./package.json": "./package.json" } },
+};
+
+const toolingFields = {
+  exports: { ...entryFields.library.exports, "./tooling": exportOf("tooling") },
+  typesVersions: { "*": { tooling: ["./dist/tooling.d.cts"] } },
 };
 
 interface Manifest {
@@ -81,6 +86,7 @@ function manifestOf(name: string, { directory, kind, shares }: PackageSource, ch
     engines,
     type: "commonjs",
     ...entryFields[kind],
+    ...(name === "@varve/client" && toolingFields),
     sideEffects: kind === "command",
     files: ["dist", "proto"],
     dependencies: dependenciesOf(chunks),
@@ -103,6 +109,28 @@ async function writeLibraryEntries(source: PackageSource, chunks: readonly Outpu
   writeFileSync(join(dist, "index.d.mts"), 'export * from "./index.cjs";\n');
   const { exports } = chunks.find((chunk) => chunk.isEntry)!;
   writeFileSync(join(dist, "index.mjs"), `export { ${exports.join(", ")} } from "./index.cjs";\n`);
+}
+
+/** The root still exports these names, so the subpath takes them from there, without their deprecation. */
+function writeToolingEntries(dist: string): void {
+  const names = Object.keys(tooling);
+  const write = (extension: string, ...lines: string[]) =>
+    writeFileSync(join(dist, `tooling.${extension}`), `${lines.join("\n")}\n`);
+  write(
+    "cjs",
+    '"use strict";',
+    'const root = require("./index.cjs");',
+    ...names.map((name) => `exports.${name} = root.${name};`),
+  );
+  write("mjs", `export { ${names.join(", ")} } from "./index.cjs";`);
+  const declarations = names.map((name) => `export declare const ${name}: typeof root.${name};`);
+  write(
+    "d.cts",
+    'import type * as root from "./index.cjs";',
+    ...declarations,
+    "export type SchemaCache = root.SchemaCache;",
+  );
+  write("d.mts", 'export * from "./tooling.cjs";');
 }
 
 function writeCommandEntry(dist: string): void {
@@ -128,6 +156,7 @@ async function pack(name: string, source: PackageSource, destination: string): P
     const chunks = await buildPackage(source, dist);
     if (source.kind === "library") await writeLibraryEntries(source, chunks, dist);
     else writeCommandEntry(dist);
+    if (name === "@varve/client") writeToolingEntries(dist);
     writeInlinedLicenses(chunks, dist);
     writeFileSync(join(stage, "package.json"), `${JSON.stringify(manifestOf(name, source, chunks), undefined, 2)}\n`);
     copyFileSync(join(root, source.directory, "README.md"), join(stage, "README.md"));

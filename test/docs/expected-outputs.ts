@@ -13,7 +13,7 @@ interface Output {
 const storedLine = expect.stringMatching(/^on disk: partition [0-2], offset 0$/);
 
 export const expectedOutputs: Readonly<Record<string, Readonly<Record<string, Output>>>> = {
-  "README.md": { "page.ts": { lines: [storedLine, "c42 9", "mailing welcome"] } },
+  "README.md": { "page.ts": { lines: [storedLine, "c42 9", "mailing ada@example.com"] } },
   "packages/client/README.md": { "page.ts": { lines: [storedLine, "c42 9"] } },
   "packages/replay/README.md": { "page.ts": { lines: ["true"] } },
   "docs/compaction.md": { "page.ts": { lines: ["Map(1) { 'ada' => 'Paris' }"] } },
@@ -40,34 +40,37 @@ export const expectedOutputs: Readonly<Record<string, Readonly<Record<string, Ou
       mayWarn: true,
     },
   },
-  "docs/jobs.md": { "page.ts": { lines: ["{ pages: 12 }", "/reports/march.pdf", "deduplicated", "delayed", "HELLO"] } },
+  "docs/jobs.md": {
+    "page.ts": {
+      lines: [
+        "{ pages: 12 }",
+        "march.pdf",
+        "dropped",
+        "replaced draft 2.pdf",
+        "april.pdf + may.pdf",
+        "delayed",
+        "HELLO",
+      ],
+    },
+  },
   "docs/observability.md": { "page.ts": { lines: ["send mail", "process mail", "welcome"] } },
   "docs/queues.md": {
     "page.ts": {
-      lines: [
-        "mailing welcome",
-        "Error: the endpoint is down",
-        "Error: the endpoint is down",
-        "delivered order shipped",
-      ],
+      lines: ["mailing ada@example.com", "Error: status 500", "called https://example.com/hook", "welcome accepted"],
     },
   },
   "docs/reference/queues.md": { "page.ts": { lines: ["auditing login code"] } },
   "docs/schedules.md": {
-    "page.ts": { lines: ["building sales for daily-sales", expect.stringMatching(/^0 0 \d{4}-.*T0[45]:00:00.000Z$/)] },
+    "page.ts": {
+      lines: ["building sales for reports:daily", expect.stringMatching(/^0 0 \d{4}-.*T0[45]:00:00.000Z$/)],
+    },
   },
   "docs/schemas.md": { "page.ts": { lines: ["o-2 CHF"] } },
   "docs/sdk.md": { "page.ts": { lines: ["c42 { total: 9 } a"] } },
   "docs/sdk-tuning.md": { "page.ts": { lines: ["88890"] } },
   "docs/transactions.md": { "page.ts": { lines: ["committed", "alert grace"] } },
   "docs/typed-topics.md": { "page.ts": { lines: ["9 EUR", "InvalidRecordError", "300", "26", "plain text"] } },
-  "docs/from-bullmq.md": {
-    "page.ts": { lines: ["mailed ada", "texted ada", "[ 'small a', 'small b' ]", "[ 'small c' ]", "called sync"] },
-    "table.ts": {
-      lines: ["50", "later", "once", "ping", "report", "sent", "urgent", '{"to":"ada"}'],
-      isUnordered: true,
-    },
-  },
+  "docs/from-bullmq.md": { "page.ts": { lines: ["mailed ada"] } },
   "docs/from-kafkajs.md": { "table.ts": { lines: ["12", "12", "9", "9"], isUnordered: true } },
   "docs/amqp.md": { "page.ts": { lines: ["hello", "order 7"] } },
   "docs/amqp-1.0.md": { "page.ts": { lines: ["hello"] } },

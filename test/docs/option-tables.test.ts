@@ -1,6 +1,13 @@
 // The reference pages show the SDK's defaults and bounds.
 
-import { groupBounds, pipelineBounds, retryBounds, runBounds, transactionBounds, workBounds } from "@varve/client";
+import {
+  groupBounds,
+  pipelineBounds,
+  retryBounds,
+  runBounds,
+  transactionBounds,
+  workBounds,
+} from "@varve/client/tooling";
 import { expect, test } from "vitest";
 import { readPage } from "../support/examples.ts";
 

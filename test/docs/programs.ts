@@ -55,7 +55,6 @@ export function entryPointsOf(files: Files): readonly string[] {
 /** A table's program waits until `handle` has had `records` records, before the row that contains `before`. */
 const tableWaits: Readonly<Record<string, { records: number; before: string }>> = {
   "docs/from-kafkajs.md": { records: 4, before: "varve.consume" },
-  "docs/from-bullmq.md": { records: 6, before: "queues.describe" },
 };
 
 function tableProgramOf(page: string): string | undefined {

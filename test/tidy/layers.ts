@@ -305,6 +305,8 @@ function entryViolation(path: string, target: Reference, reference: Import): str
       return undefined;
     case "load":
       return target.name === "cli" ? undefined : "only cli has a /load entry";
+    case "tooling":
+      return target.name === "client" ? undefined : "only client has a /tooling entry";
     case "contract":
       return partOf(path) === "test" ? undefined : "a contract suite is for tests: import it from a test only";
     case "node": {
@@ -356,6 +358,7 @@ export const manifestsGoDown: Rule = (tree) =>
     }
     const entries = [".", "./contract", "./package.json", ...(packagesWithNodeEntry.includes(from) ? ["./node"] : [])];
     if (from === "cli") entries.push("./load");
+    if (from === "client") entries.push("./tooling");
     for (const entry of Object.keys(manifest.exports ?? {})) {
       if (!entries.includes(entry))
         found.push(`${path}: "${entry}" is not an entry point; there are ${entries.join(", ")}`);

@@ -3,7 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type Varve } from "@varve/client";
-import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { age } from "../src/terminal/age.ts";
 import { directory, server, varve } from "./in-process.ts";
 
@@ -265,4 +265,31 @@ test("an age has at most two units", () => {
     "2h",
     "2d 4h",
   ]);
+});
+
+test("a queue object's finished jobs, flows and errors are shown, and it is emptied", async () => {
+  const queue = client.queue("flows", { retry: { attempts: 1 } });
+  const handlers = {
+    good: (job) => job.log("half \u001b[2J way"),
+    bad: (job) => Promise.reject(new Error(`no user ${job.data}`)),
+    all() {},
+  };
+  const worker = queue.work(handlers, { onError() {} });
+  onTestFinished(() => worker.close());
+  await queue.addFlow({
+    name: "all",
+    id: "may",
+    children: [{ name: "good" }, { name: "bad", data: 1 }, { name: "bad", data: 2 }],
+  });
+  await vi.waitFor(async () => expect(await queue.counts()).toMatchObject({ accepted: 1, deadLetters: 2 }), patience);
+  expect((await cli("queue finished flows")).out).toMatch(/flows:0:1 +good +- +accepted +1 +\d+ ms/);
+  expect((await cli("job flow flows may")).out).toMatch(
+    /all +flows:0:0 +blocked.*\n +good .*accepted.*\n +bad .*no user 1/,
+  );
+  expect((await cli("job desc flows --at flows:0:1")).out).toMatch(/Z half \S+\[2J way/);
+  expect((await cli("queue errors flows")).out).toMatch(/\n *2 .* ago +no user …\n$/);
+  expect((await cli("queue empty flows")).out).toEqual(has("would drop 1 unfinished job, 2 dead letters"));
+  expect(await json("queue empty flows --yes")).toMatchObject({ emptied: true, topics: ["flows"] });
+  expect(await queue.counts()).toMatchObject({ depth: 0, deadLetters: 0 });
+  expect((await cli("job flow flows --at flows:0:1")).err).toEqual(has("is in no flow"));
 });

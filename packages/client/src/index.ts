@@ -44,7 +44,6 @@ export {
   type Failure,
   type LogPlaceInput,
   type Offset,
-  resolveLogPlace,
   type TopicId,
   toOffset,
 } from "@varve/model";
@@ -65,8 +64,8 @@ export type {
 export type * from "./admin/amqp-admin.ts";
 export type * from "./admin/archive-admin.ts";
 export type { BalancingAdmin } from "./admin/balancing-admin.ts";
-export { type HealthProblem, healthProblems, healthWarnings } from "./admin/health-problems.ts";
-export { type HeldPartition, type HoldingTransaction, heldPartitionNotes } from "./admin/held-partitions.ts";
+export type { HealthProblem } from "./admin/health-problems.ts";
+export type { HeldPartition, HoldingTransaction } from "./admin/held-partitions.ts";
 export type {
   ConnectionListOptions,
   ConnectionPage,
@@ -83,6 +82,7 @@ export { Consumer } from "./consumer/consumer.ts";
 export type { Assignment, ConsumerOptions, Until } from "./consumer/consumer-options.ts";
 export { ConsumerRecord, type FieldJson, type RecordJson } from "./consumer/consumer-record.ts";
 export type { Place } from "./consumer/locator.ts";
+export * from "./deprecated.ts";
 export {
   ChangeError,
   ConnectError,
@@ -101,25 +101,15 @@ export type {
   RebalanceCallback,
   Subscription,
 } from "./group/group-options.ts";
-export { assignmentText } from "./group-admin/assignment-text.ts";
 export { GroupAdmin } from "./group-admin/group-admin.ts";
 export type { GroupLag, LagOptions, PartitionLag } from "./group-admin/lag.ts";
 export type { GroupOffset } from "./group-admin/queries.ts";
-export { rebalanceNotes } from "./group-admin/rebalance-notes.ts";
 export type { PartitionSeek, SeekOptions, SeekPlan } from "./group-admin/seek-plan.ts";
 export type { SeekOffset, SeekTarget } from "./group-admin/seek-target.ts";
 export * from "./jobs/index.ts";
 export type { CallOptions } from "./options/call-options.ts";
 export type { AuthOptions, ConnectOptions, PasswordAuth, TlsOptions, TokenAuth } from "./options/connect-options.ts";
-export {
-  type Bounds,
-  connectBounds,
-  consumerBounds,
-  groupBounds,
-  producerBounds,
-  retryBounds,
-  runBounds,
-} from "./options/options.ts";
+export type { Bounds } from "./options/options.ts";
 export { partitionOfKey } from "./producer/partitioner.ts";
 export type { Receipt, Settled } from "./producer/pending-batch.ts";
 export type { ProducerOptions, SendOptions, WaitOptions } from "./producer/producer-options.ts";
@@ -131,6 +121,7 @@ export type { RawJobs } from "./queue/raw-jobs.ts";
 export type { FailedAcquires, TakenJob, TakeOptions } from "./queue/raw-take.ts";
 export type { TopicPin } from "./queue/topic-pin.ts";
 export type * from "./queue-admin/index.ts";
+export type * from "./queue-object/index.ts";
 export type { TopicPartition } from "./routing/leader-calls.ts";
 export type { PartitionOffset, Position } from "./routing/list-positions.ts";
 export type { GroupRun, HandlerContext, RecordHandler, RetryOptions, RunOptions } from "./run/run-options.ts";

@@ -30,6 +30,9 @@ import type {
   WorkOptions,
 } from "./queue/index.ts";
 import { Queues } from "./queue/queues.ts";
+import { Queue } from "./queue-object/queue.ts";
+import { QueueHost } from "./queue-object/queue-host.ts";
+import type { AnyJobs, JobDefinitions, QueueOptions } from "./queue-object/types.ts";
 import { abandonable } from "./retries/deadline.ts";
 import { closedError } from "./routing/brokers.ts";
 import { startRun } from "./run/dispatcher.ts";
@@ -56,7 +59,7 @@ import type {
   TypedPipelineOptions,
   WorkReturn,
 } from "./typed/inference.ts";
-import { TypedJobHandle } from "./typed/job-handle.ts";
+import { resultFormatOf, TypedJobHandle } from "./typed/job-handle.ts";
 import type { Producer } from "./typed/producer.ts";
 import { SendOrder } from "./typed/send-order.ts";
 import { isTopic, type Topic, type TopicRef, type WithTopicRef, withTopicName } from "./typed/topic.ts";
@@ -146,6 +149,7 @@ export class Varve implements AsyncDisposable {
   readonly #queues: Queues;
   readonly #order: SendOrder;
   #jobs: JobLookups | undefined;
+  #queueHost: QueueHost | undefined;
   #closing: Promise<void> | undefined;
 
   /** Made by `connect`. */
@@ -253,6 +257,29 @@ export class Varve implements AsyncDisposable {
   }
 
   /**
+   * A job queue with typed job names. It needs no topic or group. See docs/queues.md.
+   *
+   * ```ts
+   * const mail = varve.queue("mail", { jobs: { welcome: z.object({ to: z.string() }) }, retry: { attempts: 3 } });
+   * await mail.add("welcome", { to: "ada@example.com" });
+   * ```
+   * @throws {ClusterError} INVALID_CONFIG
+   */
+  queue<const Jobs extends JobDefinitions = AnyJobs>(name: string, options: QueueOptions<Jobs> = {}): Queue<Jobs> {
+    this.#jobs ??= new JobLookups(this.#context);
+    this.#queueHost ??= new QueueHost({
+      context: this.#context,
+      admin: this.admin,
+      raw: this.raw,
+      lookups: this.#jobs,
+      queues: this.#queues,
+      isClosing: () => this.#closing !== undefined,
+      send: (topic, records, signal) => this.#producers.send(topic, records, { signal }) as Promise<readonly Receipt[]>,
+    });
+    return new Queue(this.#queueHost, name, options);
+  }
+
+  /**
    * Works on a topic as a queue: each record goes to one worker of the group. A handler accepts its
    * job by returning, and has it retried by throwing. See docs/queues.md.
    *
@@ -294,7 +321,7 @@ export class Varve implements AsyncDisposable {
     this.#jobs ??= new JobLookups(this.#context);
     return topic === undefined
       ? new JobHandle(this.#jobs, group, ref)
-      : new TypedJobHandle(this.#jobs, group, ref, topic);
+      : new TypedJobHandle(this.#jobs, group, ref, resultFormatOf(topic));
   }
 
   /**
@@ -395,6 +422,7 @@ export class Varve implements AsyncDisposable {
     for (const consumer of [...this.#consumers]) consumer.close();
     // Handlers that are finishing may still send.
     if (this.#members.size + this.#queues.workers.size > 0) await this.#closeMembers(options.signal);
+    if (this.#queueHost !== undefined) await abandonable(this.#queueHost.drain(), options.signal).catch(() => {});
     if (this.#order.waiting > 0)
       await this.#order.passed(options.signal).catch(() => this.#order.abandon(closedError()));
     this.#queues.requester.close();

@@ -1,14 +1,8 @@
 // Record filters written in CEL (Common Expression Language). The library loads on first use.
 
 import type { ASTNode, Environment } from "@marcbachmann/cel-js";
-import {
-  ClusterError,
-  type DecodedField,
-  type DecodedRecord,
-  type DecodeNeeds,
-  decodedSize,
-  type RecordView,
-} from "@varve/client";
+import { ClusterError, type DecodedField, type DecodedRecord, type DecodeNeeds, type RecordView } from "@varve/client";
+import { decodedSize } from "@varve/client/tooling";
 import { parseJsonExactly, schemaIdOf } from "@varve/record";
 import { methodCalls, parseWithRe2 } from "./filter-regex.ts";
 

@@ -1,6 +1,7 @@
 // Resolves a selection's bounds to offsets. It reads a group's offsets and never joins or commits.
 
-import { type Isolation, type Place, resolveLogPlace, type TopicDescription, type TopicId } from "@varve/client";
+import type { Isolation, Place, TopicDescription, TopicId } from "@varve/client";
+import { resolveLogPlace } from "@varve/client/tooling";
 import type { Context } from "./context.ts";
 import { ReplayError } from "./error.ts";
 import type { Bound, Selection } from "./spec.ts";

@@ -1,6 +1,7 @@
 // The SDK just past its limits: settings, addresses, the producer's buffer and its waiters.
 
-import { type Bounds, connect, connectBounds, consumerBounds, producerBounds, type Varve } from "@varve/client";
+import { type Bounds, connect, type Varve } from "@varve/client";
+import { connectBounds, consumerBounds, producerBounds } from "@varve/client/tooling";
 import { expect, test } from "vitest";
 import { onRealServer } from "../../support/processes/real-server.ts";
 

@@ -17,6 +17,8 @@ export const downstreamTopic = "downstream";
 export const ticksTopic = "ticks";
 /** Its jobs have priorities and expiries. */
 export const rulesTopic = "rules";
+/** That of a queue object. */
+export const flowsTopic = "flows";
 /** Gets the jobs with ids. */
 export const idTopic = "named";
 /** Shared by all queues. */
@@ -45,6 +47,7 @@ export function topicSpecs({ segmentMs, retention, jobDurability, hasRedrives }:
     ...(hasRedrives ? [{ name: downstreamTopic, partitions: 1, config }] : []),
     { name: ticksTopic, partitions: 1, config },
     { name: rulesTopic, partitions: partitionCount, config },
+    { name: flowsTopic, partitions: 1, config },
     { name: idTopic, partitions: partitionCount, config },
     { name: deadLetterTopic, partitions: 1, config },
   ].map((spec) => ({ ...spec, replicationFactor: 3 }));

@@ -8,6 +8,7 @@ import { type ClientContext, SimClient } from "../clients/client.ts";
 import { connectWithRetry } from "../clients/producer.ts";
 import { describeViolation } from "../invariants/table.ts";
 import type { WorkloadHost } from "../workload-host.ts";
+import { FlowWorkload } from "./flow-workload.ts";
 import { IdWorkload } from "./id-workload.ts";
 import { writeKafkaTransactions } from "./kafka-writer.ts";
 import type { DeliveryPlan } from "./plan.ts";
@@ -38,6 +39,7 @@ export class DeliveryWorkload {
   readonly #queues: QueueWorkload;
   readonly #schedules: ScheduleWorkload;
   readonly #rules: RulesWorkload;
+  readonly #flows: FlowWorkload;
   readonly #writers: readonly SimClient[];
   #isSetUp = false;
   #hasConverged = false;
@@ -54,6 +56,7 @@ export class DeliveryWorkload {
     this.#queues = queues;
     this.#schedules = new ScheduleWorkload(sim);
     this.#rules = new RulesWorkload(sim, plan);
+    this.#flows = new FlowWorkload(sim, plan);
     const writer = (name: string, step: Step) => this.#loop(name, () => sim.shared.isOver(), step);
     const reader = (name: string, step: Step) => this.#loop(name, () => this.#hasConverged, step);
     this.#writers = [
@@ -65,6 +68,7 @@ export class DeliveryWorkload {
       writer("scheduler", (context, varve) => this.#schedules.upsert(context, varve)),
       writer("job-sender", (context, varve) => queues.send(context, varve)),
       writer("rule-operator", (context, varve) => this.#rules.operate(context, varve)),
+      writer("flow-adder", (context, varve) => this.#flows.add(context, varve)),
       ...(plan.hasRedrives ? [writer("redriver", (context, varve) => queues.redrive(context, varve))] : []),
     ];
     this.clients = [
@@ -81,6 +85,9 @@ export class DeliveryWorkload {
         return worker;
       }),
       reader("rule-worker", (context, varve, signal) => this.#rules.work(context, varve, signal)),
+      ...[0, 1].map((at) =>
+        reader(`flow-worker-${at}`, (context, varve, signal) => this.#flows.work(context, varve, signal)),
+      ),
       ...queues.bystanders.map((queue) =>
         reader(queue.group, (context, varve, signal) => queues.watch(queue, context, varve, signal)),
       ),
@@ -129,6 +136,7 @@ export class DeliveryWorkload {
       await this.#queues.audit(varve);
       await this.#schedules.audit(varve);
       await this.#rules.audit(varve);
+      await this.#flows.audit(varve);
     });
     await this.#sim.waitFor("the topics cannot be read", () => auditor.isDone);
   }
@@ -146,7 +154,7 @@ export class DeliveryWorkload {
       ];
       if (stable !== end) return describeViolation("L5", `${topic} is stable up to ${stable} of ${end}`);
     }
-    const undrained = await this.#rules.whyNotDrained(varve);
+    const undrained = (await this.#rules.whyNotDrained(varve)) ?? (await this.#flows.whyNotDrained(varve));
     if (undrained !== undefined) return undrained;
     const count = async (topic: string) => [...(await read(varve, topic)).values()].flat().length;
     const [written, copied] = [await count(ledgerTopic), await count(copyTopic)];

@@ -21,6 +21,7 @@ const groups = "test/sim/groups/group-checker.ts";
 const groupWorkload = "test/sim/groups/workload.ts";
 const compaction = "test/sim/invariants/compaction.ts";
 const catalog = "test/sim/catalog/checker.ts";
+const flows = "test/sim/delivery/flow-workload.ts";
 const jobIds = "test/sim/delivery/id-workload.ts";
 const security = "test/sim/security/workload.ts";
 const transactions = "test/sim/delivery/transaction-checker.ts";
@@ -235,6 +236,21 @@ export const invariantTable = {
     statement: "No job is delivered after it was cancelled or has expired.",
     checkedBy: ["test/sim/delivery/rules-workload.ts"],
     provenBy: ["190-cancel-not-stored"],
+  },
+  F1: {
+    statement: "A flow is stored whole, and a parent starts after its children, with their results.",
+    checkedBy: [flows],
+    provenBy: ["191-parent-forgets-children"],
+  },
+  F2: {
+    statement: "No more jobs run at once than the queue, their key and their deduplication id allow.",
+    checkedBy: [flows],
+    provenBy: ["192-key-limit-off-by-one"],
+  },
+  F3: {
+    statement: "The last job with a deduplication id runs, unless its mode drops it.",
+    checkedBy: [flows],
+    provenBy: ["193-held-job-dropped"],
   },
   X1: {
     statement: "Catalog calls are linearizable, and a write is applied at most once.",

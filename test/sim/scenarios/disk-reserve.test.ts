@@ -1,6 +1,7 @@
 // Below `disk.free.bytes`, producers are rejected, but groups, queues and aborts go on.
 
-import { connect, healthProblems, type Varve } from "@varve/client";
+import { connect, type Varve } from "@varve/client";
+import { healthProblems } from "@varve/client/tooling";
 import { noFaults } from "@varve/sim";
 import { expect, test } from "vitest";
 import { bootstrapOf, bothRoles, planServers } from "../server-plans.ts";

@@ -1,6 +1,6 @@
 // Moves around brokers that are down, and what health says about moves and placements.
 
-import { healthProblems } from "@varve/client";
+import { healthProblems } from "@varve/client/tooling";
 import { noFaults } from "@varve/sim";
 import { expect, test } from "vitest";
 import { bothRoles, planServers, type Roles } from "../server-plans.ts";

@@ -1,6 +1,6 @@
 // Following the advice of health findings on a tiered topic loses no record.
 
-import { healthProblems } from "@varve/client";
+import { healthProblems } from "@varve/client/tooling";
 import { catalogTopicName } from "@varve/model";
 import { expect, test } from "vitest";
 import { readAll, sendAll, start, stop } from "./steps.ts";

@@ -132,7 +132,9 @@ type JobVerb =
    * The worker never started the job, or its shutdown interrupted it. It returns at once, and the
    * delivery is not counted. With `isUnstarted`, it does not count against the rate limit either, however late it returns.
    */
-  | { readonly kind: "return"; readonly isUnstarted?: boolean | undefined };
+  | { readonly kind: "return"; readonly isUnstarted?: boolean | undefined }
+  /** The job has started, but cannot go on yet. It returns after `delayMs`, and the delivery is not counted. */
+  | { readonly kind: "postpone"; readonly delayMs: number };
 
 export interface Acknowledgement extends OffsetRange {
   readonly id: PartitionId;

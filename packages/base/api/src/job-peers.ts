@@ -4,7 +4,7 @@ import type { Offset, PartitionId } from "@varve/model";
 import type { JobResult } from "./job-reports.ts";
 import type { JobApi } from "./jobs.ts";
 import type { Outcome } from "./outcome.ts";
-import type { JobEnding, JobSummary } from "./queues.ts";
+import type { JobAdmission, JobEnding, JobSummary } from "./queues.ts";
 
 /** 96 bits that stand for a job id, as three int32. */
 export interface JobIdHash {
@@ -23,6 +23,8 @@ export interface JobClaim extends JobIdHash {
   readonly isRedriven: boolean;
   /** No worker will get the job, so it must not make others duplicates. */
   readonly isUndeliverable: boolean;
+  /** It is the root of a flow. */
+  readonly isFlow?: boolean | undefined;
 }
 
 export interface JobClaims {
@@ -33,7 +35,15 @@ export interface JobClaims {
   readonly claims: readonly JobClaim[];
 }
 
-/** A job's ending or progress, or both. */
+/** Starts the ledger's entry for a job without an id. Such a job needs no claim. */
+export interface JobEntry {
+  readonly admission: JobAdmission;
+  readonly keepsResult: boolean;
+  /** The first offset of its flow's root. */
+  readonly rootOffset: Offset | undefined;
+}
+
+/** What has happened to a job since the last write. */
 export interface JobChange {
   readonly offset: Offset;
   readonly ending: JobEnding | undefined;
@@ -42,6 +52,12 @@ export interface JobChange {
   readonly result: JobResult | undefined;
   /** Empty if it is unchanged. */
   readonly progress: Uint8Array;
+  /** This and the next two need `featureLevels.jobRules`. */
+  readonly entry?: JobEntry | undefined;
+  /** The job that runs in its place: its original, its replacement or its redrive. */
+  readonly nextOffset?: Offset | undefined;
+  /** New lines. */
+  readonly log?: string | undefined;
 }
 
 export interface JobInspection {

@@ -1,4 +1,4 @@
-// What a worker reports of a job that it holds: its progress and its result.
+// What a worker reports of a job that it holds: its progress, log, duration and result.
 
 /** What a handler returned, in at most `jobResultBytesMax` bytes. */
 export interface JobResult {
@@ -13,4 +13,8 @@ export interface JobReport {
   readonly progress?: Uint8Array | undefined;
   /** With an accept. It is stored only if the record has the header `varve.job.result`. */
   readonly result?: JobResult | undefined;
+  /** Whole lines, in at most `jobLogLengthMax` characters. See `appendJobLog`. */
+  readonly log?: string | undefined;
+  /** How long the handler ran. Unlike the rest, it may apply to a range of jobs. */
+  readonly durationMs?: number | undefined;
 }

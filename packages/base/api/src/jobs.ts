@@ -3,7 +3,7 @@
 
 import type { NodeId, Offset, PartitionId } from "@varve/model";
 import type { JobResult } from "./job-reports.ts";
-import type { JobEnding, JobState } from "./queues.ts";
+import type { JobAdmission, JobEnding, JobState } from "./queues.ts";
 
 export interface JobPosition {
   readonly id: PartitionId;
@@ -47,6 +47,10 @@ export interface JobDescription {
   readonly result: JobResult | undefined;
   /** The job that ran in place of a deduplicated one, while it is known. */
   readonly original: JobPosition | undefined;
+  /** Only in response to `untilRead`. */
+  readonly admission?: JobAdmission | undefined;
+  /** Only from `describeJob`, and only if the job has one. */
+  readonly log?: string | undefined;
 }
 
 export interface AwaitedJob {
@@ -62,6 +66,8 @@ export interface AwaitJobsRequest {
   /** At most `awaitedJobsMax`. */
   readonly jobs: readonly AwaitedJob[];
   readonly maxWaitMs: number;
+  /** Waits only until the queue has read the jobs. Needs `featureLevels.jobRules`. */
+  readonly untilRead?: boolean | undefined;
 }
 
 export interface JobUpdate {

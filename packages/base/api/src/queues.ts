@@ -19,9 +19,17 @@ export interface QueueConfigChange {
   readonly validateOnly: boolean;
   /** Fails with GROUP_ID_NOT_FOUND unless the group exists with this `share.owner`. */
   readonly ifOwner?: string | undefined;
+  /**
+   * The member whose start causes the change, or "" for a declaration. Neither changes a declared policy, and a
+   * member's change yields to live workers that disagree.
+   */
+  readonly workerId?: string | undefined;
 }
 
-/** "blocked" waits for an earlier job with its key. "dead" waits for its dead letter to be stored. */
+/**
+ * "blocked" waits for its key, its children, or an earlier job with its deduplication id.
+ * "dead" waits for its dead letter to be stored.
+ */
 export type JobState = "ready" | "locked" | "delayed" | "blocked" | "dead";
 
 export interface JobSummary {
@@ -43,12 +51,24 @@ export type JobEnding =
   | "cancelled"
   | "purged"
   | "expired"
-  /** Another job has its id. */
+  /** Another job has its id, or has replaced it. */
   | "deduplicated"
   /** The group's filter rejected it. */
   | "filtered"
   /** Its record was deleted, compacted or lost. */
   | "removed";
+
+/** What a queue did with a new record. "replaced" took a waiting job's place, and "held" waits for a running one. */
+export type JobAdmission = "added" | "dropped" | "replaced" | "held";
+
+export interface FinishedJob {
+  readonly offset: Offset;
+  readonly ending: JobEnding;
+  readonly deliveryCount: number;
+  readonly endTimeMs: number;
+  /** Of its last attempt, if the worker reported it. */
+  readonly durationMs: number | undefined;
+}
 
 /** One group's jobs in one partition. */
 export interface QueuePartitionRef {
@@ -65,6 +85,8 @@ export interface JobQuery extends QueuePartitionRef {
   readonly readsAhead?: boolean | undefined;
   /** Leaves out the jobs that a gateway's node holds for a connection. Needs `featureLevels.unheldJobs`. */
   readonly skipsHeld?: boolean | undefined;
+  /** Lists the latest finished jobs instead, up to `limit`. Needs `featureLevels.jobRules`. */
+  readonly finished?: boolean | undefined;
 }
 
 export interface JobPage {
@@ -72,6 +94,8 @@ export interface JobPage {
   readonly jobs: readonly JobSummary[];
   /** Where the next page starts; undefined after the last. */
   readonly nextOffset: Offset | undefined;
+  /** Newest first. */
+  readonly finished?: readonly FinishedJob[] | undefined;
 }
 
 export interface JobChangeRequest extends QueuePartitionRef {
@@ -124,7 +148,10 @@ export interface QueueProblem {
     | "rate-limit"
     | "job-ids"
     | "unreadable"
-    | "paused";
+    | "paused"
+    | "failed-children"
+    | "no-handler"
+    | "workers-disagree";
   readonly what: string;
   readonly next: string;
 }
@@ -137,6 +164,8 @@ export interface QueuePartitionStatus {
   readonly locked: number;
   /** Of the records read so far, and including retries in backoff. */
   readonly delayed: number;
+  /** A job that waits for its key counts once it has reached the front. Absent for none. */
+  readonly blocked?: number | undefined;
   /** How long the oldest unfinished job has been due; 0 if none is. */
   readonly oldestAgeMs: number;
   /** The part of `depth` that is in or behind an open transaction. */
@@ -206,6 +235,8 @@ export interface QueueDescription {
 export interface QueueHeartbeatRequest extends QueueMember {
   readonly groupId: string;
   readonly isLeaving: boolean;
+  /** The settings that an SDK worker's options ask for. */
+  readonly options?: { readonly settings: QueueConfig } | undefined;
 }
 
 export interface QueueHeartbeatResponse {

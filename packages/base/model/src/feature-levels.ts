@@ -90,6 +90,8 @@ export const featureLevels = {
   extraBrokers: 6,
   /** AMQP dead letters wait for their targets in a topic of their own. */
   waitingLetters: 6,
+  /** Flows, deduplication modes, retry options per job, limits per key, job logs, history and declared policies. */
+  jobRules: 6,
 } as const;
 
 /** Both bounds are inclusive. */

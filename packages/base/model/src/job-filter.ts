@@ -10,6 +10,7 @@ export interface FieldFilter {
   /** Whether the field is present and not null. All other tests fail if it is not. */
   readonly exists?: boolean;
   readonly equals?: string;
+  readonly oneOf?: readonly string[];
   readonly prefix?: string;
   /** The field is a list separated by commas, and this is one of its first 32 items. */
   readonly lists?: string;
@@ -78,7 +79,25 @@ export function tagOfJobFilter(text: string): JobTag | undefined {
 
 /** Whether a node below `featureLevels.listFilters` would reject it. @param text a valid filter, or "". */
 export function usesLists(text: string): boolean {
-  return text !== "" && JSON.stringify(JSON.parse(text)).includes('"lists":');
+  return text !== "" && /"(lists|oneOf)":/.test(JSON.stringify(JSON.parse(text)));
+}
+
+/**
+ * A filter that accepts what either accepts. It is "", which accepts all, if no other is within the limits.
+ * @param one valid or "", as is the other.
+ */
+export function unionOfJobFilters(one: string, other: string): string {
+  if (one === "" || other === "") return "";
+  const partsOf = (filter: JobFilter) => ("any" in filter ? filter.any : [filter]).map((part) => JSON.stringify(part));
+  const parts = [...new Set([one, other].flatMap((text) => partsOf(JSON.parse(text))))];
+  const union = parts.length === 1 ? parts[0]! : `{"any":[${parts}]}`;
+  try {
+    compileJobFilter(union);
+    return union;
+  } catch (error) {
+    if (!(error instanceof ClusterError)) throw error;
+    return "";
+  }
 }
 
 /** The items that `lists` tests. */
@@ -145,8 +164,14 @@ function compileTest(name: string, operand: unknown): FieldTest {
     if (typeof operand !== "number") throw invalid(`"${name}" takes a number`);
     return name === "min" ? (text) => numberOf(text) >= operand : (text) => numberOf(text) <= operand;
   }
+  if (name === "oneOf") {
+    if (!Array.isArray(operand) || operand.some((item) => typeof item !== "string"))
+      throw invalid('"oneOf" takes a list of strings');
+    const texts = new Set(operand);
+    return (text) => texts.has(text);
+  }
   if (name !== "equals" && name !== "prefix" && name !== "lists" && name !== "subject") {
-    const known = "all, any, not, selector, header, exists, equals, prefix, lists, subject, min and max";
+    const known = "all, any, not, selector, header, exists, equals, oneOf, prefix, lists, subject, min and max";
     throw invalid(`${JSON.stringify(name.slice(0, 40))} is not one of ${known}`);
   }
   if (typeof operand !== "string") throw invalid(`"${name}" takes a string`);

@@ -17,7 +17,35 @@ export const queueHeaders = {
   onlyGroup: "varve.queue.group",
   /** The topic and the content to which `onlyGroup` applies. */
   onlyGroupScope: "varve.queue.scope",
+  /** This and the next two are decimal, and replace the queue's settings for one job. -1 attempts is no limit. */
+  attempts: "varve.job.attempts",
+  backoffMs: "varve.job.backoff.ms",
+  backoffMsMax: "varve.job.backoff.max.ms",
+  /** 1 to `jobIdBytesMax` bytes. It applies within one partition. */
+  deduplicationId: "varve.dedup.id",
+  /** One of `deduplicationModes`; by default "drop". */
+  deduplicationMode: "varve.dedup.mode",
+  /** The job's place in its flow. See `FlowNode`. */
+  flow: "varve.flow",
+  /** The topic id, partition and offset of the first record of a job that has been dead-lettered. */
+  origin: "varve.job.origin",
 } as const;
+
+/** Headers of jobs on which only workers act. */
+export const workerHeaders = {
+  name: "varve.job.name",
+  /** Decimal. It replaces the worker's `processingTimeoutMs`. */
+  timeoutMs: "varve.job.timeout.ms",
+  /** The names of a parent's children, separated by commas. */
+  childNames: "varve.flow.names",
+} as const;
+
+/**
+ * What a new job does while one with its deduplication id is unfinished. With "drop" it is skipped. With the others
+ * it replaces a waiting job, and waits for a running one; "replace" also takes over the waiting job's due time.
+ */
+export const deduplicationModes = ["drop", "replace", "keepLast"] as const;
+export type DeduplicationMode = (typeof deduplicationModes)[number];
 
 /** Followed by topic, partition, offset, timestamp, group, attempts, error or stack. */
 export const deadLetterHeaderPrefix = "varve.dlq.";
@@ -29,6 +57,9 @@ const passageHeaders: readonly string[] = [
   queueHeaders.expiresAt,
   queueHeaders.onlyGroup,
   queueHeaders.onlyGroupScope,
+  // A redriven job must not replace a newer one.
+  queueHeaders.deduplicationId,
+  queueHeaders.deduplicationMode,
 ];
 
 /** Whether the header is about one passage through a queue, so that a copy of the record must not keep it. */

@@ -3673,7 +3673,15 @@ export interface JobChangeInput {
   cause?: string | undefined;
   result?: JobResultInput | null | undefined;
   progress?: Uint8Array | undefined;
+  /**
+   * This and the next two need feature level 6.
+   */
+  entry?: JobEntryInput | null | undefined;
+  nextOffset?: number | undefined;
+  log?: string | undefined;
   _ending?: "ending" | undefined;
+  _nextOffset?: "nextOffset" | undefined;
+  _log?: "log" | undefined;
 }
 
 export interface JobChange {
@@ -3686,7 +3694,29 @@ export interface JobChange {
   cause: string;
   result: JobResult | null;
   progress: Uint8Array;
+  /**
+   * This and the next two need feature level 6.
+   */
+  entry: JobEntry | null;
+  nextOffset?: number | undefined;
+  log?: string | undefined;
   _ending?: "ending" | undefined;
+  _nextOffset?: "nextOffset" | undefined;
+  _log?: "log" | undefined;
+}
+
+export interface JobEntryInput {
+  admission?: string | undefined;
+  keepsResult?: boolean | undefined;
+  rootOffset?: number | undefined;
+  _rootOffset?: "rootOffset" | undefined;
+}
+
+export interface JobEntry {
+  admission: string;
+  keepsResult: boolean;
+  rootOffset?: number | undefined;
+  _rootOffset?: "rootOffset" | undefined;
 }
 
 export interface ListShardQueuesRequestInput {
@@ -5888,6 +5918,8 @@ export interface JobClaimInput {
   keepsResult?: boolean | undefined;
   isRedriven?: boolean | undefined;
   isUndeliverable?: boolean | undefined;
+  isFlow?: boolean | undefined;
+  _isFlow?: "isFlow" | undefined;
 }
 
 export interface JobClaim {
@@ -5902,6 +5934,8 @@ export interface JobClaim {
   keepsResult: boolean;
   isRedriven: boolean;
   isUndeliverable: boolean;
+  isFlow?: boolean | undefined;
+  _isFlow?: "isFlow" | undefined;
 }
 
 export interface AwaitJobsRequestInput {
@@ -5914,6 +5948,11 @@ export interface AwaitJobsRequestInput {
    * The server waits at most 10 s.
    */
   maxWaitMs?: number | undefined;
+  /**
+   * Waits only until the queue has read the jobs, from feature level 6.
+   */
+  untilRead?: boolean | undefined;
+  _untilRead?: "untilRead" | undefined;
 }
 
 export interface AwaitJobsRequest {
@@ -5926,6 +5965,11 @@ export interface AwaitJobsRequest {
    * The server waits at most 10 s.
    */
   maxWaitMs: number;
+  /**
+   * Waits only until the queue has read the jobs, from feature level 6.
+   */
+  untilRead?: boolean | undefined;
+  _untilRead?: "untilRead" | undefined;
 }
 
 export interface AwaitJobsResponseInput {
@@ -6065,10 +6109,20 @@ export interface JobDescriptionInput {
    * The job that ran in place of a deduplicated one, while it is known.
    */
   original?: JobPositionInput | null | undefined;
+  /**
+   * What the queue did when it read the record: "added", "dropped", "replaced" or "held".
+   */
+  admission?: string | undefined;
+  /**
+   * Only from DescribeJob.
+   */
+  log?: string | undefined;
   _dueTimeMs?: "dueTimeMs" | undefined;
   _expiryTimeMs?: "expiryTimeMs" | undefined;
   _priority?: "priority" | undefined;
   _endTimeMs?: "endTimeMs" | undefined;
+  _admission?: "admission" | undefined;
+  _log?: "log" | undefined;
 }
 
 export interface JobDescription {
@@ -6114,10 +6168,20 @@ export interface JobDescription {
    * The job that ran in place of a deduplicated one, while it is known.
    */
   original: JobPosition | null;
+  /**
+   * What the queue did when it read the record: "added", "dropped", "replaced" or "held".
+   */
+  admission?: string | undefined;
+  /**
+   * Only from DescribeJob.
+   */
+  log?: string | undefined;
   _dueTimeMs?: "dueTimeMs" | undefined;
   _expiryTimeMs?: "expiryTimeMs" | undefined;
   _priority?: "priority" | undefined;
   _endTimeMs?: "endTimeMs" | undefined;
+  _admission?: "admission" | undefined;
+  _log?: "log" | undefined;
 }
 
 export interface JobPositionInput {
@@ -7076,7 +7140,7 @@ export interface AcknowledgementInput {
    */
   deliveryCount?: number | undefined;
   /**
-   * With RELEASE; absent selects the group's backoff.
+   * With POSTPONE, and with RELEASE, where absent selects the group's backoff.
    */
   delayMs?: number | undefined;
   /**
@@ -7116,9 +7180,18 @@ export interface AcknowledgementInput {
    * those is delivered again, so is this job.
    */
   isInOrder?: boolean | undefined;
+  /**
+   * From feature level 6, for a single job: lines for its log, of up to 16,384 characters.
+   */
+  log?: string | undefined;
+  /**
+   * How long each job's handler ran, for the queue's history.
+   */
+  durationMs?: number | undefined;
   _deliveryCount?: "deliveryCount" | undefined;
   _delayMs?: "delayMs" | undefined;
   _lockMs?: "lockMs" | undefined;
+  _durationMs?: "durationMs" | undefined;
 }
 
 export interface Acknowledgement {
@@ -7135,7 +7208,7 @@ export interface Acknowledgement {
    */
   deliveryCount?: number | undefined;
   /**
-   * With RELEASE; absent selects the group's backoff.
+   * With POSTPONE, and with RELEASE, where absent selects the group's backoff.
    */
   delayMs?: number | undefined;
   /**
@@ -7175,9 +7248,18 @@ export interface Acknowledgement {
    * those is delivered again, so is this job.
    */
   isInOrder: boolean;
+  /**
+   * From feature level 6, for a single job: lines for its log, of up to 16,384 characters.
+   */
+  log: string;
+  /**
+   * How long each job's handler ran, for the queue's history.
+   */
+  durationMs?: number | undefined;
   _deliveryCount?: "deliveryCount" | undefined;
   _delayMs?: "delayMs" | undefined;
   _lockMs?: "lockMs" | undefined;
+  _durationMs?: "durationMs" | undefined;
 }
 
 export interface AcquireRequestInput {
@@ -7449,7 +7531,13 @@ export interface AlterQueueConfigRequestInput {
    * Fails with GROUP_ID_NOT_FOUND unless the group exists with this share.owner. Needs feature level 5.
    */
   ifOwner?: string | undefined;
+  /**
+   * The member whose start causes the change, or empty for a declaration. Neither changes a declared policy,
+   * and a member's change yields to workers that disagree. An older server ignores it.
+   */
+  workerId?: string | undefined;
   _ifOwner?: "ifOwner" | undefined;
+  _workerId?: "workerId" | undefined;
 }
 
 export interface AlterQueueConfigRequest {
@@ -7461,7 +7549,13 @@ export interface AlterQueueConfigRequest {
    * Fails with GROUP_ID_NOT_FOUND unless the group exists with this share.owner. Needs feature level 5.
    */
   ifOwner?: string | undefined;
+  /**
+   * The member whose start causes the change, or empty for a declaration. Neither changes a declared policy,
+   * and a member's change yields to workers that disagree. An older server ignores it.
+   */
+  workerId?: string | undefined;
   _ifOwner?: "ifOwner" | undefined;
+  _workerId?: "workerId" | undefined;
 }
 
 export interface AlterQueueConfigResponseInput {
@@ -7634,6 +7728,36 @@ export interface DescribeQueueResponse {
   partitions: readonly QueuePartition[];
 }
 
+export interface FinishedJobInput {
+  offset?: number | undefined;
+  /**
+   * As in JobDescription.
+   */
+  ending?: string | undefined;
+  deliveryCount?: number | undefined;
+  endTimeMs?: number | undefined;
+  /**
+   * Of its last attempt, if the worker reported it.
+   */
+  durationMs?: number | undefined;
+  _durationMs?: "durationMs" | undefined;
+}
+
+export interface FinishedJob {
+  offset: number;
+  /**
+   * As in JobDescription.
+   */
+  ending: string;
+  deliveryCount: number;
+  endTimeMs: number;
+  /**
+   * Of its last attempt, if the worker reported it.
+   */
+  durationMs?: number | undefined;
+  _durationMs?: "durationMs" | undefined;
+}
+
 export interface FollowedJobInput {
   partition?: number | undefined;
   offset?: number | undefined;
@@ -7666,6 +7790,10 @@ export const JobAction = {
    * The worker never started the job, or its shutdown interrupted it. It returns at once, and the delivery is not counted.
    */
   JOB_ACTION_RETURN: 5,
+  /**
+   * The job returns after `delay_ms`, and the delivery is not counted. An older server rejects it.
+   */
+  JOB_ACTION_POSTPONE: 6,
 } as const;
 
 export type JobActionInput =
@@ -7690,6 +7818,10 @@ export type JobActionInput =
    * The worker never started the job, or its shutdown interrupted it. It returns at once, and the delivery is not counted.
    */
   | 5
+  /**
+   * The job returns after `delay_ms`, and the delivery is not counted. An older server rejects it.
+   */
+  | 6
 
 export type JobAction = typeof JobAction[keyof typeof JobAction]
 
@@ -7917,8 +8049,13 @@ export interface ListJobsRequestInput {
    * Leaves out the jobs that a gateway's node holds for a connection. Brokers below feature level 6 may ignore it.
    */
   skipsHeld?: boolean | undefined;
+  /**
+   * Lists the latest finished jobs instead, from feature level 6. Only `limit` applies.
+   */
+  finished?: boolean | undefined;
   _readsAhead?: "readsAhead" | undefined;
   _skipsHeld?: "skipsHeld" | undefined;
+  _finished?: "finished" | undefined;
 }
 
 export interface ListJobsRequest {
@@ -7943,8 +8080,13 @@ export interface ListJobsRequest {
    * Leaves out the jobs that a gateway's node holds for a connection. Brokers below feature level 6 may ignore it.
    */
   skipsHeld?: boolean | undefined;
+  /**
+   * Lists the latest finished jobs instead, from feature level 6. Only `limit` applies.
+   */
+  finished?: boolean | undefined;
   _readsAhead?: "readsAhead" | undefined;
   _skipsHeld?: "skipsHeld" | undefined;
+  _finished?: "finished" | undefined;
 }
 
 export interface ListJobsResponseInput {
@@ -7956,6 +8098,10 @@ export interface ListJobsResponseInput {
    * Absent after the last page.
    */
   nextOffset?: number | undefined;
+  /**
+   * Newest first.
+   */
+  finished?: readonly FinishedJobInput[] | undefined;
   _nextOffset?: "nextOffset" | undefined;
 }
 
@@ -7968,6 +8114,10 @@ export interface ListJobsResponse {
    * Absent after the last page.
    */
   nextOffset?: number | undefined;
+  /**
+   * Newest first.
+   */
+  finished: readonly FinishedJob[];
   _nextOffset?: "nextOffset" | undefined;
 }
 
@@ -8131,12 +8281,20 @@ export interface QueueHeartbeatRequestInput {
   groupId?: string | undefined;
   member?: QueueMemberInput | null | undefined;
   isLeaving?: boolean | undefined;
+  /**
+   * Lets the coordinator notice workers that disagree.
+   */
+  options?: WorkerOptionsInput | null | undefined;
 }
 
 export interface QueueHeartbeatRequest {
   groupId: string;
   member: QueueMember | null;
   isLeaving: boolean;
+  /**
+   * Lets the coordinator notice workers that disagree.
+   */
+  options: WorkerOptions | null;
 }
 
 export interface QueueHeartbeatResponseInput {
@@ -8275,6 +8433,11 @@ export interface QueuePartitionStatusInput {
    * Unix time at which a job was last removed, other than by compaction; 0 if never. It rises with each removal.
    */
   removedAtMs?: number | undefined;
+  /**
+   * Jobs that are known to wait for their key, their children or a job with their deduplication id.
+   */
+  blocked?: number | undefined;
+  _blocked?: "blocked" | undefined;
 }
 
 export interface QueuePartitionStatus {
@@ -8347,6 +8510,11 @@ export interface QueuePartitionStatus {
    * Unix time at which a job was last removed, other than by compaction; 0 if never. It rises with each removal.
    */
   removedAtMs: number;
+  /**
+   * Jobs that are known to wait for their key, their children or a job with their deduplication id.
+   */
+  blocked?: number | undefined;
+  _blocked?: "blocked" | undefined;
 }
 
 /**
@@ -8493,6 +8661,20 @@ export interface TopicIdSetInput {
  */
 export interface TopicIdSet {
   topicIds: readonly Uint8Array[];
+}
+
+export interface WorkerOptionsInput {
+  /**
+   * The queue settings that the worker's options ask for.
+   */
+  settings?: Readonly<Record<string, string>> | undefined;
+}
+
+export interface WorkerOptions {
+  /**
+   * The queue settings that the worker's options ask for.
+   */
+  settings: Readonly<Record<string, string>>;
 }
 
 export interface DeleteScheduleRequestInput {

@@ -25620,10 +25620,23 @@ JobChange.prototype.deliveryCount = 0;
 JobChange.prototype.cause = "";
 JobChange.prototype.result = null;
 JobChange.prototype.progress = $util.newBuffer([]);
+JobChange.prototype.entry = null;
+JobChange.prototype.nextOffset = null;
+JobChange.prototype.log = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(JobChange.prototype, "_ending", {
 get: $util.oneOfGetter($oneOfFields = ["ending"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(JobChange.prototype, "_nextOffset", {
+get: $util.oneOfGetter($oneOfFields = ["nextOffset"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(JobChange.prototype, "_log", {
+get: $util.oneOfGetter($oneOfFields = ["log"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 JobChange.encode = function encode(m, w, q) {
@@ -25645,6 +25658,12 @@ if (m.result != null && Object.hasOwnProperty.call(m, "result"))
 $root.varve.v1.JobResult.encode(m.result, w.uint32(42).fork(), q + 1).ldelim();
 if (m.progress != null && Object.hasOwnProperty.call(m, "progress"))
 w.uint32(50).bytes(m.progress);
+if (m.entry != null && Object.hasOwnProperty.call(m, "entry"))
+$root.varve.v1.JobEntry.encode(m.entry, w.uint32(58).fork(), q + 1).ldelim();
+if (m.nextOffset != null && Object.hasOwnProperty.call(m, "nextOffset"))
+w.uint32(64).int64(m.nextOffset);
+if (m.log != null && Object.hasOwnProperty.call(m, "log"))
+w.uint32(74).string(m.log);
 return w;
 };
 JobChange.decode = function decode(r, l, e, n) {
@@ -25684,6 +25703,18 @@ case 6: {
 m.progress = r.bytes();
 break;
 }
+case 7: {
+m.entry = $root.varve.v1.JobEntry.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 8: {
+m.nextOffset = r.int64();
+break;
+}
+case 9: {
+m.log = r.string();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -25715,6 +25746,7 @@ d.progress = [];
 if (o.bytes !== Array)
 d.progress = $util.newBuffer(d.progress);
 }
+d.entry = null;
 }
 if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
 if (typeof BigInt !== "undefined" && o.longs === BigInt)
@@ -25741,9 +25773,122 @@ d.result = $root.varve.v1.JobResult.toObject(m.result, o, q + 1);
 if (m.progress != null && Object.hasOwnProperty.call(m, "progress")) {
 d.progress = o.bytes === String ? $util.base64.encode(m.progress, 0, m.progress.length) : o.bytes === Array ? Array.prototype.slice.call(m.progress) : m.progress;
 }
+if (m.entry != null && Object.hasOwnProperty.call(m, "entry")) {
+d.entry = $root.varve.v1.JobEntry.toObject(m.entry, o, q + 1);
+}
+if (m.nextOffset != null && Object.hasOwnProperty.call(m, "nextOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.nextOffset = typeof m.nextOffset === "number" ? BigInt(m.nextOffset) : $util.Long.fromBits(m.nextOffset.low >>> 0, m.nextOffset.high >>> 0, false).toBigInt();
+else if (typeof m.nextOffset === "number")
+d.nextOffset = o.longs === String ? String(m.nextOffset) : m.nextOffset;
+else
+d.nextOffset = o.longs === String ? $util.Long.prototype.toString.call(m.nextOffset) : o.longs === Number ? new $util.LongBits(m.nextOffset.low >>> 0, m.nextOffset.high >>> 0).toNumber() : m.nextOffset;
+if (o.oneofs)
+d._nextOffset = "nextOffset";
+}
+if (m.log != null && Object.hasOwnProperty.call(m, "log")) {
+d.log = m.log;
+if (o.oneofs)
+d._log = "log";
+}
 return d;
 };
 return JobChange;
+})();
+v1.JobEntry = (function() {
+function JobEntry(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+JobEntry.prototype.admission = "";
+JobEntry.prototype.keepsResult = false;
+JobEntry.prototype.rootOffset = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(JobEntry.prototype, "_rootOffset", {
+get: $util.oneOfGetter($oneOfFields = ["rootOffset"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+JobEntry.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.admission != null && Object.hasOwnProperty.call(m, "admission"))
+w.uint32(10).string(m.admission);
+if (m.keepsResult != null && Object.hasOwnProperty.call(m, "keepsResult"))
+w.uint32(16).bool(m.keepsResult);
+if (m.rootOffset != null && Object.hasOwnProperty.call(m, "rootOffset"))
+w.uint32(24).int64(m.rootOffset);
+return w;
+};
+JobEntry.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobEntry();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.admission = r.string();
+break;
+}
+case 2: {
+m.keepsResult = r.bool();
+break;
+}
+case 3: {
+m.rootOffset = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+JobEntry.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.admission = "";
+d.keepsResult = false;
+}
+if (m.admission != null && Object.hasOwnProperty.call(m, "admission")) {
+d.admission = m.admission;
+}
+if (m.keepsResult != null && Object.hasOwnProperty.call(m, "keepsResult")) {
+d.keepsResult = m.keepsResult;
+}
+if (m.rootOffset != null && Object.hasOwnProperty.call(m, "rootOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.rootOffset = typeof m.rootOffset === "number" ? BigInt(m.rootOffset) : $util.Long.fromBits(m.rootOffset.low >>> 0, m.rootOffset.high >>> 0, false).toBigInt();
+else if (typeof m.rootOffset === "number")
+d.rootOffset = o.longs === String ? String(m.rootOffset) : m.rootOffset;
+else
+d.rootOffset = o.longs === String ? $util.Long.prototype.toString.call(m.rootOffset) : o.longs === Number ? new $util.LongBits(m.rootOffset.low >>> 0, m.rootOffset.high >>> 0).toNumber() : m.rootOffset;
+if (o.oneofs)
+d._rootOffset = "rootOffset";
+}
+return d;
+};
+return JobEntry;
 })();
 v1.WriteQueueStateResponse = (function() {
 function WriteQueueStateResponse(p) {
@@ -28344,6 +28489,8 @@ Acknowledgement.prototype.result = null;
 Acknowledgement.prototype.isUnstarted = false;
 Acknowledgement.prototype.mayRelock = false;
 Acknowledgement.prototype.isInOrder = false;
+Acknowledgement.prototype.log = "";
+Acknowledgement.prototype.durationMs = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(Acknowledgement.prototype, "_deliveryCount", {
@@ -28358,6 +28505,11 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(Acknowledgement.prototype, "_lockMs", {
 get: $util.oneOfGetter($oneOfFields = ["lockMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(Acknowledgement.prototype, "_durationMs", {
+get: $util.oneOfGetter($oneOfFields = ["durationMs"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 Acknowledgement.encode = function encode(m, w, q) {
@@ -28399,6 +28551,10 @@ if (m.mayRelock != null && Object.hasOwnProperty.call(m, "mayRelock"))
 w.uint32(120).bool(m.mayRelock);
 if (m.isInOrder != null && Object.hasOwnProperty.call(m, "isInOrder"))
 w.uint32(128).bool(m.isInOrder);
+if (m.log != null && Object.hasOwnProperty.call(m, "log"))
+w.uint32(138).string(m.log);
+if (m.durationMs != null && Object.hasOwnProperty.call(m, "durationMs"))
+w.uint32(144).uint32(m.durationMs);
 return w;
 };
 Acknowledgement.decode = function decode(r, l, e, n) {
@@ -28478,6 +28634,14 @@ case 16: {
 m.isInOrder = r.bool();
 break;
 }
+case 17: {
+m.log = r.string();
+break;
+}
+case 18: {
+m.durationMs = r.uint32();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -28527,6 +28691,7 @@ d.result = null;
 d.isUnstarted = false;
 d.mayRelock = false;
 d.isInOrder = false;
+d.log = "";
 }
 if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
 d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
@@ -28601,6 +28766,14 @@ d.mayRelock = m.mayRelock;
 }
 if (m.isInOrder != null && Object.hasOwnProperty.call(m, "isInOrder")) {
 d.isInOrder = m.isInOrder;
+}
+if (m.log != null && Object.hasOwnProperty.call(m, "log")) {
+d.log = m.log;
+}
+if (m.durationMs != null && Object.hasOwnProperty.call(m, "durationMs")) {
+d.durationMs = m.durationMs;
+if (o.oneofs)
+d._durationMs = "durationMs";
 }
 return d;
 };
@@ -28692,6 +28865,7 @@ values[valuesById[2] = "JOB_ACTION_RELEASE"] = 2;
 values[valuesById[3] = "JOB_ACTION_REJECT"] = 3;
 values[valuesById[4] = "JOB_ACTION_RENEW"] = 4;
 values[valuesById[5] = "JOB_ACTION_RETURN"] = 5;
+values[valuesById[6] = "JOB_ACTION_POSTPONE"] = 6;
 return values;
 })();
 v1.AcknowledgeResponse = (function() {
@@ -29786,6 +29960,7 @@ ListJobsRequest.prototype.limit = 0;
 ListJobsRequest.prototype.states = $util.emptyArray;
 ListJobsRequest.prototype.readsAhead = null;
 ListJobsRequest.prototype.skipsHeld = null;
+ListJobsRequest.prototype.finished = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(ListJobsRequest.prototype, "_readsAhead", {
@@ -29795,6 +29970,11 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(ListJobsRequest.prototype, "_skipsHeld", {
 get: $util.oneOfGetter($oneOfFields = ["skipsHeld"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ListJobsRequest.prototype, "_finished", {
+get: $util.oneOfGetter($oneOfFields = ["finished"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 ListJobsRequest.encode = function encode(m, w, q) {
@@ -29822,6 +30002,8 @@ if (m.readsAhead != null && Object.hasOwnProperty.call(m, "readsAhead"))
 w.uint32(56).bool(m.readsAhead);
 if (m.skipsHeld != null && Object.hasOwnProperty.call(m, "skipsHeld"))
 w.uint32(64).bool(m.skipsHeld);
+if (m.finished != null && Object.hasOwnProperty.call(m, "finished"))
+w.uint32(72).bool(m.finished);
 return w;
 };
 ListJobsRequest.decode = function decode(r, l, e, n) {
@@ -29869,6 +30051,10 @@ break;
 }
 case 8: {
 m.skipsHeld = r.bool();
+break;
+}
+case 9: {
+m.finished = r.bool();
 break;
 }
 default:
@@ -29942,6 +30128,11 @@ d.skipsHeld = m.skipsHeld;
 if (o.oneofs)
 d._skipsHeld = "skipsHeld";
 }
+if (m.finished != null && Object.hasOwnProperty.call(m, "finished")) {
+d.finished = m.finished;
+if (o.oneofs)
+d._finished = "finished";
+}
 return d;
 };
 return ListJobsRequest;
@@ -29949,6 +30140,7 @@ return ListJobsRequest;
 v1.ListJobsResponse = (function() {
 function ListJobsResponse(p) {
 this.jobs = [];
+this.finished = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -29956,6 +30148,7 @@ this[ks[i]] = p[ks[i]];
 }
 ListJobsResponse.prototype.jobs = $util.emptyArray;
 ListJobsResponse.prototype.nextOffset = null;
+ListJobsResponse.prototype.finished = $util.emptyArray;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(ListJobsResponse.prototype, "_nextOffset", {
@@ -29975,6 +30168,10 @@ $root.varve.v1.JobSummary.encode(m.jobs[i], w.uint32(10).fork(), q + 1).ldelim()
 }
 if (m.nextOffset != null && Object.hasOwnProperty.call(m, "nextOffset"))
 w.uint32(16).int64(m.nextOffset);
+if (m.finished != null && m.finished.length) {
+for (var i = 0; i < m.finished.length; ++i)
+$root.varve.v1.FinishedJob.encode(m.finished[i], w.uint32(26).fork(), q + 1).ldelim();
+}
 return w;
 };
 ListJobsResponse.decode = function decode(r, l, e, n) {
@@ -30000,6 +30197,12 @@ case 2: {
 m.nextOffset = r.int64();
 break;
 }
+case 3: {
+if (!(m.finished && m.finished.length))
+m.finished = [];
+m.finished.push($root.varve.v1.FinishedJob.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -30017,6 +30220,7 @@ throw Error("max depth exceeded");
 var d = {};
 if (o.arrays || o.defaults) {
 d.jobs = [];
+d.finished = [];
 }
 if (m.jobs && m.jobs.length) {
 d.jobs = [];
@@ -30034,9 +30238,145 @@ d.nextOffset = o.longs === String ? $util.Long.prototype.toString.call(m.nextOff
 if (o.oneofs)
 d._nextOffset = "nextOffset";
 }
+if (m.finished && m.finished.length) {
+d.finished = [];
+for (var j = 0; j < m.finished.length; ++j) {
+d.finished[j] = $root.varve.v1.FinishedJob.toObject(m.finished[j], o, q + 1);
+}
+}
 return d;
 };
 return ListJobsResponse;
+})();
+v1.FinishedJob = (function() {
+function FinishedJob(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+FinishedJob.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+FinishedJob.prototype.ending = "";
+FinishedJob.prototype.deliveryCount = 0;
+FinishedJob.prototype.endTimeMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+FinishedJob.prototype.durationMs = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(FinishedJob.prototype, "_durationMs", {
+get: $util.oneOfGetter($oneOfFields = ["durationMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+FinishedJob.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset"))
+w.uint32(8).int64(m.offset);
+if (m.ending != null && Object.hasOwnProperty.call(m, "ending"))
+w.uint32(18).string(m.ending);
+if (m.deliveryCount != null && Object.hasOwnProperty.call(m, "deliveryCount"))
+w.uint32(24).int32(m.deliveryCount);
+if (m.endTimeMs != null && Object.hasOwnProperty.call(m, "endTimeMs"))
+w.uint32(32).int64(m.endTimeMs);
+if (m.durationMs != null && Object.hasOwnProperty.call(m, "durationMs"))
+w.uint32(40).uint32(m.durationMs);
+return w;
+};
+FinishedJob.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FinishedJob();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.offset = r.int64();
+break;
+}
+case 2: {
+m.ending = r.string();
+break;
+}
+case 3: {
+m.deliveryCount = r.int32();
+break;
+}
+case 4: {
+m.endTimeMs = r.int64();
+break;
+}
+case 5: {
+m.durationMs = r.uint32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+FinishedJob.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.offset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.offset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.ending = "";
+d.deliveryCount = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.endTimeMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.endTimeMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.offset = typeof m.offset === "number" ? BigInt(m.offset) : $util.Long.fromBits(m.offset.low >>> 0, m.offset.high >>> 0, false).toBigInt();
+else if (typeof m.offset === "number")
+d.offset = o.longs === String ? String(m.offset) : m.offset;
+else
+d.offset = o.longs === String ? $util.Long.prototype.toString.call(m.offset) : o.longs === Number ? new $util.LongBits(m.offset.low >>> 0, m.offset.high >>> 0).toNumber() : m.offset;
+}
+if (m.ending != null && Object.hasOwnProperty.call(m, "ending")) {
+d.ending = m.ending;
+}
+if (m.deliveryCount != null && Object.hasOwnProperty.call(m, "deliveryCount")) {
+d.deliveryCount = m.deliveryCount;
+}
+if (m.endTimeMs != null && Object.hasOwnProperty.call(m, "endTimeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.endTimeMs = typeof m.endTimeMs === "number" ? BigInt(m.endTimeMs) : $util.Long.fromBits(m.endTimeMs.low >>> 0, m.endTimeMs.high >>> 0, false).toBigInt();
+else if (typeof m.endTimeMs === "number")
+d.endTimeMs = o.longs === String ? String(m.endTimeMs) : m.endTimeMs;
+else
+d.endTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.endTimeMs) : o.longs === Number ? new $util.LongBits(m.endTimeMs.low >>> 0, m.endTimeMs.high >>> 0).toNumber() : m.endTimeMs;
+}
+if (m.durationMs != null && Object.hasOwnProperty.call(m, "durationMs")) {
+d.durationMs = m.durationMs;
+if (o.oneofs)
+d._durationMs = "durationMs";
+}
+return d;
+};
+return FinishedJob;
 })();
 v1.ChangeJobsRequest = (function() {
 function ChangeJobsRequest(p) {
@@ -31144,6 +31484,7 @@ this[ks[i]] = p[ks[i]];
 QueueHeartbeatRequest.prototype.groupId = "";
 QueueHeartbeatRequest.prototype.member = null;
 QueueHeartbeatRequest.prototype.isLeaving = false;
+QueueHeartbeatRequest.prototype.options = null;
 QueueHeartbeatRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -31157,6 +31498,8 @@ if (m.member != null && Object.hasOwnProperty.call(m, "member"))
 $root.varve.v1.QueueMember.encode(m.member, w.uint32(18).fork(), q + 1).ldelim();
 if (m.isLeaving != null && Object.hasOwnProperty.call(m, "isLeaving"))
 w.uint32(24).bool(m.isLeaving);
+if (m.options != null && Object.hasOwnProperty.call(m, "options"))
+$root.varve.v1.WorkerOptions.encode(m.options, w.uint32(34).fork(), q + 1).ldelim();
 return w;
 };
 QueueHeartbeatRequest.decode = function decode(r, l, e, n) {
@@ -31184,6 +31527,10 @@ case 3: {
 m.isLeaving = r.bool();
 break;
 }
+case 4: {
+m.options = $root.varve.v1.WorkerOptions.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -31203,6 +31550,7 @@ if (o.defaults) {
 d.groupId = "";
 d.member = null;
 d.isLeaving = false;
+d.options = null;
 }
 if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
 d.groupId = m.groupId;
@@ -31213,9 +31561,104 @@ d.member = $root.varve.v1.QueueMember.toObject(m.member, o, q + 1);
 if (m.isLeaving != null && Object.hasOwnProperty.call(m, "isLeaving")) {
 d.isLeaving = m.isLeaving;
 }
+if (m.options != null && Object.hasOwnProperty.call(m, "options")) {
+d.options = $root.varve.v1.WorkerOptions.toObject(m.options, o, q + 1);
+}
 return d;
 };
 return QueueHeartbeatRequest;
+})();
+v1.WorkerOptions = (function() {
+function WorkerOptions(p) {
+this.settings = {};
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+WorkerOptions.prototype.settings = $util.emptyObject;
+WorkerOptions.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.settings != null && Object.hasOwnProperty.call(m, "settings")) {
+for (var ks = Object.keys(m.settings), i = 0; i < ks.length; ++i) {
+w.uint32(10).fork().uint32(10).string(ks[i]).uint32(18).string(m.settings[ks[i]]).ldelim();
+}
+}
+return w;
+};
+WorkerOptions.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WorkerOptions(), k, value;
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (m.settings === $util.emptyObject)
+m.settings = {};
+var c2 = r.uint32() + r.pos;
+k = "";
+value = "";
+while (r.pos < c2) {
+var tag2 = r.uint32();
+switch (tag2 >>> 3) {
+case 1:
+k = r.string();
+break;
+case 2:
+value = r.string();
+break;
+default:
+r.skipType(tag2 & 7, n);
+break;
+}
+}
+if (k === "__proto__")
+$util.makeProp(m.settings, k);
+m.settings[k] = value;
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+WorkerOptions.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.objects || o.defaults) {
+d.settings = {};
+}
+var ks2;
+if (m.settings && (ks2 = Object.keys(m.settings)).length) {
+d.settings = {};
+for (var j = 0; j < ks2.length; ++j) {
+if (ks2[j] === "__proto__")
+$util.makeProp(d.settings, ks2[j]);
+d.settings[ks2[j]] = m.settings[ks2[j]];
+}
+}
+return d;
+};
+return WorkerOptions;
 })();
 v1.QueueHeartbeatResponse = (function() {
 function QueueHeartbeatResponse(p) {
@@ -31496,10 +31939,16 @@ AlterQueueConfigRequest.prototype.set = $util.emptyObject;
 AlterQueueConfigRequest.prototype.unset = $util.emptyArray;
 AlterQueueConfigRequest.prototype.validateOnly = false;
 AlterQueueConfigRequest.prototype.ifOwner = null;
+AlterQueueConfigRequest.prototype.workerId = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(AlterQueueConfigRequest.prototype, "_ifOwner", {
 get: $util.oneOfGetter($oneOfFields = ["ifOwner"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(AlterQueueConfigRequest.prototype, "_workerId", {
+get: $util.oneOfGetter($oneOfFields = ["workerId"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 AlterQueueConfigRequest.encode = function encode(m, w, q) {
@@ -31524,6 +31973,8 @@ if (m.validateOnly != null && Object.hasOwnProperty.call(m, "validateOnly"))
 w.uint32(32).bool(m.validateOnly);
 if (m.ifOwner != null && Object.hasOwnProperty.call(m, "ifOwner"))
 w.uint32(42).string(m.ifOwner);
+if (m.workerId != null && Object.hasOwnProperty.call(m, "workerId"))
+w.uint32(50).string(m.workerId);
 return w;
 };
 AlterQueueConfigRequest.decode = function decode(r, l, e, n) {
@@ -31582,6 +32033,10 @@ case 5: {
 m.ifOwner = r.string();
 break;
 }
+case 6: {
+m.workerId = r.string();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -31632,6 +32087,11 @@ if (m.ifOwner != null && Object.hasOwnProperty.call(m, "ifOwner")) {
 d.ifOwner = m.ifOwner;
 if (o.oneofs)
 d._ifOwner = "ifOwner";
+}
+if (m.workerId != null && Object.hasOwnProperty.call(m, "workerId")) {
+d.workerId = m.workerId;
+if (o.oneofs)
+d._workerId = "workerId";
 }
 return d;
 };
@@ -32228,6 +32688,13 @@ QueuePartitionStatus.prototype.deduplicated = $util.Long ? $util.Long.fromBits(0
 QueuePartitionStatus.prototype.filtered = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 QueuePartitionStatus.prototype.failedDeliveries = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 QueuePartitionStatus.prototype.removedAtMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueuePartitionStatus.prototype.blocked = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(QueuePartitionStatus.prototype, "_blocked", {
+get: $util.oneOfGetter($oneOfFields = ["blocked"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 QueuePartitionStatus.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -32279,6 +32746,8 @@ if (m.failedDeliveries != null && Object.hasOwnProperty.call(m, "failedDeliverie
 w.uint32(160).int64(m.failedDeliveries);
 if (m.removedAtMs != null && Object.hasOwnProperty.call(m, "removedAtMs"))
 w.uint32(168).int64(m.removedAtMs);
+if (m.blocked != null && Object.hasOwnProperty.call(m, "blocked"))
+w.uint32(176).int64(m.blocked);
 return w;
 };
 QueuePartitionStatus.decode = function decode(r, l, e, n) {
@@ -32378,6 +32847,10 @@ break;
 }
 case 21: {
 m.removedAtMs = r.int64();
+break;
+}
+case 22: {
+m.blocked = r.int64();
 break;
 }
 default:
@@ -32647,6 +33120,16 @@ else if (typeof m.removedAtMs === "number")
 d.removedAtMs = o.longs === String ? String(m.removedAtMs) : m.removedAtMs;
 else
 d.removedAtMs = o.longs === String ? $util.Long.prototype.toString.call(m.removedAtMs) : o.longs === Number ? new $util.LongBits(m.removedAtMs.low >>> 0, m.removedAtMs.high >>> 0).toNumber() : m.removedAtMs;
+}
+if (m.blocked != null && Object.hasOwnProperty.call(m, "blocked")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.blocked = typeof m.blocked === "number" ? BigInt(m.blocked) : $util.Long.fromBits(m.blocked.low >>> 0, m.blocked.high >>> 0, false).toBigInt();
+else if (typeof m.blocked === "number")
+d.blocked = o.longs === String ? String(m.blocked) : m.blocked;
+else
+d.blocked = o.longs === String ? $util.Long.prototype.toString.call(m.blocked) : o.longs === Number ? new $util.LongBits(m.blocked.low >>> 0, m.blocked.high >>> 0).toNumber() : m.blocked;
+if (o.oneofs)
+d._blocked = "blocked";
 }
 return d;
 };
@@ -38768,6 +39251,13 @@ JobClaim.prototype.timestamp = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 JobClaim.prototype.keepsResult = false;
 JobClaim.prototype.isRedriven = false;
 JobClaim.prototype.isUndeliverable = false;
+JobClaim.prototype.isFlow = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(JobClaim.prototype, "_isFlow", {
+get: $util.oneOfGetter($oneOfFields = ["isFlow"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 JobClaim.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -38791,6 +39281,8 @@ if (m.isRedriven != null && Object.hasOwnProperty.call(m, "isRedriven"))
 w.uint32(56).bool(m.isRedriven);
 if (m.isUndeliverable != null && Object.hasOwnProperty.call(m, "isUndeliverable"))
 w.uint32(64).bool(m.isUndeliverable);
+if (m.isFlow != null && Object.hasOwnProperty.call(m, "isFlow"))
+w.uint32(72).bool(m.isFlow);
 return w;
 };
 JobClaim.decode = function decode(r, l, e, n) {
@@ -38836,6 +39328,10 @@ break;
 }
 case 8: {
 m.isUndeliverable = r.bool();
+break;
+}
+case 9: {
+m.isFlow = r.bool();
 break;
 }
 default:
@@ -38904,6 +39400,11 @@ d.isRedriven = m.isRedriven;
 }
 if (m.isUndeliverable != null && Object.hasOwnProperty.call(m, "isUndeliverable")) {
 d.isUndeliverable = m.isUndeliverable;
+}
+if (m.isFlow != null && Object.hasOwnProperty.call(m, "isFlow")) {
+d.isFlow = m.isFlow;
+if (o.oneofs)
+d._isFlow = "isFlow";
 }
 return d;
 };
@@ -39632,6 +40133,8 @@ JobDescription.prototype.cause = "";
 JobDescription.prototype.keepsResult = false;
 JobDescription.prototype.result = null;
 JobDescription.prototype.original = null;
+JobDescription.prototype.admission = null;
+JobDescription.prototype.log = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(JobDescription.prototype, "_dueTimeMs", {
@@ -39651,6 +40154,16 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(JobDescription.prototype, "_endTimeMs", {
 get: $util.oneOfGetter($oneOfFields = ["endTimeMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(JobDescription.prototype, "_admission", {
+get: $util.oneOfGetter($oneOfFields = ["admission"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(JobDescription.prototype, "_log", {
+get: $util.oneOfGetter($oneOfFields = ["log"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 JobDescription.encode = function encode(m, w, q) {
@@ -39686,6 +40199,10 @@ if (m.result != null && Object.hasOwnProperty.call(m, "result"))
 $root.varve.v1.JobResult.encode(m.result, w.uint32(98).fork(), q + 1).ldelim();
 if (m.original != null && Object.hasOwnProperty.call(m, "original"))
 $root.varve.v1.JobPosition.encode(m.original, w.uint32(106).fork(), q + 1).ldelim();
+if (m.admission != null && Object.hasOwnProperty.call(m, "admission"))
+w.uint32(114).string(m.admission);
+if (m.log != null && Object.hasOwnProperty.call(m, "log"))
+w.uint32(122).string(m.log);
 return w;
 };
 JobDescription.decode = function decode(r, l, e, n) {
@@ -39751,6 +40268,14 @@ break;
 }
 case 13: {
 m.original = $root.varve.v1.JobPosition.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 14: {
+m.admission = r.string();
+break;
+}
+case 15: {
+m.log = r.string();
 break;
 }
 default:
@@ -39856,6 +40381,16 @@ d.result = $root.varve.v1.JobResult.toObject(m.result, o, q + 1);
 if (m.original != null && Object.hasOwnProperty.call(m, "original")) {
 d.original = $root.varve.v1.JobPosition.toObject(m.original, o, q + 1);
 }
+if (m.admission != null && Object.hasOwnProperty.call(m, "admission")) {
+d.admission = m.admission;
+if (o.oneofs)
+d._admission = "admission";
+}
+if (m.log != null && Object.hasOwnProperty.call(m, "log")) {
+d.log = m.log;
+if (o.oneofs)
+d._log = "log";
+}
 return d;
 };
 return JobDescription;
@@ -39871,6 +40406,13 @@ this[ks[i]] = p[ks[i]];
 AwaitJobsRequest.prototype.groupId = "";
 AwaitJobsRequest.prototype.jobs = $util.emptyArray;
 AwaitJobsRequest.prototype.maxWaitMs = 0;
+AwaitJobsRequest.prototype.untilRead = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(AwaitJobsRequest.prototype, "_untilRead", {
+get: $util.oneOfGetter($oneOfFields = ["untilRead"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 AwaitJobsRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -39886,6 +40428,8 @@ $root.varve.v1.AwaitedJob.encode(m.jobs[i], w.uint32(18).fork(), q + 1).ldelim()
 }
 if (m.maxWaitMs != null && Object.hasOwnProperty.call(m, "maxWaitMs"))
 w.uint32(24).uint32(m.maxWaitMs);
+if (m.untilRead != null && Object.hasOwnProperty.call(m, "untilRead"))
+w.uint32(32).bool(m.untilRead);
 return w;
 };
 AwaitJobsRequest.decode = function decode(r, l, e, n) {
@@ -39913,6 +40457,10 @@ break;
 }
 case 3: {
 m.maxWaitMs = r.uint32();
+break;
+}
+case 4: {
+m.untilRead = r.bool();
 break;
 }
 default:
@@ -39948,6 +40496,11 @@ d.jobs[j] = $root.varve.v1.AwaitedJob.toObject(m.jobs[j], o, q + 1);
 }
 if (m.maxWaitMs != null && Object.hasOwnProperty.call(m, "maxWaitMs")) {
 d.maxWaitMs = m.maxWaitMs;
+}
+if (m.untilRead != null && Object.hasOwnProperty.call(m, "untilRead")) {
+d.untilRead = m.untilRead;
+if (o.oneofs)
+d._untilRead = "untilRead";
 }
 return d;
 };

@@ -36,6 +36,8 @@ export class GroupFindings {
   readonly #offsetsRetentionMs: number;
   #lastWaiting = new Map<string, Waiting>();
   #waiting = new Map<string, Waiting>();
+  /** The groups whose offset has moved in a partition with a backlog, and when (monotonic). */
+  readonly #movedMs = new Map<string, number>();
   readonly #found = new Map(kinds.map((kind) => [kind, new Map<string, LocalFinding>()]));
 
   constructor(clock: Clock, offsetsRetentionMs: number) {
@@ -57,6 +59,8 @@ export class GroupFindings {
     for (const ofKind of this.#found.values()) ofKind.clear();
     this.#lastWaiting = this.#waiting;
     this.#waiting = new Map();
+    const oldestMs = this.#clock.monotonicMs() - stallMs;
+    for (const [groupId, movedMs] of this.#movedMs) if (movedMs < oldestMs) this.#movedMs.delete(groupId);
   }
 
   #checkProgress(position: GroupPosition, idleMs: number): void {
@@ -66,6 +70,7 @@ export class GroupFindings {
     const last = this.#lastWaiting.get(key);
     const waiting = last?.offset === offset ? last : { offset, sinceMs: nowMs };
     this.#waiting.set(key, waiting);
+    if (last !== undefined && last !== waiting) this.#movedMs.set(groupId, nowMs);
     const stalledMs = nowMs - idleMs - waiting.sinceMs;
     if (stalledMs < stallMs) return;
     const where = `${topicName}-${id.partition} offset ${offset}`;
@@ -74,7 +79,9 @@ export class GroupFindings {
       "group-stalled",
       position,
       `group ${groupId} has made no progress at ${where} for ${Math.floor(stalledMs / 1_000)} s, although records are waiting`,
-      `unless it is paused, look for a failing, stuck or crashing handler; to skip the record, stop the members and run ${commandAdvice("group seek", groupId, ...flags)}`,
+      this.#movedMs.has(groupId)
+        ? "the group is working through the backlog of another partition, so this one may only wait its turn; if it stays behind, look for a failing or stuck handler"
+        : `unless it is paused, look for a failing, stuck or crashing handler; to skip the record, stop the members and run ${commandAdvice("group seek", groupId, ...flags)}`,
     );
   }
 

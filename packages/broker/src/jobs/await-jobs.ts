@@ -1,7 +1,7 @@
 // Serves `awaitJobs` on the group's coordinator: holds the request until the ledger has news for it.
 
 import type { AwaitedJob, AwaitJobsRequest, AwaitJobsResponse, JobPosition, JobUpdate } from "@varve/api";
-import type { LedgerView, QueueShard } from "@varve/coordinators";
+import { type LedgerView, type QueueShard, unknownJob } from "@varve/coordinators";
 import { awaitJobsMsMax, failureOf, partitionKey, type TopicId } from "@varve/model";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import type { QueueContext } from "../queues/queue-context.ts";
@@ -21,7 +21,7 @@ const readAheadAfterMs = 100;
 export async function awaitJobs(
   context: QueueContext,
   shard: QueueShard,
-  { groupId, jobs, maxWaitMs }: AwaitJobsRequest,
+  { groupId, jobs, maxWaitMs, untilRead = false }: AwaitJobsRequest,
   signal: AbortSignal,
 ): Promise<AwaitJobsResponse> {
   const { clock, metadata, nodeId } = context.broker;
@@ -53,13 +53,13 @@ export async function awaitJobs(
     started.add(topicId);
     return false;
   };
-  const read = () => shard.ledger.read(groupId, (view) => check(view, jobs, absent, isRemoved));
+  const read = () => shard.ledger.read(groupId, (view) => check(view, jobs, untilRead, absent, isRemoved));
   const timers = [
     clock.setTimer(Math.min(maxWaitMs, awaitJobsMsMax), () => {
       isOver = true;
       wake();
     }),
-    clock.setTimer(readAheadAfterMs, () => {
+    clock.setTimer(untilRead ? 0 : readAheadAfterMs, () => {
       if (hasUnread) readAhead().catch((error) => signal.aborted || failureOf(error));
     }),
   ];
@@ -85,6 +85,7 @@ export async function awaitJobs(
 function check(
   view: LedgerView,
   jobs: readonly AwaitedJob[],
+  untilRead: boolean,
   absent: ReadonlyMap<string, number>,
   isRemoved: (view: LedgerView, position: JobPosition) => boolean,
 ): Check {
@@ -92,12 +93,19 @@ function check(
   const result: Check = { updates: [], unread: new Map(), isUnstarted };
   let bytes = 0;
   for (const [index, { position, jobId, seenProgressMs = Number.POSITIVE_INFINITY }] of jobs.entries()) {
+    const admission = untilRead ? view.admissionAt(position) : undefined;
+    if (admission !== undefined) {
+      result.updates.push({ index, job: { ...unknownJob, admission } });
+      continue;
+    }
     const job = view.at(position, jobId);
     if (isRemoved(view, position)) {
       result.updates.push({ index, job: { ...job, state: "removed" } });
       continue;
     }
-    if (job.state === "unfinished" && job.progressTimeMs <= seenProgressMs) continue;
+    // The caller must wait for a redriven job at its new position.
+    const hasMoved = job.position?.offset !== position.offset;
+    if (job.state === "unfinished" && job.progressTimeMs <= seenProgressMs && !hasMoved) continue;
     if (job.state === "deduplicated" && job.original === undefined && view.awaitsOriginal(position)) continue;
     const name = partitionKey(position.id);
     const isPending =

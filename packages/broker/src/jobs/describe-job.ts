@@ -24,7 +24,23 @@ export async function describeJob(
 ): Promise<JobDescription> {
   const search = { context, shard, groupId, jobId, signal };
   await requireQueue(search, position);
+  const job = await findJob(search, position, timestamp);
+  const log = job.position && (await shard.ledger.read(groupId, (view) => view.logAt(job.position!)));
+  return log === undefined ? job : { ...job, log };
+}
+
+async function findJob(search: Search, position: JobPosition | undefined, timestamp?: number): Promise<JobDescription> {
+  const { shard, groupId, jobId } = search;
   const job = position === undefined ? unknownJob : await describeAt(search, position);
+  if (jobId === "" && job.state === "deadLettered") {
+    // Its redrive may be among the unread records.
+    await inspectAtLeaders(
+      search.context,
+      { groupId, partitions: [{ id: position!.id, offset: undefined }], jobId },
+      search.signal,
+    );
+    return describeAt(search, position!);
+  }
   const isForgotten = job.state === "unknown" || job.state === "finished";
   if (jobId === "" || !(isForgotten || job.state === "deadLettered")) return job;
   if (position !== undefined && shard.topicIdsOf(groupId).length === 0) return job;
@@ -51,7 +67,7 @@ async function describeAt(search: Search, position: JobPosition): Promise<JobDes
   const known = await read();
   const topic = context.broker.metadata.image.topics.get(position.id.topicId);
   if (!isOpen(known) || !topic?.partitions.has(position.id.partition)) return known;
-  const [{ job, isRead }] = (await inspect(search, [position], "")) as [InspectedJob];
+  const [{ job, isRead }] = (await inspect(search, [known.position ?? position], "")) as [InspectedJob];
   // The leader has stored what it read, so the ledger now has any ending that it knew of.
   const latest = await read();
   if (!isOpen(latest)) return latest;

@@ -2,31 +2,34 @@
 
 import type { Acknowledgement, JobChange } from "@varve/api";
 import { jobChangesPerWriteMax, ledgerBlockOf, ledgerBlocksPerStepMax } from "@varve/coordinators";
-import { type Failure, featureLevels, jobProgressBytesMax, jobResultBytesMax } from "@varve/model";
+import { type Failure, featureLevels, jobLogLengthMax, jobProgressBytesMax, jobResultBytesMax } from "@varve/model";
 
 const changeBytesPerWriteMax = 1_048_576;
-const changeOverheadBytes = 32;
+const changeOverheadBytes = 64;
 
 /** Why the acknowledgement's progress or result is not allowed. */
 export function reportFailure(
-  { firstOffset, lastOffset, action: { kind, progress, result } }: Acknowledgement,
+  { firstOffset, lastOffset, action: { kind, progress, result, log } }: Acknowledgement,
   featureLevel: number,
 ): Failure | undefined {
-  if (progress === undefined && result === undefined) return undefined;
+  if ((progress ?? result ?? log) === undefined) return undefined;
   const invalid = (message: string): Failure => ({ code: "INVALID_REQUEST", message });
   if (firstOffset !== lastOffset) return invalid("progress and results belong to one job, not to a range");
+  if (log !== undefined && log.length > jobLogLengthMax)
+    return invalid(`the log has ${log.length} characters, and the limit is ${jobLogLengthMax}`);
   if (result !== undefined && kind !== "accept") return invalid("only an accept can have a result");
   if (result !== undefined && result.bytes.length > jobResultBytesMax)
     return invalid(`the result has ${result.bytes.length} bytes, and the limit is ${jobResultBytesMax}`);
   if (progress !== undefined && progress.length > jobProgressBytesMax)
     return invalid(`the progress has ${progress.length} bytes, and the limit is ${jobProgressBytesMax}`);
   // An acknowledgement that ends a delivery counts at any level, so that its job does not run again.
-  if (kind !== "renew" || featureLevel >= featureLevels.jobs) return undefined;
-  return { code: "UNSUPPORTED_VERSION", message: `a job's progress needs feature level ${featureLevels.jobs}` };
+  const [what, level] = log === undefined ? ["progress", featureLevels.jobs] : ["log", featureLevels.jobRules];
+  if (kind !== "renew" || featureLevel >= level) return undefined;
+  return { code: "UNSUPPORTED_VERSION", message: `a job's ${what} needs feature level ${level}` };
 }
 
-export function changeCost({ cause, result, progress }: JobChange): number {
-  return changeOverheadBytes + 3 * cause.length + (result?.bytes.length ?? 0) + progress.length;
+export function changeCost({ cause, result, progress, log = "" }: JobChange): number {
+  return changeOverheadBytes + 3 * (cause.length + log.length) + (result?.bytes.length ?? 0) + progress.length;
 }
 
 /** Removes and returns as many changes as fit into one write, but at least one if there are any. */

@@ -1,9 +1,17 @@
-// A partition leader's part in jobs with ids: claims the ids of new records at the coordinator, and
+// A partition leader's part in tracked jobs: claims the ids of new records at the coordinator, and
 // collects endings, results and progress for the next state write.
 
-import type { JobChange, JobClaim, JobEnding, JobIdHash, JobReport, JobResult, QueueProblem } from "@varve/api";
+import type { JobChange, JobClaim, JobEnding, JobEntry, JobIdHash, JobReport, QueueProblem } from "@varve/api";
 import { jobIdHasher, type LastDelivery, type NewJob } from "@varve/coordinators";
-import { failureOf, featureLevels, jobClaimsMax, jobIdBytesMax, type Offset, queueHeaders } from "@varve/model";
+import {
+  appendJobLog,
+  failureOf,
+  featureLevels,
+  jobClaimsMax,
+  jobIdBytesMax,
+  type Offset,
+  queueHeaders,
+} from "@varve/model";
 import { redriveMarkOf } from "@varve/record";
 import type { QueueContext, QueuePlace } from "../queues/queue-context.ts";
 import type { RecordRun } from "../queues/record-run.ts";
@@ -23,13 +31,18 @@ const encoder = new TextEncoder();
 const noBytes = new Uint8Array(0);
 const digitOne = 0x31;
 
+/** After this many jobs without an id, an empty claim asks whether the ledger has room for more. */
+const unclaimedMax = 10_000;
+
 export class JobTracker {
   readonly #context: QueueContext;
   readonly #place: QueuePlace;
   readonly #options: JobTrackerOptions;
   readonly #hash: (jobId: Uint8Array) => JobIdHash;
-  readonly #changes = new Map<number, JobChange>();
+  readonly #changes = new Map<number, { -readonly [Field in keyof JobChange]: JobChange[Field] }>();
   #rejection: { readonly reason: string; readonly atMs: number } | undefined;
+  /** Tracked jobs without an id since the last claim. */
+  #unclaimed = 0;
   #resets = 0;
   #storedResets = 0;
 
@@ -66,6 +79,9 @@ export class JobTracker {
   /** Call when the queue is reset. */
   reset(): void {
     this.#resets += 1;
+    // The reset drops these jobs, and their records may be read again.
+    for (const [offset, { entry, ending }] of this.#changes)
+      if (entry !== undefined && ending === undefined) this.#changes.delete(offset);
   }
 
   /**
@@ -81,38 +97,44 @@ export class JobTracker {
       if (runs[at]!.rules.length === 0) continue;
       const claim = this.#claimOf(runs[at]!, jobs[at]!);
       if (typeof claim === "string") jobs[at] = { ...jobs[at]!, cause: claim };
-      else if (claim !== undefined) claims.push(claim);
+      else if (claim !== undefined && "offset" in claim) claims.push(claim);
+      else if (claim !== undefined) {
+        jobs[at] = { ...jobs[at]!, isTracked: true, anonymous: claim };
+        this.#unclaimed += 1;
+      }
     }
-    return claims.length === 0 ? jobs : this.#judge(claims, jobs);
+    return claims.length === 0 && this.#unclaimed < unclaimedMax ? jobs : this.#judge(claims, jobs);
   }
 
   /** As `JobQueueObserver.finished`, for a tracked job. */
   finished(offset: number, ending: JobEnding, last: LastDelivery | undefined): void {
-    const { deliveryCount = 0, cause = "" } = last ?? {};
-    const progress = this.#changes.get(offset)?.progress ?? noBytes;
-    this.#changes.set(offset, { offset: offset as Offset, ending, deliveryCount, cause, result: undefined, progress });
+    const change = this.#changeOf(offset);
+    change.ending = ending;
+    change.deliveryCount = last?.deliveryCount ?? 0;
+    change.cause = last?.cause ?? "";
+    change.result = undefined;
+  }
+
+  /** This and the next are as in `JobQueueObserver`. */
+  admitted(offset: number, entry: JobEntry): void {
+    this.#changes.delete(offset);
+    this.#changeOf(offset).entry = entry;
+  }
+
+  succeededBy(offset: number, nextOffset: number): void {
+    this.#changeOf(offset).nextOffset = nextOffset as Offset;
   }
 
   /** Call after an acknowledgement has changed a job. @param isUnfinished whether it still is. */
-  report(offset: Offset, { progress, result }: JobReport, isUnfinished: boolean): void {
-    if (this.#context.broker.metadata.image.featureLevel < featureLevels.jobs) return;
+  report(offset: Offset, { progress, result, log }: JobReport, isUnfinished: boolean): void {
+    const { featureLevel } = this.#context.broker.metadata.image;
+    if (featureLevel < featureLevels.jobs) return;
     if (!isUnfinished && this.#changes.get(offset)?.ending === undefined) return;
-    const change = this.#changes.get(offset) ?? {
-      offset,
-      ending: undefined,
-      deliveryCount: 0,
-      cause: "",
-      result: undefined,
-      progress: noBytes,
-    };
+    const change = this.#changeOf(offset);
     // The copies keep a change from pinning the buffer of a whole request.
-    const kept: JobResult | undefined =
-      change.ending === "accepted" && result ? { ...result, bytes: new Uint8Array(result.bytes) } : undefined;
-    this.#changes.set(offset, {
-      ...change,
-      result: kept,
-      progress: progress ? new Uint8Array(progress) : change.progress,
-    });
+    if (change.ending === "accepted" && result) change.result = { ...result, bytes: new Uint8Array(result.bytes) };
+    if (progress) change.progress = new Uint8Array(progress);
+    if (log && featureLevel >= featureLevels.jobRules) change.log = appendJobLog(change.log ?? "", log);
   }
 
   takeChanges(): JobChange[] {
@@ -122,8 +144,24 @@ export class JobTracker {
     return changes;
   }
 
-  /** @returns the cause for its dead letter if the record's id is malformed. */
-  #claimOf(run: RecordRun, job: NewJob): JobClaim | string | undefined {
+  #changeOf(offset: number) {
+    let change = this.#changes.get(offset);
+    if (change === undefined) {
+      change = {
+        offset: offset as Offset,
+        ending: undefined,
+        deliveryCount: 0,
+        cause: "",
+        result: undefined,
+        progress: noBytes,
+      };
+      this.#changes.set(offset, change);
+    }
+    return change;
+  }
+
+  /** @returns the cause for its dead letter if the record's id is malformed. A job without an id needs no claim. */
+  #claimOf(run: RecordRun, job: NewJob): JobClaim | NewJob["anonymous"] | string {
     const { groupId, partition } = this.#place;
     const { offset, timestamp } = run;
     let jobId: Uint8Array | undefined;
@@ -134,7 +172,12 @@ export class JobTracker {
       else if (key === queueHeaders.keepResult) keepsResult = value?.length === 1 && value[0] === digitOne;
       else isMarked ||= key === queueHeaders.onlyGroup;
     }
-    if (jobId === undefined && !keepsResult) return undefined;
+    const { flow, deduplication } = job.rules ?? {};
+    if (jobId === undefined && !keepsResult && (flow ?? deduplication) === undefined) return undefined;
+    if (jobId === undefined && this.#context.broker.metadata.image.featureLevel >= featureLevels.jobRules)
+      return { keepsResult };
+    if (deduplication !== undefined || (flow?.index ?? 0) > 0)
+      return `a job with ${queueHeaders.jobId} cannot have ${queueHeaders.deduplicationId}, or a parent`;
     if (jobId !== undefined && (jobId.length === 0 || jobId.length > jobIdBytesMax))
       return `${queueHeaders.jobId} has ${jobId.length} bytes, not 1 to ${jobIdBytesMax}`;
     // A job that only keeps its result gets an id that no producer can choose, since it is too long.
@@ -151,6 +194,7 @@ export class JobTracker {
       keepsResult,
       isRedriven: isMarked && redriveMarkOf(run.record(), partition.id.topicId)?.groupId === groupId,
       isUndeliverable: cause !== undefined || ending !== undefined || hasExpired,
+      ...(flow && { isFlow: true }),
     };
   }
 
@@ -164,7 +208,7 @@ export class JobTracker {
     this.#storedResets = resets;
     const duplicates = new Set<number>();
     try {
-      for (let at = 0; at < claims.length; at += jobClaimsMax) {
+      for (let at = 0; at === 0 || at < claims.length; at += jobClaimsMax) {
         const request = { groupId, id: partition.id, stateEpoch, claims: claims.slice(at, at + jobClaimsMax) };
         const send = router.toShard(router.shardOf(groupId), signal, (peer, within) => peer.claimJobs(request, within));
         for (const offset of await send) duplicates.add(offset);
@@ -179,6 +223,7 @@ export class JobTracker {
     }
     signal.throwIfAborted();
     this.#rejection = undefined;
+    this.#unclaimed = 0;
     if (this.#resets !== resets) return undefined;
     // No delivery follows that would store the verdict, and the sender may be waiting for it.
     if (duplicates.size > 0) this.#options.commit().catch(failureOf);

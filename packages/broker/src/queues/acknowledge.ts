@@ -76,7 +76,7 @@ async function inPartition(registry: QueueRegistry, request: AcknowledgeRequest,
 function applyOne({ jobs, tracker, throttle }: LoadedQueue, memberId: string, range: Acknowledgement, now: Instant) {
   const { firstOffset, lastOffset, action } = range;
   // A repeated accept succeeds too, and must not replace the result.
-  const isReport = (action.progress ?? action.result) !== undefined && jobs.has(firstOffset);
+  const isReport = (action.progress ?? action.result ?? action.log) !== undefined && jobs.has(firstOffset);
   const failure = jobs.acknowledge(memberId, range, now);
   if (isReport && failure === undefined) tracker.report(firstOffset, action, jobs.has(firstOffset));
   if (action.kind === "return" && failure === undefined)
@@ -100,7 +100,9 @@ function check(
     };
   }
   if (action.kind === "renew" && action.lockMs !== undefined) return lockFailure(action.lockMs, featureLevel);
-  if (action.kind !== "release" || action.delayMs === undefined) return undefined;
+  if (action.kind === "postpone" && featureLevel < featureLevels.jobRules)
+    return { code: "UNSUPPORTED_VERSION", message: `postponing needs feature level ${featureLevels.jobRules}` };
+  if ((action.kind !== "release" && action.kind !== "postpone") || action.delayMs === undefined) return undefined;
   const { delayMs } = action;
   if (!(delayMs >= 0 && delayMs <= Number.MAX_SAFE_INTEGER))
     return invalid(`the delay is ${delayMs} ms; it must be 0 or more`);

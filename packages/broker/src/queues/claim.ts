@@ -194,7 +194,7 @@ export class Claim {
     if (queue.place.signal.aborted || ranges.length === 0 || this.#isSuperseded()) return;
     const now = instant(this.#clock);
     for (const range of ranges)
-      queue.jobs.acknowledge(this.#request.memberId, { ...range, action: { kind: "return" } }, now);
+      queue.jobs.acknowledge(this.#request.memberId, { ...range, action: { kind: "return", isUnstarted: true } }, now);
     queue.commit().catch(failureOf);
   }
 

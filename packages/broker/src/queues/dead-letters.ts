@@ -7,6 +7,7 @@ import { topicByName } from "@varve/metadata";
 import { ClusterError, failureOf, featureLevels, type PartitionId } from "@varve/model";
 import { BatchBuilder, decompressedBytesMax, type LogRecord } from "@varve/record";
 import { sleep, ThrottledLogger } from "@varve/runtime";
+import { originPrefixOf } from "./new-job-rules.ts";
 import type { QueueContext, QueuePlace } from "./queue-context.ts";
 import type { QueueSource } from "./queue-source.ts";
 
@@ -153,6 +154,7 @@ export class DeadLetters {
       const origin = { topic: partition.topicName, partition: partition.id.partition, group };
       const headers = deadLetterHeaders(record, {
         ...origin,
+        originPrefix: originPrefixOf(partition.id),
         attempts: job.deliveryCount,
         error: job.cause,
         stack: job.stack,

@@ -23,11 +23,12 @@ const purgeReadJobsMax = 100_000;
 /** @throws {ClusterError} */
 export async function listJobs(
   queue: LoadedQueue,
-  { fromOffset, limit, states, readsAhead, skipsHeld }: JobQuery,
+  { fromOffset, limit, states, readsAhead, skipsHeld, finished }: JobQuery,
   clock: Clock,
 ): Promise<JobPage> {
   const { jobs, source, place } = queue;
   const wanted = Math.max(0, Math.min(limit, peekJobsMax));
+  if (finished) return { jobs: [], nextOffset: undefined, finished: jobs.finished(wanted) };
   const isListed = ({ state, offset }: JobSummary) =>
     (states.length === 0 || states.includes(state)) && !(skipsHeld && jobs.isHeld(offset));
   const listsUnread = states.length === 0 || states.some((state) => state !== "locked" && state !== "blocked");

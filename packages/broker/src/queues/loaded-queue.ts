@@ -7,9 +7,9 @@ import { ClusterError, failureOf, featureLevels, type Offset, parseQueueConfig }
 import { type Timer, turn } from "@varve/runtime";
 import { takeJobChanges } from "../jobs/job-changes.ts";
 import { JobTracker } from "../jobs/job-tracker.ts";
+import { BackgroundReader } from "./background-reader.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { ExpiryReader } from "./expiry-reader.ts";
-import { FilterReader } from "./filter-reader.ts";
 import { FilterViews } from "./filter-views.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { withInherited } from "./inherited-config.ts";
@@ -58,6 +58,7 @@ export class LoadedQueue {
   readonly #reservation: Reservation;
   readonly #deadLetters: DeadLetters;
   readonly #expiries: ExpiryReader;
+  readonly #duplicates: BackgroundReader;
   readonly #statuses: StatusReader;
   /** Standing credit, oldest first, with the jobs that it is for. Each removes itself when called. */
   readonly waiters: Map<() => void, Selection> = new Map();
@@ -93,6 +94,8 @@ export class LoadedQueue {
         this.throttle.finished(offset);
         if (isTracked) this.tracker.finished(offset, ending, last);
       },
+      admitted: (offset, entry) => this.tracker.admitted(offset, entry),
+      succeededBy: (offset, nextOffset) => this.tracker.succeededBy(offset, nextOffset),
     });
     this.tracker = new JobTracker(context, place, { ...options, commit: () => this.commit() });
     this.slowRead = new SlowRead(context.broker.clock, () => this.wakeNext());
@@ -109,7 +112,15 @@ export class LoadedQueue {
     });
     this.#deadLetters = new DeadLetters(context, place, this.jobs, this.source, () => this.commit());
     this.#expiries = new ExpiryReader(this, context.broker.clock);
-    const filterReader = new FilterReader(this, context.broker.clock);
+    const { clock } = context.broker;
+    // A duplicate is judged by the jobs that are unfinished when it is read, so it must be read on arrival.
+    this.#duplicates = new BackgroundReader(this, clock, () => this.jobs.hasDeduplication && this.canReadAhead);
+    // Unread records that the filter excludes would count as jobs, and hold retention back.
+    const filterReader = new BackgroundReader(
+      this,
+      clock,
+      () => this.jobs.settings["share.filter"] !== "" && this.canScan && !this.jobs.hasCandidates(instant(clock)),
+    );
     this.#statuses = new StatusReader(context, this, this.#deadLetters, filterReader);
   }
 
@@ -121,6 +132,7 @@ export class LoadedQueue {
       if (this.#reservation.isOpen) this.#storeSoon();
       this.wakeNext();
       this.#expiries.schedule();
+      this.#duplicates.start();
     });
     signal.addEventListener("abort", () => {
       stopListening();
@@ -172,6 +184,7 @@ export class LoadedQueue {
     if (this.place.signal.aborted) return;
     this.#deadLetters.start();
     this.#expiries.schedule();
+    this.#duplicates.start();
     this.#schedule();
     // Last, or a throttle that ends just now would neither set the timer nor wake a poll.
     this.wakeNext();

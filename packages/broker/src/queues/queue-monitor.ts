@@ -32,6 +32,8 @@ const healthKinds: readonly QueueProblem["kind"][] = [
   "lock-limit",
   "suspects",
   "failing-jobs",
+  "failed-children",
+  "no-handler",
 ];
 const workerKinds: readonly QueueProblem["kind"][] = [
   "dead-letters",
@@ -39,6 +41,7 @@ const workerKinds: readonly QueueProblem["kind"][] = [
   "open-transaction",
   "lock-limit",
   "paused",
+  "no-handler",
 ];
 
 export class QueueMonitor {

@@ -6,6 +6,7 @@ import {
   ClusterError,
   failureOf,
   featureLevels,
+  jobRulesLevelKeys,
   jobsLevelSetting,
   type QueueConfigKey,
   requireFeature,
@@ -55,7 +56,8 @@ export function queuePeerApi(
         context,
         shard.configOf(groupId).get("errors.deadletterqueue.topic.name"),
       );
-      return { ...shard.heartbeat(request), problems: monitor.problemsOf(groupId, topicNames), missingTopic };
+      const { problems, ...response } = shard.heartbeat(request);
+      return { ...response, problems: [...monitor.problemsOf(groupId, topicNames), ...problems], missingTopic };
     },
     async queueHeartbeats(heartbeats) {
       for (const heartbeat of heartbeats) {
@@ -76,8 +78,9 @@ export function queuePeerApi(
       if (newer !== undefined) requireFeature(`this ${newer}`, featureLevels.jobs, featureLevel);
       for (const key of gatewayLevelSettings)
         if (set.has(key)) requireFeature(key, featureLevels.protocolGateways, featureLevel);
+      for (const key of jobRulesLevelKeys) if (set.has(key)) requireFeature(key, featureLevels.jobRules, featureLevel);
       if (usesLists(set.get("share.filter") ?? ""))
-        requireFeature('"lists" in a filter', featureLevels.listFilters, featureLevel);
+        requireFeature('"lists" or "oneOf" in a filter', featureLevels.listFilters, featureLevel);
       const before = shard.configOf(groupId);
       const isReserved = shard.isReserved(groupId);
       await shard.alterConfig(change);

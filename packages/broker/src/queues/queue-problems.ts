@@ -1,7 +1,7 @@
 // Says why the jobs of a queue partition wait, fail or are at risk, and what to do about it.
 
 import type { QueuePartitionStatus, QueueProblem } from "@varve/api";
-import type { Instant, JobQueue } from "@varve/coordinators";
+import { type Instant, type JobQueue, keyWindowDeliveriesMax } from "@varve/coordinators";
 import { topicByName } from "@varve/metadata";
 import { commandAdvice } from "@varve/model";
 import { longTransactionMs } from "../health/transaction-findings.ts";
@@ -19,6 +19,8 @@ export interface QueueCondition {
   readonly deadLetterFailure: string | undefined;
   /** Why the records of jobs could not be read. */
   readonly readFailure: string | undefined;
+  /** The name of a job for which no waiting worker has a handler. */
+  readonly unhandledName?: string | undefined;
   /** How long the same open transaction has been seen to hold back records. */
   readonly heldBackMs: number;
   /** Until the rate limit allows the next delivery. */
@@ -66,6 +68,7 @@ export function* queueProblems(context: QueueContext, condition: QueueCondition)
       next: `deliveries resume within ${Math.ceil(condition.throttledMs / 1_000)} s; ${commandAdvice("queue config", groupId)} shows and changes the limit`,
     };
   }
+  yield* ruleProblems(condition);
   if (heldBackMs >= longTransactionMs) {
     yield {
       kind: "open-transaction",
@@ -80,7 +83,8 @@ export function* queueProblems(context: QueueContext, condition: QueueCondition)
       next: `it ends by itself; ${commandAdvice("queue peek", groupId)} shows their delivery counts`,
     };
   }
-  if (!jobs.canLock && condition.sinceServedMs >= lockLimitMs && status.depth > status.locked + status.delayed) {
+  const isAtLockLimit = status.locked >= jobs.settings["share.partition.max.record.locks"];
+  if (isAtLockLimit && condition.sinceServedMs >= lockLimitMs && status.depth > status.locked + status.delayed) {
     yield {
       kind: "lock-limit",
       what: `workers of queue ${groupId} hold all ${status.locked} locks that ${where} allows and finish no job, so other jobs wait`,
@@ -106,6 +110,28 @@ export function* queueProblems(context: QueueContext, condition: QueueCondition)
       next: "the broker's log names the cause, such as retention.bytes, retention.strict or deleted records",
     };
   }
+}
+
+function* ruleProblems({ place: { groupId }, jobs, unhandledName }: QueueCondition): Iterable<QueueProblem> {
+  const [parent] = jobs.stalledParents;
+  if (parent !== undefined)
+    yield {
+      kind: "failed-children",
+      what: `parents in queue ${groupId} wait for children that have failed (${jobs.stalledParents.size} now, one of them at offset ${parent})`,
+      next: `${commandAdvice("queue redrive", groupId)} runs the children again; cancel a parent whose child you discard`,
+    };
+  if (unhandledName !== undefined)
+    yield {
+      kind: "no-handler",
+      what: `no worker of queue ${groupId} takes its jobs named ${JSON.stringify(unhandledName)}`,
+      next: "start a worker with a handler for that name, or cancel those jobs",
+    };
+  if (jobs.isKeyWindowFull)
+    yield {
+      kind: "rate-limit",
+      what: `jobs of queue ${groupId} wait, because it has made ${keyWindowDeliveriesMax} deliveries within one window of its rate limit per key`,
+      next: "shorten share.key.rate.limit.interval.ms, and lower share.key.rate.limit.jobs to match",
+    };
 }
 
 export function overdueProblem({ groupId, key, partition: { topicName, id, log } }: Hold): QueueProblem {

@@ -17,6 +17,7 @@ import type { JobTracker } from "../jobs/job-tracker.ts";
 import { readCommittedRecords } from "./committed-records.ts";
 import { hasRedriveMark, withoutForeignCopies } from "./foreign-copies.ts";
 import { delayLimitsOf } from "./job-topic.ts";
+import { NewJobRules, wholeFlowsCount } from "./new-job-rules.ts";
 import type { QueueContext, QueuePlace } from "./queue-context.ts";
 import type { LossCause } from "./queue-metrics.ts";
 import type { RecordCache } from "./record-cache.ts";
@@ -43,6 +44,7 @@ export class QueueSource {
   readonly #cache: RecordCache;
   readonly #tracker: JobTracker;
   readonly #reservation: Reservation;
+  readonly #rules: NewJobRules;
   #reading: Reading;
   #failedRead: { readonly from: number; readonly message: string } | undefined;
   #compiled: Filter = { text: "" };
@@ -61,6 +63,7 @@ export class QueueSource {
     this.#jobs = jobs;
     this.#cache = cache;
     this.#tracker = tracker;
+    this.#rules = new NewJobRules(place);
     this.scout = new Scout(
       context,
       place,
@@ -166,10 +169,12 @@ export class QueueSource {
     const { delayMsMax } = this;
     const nowMs = clock.wallMs();
     const hasTraits = metadata.image.featureLevel >= featureLevels.jobs;
+    const hasRules = metadata.image.featureLevel >= featureLevels.jobRules;
     const { matches } = this.#filter;
     return runs.map((run) => {
       const plain = toJob(run, delayMsMax, nowMs, hasTraits);
-      const job = run.defect === undefined ? plain : { ...plain, isDelayed: false, cause: run.defect.cause };
+      const checked = run.defect === undefined ? plain : { ...plain, isDelayed: false, cause: run.defect.cause };
+      const job = hasRules && run.rules.length > 0 ? this.#rules.addTo(checked, run, nowMs) : checked;
       return matches === undefined || run.defect?.isOpaque || (areTagged && !isCommon(run)) || matches(run.record())
         ? job
         : { ...job, ending: "filtered" };
@@ -188,11 +193,19 @@ export class QueueSource {
   *#scan(from: number, isAhead: boolean): Task<void> {
     const { tag } = this.#filter;
     const read = yield* this.#read(from, tag);
-    const { nextOffset, leaderEpoch, bytes, corruption, skipped = 0 } = read;
+    const { leaderEpoch, bytes, corruption, skipped = 0 } = read;
+    let { nextOffset } = read;
     if (this.#jobs.head.readOffset !== from || nextOffset <= from) return;
     if (tag !== undefined && tag !== this.#filter.tag) return;
-    const runs = this.#filter.matches === undefined ? read.runs : read.runs.flatMap((run) => run.split());
-    const claimed = this.#tracker.claim(runs, this.#toJobs(runs, tag !== undefined));
+    let runs = this.#filter.matches === undefined ? read.runs : read.runs.flatMap((run) => run.split());
+    const found = this.#toJobs(runs, tag !== undefined);
+    const count = wholeFlowsCount(found);
+    if (count < found.length) {
+      nextOffset = found[count]!.offset;
+      found.length = count;
+      runs = runs.slice(0, count);
+    }
+    const claimed = this.#tracker.claim(runs, found);
     const jobs = claimed instanceof Promise ? yield* awaited(claimed) : claimed;
     if (jobs === undefined || this.#jobs.head.readOffset !== from) return;
     const isSoon = isAhead ? isUrgent : isDue;

@@ -11,6 +11,13 @@ import type { TakenRun } from "./record-run.ts";
 /** Also bounds the undelivered jobs that wait for a lock to expire after a crash. */
 const reservedOffsets = 1_024;
 
+const limitKeys = [
+  "share.rate.limit.jobs",
+  "share.partition.concurrency",
+  "share.key.concurrency",
+  "share.key.rate.limit.jobs",
+] as const;
+
 /** What a leader has delivered before storing the locks. It outlasts a reload of the queue. */
 interface Unstored {
   /** By group, the end of the jobs whose locks may still not be stored. */
@@ -173,7 +180,7 @@ function hasKey({ recordRuns }: TakenRun): boolean {
   return recordRuns.some(({ keyHash }) => keyHash !== 0);
 }
 
-/** A job that was never delivered must lose no attempt, and permits are stored anyway. */
+/** A job that was never delivered must lose no attempt, and a limit needs every delivery stored. */
 function allowsReservation(settings: QueueSettings): boolean {
-  return settings["share.lock.expiry"] !== "count" && settings["share.rate.limit.jobs"] < 0;
+  return settings["share.lock.expiry"] !== "count" && limitKeys.every((key) => settings[key] < 0);
 }

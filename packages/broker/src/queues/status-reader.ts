@@ -1,12 +1,12 @@
 // Builds a loaded queue partition's status, and reads as much of the log as that needs.
 
 import type { QueuePartitionStatus } from "@varve/api";
-import type { Instant, JobQueue } from "@varve/coordinators";
-import { failureOf } from "@varve/model";
+import type { Instant, JobQueue, Selection } from "@varve/coordinators";
+import { comparedTextOf, failureOf, workerHeaders } from "@varve/model";
 import { turn } from "@varve/runtime";
 import type { JobTracker } from "../jobs/job-tracker.ts";
+import type { BackgroundReader } from "./background-reader.ts";
 import type { DeadLetters } from "./dead-letters.ts";
-import type { FilterReader } from "./filter-reader.ts";
 import type { QueueContext, QueuePlace } from "./queue-context.ts";
 import { queueProblems } from "./queue-problems.ts";
 import type { QueueSource, Reading } from "./queue-source.ts";
@@ -23,22 +23,28 @@ export interface DescribedQueue {
   readonly canReadAhead: boolean;
   readonly lastServedMs: number;
   readonly suspectMs: number;
+  readonly isHeld: boolean;
+  readonly waiters: ReadonlyMap<unknown, Selection>;
+  hasWork(selection: Selection): boolean;
   advance(): Instant;
   scan(options?: { readonly isAhead: boolean }): Reading;
 }
 
 /** Reads in one call, so that a long search does not hold back a response. */
 const stepsMax = 16;
+/** Outlasts the restart of a worker. */
+const unhandledMsMin = 10_000;
+const quotedBytesMax = 100;
 
 export class StatusReader {
   readonly #context: QueueContext;
   readonly #queue: DescribedQueue;
   readonly #deadLetters: DeadLetters;
-  readonly #filterReader: FilterReader;
+  readonly #filterReader: BackgroundReader;
   /** Since when a status has found records held back at this offset (monotonic). */
   #heldAt: { readonly offset: number; readonly sinceMs: number } | undefined;
 
-  constructor(context: QueueContext, queue: DescribedQueue, deadLetters: DeadLetters, filterReader: FilterReader) {
+  constructor(context: QueueContext, queue: DescribedQueue, deadLetters: DeadLetters, filterReader: BackgroundReader) {
     this.#context = context;
     this.#queue = queue;
     this.#deadLetters = deadLetters;
@@ -54,6 +60,7 @@ export class StatusReader {
       await read().catch(failureOf);
       await turn(this.#context.broker.clock);
     }
+    const unhandledName = this.#queue.waiters.size > 0 ? await this.#unhandledName(this.#queue.advance()) : undefined;
     const now = this.#queue.advance();
     // The monitor asks for the status of every queue that has unread records.
     this.#filterReader.start();
@@ -72,6 +79,7 @@ export class StatusReader {
       status,
       deadLetterFailure: this.#deadLetters.failure,
       readFailure: source.readFailure,
+      unhandledName,
       heldBackMs,
       throttledMs: throttle.waitMs(now),
       sinceSuspectMs: now.monotonicMs - suspectMs,
@@ -79,6 +87,20 @@ export class StatusReader {
       now,
     });
     return { ...status, problems: [...problems, ...tracker.problems], lastError: jobs.failures?.lastCause ?? "" };
+  }
+
+  /** The name of the first ready job, if it has long been due while workers wait that have no handler for it. */
+  async #unhandledName(now: Instant): Promise<string | undefined> {
+    const queue = this.#queue;
+    const { jobs, source, waiters } = queue;
+    if (jobs.settings["share.policy"] === "workers" || queue.isHeld) return undefined;
+    if ([...waiters.values()].some((selection) => selection.view === undefined || queue.hasWork(selection)))
+      return undefined;
+    const job = jobs.next(now);
+    if (job === undefined || now.wallMs - job.dueMs < unhandledMsMin) return undefined;
+    if (source.cachedRun(job.offset) === undefined) await (async () => source.fetch(job.offset))().catch(failureOf);
+    const name = source.cached(job.offset)?.headers.findLast(({ key }) => key === workerHeaders.name)?.value;
+    return name ? comparedTextOf(name.subarray(0, quotedBytesMax)) : undefined;
   }
 
   #nextRead(): (() => Promise<void>) | undefined {

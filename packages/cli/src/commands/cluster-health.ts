@@ -1,6 +1,6 @@
 // `varve cluster health`: lists problems and warnings with advice, and exits with 7 if there are problems.
 
-import { healthProblems, healthWarnings } from "@varve/client";
+import { healthProblems, healthWarnings } from "@varve/client/tooling";
 import { withCluster } from "../cluster/connection.ts";
 import { pollUntil } from "../cluster/polling.ts";
 import type { healthFlags } from "../definition/cluster-flags.ts";

@@ -1,6 +1,6 @@
 // `varve cluster info`: shows the cluster's id, active controller, size and health.
 
-import { healthProblems } from "@varve/client";
+import { healthProblems } from "@varve/client/tooling";
 import { featureLevels } from "@varve/model";
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";

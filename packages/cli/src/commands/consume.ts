@@ -1,6 +1,7 @@
 // `varve consume`: writes a range of a topic to standard output, alone or as a member of a group.
 
-import { ClusterError, heldPartitionNotes, type Until, type Varve } from "@varve/client";
+import { ClusterError, type Until, type Varve } from "@varve/client";
+import { heldPartitionNotes } from "@varve/client/tooling";
 import { withCluster } from "../cluster/connection.ts";
 import { type ConsumeFlags, describeLog, parseRange, planPasses } from "../consume/range.ts";
 import { TopicPrinter } from "../consume/topic-printer.ts";

@@ -1,6 +1,6 @@
 // `varve group desc`: shows a group's members, their partitions and its committed offsets.
 
-import { assignmentText } from "@varve/client";
+import { assignmentText } from "@varve/client/tooling";
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
 import type { GroupFlags } from "../group/flags.ts";

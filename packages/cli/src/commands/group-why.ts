@@ -1,6 +1,6 @@
 // `varve group why`: explains recent rebalances, and what the current one waits for.
 
-import { rebalanceNotes } from "@varve/client";
+import { rebalanceNotes } from "@varve/client/tooling";
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
 import type { GroupFlags } from "../group/flags.ts";

@@ -1,4 +1,4 @@
-// `varve job desc`: shows one job's state, its progress and result or its error, and its record.
+// `varve job desc`: shows one job's state, its progress, log and result or its error, and its record.
 
 import { Buffer } from "node:buffer";
 import type { JobDetails } from "@varve/client";
@@ -22,6 +22,7 @@ export async function run(invocation: Invocation<JobFlags>): Promise<number> {
   output.print(`${jobNameOf(invocation)}: ${stateOf(details)}`);
   for (const [name, value] of Object.entries(factsOf({ ...details, result })))
     if (value !== undefined) output.print(`  ${name.padEnd(14)}${printable(clipped(String(value)))}`);
+  if (details.log !== undefined) output.print(`\n${details.log.map(printable).join("\n")}`);
   if (job?.stack !== undefined) output.print(`\n${job.stack.split("\n").map(printable).join("\n")}`);
   return 0;
 }
@@ -35,6 +36,7 @@ function factsOf(details: JobDetails): Readonly<Record<string, string | number |
   const { job, deliveryCount, progress, result } = details;
   const place = (at: JobDetails["position"]) => at && `${at.topic}:${at.partition}:${at.offset}`;
   return {
+    name: job?.name,
     id: job?.id,
     position: place(details.position),
     "duplicate of": place(details.duplicateOf),

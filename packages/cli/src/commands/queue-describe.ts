@@ -1,6 +1,7 @@
 // `varve queue desc`: shows a queue's partitions, workers and settings, and what holds it up.
 
-import { heldPartitionNotes, type QueueDetails } from "@varve/client";
+import type { QueueDetails } from "@varve/client";
+import { heldPartitionNotes } from "@varve/client/tooling";
 import { commandAdvice } from "@varve/model";
 import type { Invocation } from "../definition/command.ts";
 import { exitCodes } from "../process/exit-codes.ts";

@@ -15,9 +15,7 @@ import {
 } from "../queue/flags.ts";
 import { withQueue } from "../queue/with-queue.ts";
 import { age } from "../terminal/age.ts";
-import { table } from "../terminal/table.ts";
-
-const cellLengthMax = 60;
+import { cell, table } from "../terminal/table.ts";
 
 type Flags = QueueFlags & typeof peekFlags & typeof stateFlags & typeof scopeFlags & typeof deadLetterFlags;
 
@@ -42,10 +40,11 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   return 0;
 }
 
-/** Ids and priorities get a column only if some job has one. */
+/** Names, ids and priorities get a column only if some job has one. */
 function tableOf(jobs: readonly PeekedJob[], isDead: boolean): string {
   const heads = ["TOPIC", "PARTITION", "OFFSET", "DELIVERIES", isDead ? "ERROR" : "STATE", "KEY", "VALUE"];
   const extras = Object.entries({
+    NAME: ({ name }: PeekedJob) => name,
     ID: ({ id }: PeekedJob) => id && cell(id),
     PRIORITY: ({ priority }: PeekedJob) => priority,
     LETTER: ({ record }: PeekedJob) => (isDead ? `${record.partition}:${record.offset}` : undefined),
@@ -55,7 +54,7 @@ function tableOf(jobs: readonly PeekedJob[], isDead: boolean): string {
   return table([...heads, ...extras.map(([head]) => head)], rows);
 }
 
-export function jsonOf({ record, ...job }: PeekedJob): object {
+export function jsonOf({ record, ...job }: Pick<PeekedJob, "record">): object {
   return { ...toJson(record.topic, record.partition, { ...record, headers: () => record.headers }), ...job };
 }
 
@@ -76,9 +75,4 @@ function jobRow({ record, state, deliveryCount, dueTimeMs }: PeekedJob): readonl
 function deadLetterRow({ record, deliveryCount, error }: PeekedJob): readonly (string | number)[] {
   const origin = ["topic", "partition", "offset"].map((field) => cell(record.header(deadLetterHeaderPrefix + field)));
   return [...origin, deliveryCount, cell(error), cell(record.keyText()), cell(record.text())];
-}
-
-function cell(text: string | undefined): string {
-  if (!text) return "-";
-  return text.length > cellLengthMax ? `${text.slice(0, cellLengthMax - 1)}…` : text;
 }

@@ -38,6 +38,7 @@ function detailsOf(schedule: Schedule): readonly (readonly [label: string, text:
     ...record.headers.map(([name, value]) => ["header", `${name}=${fieldText(value)}`] as const),
     ["priority", schedule.priority?.toString()],
     ["expires", expiresInMs === undefined ? undefined : `${age(expiresInMs)} after its tick`],
+    ["overlap", schedule.overlap],
     ["start", time(schedule.startAt)],
     ["end", time(schedule.endAt)],
     ["late ticks", `after ${age(graceMs)}, ${written} written`],

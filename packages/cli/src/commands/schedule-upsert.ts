@@ -11,7 +11,7 @@ export async function run(
 ): Promise<number> {
   const { args, flags, output, signal } = invocation;
   const name = args[0]!;
-  const { topic, key, value, priority, limit, missed } = flags;
+  const { topic, key, value, priority, overlap, limit, missed } = flags;
   if (topic === undefined) throw new UsageError(["--topic is required"]);
   if (priority !== undefined && !/^-?\d+$/.test(priority))
     throw new UsageError([`--priority is a whole number, not ${JSON.stringify(priority)}`]);
@@ -21,6 +21,7 @@ export async function run(
     record: { key, value, headers: flags.header.map(parseHeader) },
     priority: priority === undefined ? undefined : Number(priority),
     expiresInMs: flags["expires-in"],
+    overlap,
     limit,
     missed,
     graceMs: flags.grace,

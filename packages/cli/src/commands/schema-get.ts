@@ -1,6 +1,6 @@
 // `varve schema get`: prints a schema's text, in a form that `varve schema add` reads.
 
-import { parseSchemaSelector } from "@varve/client";
+import { parseSchemaSelector } from "@varve/client/tooling";
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
 import type { deletedFlags, SchemaFlags } from "../schema/flags.ts";

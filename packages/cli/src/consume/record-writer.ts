@@ -1,7 +1,8 @@
 // Writes records in the output formats of `varve consume`.
 
 import { Buffer } from "node:buffer";
-import { type DecodedField, type DecodedRecord, decodedJson, type RecordView } from "@varve/client";
+import type { DecodedField, DecodedRecord, RecordView } from "@varve/client";
+import { decodedJson } from "@varve/client/tooling";
 import { separatorBytes, toJson } from "../parsing/line-formats.ts";
 import type { Output } from "../terminal/output.ts";
 

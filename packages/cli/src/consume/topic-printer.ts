@@ -9,11 +9,11 @@ import {
   type ConsumerOptions,
   type DecodedRecord,
   type DecodeNeeds,
-  forEachDecoded,
   GroupConsumer,
   type RecordView,
   type Varve,
 } from "@varve/client";
+import { forEachDecoded } from "@varve/client/tooling";
 import type { RecordFilter } from "@varve/replay";
 import { pollUntil } from "../cluster/polling.ts";
 import type { Invocation } from "../definition/command.ts";

@@ -1,6 +1,7 @@
 // Encodes the keys and values of the input with the schemas that --key-schema and --value-schema name.
 
-import { ClusterError, createEncoder, parseSchemaSelector, type SchemaEncoder, type Varve } from "@varve/client";
+import { ClusterError, type SchemaEncoder, type Varve } from "@varve/client";
+import { createEncoder, parseSchemaSelector } from "@varve/client/tooling";
 import { excerpt } from "@varve/record";
 import type { ValueError } from "@varve/schemas";
 import { UsageError } from "../definition/command.ts";

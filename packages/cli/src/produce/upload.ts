@@ -1,13 +1,7 @@
 // Sends the records of the input until it ends, a record fails or the command is interrupted.
 
-import {
-  ClusterError,
-  type JobOptions,
-  type Producer,
-  partitionOfKey,
-  producerBounds,
-  type Varve,
-} from "@varve/client";
+import { ClusterError, type JobOptions, type Producer, partitionOfKey, type Varve } from "@varve/client";
+import { producerBounds } from "@varve/client/tooling";
 import { type Headers, InputError, type InputRecord, type InputRecords } from "./input-record.ts";
 import { Outcome } from "./outcome.ts";
 import type { ProduceFlags } from "./reader.ts";

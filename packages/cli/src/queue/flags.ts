@@ -99,6 +99,10 @@ export const cancelFlags = {
   force: { kind: "switch", about: "Also cancel a running job; its worker loses the lock" },
 } as const;
 
+export const emptyFlags = {
+  force: { kind: "switch", about: "Also a queue of `work`, whose topics then lose the records for every reader" },
+} as const;
+
 export const removeFlags = {
   force: { kind: "switch", about: "Also a queue of SQS or Pub/Sub, which then starts again without its progress" },
 } as const;

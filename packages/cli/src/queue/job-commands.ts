@@ -12,12 +12,21 @@ export const jobCommands: readonly Command[] = [
   command({
     path: "job describe",
     alias: "desc",
-    about: "Show a job's state, progress and result, or its error and stack",
+    about: "Show a job's state, progress, log and result, or its error and stack",
     arguments: job,
     flags,
     shared,
     example: "job desc mailer welcome-ada",
     load: () => import("../commands/job-describe.ts"),
+  }),
+  command({
+    path: "job flow",
+    about: "Show the flow that a job belongs to, with each job's state",
+    arguments: job,
+    flags: { ...queueFlags, ...positionFlags },
+    shared,
+    example: "job flow mailer --at mailer:0:42",
+    load: () => import("../commands/job-flow.ts"),
   }),
   command({
     path: "job cancel",

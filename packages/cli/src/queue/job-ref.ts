@@ -10,7 +10,7 @@ import { withQueue } from "./with-queue.ts";
 export type JobFlags = QueueFlags & typeof positionFlags & typeof deadLetterFlags;
 
 /** @throws {UsageError} */
-export function jobRefOf({ args: [, id], flags: { at } }: Invocation<JobFlags>): JobRef {
+export function jobRefOf({ args: [, id], flags: { at } }: Invocation<QueueFlags & typeof positionFlags>): JobRef {
   if ((id === undefined) === (at === undefined)) throw new UsageError(["give either the job's id or --at"]);
   if (id !== undefined) return id;
   const [, topic, partition, offset] = /^([\w.-]+):(\d{1,10}):(\d{1,15})$/.exec(at!) ?? [];
@@ -19,7 +19,7 @@ export function jobRefOf({ args: [, id], flags: { at } }: Invocation<JobFlags>):
 }
 
 /** As in `job welcome-ada of mailer`. */
-export function jobNameOf({ args: [groupId, id], flags }: Invocation<JobFlags>): string {
+export function jobNameOf({ args: [groupId, id], flags }: Invocation<QueueFlags & typeof positionFlags>): string {
   return printable(`job ${id ?? flags.at} of ${groupId}`);
 }
 

@@ -31,6 +31,12 @@ export const definitionFlags = {
     max: 7_258_118_400_000,
     about: "No queue delivers the job from this long after its tick",
   },
+  overlap: {
+    kind: "choice",
+    choices: ["allow", "skip", "keepLast"],
+    default: "allow",
+    about: "While an earlier tick's job is unfinished: run the next too, skip it, or keep the latest waiting",
+  },
   limit: { kind: "count", value: "n", min: 1, max: 9_007_199_254_740_991, about: "Finish after this many ticks" },
   missed: {
     kind: "choice",

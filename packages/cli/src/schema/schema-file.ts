@@ -1,7 +1,8 @@
 // Reads a schema from a user's file, and works out its format and references.
 
 import { Buffer } from "node:buffer";
-import { parseSchemaSelector, type SchemaFormat, type SchemaInput, type SchemaReference } from "@varve/client";
+import type { SchemaFormat, SchemaInput, SchemaReference } from "@varve/client";
+import { parseSchemaSelector } from "@varve/client/tooling";
 import { schemaLimits } from "@varve/schemas";
 import { type Invocation, UsageError } from "../definition/command.ts";
 import { inputName, readInput } from "../files/read-input.ts";

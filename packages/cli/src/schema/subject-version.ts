@@ -1,6 +1,6 @@
 // Splits an argument that names a whole subject, or one of its versions.
 
-import { parseSchemaSelector } from "@varve/client";
+import { parseSchemaSelector } from "@varve/client/tooling";
 
 export function parseSubjectVersion(text: string): { readonly subject: string; readonly version?: number | "latest" } {
   const selector = parseSchemaSelector(text);

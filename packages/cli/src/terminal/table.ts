@@ -43,3 +43,11 @@ export function sized(bytes: number): string {
   const digits = unit === 0 || value >= 100 ? 0 : value >= 10 ? 1 : 2;
   return `${value.toFixed(digits)} ${units[unit]}`;
 }
+
+const cellLengthMax = 60;
+
+/** A text that may be long or missing. */
+export function cell(text: string | undefined): string {
+  if (!text) return "-";
+  return text.length > cellLengthMax ? `${text.slice(0, cellLengthMax - 1)}…` : text;
+}

@@ -141,9 +141,14 @@ export class JobHandle<Result = unknown> {
     return this.#change(discardJob, options);
   }
 
+  /** Whether a job without an id is tracked, so that its replacement or redrive may be at another position. */
+  protected get followsPosition(): boolean {
+    return false;
+  }
+
   async #change(action: typeof cancelJob, options: CancelOptions): Promise<JobChange> {
     const { context } = this.#lookups;
-    if (this.jobId === undefined) return action(context, this.group, this.#position!, options);
+    if (this.jobId === undefined && !this.followsPosition) return action(context, this.group, this.#position!, options);
     const { status, target } = await JobHandle.locate(this, options.signal);
     const change = await action(context, this.group, status.duplicateOf ?? target, options);
     const isUnknown = change.outcome === "finished" && status.state === "unknown";
@@ -206,8 +211,8 @@ export class JobHandle<Result = unknown> {
       const awaited: AwaitedJob = { position, jobId: lookup.jobId, seenProgressMs: onProgress && seenMs };
       job = await this.#lookups.watcherOf(this.group).next(awaited, job !== undefined, signal);
       if (job === undefined) return undefined;
-      // Only the id leads to a redriven job, or from a forgotten duplicate to its original.
-      if (lookup.jobId !== "" && (job.state === "deadLettered" || job.state === "unknown")) {
+      // Only a lookup finds a redrive that is still unread, or the original of a forgotten duplicate.
+      if (job.state === "deadLettered" || (lookup.jobId !== "" && job.state === "unknown")) {
         const latest = await this.#patiently(() => describe(position).catch(ignoreMissingGroup), signal);
         if (latest !== undefined && (job.state === "deadLettered" || !isSame(latest.position, position))) job = latest;
       }

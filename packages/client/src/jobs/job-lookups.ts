@@ -3,7 +3,7 @@
 import type { JobDescription, JobLookup } from "@varve/api";
 import type { ClientContext } from "../client-context.ts";
 import { describeQueue } from "../queue-admin/describe.ts";
-import { explainUnsupported } from "./job-status.ts";
+import { explainUnsupported, isUnfinished, type JobPosition } from "./job-status.ts";
 import { JobWatcher } from "./job-watcher.ts";
 
 /** Leaves most of a connection's streams to other calls. */
@@ -39,6 +39,30 @@ export class JobLookups {
       if (next === undefined) this.#running -= 1;
       else next();
     }
+  }
+
+  /**
+   * Waits until all these jobs of one topic have ended, and follows their redrives.
+   * @returns undefined in place of each if the queue is deleted.
+   */
+  async endingsOf(
+    groupId: string,
+    positions: readonly JobPosition[],
+    outer: AbortSignal,
+  ): Promise<(JobDescription | undefined)[]> {
+    const { topicId } = await this.context.metadata.resolve(positions[0]!.topic, outer);
+    const watcher = this.watcherOf(groupId);
+    const endingOf = async (position: JobDescription["position"]): Promise<JobDescription | undefined> => {
+      // Node warns of more than ten listeners on one signal.
+      const signal = positions.length > 8 ? AbortSignal.any([outer]) : outer;
+      const job = await watcher.next({ position: position!, jobId: "", seenProgressMs: undefined }, true, signal);
+      return job !== undefined && isUnfinished(job) ? endingOf(job.position) : job;
+    };
+    return Promise.all(
+      positions.map(({ topic, partition, offset }) =>
+        endingOf({ id: { topicId, partition }, offset, topicName: topic }),
+      ),
+    );
   }
 
   /** False if the queue cannot be described. Concurrent calls share a request. */

@@ -1,34 +1,35 @@
-// Sends what a worker's handlers report of their jobs. Progress travels with a renewal of the lock,
-// and a result with the accept.
+// Sends what a worker's handlers report of their jobs. Progress and log lines travel with a renewal of the
+// lock, and a result with the accept.
 
-import type { JobAction } from "@varve/api";
-import { ClusterError, featureLevels } from "@varve/model";
+import type { JobAction, JobReport } from "@varve/api";
+import { ClusterError, featureLevels, logTimeOf, newestLines } from "@varve/model";
 import type { Timer } from "@varve/runtime";
 import type { ClientContext } from "../client-context.ts";
 import type { AckCallback, Lease } from "../queue/lease.ts";
 import type { EncodedProgress } from "./job-values.ts";
 
-/** Renews the job's lock with this progress. */
-type Renew = (progress: Uint8Array, done: AckCallback) => void;
+/** Renews the job's lock with this report. */
+export type Renew = (lease: Lease, report: JobReport, done: AckCallback) => void;
 
-interface Progress {
-  readonly renew: Renew;
-  latest: Uint8Array;
-  /** Whether a broker has confirmed `latest`. */
-  isStored: boolean;
+/** What no broker has confirmed yet. */
+interface Unconfirmed {
+  progress: Uint8Array | undefined;
+  log: string;
   /** A report is in flight, or its interval has not passed. */
   isBusy: boolean;
   timer: Timer | undefined;
 }
 
 /** Between two reports of one job. */
-const progressIntervalMs = 100;
+const reportIntervalMs = 100;
+const logLineLengthMax = 2_000;
 
 export class JobReports {
   readonly #context: ClientContext;
   readonly #groupId: string;
   readonly #warn: (kind: string, message: string) => void;
-  readonly #progress = new Map<Lease, Progress>();
+  readonly #unconfirmed = new Map<Lease, Unconfirmed>();
+  #lineCount = 0;
   #isSupported: Promise<boolean> | undefined;
 
   /** @param warn gives one warning per kind. */
@@ -41,38 +42,54 @@ export class JobReports {
   progress(lease: Lease, latest: EncodedProgress, renew: Renew): void {
     if (typeof latest === "string")
       return this.#warn("invalid progress", `a progress report of the job at ${lease.name} is dropped; ${latest}`);
-    if (lease.state !== "running" || lease.isLost) return;
-    const progress = this.#progress.get(lease) ?? { renew, latest, isStored: false, isBusy: false, timer: undefined };
-    this.#progress.set(lease, Object.assign(progress, { latest, isStored: false }));
-    if (!progress.isBusy) void this.#send(lease, progress);
+    const report = this.#reportOf(lease, renew);
+    if (report !== undefined) report.progress = latest;
   }
 
-  /** Adds the progress that is not stored yet to the action that ends a delivery. */
+  log(lease: Lease, message: string, renew: Renew): void {
+    // The broker tells resent lines by their text, so each must be unique.
+    const stamp = logTimeOf(this.#context.ports.clock.wallMs(), this.#lineCount++);
+    const report = this.#reportOf(lease, renew);
+    if (report !== undefined)
+      report.log = newestLines(`${report.log}${stamp} ${message.slice(0, logLineLengthMax).toWellFormed()}\n`);
+  }
+
+  /** Adds what is not stored yet to the action that ends a delivery. */
   finish(lease: Lease, action: JobAction): JobAction {
     if (action.result?.format === "error") {
       const problem = new TextDecoder().decode(action.result.bytes);
       this.#warn("result", `the job at ${lease.name} is accepted without its result, because ${problem}`);
     }
-    const progress = this.#progress.size === 0 ? undefined : this.#progress.get(lease);
-    if (progress === undefined) return action;
-    progress.timer?.cancel();
-    this.#progress.delete(lease);
-    return progress.isStored ? action : { ...action, progress: progress.latest };
+    const report = this.#unconfirmed.size === 0 ? undefined : this.#unconfirmed.get(lease);
+    if (report === undefined) return action;
+    report.timer?.cancel();
+    this.#unconfirmed.delete(lease);
+    return { ...action, ...contentOf(report) };
   }
 
-  async #send(lease: Lease, progress: Progress): Promise<void> {
+  /** Sends the report after the caller has changed it. Undefined if the job's lock is gone. */
+  #reportOf(lease: Lease, renew: Renew): Unconfirmed | undefined {
+    if (lease.state !== "running" || lease.isLost) return undefined;
+    const report = this.#unconfirmed.get(lease) ?? { progress: undefined, log: "", isBusy: false, timer: undefined };
+    this.#unconfirmed.set(lease, report);
+    if (!report.isBusy) void this.#send(lease, report, renew);
+    return report;
+  }
+
+  async #send(lease: Lease, report: Unconfirmed, renew: Renew): Promise<void> {
     const { clock } = this.#context.ports;
-    progress.isBusy = true;
+    report.isBusy = true;
     this.#isSupported ??= this.#checkSupport();
-    if (!(await this.#isSupported) || this.#progress.get(lease) !== progress) return;
-    const { latest } = progress;
-    progress.renew(latest, (error) => {
-      progress.isStored = error === undefined && progress.latest === latest;
+    if (!(await this.#isSupported) || this.#unconfirmed.get(lease) !== report) return;
+    const { progress, log } = report;
+    renew(lease, contentOf(report), (error) => {
+      if (error === undefined && report.progress === progress) report.progress = undefined;
+      if (error === undefined && report.log.startsWith(log)) report.log = report.log.slice(log.length);
       // The lock's own renewal finds out if it is lost.
-      if (this.#progress.get(lease) !== progress || (error !== undefined && !error.retriable)) return;
-      progress.timer = clock.setTimer(progressIntervalMs, () => {
-        progress.isBusy = false;
-        if (!progress.isStored) void this.#send(lease, progress);
+      if (this.#unconfirmed.get(lease) !== report || (error !== undefined && !error.retriable)) return;
+      report.timer = clock.setTimer(reportIntervalMs, () => {
+        report.isBusy = false;
+        if (report.progress !== undefined || report.log !== "") void this.#send(lease, report, renew);
       });
     });
   }
@@ -91,4 +108,8 @@ export class JobReports {
     }
     return true;
   }
+}
+
+function contentOf({ progress, log }: Unconfirmed): JobReport {
+  return { ...(progress && { progress }), ...(log !== "" && { log }) };
 }

@@ -51,6 +51,8 @@ export interface JobStatus<Result = unknown> {
   readonly resultError: string | undefined;
   /** The job that ran in place of a deduplicated one, while it is known. */
   readonly duplicateOf: JobPosition | undefined;
+  /** The lines from `job.log`, each with its time. Absent if there are none. */
+  readonly log?: readonly string[];
 }
 
 const unfinishedStates: readonly string[] = ["ready", "locked", "delayed", "blocked", "dead", "unfinished"];
@@ -76,6 +78,7 @@ export function toStatus(job: JobDescription): JobStatus {
     result: stored.value,
     resultError: stored.problem,
     duplicateOf: toPosition(job.original),
+    ...(job.log && { log: job.log.trimEnd().split("\n") }),
   };
 }
 

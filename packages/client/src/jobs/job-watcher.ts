@@ -70,6 +70,14 @@ export class JobWatcher {
     return promise.finally(() => signal.removeEventListener("abort", abort));
   }
 
+  /**
+   * One poll, outside the shared ones. It retries through outages.
+   * @throws {ClusterError} that a retry cannot fix; the signal's reason.
+   */
+  poll(jobs: readonly AwaitedJob[], untilRead: boolean, signal: AbortSignal): Promise<AwaitJobsResponse> {
+    return this.#send(jobs, signal, untilRead);
+  }
+
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
@@ -105,7 +113,10 @@ export class JobWatcher {
     this.#polls.add(poll);
     const signal = AbortSignal.any([poll.controller.signal, this.#context.brokers.signal]);
     try {
-      const { updates, isUnstarted } = await this.#send(watches, signal);
+      const { updates, isUnstarted } = await this.#send(
+        watches.map(({ job }) => job),
+        signal,
+      );
       signal.throwIfAborted();
       for (const { index, job } of updates) {
         const watch = watches[index];
@@ -124,10 +135,9 @@ export class JobWatcher {
   }
 
   /** Repeats the request until the coordinator has responded. */
-  async #send(watches: readonly Watch[], signal: AbortSignal): Promise<AwaitJobsResponse> {
+  async #send(jobs: readonly AwaitedJob[], signal: AbortSignal, untilRead = false): Promise<AwaitJobsResponse> {
     const { brokers, ports } = this.#context;
-    const jobs = watches.map(({ job }) => job);
-    const request = { groupId: this.#groupId, jobs, maxWaitMs: awaitJobsMsMax };
+    const request = { groupId: this.#groupId, jobs, maxWaitMs: awaitJobsMsMax, ...(untilRead && { untilRead }) };
     const what = `waiting for jobs of queue ${this.#groupId}`;
     const attempt = async () => {
       const [nodeId, address] = await this.#findCoordinator(what, signal);

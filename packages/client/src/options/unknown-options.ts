@@ -9,16 +9,9 @@ import type { GroupConsumerOptions } from "../group/group-options.ts";
 import type { ResultOptions } from "../jobs/index.ts";
 import type { ProducerOptions, SendOptions } from "../producer/producer-options.ts";
 import type { ProducerRecord } from "../producer/producer-record.ts";
-import {
-  type JobOptions,
-  type JobRetryOptions,
-  type Reply,
-  type RequestOptions,
-  type ServeOptions,
-  type WorkOptions,
-  workBounds,
-} from "../queue/index.ts";
+import type { JobOptions, JobRetryOptions, Reply, RequestOptions, ServeOptions, WorkOptions } from "../queue/index.ts";
 import { jobOptionNames } from "../queue/job-options.ts";
+import { workBounds } from "../queue/work-options.ts";
 import type { RetryOptions, RunOptions } from "../run/run-options.ts";
 import {
   type PipelineOptions,

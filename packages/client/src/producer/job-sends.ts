@@ -47,7 +47,7 @@ export class JobSends {
     try {
       const jobs = prepareJobs(this.#context, records, options);
       const earlier = this.#checks.get(topic);
-      if (earlier !== undefined || !checks.passes(jobs)) {
+      if (earlier !== undefined || !checks.passes(topic, jobs)) {
         // Jobs keep their call order, although their checks take different times.
         check = Promise.allSettled([earlier, checks.check(topic, jobs, signal)]).then(([, own]) => {
           if (own.status === "rejected") throw own.reason;

@@ -4,8 +4,10 @@ import type { ClientContext } from "../client-context.ts";
 import { checkChoice } from "../group/group-options.ts";
 import { describeTopics, partitionsOf } from "../group-admin/partition-ranges.ts";
 import { GroupSettings, newWorkGroup } from "../queue/group-settings.ts";
+import { settingsOf } from "../queue/option-settings.ts";
 import { topicNames } from "../queue/queue-worker.ts";
 import type { WorkOptions, workBounds } from "../queue/work-options.ts";
+import type { TopicPartition } from "../routing/leader-calls.ts";
 import { inParallel } from "./in-parallel.ts";
 import { callQueueLeader } from "./leader-call.ts";
 
@@ -20,9 +22,20 @@ export async function createQueue(context: ClientContext, groupId: string, optio
   checkChoice("from", from, ["earliest", "latest", "start", "end"]);
   const start = from === "latest" || from === "end" ? "latest" : "earliest";
   const topics = topicNames(options.topics);
-  const settings = new GroupSettings(context, topics, { ...options, group: groupId }, newWorkGroup);
+  const settings = new GroupSettings(context, topics, groupId, settingsOf(options), newWorkGroup);
   const partitions = partitionsOf(await describeTopics(context, topics, "throw", signal));
   await settings.store(signal ?? context.brokers.signal);
+  await startQueue(context, groupId, partitions, start, signal);
+}
+
+/** Fixes where the queue starts in these partitions, unless it has started there. */
+export async function startQueue(
+  context: ClientContext,
+  groupId: string,
+  partitions: readonly TopicPartition[],
+  start: "earliest" | "latest",
+  signal: AbortSignal | undefined,
+): Promise<void> {
   await inParallel(partitions, (partition) =>
     callQueueLeader(context, partition, `creating queue ${groupId}`, signal, (queues, id, within) =>
       queues.startQueue(groupId, id, start, undefined, within),

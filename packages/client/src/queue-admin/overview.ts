@@ -42,6 +42,8 @@ export interface QueueOverview {
 
 /** An unavailable dead-letter topic must not hide the rest. */
 const countMsMax = 1_500;
+/** The same in a list, which is not polled, and so can wait for a busy node. */
+const listedCountMsMax = 5_000;
 /** What a list of any length spends on counts. Queues that share a dead-letter topic each read it. */
 const listMsMax = 10_000;
 const listBytesMax = 33_554_432;
@@ -91,8 +93,12 @@ export class Overviews {
   }
 
   #count(queue: QueueState, signal: AbortSignal | undefined, budget: ReadBudget | undefined) {
-    return withDeadline(this.#context.ports.clock, countMsMax, "counting dead letters", signal, (within) =>
-      abandonable(this.letters.count(queueOwner(queue), within, budget), within),
+    return withDeadline(
+      this.#context.ports.clock,
+      budget ? listedCountMsMax : countMsMax,
+      "counting dead letters",
+      signal,
+      (within) => abandonable(this.letters.count(queueOwner(queue), within, budget), within),
     ).catch((error: unknown) => asUnknown(error, signal));
   }
 }

@@ -7,7 +7,7 @@ import type { ClientContext } from "../client-context.ts";
 import { Consumer } from "../consumer/consumer.ts";
 import { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { ignoreMissingGroup } from "../group-admin/queries.ts";
-import { expiryOf, idOf, priorityOf } from "../queue/job-fields.ts";
+import { expiryOf, idOf, nameOf, priorityOf } from "../queue/job-fields.ts";
 import type { TopicPartition } from "../routing/leader-calls.ts";
 import type { DeadLetterOptions, DeadLetterOwner } from "./dead-letter-owner.ts";
 import { originOf, originPositionOf, outstandingLetters } from "./dead-letters.ts";
@@ -51,6 +51,8 @@ export interface PeekedJob {
   /** Where a dead letter's job was. */
   readonly origin?: JobPosition | undefined;
   readonly id?: string | undefined;
+  /** The name that a queue object gave it. */
+  readonly name?: string | undefined;
   readonly priority?: number | undefined;
   /** Milliseconds since the Unix epoch. */
   readonly expiresAtMs?: number | undefined;
@@ -62,7 +64,7 @@ export interface JobList {
   readonly next: string | undefined;
 }
 
-type Limits = { readonly limit: number; readonly maxBytes: number };
+export type Limits = { readonly limit: number; readonly maxBytes: number };
 
 /** Jobs, with their records, that one page holds. */
 export const peekedJobsMax = 1_000;
@@ -126,6 +128,7 @@ export function peekedLetter(letter: ConsumerRecord): PeekedJob {
     origin: originPositionOf(letter),
     id: idOf(letter),
     priority: priorityOf(letter),
+    ...namedAs(letter),
   };
 }
 
@@ -173,13 +176,36 @@ export function summariesOf(
 /** Leaves out jobs whose record has just been deleted. */
 export async function* withRecords(
   context: ClientContext,
-  { topic, partition }: TopicPartition,
+  partition: TopicPartition,
   summaries: readonly JobSummary[],
   signal: AbortSignal | undefined,
 ): AsyncGenerator<PeekedJob, void> {
-  if (summaries.length === 0) return;
-  const byOffset = new Map<Offset, JobSummary>(summaries.map((summary) => [summary.offset, summary]));
-  const from = { offset: summaries[0]!.offset };
+  for await (const [{ state, deliveryCount, dueTimeMs }, record] of recordsAt(context, partition, summaries, signal)) {
+    const fields = {
+      id: idOf(record),
+      priority: priorityOf(record),
+      expiresAtMs: expiryOf(record),
+      ...namedAs(record),
+    };
+    yield { record, state, deliveryCount, dueTimeMs, error: undefined, ...fields };
+  }
+}
+
+export function namedAs(record: ConsumerRecord): { readonly name?: string } {
+  const name = nameOf(record);
+  return name === undefined ? {} : { name };
+}
+
+/** Each item with a copy of its record, unless that is deleted. @param items by ascending offset. */
+export async function* recordsAt<Item extends { readonly offset: Offset }>(
+  context: ClientContext,
+  { topic, partition }: TopicPartition,
+  items: readonly Item[],
+  signal: AbortSignal | undefined,
+): AsyncGenerator<[Item, ConsumerRecord], void> {
+  if (items.length === 0) return;
+  const byOffset = new Map<Offset, Item>(items.map((item) => [item.offset, item]));
+  const from = { offset: items[0]!.offset };
   const consumer = new Consumer(
     context,
     [{ topic, partition, from }],
@@ -187,14 +213,9 @@ export async function* withRecords(
     () => {},
   );
   for await (const { records, nextOffset } of consumer.batches()) {
-    for (const record of records) {
-      const job = byOffset.get(record.offset);
-      if (job === undefined) continue;
-      const { state, deliveryCount, dueTimeMs } = job;
-      const fields = { id: idOf(record), priority: priorityOf(record), expiresAtMs: expiryOf(record) };
-      yield { record: detached(record), state, deliveryCount, dueTimeMs, error: undefined, ...fields };
-    }
-    const next = summaries.find(({ offset }) => offset >= nextOffset);
+    for (const record of records)
+      if (byOffset.has(record.offset)) yield [byOffset.get(record.offset)!, detached(record)];
+    const next = items.find(({ offset }) => offset >= nextOffset);
     if (next === undefined) break;
     // Millions of finished jobs can lie between two delayed ones.
     if (next.offset > nextOffset) await consumer.seek(partition, next.offset, { signal });

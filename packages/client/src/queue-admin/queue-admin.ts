@@ -11,7 +11,8 @@ import { JobLookups } from "../jobs/job-lookups.ts";
 import type { JobRef } from "../jobs/job-status.ts";
 import type { CallOptions } from "../options/call-options.ts";
 import { withDefaults } from "../options/options.ts";
-import { explainOlderBroker, rateLimitSettings } from "../queue/group-settings.ts";
+import { explainOlderBroker } from "../queue/group-settings.ts";
+import { rateLimitSettings } from "../queue/option-settings.ts";
 import type { RateLimit } from "../queue/work-options.ts";
 import type { TopicRefs } from "../typed/inference.ts";
 import { type WithTopicRef, type WithTopicRefs, withTopicName, withTopicNames } from "../typed/topic.ts";
@@ -20,9 +21,13 @@ import { type CreateQueueOptions, createQueue } from "./create.ts";
 import type { DeadLetterCount } from "./dead-letter-counts.ts";
 import { type DeadLetterOptions, findOwner } from "./dead-letter-owner.ts";
 import { deadLetterTopicKey, describeQueue, partitionsIn, type QueueScope, type QueueState } from "./describe.ts";
+import { type EmptyOptions, empty } from "./empty.ts";
+import { type FinishedJob, listFinished } from "./finished.ts";
+import { describeFlow, type FlowStatus } from "./flow.ts";
 import { gatewaysUsing, type QueueGateway, requireDeletable } from "./gateway-queues.ts";
 import { inParallel } from "./in-parallel.ts";
 import { describeJob, type JobDetails } from "./job-details.ts";
+import { type DeadLetterErrors, groupByError } from "./letter-errors.ts";
 import { Overviews, type QueueOverview } from "./overview.ts";
 import {
   type JobList,
@@ -31,6 +36,7 @@ import {
   type ListJobsOptions,
   listDeadLetters,
   listJobs,
+  type PageOptions,
   type PeekedJob,
   type PeekOptions,
   peekedJobsMax,
@@ -208,6 +214,27 @@ export class QueueAdmin {
     return listJobs(this.#context, await describeQueue(this.#context, groupId, options.signal), page);
   }
 
+  /** The latest finished jobs, newest first. A queue lists up to `share.history.jobs` per partition. */
+  async finished(
+    groupId: string,
+    options: WithTopicRefs<Omit<PageOptions, "after">> = {},
+  ): Promise<readonly FinishedJob[]> {
+    rejectUnknown("finished", options, ["limit", "maxBytes", "topics", "partitions"]);
+    const page = { ...withTopicNames<PageOptions>(options), ...withDefaults(peekBounds, options) };
+    return listFinished(this.#context, await describeQueue(this.#context, groupId, options.signal), page);
+  }
+
+  /** The whole flow that a job belongs to, from its root. Undefined if it is in none, or its records are deleted. */
+  async describeFlow(
+    groupId: string,
+    ref: WithTopicRef<JobRef>,
+    options: CallOptions = {},
+  ): Promise<FlowStatus | undefined> {
+    rejectUnknown("describeFlow", options, []);
+    this.#jobs ??= new JobLookups(this.#context);
+    return describeFlow(this.#jobs, groupId, withTopicName(ref), options.signal);
+  }
+
   /** As `varve.job(groupId, ref).status()`, with the job's record, or its dead letter and stack. */
   async describeJob(groupId: string, ref: WithTopicRef<JobRef>, options: DeadLetterOptions = {}): Promise<JobDetails> {
     rejectUnknown("describeJob", options, ["deadLetterTopic"]);
@@ -216,7 +243,7 @@ export class QueueAdmin {
   }
 
   /**
-   * A page of the dead letters that are neither redriven nor discarded. This and the next three calls also
+   * A page of the dead letters that are neither redriven nor discarded. This and the next four calls also
    * take the group of `run` or a pipeline.
    * @throws {ClusterError} INVALID_CONFIG if the queue has no dead-letter topic.
    */
@@ -224,6 +251,13 @@ export class QueueAdmin {
     rejectUnknown("deadLetters", options, [...pageOptions, "deadLetterTopic"]);
     const page = { ...withTopicNames<ListDeadLettersOptions>(options), ...withDefaults(peekBounds, options) };
     return listDeadLetters(this.#context, await findOwner(this.#context, groupId, options), page);
+  }
+
+  /** Groups the first 1,000 outstanding dead letters, or 16 MiB of them, by their error. */
+  async deadLetterErrors(groupId: string, options: DeadLetterOptions = {}): Promise<DeadLetterErrors> {
+    rejectUnknown("deadLetterErrors", options, ["deadLetterTopic"]);
+    const { jobs, next } = await this.deadLetters(groupId, { ...options, limit: peekedJobsMax, maxBytes: 16_777_216 });
+    return { errors: groupByError(jobs), isComplete: next === undefined };
   }
 
   async countDeadLetters(groupId: string, options: DeadLetterOptions = {}): Promise<DeadLetterCount> {
@@ -274,6 +308,15 @@ export class QueueAdmin {
     rejectUnknown("purge", options, ["topics", "partitions", "states"]);
     checkStates(options.states);
     return purge(this.#context, groupId, withTopicNames<PurgeOptions>(options));
+  }
+
+  /**
+   * Drops all jobs and dead letters, and deletes the jobs' records, so that nothing can run them again. The settings stay.
+   * @throws {ClusterError} INVALID_REQUEST if no queue object has created the queue, unless `force` is set.
+   */
+  async empty(groupId: string, options: EmptyOptions = {}): Promise<void> {
+    rejectUnknown("empty", options, ["force"]);
+    await empty(this.#context, groupId, options);
   }
 
   /**

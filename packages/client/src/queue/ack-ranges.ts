@@ -59,13 +59,14 @@ function continues(last: PendingAck, next: PendingAck): boolean {
     next.lease.deliveryCount === last.lease.deliveryCount &&
     next.action.kind === last.action.kind &&
     isLeaving(next.action) === isLeaving(last.action) &&
+    next.action.durationMs === last.action.durationMs &&
     isUnstarted(next.action) === isUnstarted(last.action) &&
     !("cause" in next.action || isSingle(next) || isSingle(last))
   );
 }
 
 function isSingle({ isAlone, action }: PendingAck): boolean {
-  return isAlone || action.progress !== undefined || action.result !== undefined;
+  return isAlone || action.kind === "postpone" || (action.progress ?? action.result ?? action.log) !== undefined;
 }
 
 function isUnstarted(action: JobAction): boolean {

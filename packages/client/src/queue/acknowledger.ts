@@ -40,11 +40,17 @@ export class Acknowledger {
   #unsettled = 0;
   #drained: PromiseWithResolvers<void> | undefined;
   #isScheduled = false;
+  /** A broker has confirmed a postponement. */
+  #canPostpone = false;
   #isDisposed = false;
 
   constructor(options: AcknowledgerOptions) {
     this.#options = options;
     this.#alarm = new Alarm(options.context.ports.clock, () => this.wake());
+  }
+
+  get isDisposed(): boolean {
+    return this.#isDisposed;
   }
 
   /** Acks that are waiting or in flight. */
@@ -62,8 +68,8 @@ export class Acknowledger {
     const { context, closing } = this.#options;
     // V8 stores a whole number without a box.
     const deadlineMs = Math.ceil(nowMs) + context.requestTimeoutMs;
-    // A return does not count as a delivery, so a repeat would also match this worker's next lock on the job.
-    const isRepeatable = action.kind !== "return" || closing.aborted;
+    // These do not count as a delivery, so a repeat would also match this worker's next lock on the job.
+    const isRepeatable = (action.kind !== "return" && action.kind !== "postpone") || closing.aborted;
     this.#unsettled += 1;
     this.#enqueue(new PendingAck(lease, action, done, deadlineMs, isRepeatable));
   }
@@ -108,7 +114,12 @@ export class Acknowledger {
       let live = acks.filter((ack) => this.#isLive(ack, nowMs));
       if (live.length === 0) continue;
       if (nowMs < ackRetry.retryAtMs) this.#alarm.at(ackRetry.retryAtMs);
-      else if (leader !== undefined && !this.#sent.has(leader)) {
+      else if (leader !== undefined && !this.#canPostpone && live.some(isPostponement)) {
+        // An older broker rejects the whole request, and with it the acks of other jobs.
+        const first = this.#sent.has(leader) || byLeader.has(leader) ? undefined : live.find(isPostponement);
+        if (first !== undefined) void this.#send(leader, [[first]]);
+        live = live.filter((ack) => ack !== first);
+      } else if (leader !== undefined && !this.#sent.has(leader)) {
         const request = byLeader.get(leader) ?? [];
         const ranges = rangesOf(live);
         const free = entriesPerCallMax - request.length;
@@ -157,6 +168,7 @@ export class Acknowledger {
 
   #onSuccess(range: AckRange, confirmation: Confirmation): void {
     range[0]!.lease.grant.partition.ackRetry.reset();
+    this.#canPostpone ||= isPostponement(range[0]!);
     for (const ack of range) this.#settle(ack, undefined, confirmation);
   }
 
@@ -186,4 +198,8 @@ export class Acknowledger {
     this.#drained?.resolve();
     this.#drained = undefined;
   }
+}
+
+function isPostponement({ action }: PendingAck): boolean {
+  return action.kind === "postpone";
 }

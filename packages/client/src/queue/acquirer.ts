@@ -15,6 +15,7 @@ import { silentMsMax } from "../retries/retry-state.ts";
 import type { Wait, WaitCause } from "../retries/wait-warnings.ts";
 import { entriesPerCallMax } from "../routing/leader-calls.ts";
 import { forEachJob, storedCodecsOf } from "./acquired-jobs.ts";
+import type { JobSelection } from "./job-selection.ts";
 import { type Grant, Lease } from "./lease.ts";
 import { LostJobs, type LostJobsOptions } from "./lost-jobs.ts";
 import type { PrefetchBuffer } from "./prefetch-buffer.ts";
@@ -40,6 +41,7 @@ export interface AcquirerOptions extends LostJobsOptions {
   readonly concurrency: number;
   readonly buffer: PrefetchBuffer;
   readonly turns: SuspectTurns;
+  readonly selection: JobSelection | undefined;
   readonly onPositioned: () => void;
   readonly onJobs: (partition: QueuePartition) => void;
   readonly onSuspects: (partition: QueuePartition) => void;
@@ -258,7 +260,16 @@ export class Acquirer implements TurnTaker {
       source.request = undefined;
       return this.wake();
     }
-    const request = { groupId, memberId, partitions: source.ids, from, storedCodecs, ...limits };
+    const filter = this.#options.selection?.filter;
+    const request = {
+      groupId,
+      memberId,
+      partitions: source.ids,
+      from,
+      storedCodecs,
+      ...limits,
+      ...(filter && { filter }),
+    };
     const sentAtMs = context.ports.clock.monotonicMs();
     const outcomes = await partitions.subscriptionAt(leader).call({
       partitions: asked,
@@ -327,7 +338,7 @@ export class Acquirer implements TurnTaker {
   /** @throws {ClusterError} CORRUPT_MESSAGE */
   #receive(partition: QueuePartition, jobs: AcquiredJobs, sentAtMs: number, isFocused: boolean): readonly Lease[] {
     const { ranges, lockMs, waitedMs } = jobs;
-    const { context, leases } = this.#options;
+    const { context, leases, selection } = this.#options;
     if (ranges.length === 0) return [];
     const receivedAtMs = context.ports.clock.monotonicMs();
     const lockedAtMs = Math.min(sentAtMs + waitedMs, receivedAtMs);
@@ -341,9 +352,12 @@ export class Acquirer implements TurnTaker {
       hasSuspects: isFocused && jobs.hasSuspects,
     };
     const received: Lease[] = [];
-    const receive = (record: ConsumerRecord, count: number) => received.push(new Lease(leases, grant, record, count));
+    const unwanted: Lease[] = [];
+    const receive = (record: ConsumerRecord, count: number) =>
+      (selection?.accepts(record) === false ? unwanted : received).push(new Lease(leases, grant, record, count));
     const bytes = forEachJob(context.ports, partition, jobs, receive);
-    grant.jobBytes = Math.ceil(bytes / received.length);
+    grant.jobBytes = Math.ceil(bytes / (received.length + unwanted.length));
+    for (const lease of unwanted) leases.giveBack(lease);
     for (const lease of received) leases.add(lease);
     this.#options.onJobs(partition);
     return received;

@@ -1,100 +1,91 @@
-// Translates the options of `work` that are group settings, and stores those that differ.
+// Stores the settings that a worker or a declaration asks for, if they differ from the queue's.
 
 import {
   ClusterError,
-  compileJobFilter,
-  type JobFilter,
   parseQueueConfig,
   type QueueConfigKey,
-  type QueueSettings,
   queueConfigTable,
   toFailure,
   topicNameProblem,
+  unionOfJobFilters,
 } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
-import { checkChoice } from "../group/group-options.ts";
-import { withDefaults } from "../options/options.ts";
 import type { Wait } from "../retries/wait-warnings.ts";
 import { isTransient } from "../routing/brokers.ts";
 import { DeadLetterTopic } from "../run/dead-letter-topic.ts";
-import type { RateLimit, WorkOptions } from "./work-options.ts";
+import { deadLetterKey } from "./option-settings.ts";
 
 export type Settings = { readonly [Key in QueueConfigKey]?: string };
 
 /** Without a backoff, a short outage would use up a job's attempts. */
 export const newWorkGroup: Settings = { "share.retry.backoff.ms": "1000" };
 
-export const deadLetterKey = "errors.deadletterqueue.topic.name";
+/** How a store differs from that of a worker which starts alone. */
+export interface StoreOptions {
+  /** As in `QueueConfigChange`. */
+  readonly workerId?: string | undefined;
+  /** The worker is running, and has learned that others disagree or no longer do. */
+  readonly isRepeat?: boolean;
+  readonly wait?: Wait | undefined;
+}
+
+/** Operators often change these while workers run, so a running worker must not store them again. */
+const operatorKeys: readonly QueueConfigKey[] = ["share.rate.limit.jobs", "share.rate.limit.interval.ms"];
 
 export class GroupSettings {
   /** After `store`: whether the group has neither a backoff nor a delivery limit, and the options did not ask for that. */
   retriesAtOnce = false;
+  readonly given: ReadonlyMap<QueueConfigKey, string>;
   readonly #context: ClientContext;
   readonly #topics: readonly string[];
   readonly #group: string;
-  readonly #given = new Map<QueueConfigKey, string>();
   readonly #newGroup: Settings;
 
   /**
    * @param newGroup the defaults for a group that has no settings yet.
    * @throws {ClusterError} for invalid options.
    */
-  constructor(context: ClientContext, topics: readonly string[], options: WorkOptions, newGroup: Settings) {
-    const { group, lockMs, orderBy, deadLetter, deadLetterExpired, rateLimit, filter, retry = {} } = options;
+  constructor(
+    context: ClientContext,
+    topics: readonly string[],
+    group: string,
+    given: ReadonlyMap<QueueConfigKey, string>,
+    newGroup: Settings,
+  ) {
     this.#context = context;
     this.#topics = topics;
     this.#group = group;
+    this.given = given;
     this.#newGroup = newGroup;
-    if (typeof retry !== "object" || retry === null)
-      throw new ClusterError("INVALID_CONFIG", "retry must be an object, such as { attempts: 5 }");
-    checkChoice("orderBy", orderBy, queueConfigTable["share.order"].choices);
-    const numbers = [
-      ["lockMs", "share.record.lock.duration.ms", lockMs],
-      ["backoffMs", "share.retry.backoff.ms", retry.backoffMs],
-      ["backoffMsMax", "share.retry.backoff.max.ms", retry.backoffMsMax],
-      ["deduplicationWindowMs", "share.deduplication.window.ms", options.deduplicationWindowMs],
-      ["resultRetentionMs", "share.result.retention.ms", options.resultRetentionMs],
-    ] as const;
-    for (const [name, key, value] of numbers) if (value !== undefined) this.#given.set(key, textOf(name, key, value));
-    const { attempts } = retry;
-    const attemptsKey = "share.delivery.count.limit";
-    if (attempts !== undefined)
-      this.#given.set(attemptsKey, attempts === Infinity ? "-1" : textOf("attempts", attemptsKey, attempts));
-    if (rateLimit !== undefined) for (const [key, text] of rateLimitSettings(rateLimit)) this.#given.set(key, text);
-    if (filter !== undefined) this.#given.set("share.filter", filterText(filter));
-    if (deadLetterExpired !== undefined && typeof deadLetterExpired !== "boolean")
-      throw new ClusterError("INVALID_CONFIG", "deadLetterExpired must be true or false");
-    if (deadLetterExpired !== undefined) this.#given.set("share.expired.dead.letter", String(deadLetterExpired));
-    if (orderBy !== undefined) this.#given.set("share.order", orderBy);
-    if (deadLetter !== undefined)
-      this.#given.set(deadLetterKey, deadLetter === false ? "" : this.#deadLetterTopic(deadLetter).name);
+    if (given.get(deadLetterKey)) this.#deadLetterTopic(given.get(deadLetterKey)!);
   }
 
   /** Writes nothing if the group already has these settings, so that a worker needs only read permissions. */
-  async store(signal: AbortSignal, wait?: Wait): Promise<void> {
+  async store(signal: AbortSignal, { workerId, isRepeat = false, wait }: StoreOptions = {}): Promise<void> {
     const { brokers } = this.#context;
     const groupId = this.#group;
-    const stored = await brokers.retry(
-      `describing queue ${groupId}`,
-      async (within) =>
-        (await brokers.callAny(({ queues }, each) => queues.describeQueueConfig(groupId, each), within)).value,
-      signal,
-      0,
-      wait,
-    );
-    const isKept = (key: QueueConfigKey, text: string) => !this.#given.has(key) && stored.get(key) === text;
+    const stored = await this.read(signal, wait);
+    const storedFilter = stored.get("share.filter") ?? "";
+    if (workerId && !isRepeat && storedFilter !== "" && !this.given.has("share.filter")) {
+      const advice = "pass it as the filter option, or remove it with filter: false";
+      this.#warn(`it skips the records that fail its stored filter ${storedFilter}; ${advice}`);
+    }
+    if (workerId !== undefined && stored.get("share.policy") === "declared") return this.warnOfDifferences(stored);
+    const isKept = (key: QueueConfigKey, text: string) => !this.given.has(key) && stored.get(key) === text;
     this.retriesAtOnce = isKept("share.retry.backoff.ms", "0") && isKept("share.delivery.count.limit", "-1");
     const set = new Map<string, string>(stored.size === 0 ? Object.entries(this.#newGroup) : []);
-    // A newer broker may have more keys. The stored texts may have units.
-    const current = parseQueueConfig(new Map([...stored].filter(([key]) => this.#given.has(key as QueueConfigKey))));
-    for (const [key, text] of this.#given) if (stored.size === 0 || String(current[key]) !== text) set.set(key, text);
-    if (!this.#given.has(deadLetterKey) && !stored.has(deadLetterKey) && !set.has(deadLetterKey))
+    for (const [key, text] of stored.size === 0 ? this.given : this.#differences(stored)) {
+      if (isRepeat && operatorKeys.includes(key)) continue;
+      // The worker whose jobs the stored filter keeps may only be restarting.
+      set.set(key, isRepeat && key === "share.filter" ? unionOfJobFilters(storedFilter, text) : text);
+    }
+    if (!this.given.has(deadLetterKey) && !stored.has(deadLetterKey) && !set.has(deadLetterKey))
       set.set(deadLetterKey, this.#defaultDeadLetterName());
     if (set.size === 0) return;
     try {
       const deadLetter = set.get(deadLetterKey) ?? "";
       if (deadLetter !== "") await this.#deadLetterTopic(deadLetter).createIfMissing(signal);
-      const change = { groupId, set, unset: [], validateOnly: false };
+      const change = { groupId, set, unset: [], validateOnly: false, ...(workerId !== undefined && { workerId }) };
       await brokers.change(
         `configuring queue ${groupId}`,
         ({ queues }, within) => queues.alterQueueConfig(change, within),
@@ -115,6 +106,22 @@ export class GroupSettings {
     }
   }
 
+  async read(signal: AbortSignal, wait?: Wait): Promise<ReadonlyMap<string, string>> {
+    const { brokers } = this.#context;
+    const describe = async (within: AbortSignal) =>
+      (await brokers.callAny(({ queues }, each) => queues.describeQueueConfig(this.#group, each), within)).value;
+    return brokers.retry(`describing queue ${this.#group}`, describe, signal, 0, wait);
+  }
+
+  /** For a queue whose policy is declared. */
+  warnOfDifferences(stored: ReadonlyMap<string, string>): void {
+    const differences = this.#differences(stored).map(
+      ([key, text]) => `${key} is ${stored.get(key) ?? queueConfigTable[key].default}, not ${text}`,
+    );
+    if (differences.length > 0)
+      this.#warn(`it keeps the policy that was declared first (${differences.join("; ")}); queue.update() replaces it`);
+  }
+
   /** Creates the dead-letter topic again, if this user may. Never rejects. */
   async restoreDeadLetterTopic(name: string, signal: AbortSignal): Promise<void> {
     try {
@@ -122,6 +129,16 @@ export class GroupSettings {
     } catch {
       // The coordinator goes on reporting the missing topic, which the worker turns into a warning.
     }
+  }
+
+  #differences(stored: ReadonlyMap<string, string>): [QueueConfigKey, string][] {
+    // A newer broker may have more keys. The stored texts may have units.
+    const current = parseQueueConfig(new Map([...stored].filter(([key]) => this.given.has(key as QueueConfigKey))));
+    return [...this.given].filter(([key, text]) => String(current[key]) !== text);
+  }
+
+  #warn(message: string): void {
+    this.#context.warn(`queue ${this.#group}: ${message}`, { group: this.#group });
   }
 
   #deadLetterTopic(name: string): DeadLetterTopic {
@@ -136,18 +153,6 @@ export class GroupSettings {
   }
 }
 
-/** @throws {ClusterError} INVALID_CONFIG */
-export function rateLimitSettings(limit: RateLimit | false): [QueueConfigKey, string][] {
-  if (limit === false) return [["share.rate.limit.jobs", "-1"]];
-  const { jobs, intervalMs = queueConfigTable["share.rate.limit.interval.ms"].default, ...others } = limit ?? {};
-  if (jobs === undefined || Object.keys(others).length > 0)
-    throw new ClusterError("INVALID_CONFIG", "a rate limit is { jobs, intervalMs }, such as { jobs: 10 }, or false");
-  return [
-    ["share.rate.limit.jobs", textOf("rateLimit.jobs", "share.rate.limit.jobs", jobs)],
-    ["share.rate.limit.interval.ms", textOf("rateLimit.intervalMs", "share.rate.limit.interval.ms", intervalMs)],
-  ];
-}
-
 /** A released broker calls the newer settings unknown, and says so only in its message. */
 export function explainOlderBroker(error: unknown): unknown {
   const key = error instanceof ClusterError && /"([a-z.]+)" is not a queue setting/.exec(error.message)?.[1];
@@ -155,19 +160,4 @@ export function explainOlderBroker(error: unknown): unknown {
   return new ClusterError("UNSUPPORTED_VERSION", `the cluster is too old for ${key}; upgrade every node`, {
     cause: error,
   });
-}
-
-type NumberKey = { [Key in QueueConfigKey]: QueueSettings[Key] extends number ? Key : never }[QueueConfigKey];
-
-/** The -1 of a setting has another spelling as an option. */
-function textOf(name: string, key: NumberKey, value: number): string {
-  const { min, ...bounds } = queueConfigTable[key];
-  return String(withDefaults({ [name]: { ...bounds, min: min < 0 ? 1 : min } }, { [name]: value })[name]);
-}
-
-function filterText(filter: JobFilter | false): string {
-  if (filter === false) return "";
-  const text = JSON.stringify(filter) ?? "null";
-  compileJobFilter(text);
-  return text;
 }

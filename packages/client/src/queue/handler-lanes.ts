@@ -8,11 +8,18 @@ import type { Lease } from "./lease.ts";
 import type { QueueWorker } from "./queue-worker.ts";
 import type { JobHandler, QueueRun } from "./work-options.ts";
 
+interface Lane {
+  /** The job whose handler is running. */
+  lease: Lease | undefined;
+  job: Job | undefined;
+  /** Its handler has outlasted the timeout, and the attempt has been failed without it. */
+  isStuck: boolean;
+}
+
 export function runHandlers(worker: QueueWorker, handler: JobHandler): QueueRun {
-  const lanes = Array.from({ length: worker.limits.concurrency }, () =>
-    runLane(worker, handler).catch((error) => worker.fail(error)),
-  );
-  worker.handlers = Promise.all(lanes);
+  const lanes = new HandlerLanes(worker, handler);
+  worker.handlers = lanes.ended;
+  worker.onStuck = (lease, error) => lanes.giveUp(lease, error);
   // A promise of its own, so that a failure that the application ignores is an unhandled rejection.
   const run = worker.closed.then();
   const ready = (options?: CallOptions) =>
@@ -24,40 +31,100 @@ export function runHandlers(worker: QueueWorker, handler: JobHandler): QueueRun 
   return Object.assign(run, { ready, close: () => worker.close() });
 }
 
-async function runLane(worker: QueueWorker, handler: JobHandler): Promise<void> {
-  const { buffer, slicer } = worker;
-  const { clock } = worker.context.ports;
-  for (;;) {
-    const next = buffer.take();
-    const lease = next instanceof Promise ? await next : next;
-    if (lease === undefined) return;
-    if (next !== lease) worker.context.tracing.refresh();
-    while (slicer.shouldYield) await slicer.yieldNow();
-    const startMs = clock.monotonicMs();
-    if (!worker.start(lease, startMs)) continue;
-    const job = lease.handOver();
-    // Only `onError` needs the job after the handler.
-    const reported = worker.options.onError === undefined ? undefined : job;
-    const hasResult = keepsResult(job);
-    try {
-      const returned = await worker.context.tracing.handle(handler, job, worker.options.group, job.deliveryCount);
-      const action = actionOnReturn(worker, lease);
-      finish(worker, lease, reported, hasResult && action === accept ? acceptWith(returned) : action);
-    } catch (thrown) {
-      // A handler often throws a bare AbortError, which hides why its signal aborted.
-      const error = lease.hasTimedOut ? lease.signal.reason : thrown;
-      finish(worker, lease, reported, { kind: "release", delayMs: undefined, ...failureOf(error) });
-      if (!lease.isInterrupted && !lease.isRevoked) worker.warnings.handlerThrew();
-      void report(worker, error, lease, job);
+class HandlerLanes {
+  readonly #worker: QueueWorker;
+  readonly #handler: JobHandler;
+  /** Without the stuck ones. */
+  readonly #lanes = new Set<Lane>();
+  readonly #ended = Promise.withResolvers<void>();
+
+  constructor(worker: QueueWorker, handler: JobHandler) {
+    this.#worker = worker;
+    this.#handler = handler;
+    for (let at = 0; at < worker.limits.concurrency; at += 1) this.#start();
+  }
+
+  /** Resolves when the worker is closing, and no handler runs but the stuck ones. */
+  get ended(): Promise<void> {
+    return this.#ended.promise;
+  }
+
+  /** Fails the attempt of a job whose handler does not stop. The worker fails only once it has no lane left. */
+  giveUp(lease: Lease, error: unknown): void {
+    const worker = this.#worker;
+    const lane = [...this.#lanes].find((each) => each.lease === lease);
+    finish(worker, lease, lane?.job, { kind: "release", delayMs: undefined, ...failureOf(error) });
+    if (lane === undefined) return;
+    lane.isStuck = true;
+    if (worker.isStrictOnTimeouts) this.#start();
+    else if (this.#lanes.size === 1) return worker.abandon(error);
+    worker.warnings.stuck(lease);
+    void report(worker, error, lease, lane.job);
+    this.#remove(lane);
+  }
+
+  #start(): void {
+    const lane: Lane = { lease: undefined, job: undefined, isStuck: false };
+    this.#lanes.add(lane);
+    void this.#run(lane)
+      .catch((error) => this.#worker.fail(error))
+      .then(() => {
+        if (lane.isStuck && !this.#worker.isStrictOnTimeouts && !this.#worker.closing.aborted) this.#start();
+        this.#remove(lane);
+      });
+  }
+
+  #remove(lane: Lane): void {
+    this.#lanes.delete(lane);
+    if (this.#lanes.size === 0) this.#ended.resolve();
+  }
+
+  async #run(lane: Lane): Promise<void> {
+    const worker = this.#worker;
+    const { buffer, slicer } = worker;
+    const { clock } = worker.context.ports;
+    while (!lane.isStuck) {
+      const next = buffer.take();
+      const lease = next instanceof Promise ? await next : next;
+      if (lease === undefined) return;
+      if (next !== lease) worker.context.tracing.refresh();
+      while (slicer.shouldYield) await slicer.yieldNow();
+      const startMs = clock.monotonicMs();
+      if (!worker.start(lease, startMs)) continue;
+      const job = lease.handOver();
+      // Only `onError` needs the job after the handler.
+      const reported = worker.options.onError === undefined ? undefined : job;
+      const hasResult = keepsResult(job);
+      lane.lease = lease;
+      lane.job = job;
+      try {
+        const returned = await worker.context.tracing.handle(
+          this.#handler,
+          job,
+          worker.options.group,
+          job.deliveryCount,
+        );
+        const action = actionOnReturn(worker, lease);
+        finish(worker, lease, reported, hasResult && action === accept ? acceptWith(returned) : action);
+      } catch (thrown) {
+        if (lane.isStuck) return;
+        // A handler often throws a bare AbortError, which hides why its signal aborted.
+        const error = lease.hasTimedOut ? lease.signal.reason : thrown;
+        finish(worker, lease, reported, { kind: "release", delayMs: undefined, ...failureOf(error) });
+        if (!lease.isInterrupted && !lease.isRevoked) worker.warnings.handlerThrew();
+        void report(worker, error, lease, job);
+      }
+      lane.lease = lane.job = undefined;
+      buffer.measure(clock.monotonicMs() - startMs);
     }
-    buffer.measure(clock.monotonicMs() - startMs);
   }
 }
 
 /** A handler that watches its signal may have returned without finishing its job. */
 function actionOnReturn(worker: QueueWorker, lease: Lease): JobAction {
   if (!lease.isWatched || !lease.isAborted || lease.state !== "running") return accept;
-  if (!lease.hasTimedOut) return { kind: "release", delayMs: undefined, ...failureOf(lease.signal.reason) };
+  if (!lease.hasTimedOut || worker.isStrictOnTimeouts)
+    return { kind: "release", delayMs: undefined, ...failureOf(lease.signal.reason) };
   // The application set this limit, and may use it to cut optional work short.
   worker.warnings.returnedAfterTimeout(lease);
   return accept;

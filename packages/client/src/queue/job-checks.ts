@@ -2,7 +2,7 @@
 // id, a priority or an expiry, and retention could delete a job before it is due.
 
 import type { JobTopic } from "@varve/api";
-import { ClusterError, featureLevels } from "@varve/model";
+import { ClusterError, featureLevels, requireFeature } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import { topicsMax } from "../metadata/metadata-cache.ts";
 import { abandonable } from "../retries/deadline.ts";
@@ -13,6 +13,7 @@ const refreshMs = 10_000;
 const deniedRefreshMs = 600_000;
 
 interface Lookup {
+  found?: JobTopic;
   readonly topic: Promise<JobTopic>;
   /** The longest delay for which it has made retention wait. */
   readonly holdMs: number;
@@ -31,15 +32,22 @@ export class JobChecks {
   }
 
   /** Whether the jobs are known to pass, so that `check` can be skipped. */
-  passes(jobs: readonly PreparedJob[]): boolean {
-    return jobs.every(({ dueAgeMs, newOption }) => dueAgeMs === undefined && (this.#hasJobsLevel || !newOption));
+  passes(name: string, jobs: readonly PreparedJob[]): boolean {
+    return jobs.every((job) => (this.#hasJobsLevel || !job.newOption) && this.#isKeptUntilDue(name, job));
+  }
+
+  #isKeptUntilDue(name: string, job: PreparedJob): boolean {
+    if (job.dueAgeMs === undefined) return true;
+    const { found, expiresAtMs = 0 } = this.#lookups.get(name) ?? {};
+    if (found === undefined || expiresAtMs <= this.#context.ports.clock.monotonicMs()) return false;
+    return job.dueAgeMs < (found.retentionMs ?? Number.POSITIVE_INFINITY) && delayError(name, job, found) === undefined;
   }
 
   /**
    * @throws {ClusterError} UNSUPPORTED_VERSION; INVALID_REQUEST if a job could be deleted before it is due.
    */
   async check(name: string, jobs: readonly PreparedJob[], signal: AbortSignal | undefined): Promise<void> {
-    if (this.passes(jobs)) return;
+    if (this.passes(name, jobs)) return;
     const newOption = jobs.find((job) => job.newOption !== undefined)?.newOption;
     const latest = jobs.reduce((one, other) => ((other.dueAgeMs ?? -1) > (one.dueAgeMs ?? -1) ? other : one));
     const { dueAgeMs = -1 } = latest;
@@ -62,6 +70,7 @@ export class JobChecks {
     if (known !== undefined && known.expiresAtMs > neededUntilMs && known.holdMs >= holdMs) return known.topic;
     const keep = (forMs: number, topic: JobTopic) => {
       lookup.expiresAtMs = clock.monotonicMs() + forMs;
+      lookup.found = topic;
       this.#hasJobsLevel ||= topic.featureLevel >= featureLevels.jobs;
       return topic;
     };
@@ -95,6 +104,19 @@ export class JobChecks {
     const isLimited = retentionMs >= 0 && setting("cleanup.policy")?.includes("delete");
     return config && olderTopic(isLimited ? retentionMs : undefined);
   }
+}
+
+/** An older broker would ignore the headers of `feature`. @throws {ClusterError} UNSUPPORTED_VERSION */
+export async function requireJobRules(
+  { brokers }: ClientContext,
+  feature: string,
+  topic: string,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const found = await brokers
+    .lookUp(`describing ${topic}`, ({ queues }, within) => queues.prepareJobTopic(topic, 0, within), signal)
+    .catch(ignoring("UNSUPPORTED_VERSION"));
+  requireFeature(feature, featureLevels.jobRules, found?.featureLevel ?? featureLevels.queues);
 }
 
 function olderTopic(retentionMs: number | undefined): JobTopic {

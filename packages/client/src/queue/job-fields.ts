@@ -1,6 +1,6 @@
-// Reads a job's id, priority and expiry from its record. As in the broker, the last header of a name counts.
+// Reads a job's id, name and options from its record. As in the broker, the last header of a name counts.
 
-import { queueHeaders } from "@varve/model";
+import { queueHeaders, workerHeaders } from "@varve/model";
 import type { LogRecord } from "@varve/record";
 
 type Headers = Pick<LogRecord, "headers">;
@@ -27,12 +27,23 @@ export function expiryOf(record: Headers): number | undefined {
   return integerOf(record, queueHeaders.expiresAt);
 }
 
+/** The name that a queue object gave it. */
+export function nameOf(record: Headers): string | undefined {
+  return textOf(record, workerHeaders.name);
+}
+
+/** Undefined if it has none of its own. */
+export function timeoutOf(record: Headers): number | undefined {
+  const timeoutMs = integerOf(record, workerHeaders.timeoutMs);
+  return timeoutMs !== undefined && timeoutMs > 0 ? timeoutMs : undefined;
+}
+
 function integerOf(record: Headers, name: string): number | undefined {
   const text = textOf(record, name);
   return text !== undefined && /^-?\d{1,15}$/.test(text) ? Number(text) : undefined;
 }
 
-function textOf({ headers }: Headers, name: string): string | undefined {
+export function textOf({ headers }: Headers, name: string): string | undefined {
   if (headers.length === 0) return undefined;
   const value = headers.findLast(({ key }) => key === name)?.value;
   return value ? decoder.decode(value) : undefined;

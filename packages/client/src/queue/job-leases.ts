@@ -4,7 +4,7 @@ import type { JobAction } from "@varve/api";
 import { ClusterError, isRevocation, type NodeId, partitionKey } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { ProcessingTimeoutError } from "../errors/errors.ts";
-import type { JobReports } from "../jobs/job-reports.ts";
+import type { JobReports, Renew } from "../jobs/job-reports.ts";
 import type { EncodedProgress } from "../jobs/job-values.ts";
 import { Alarm } from "../retries/alarm.ts";
 import type { PendingAck } from "./ack-ranges.ts";
@@ -32,9 +32,12 @@ export interface JobLeasesOptions {
   readonly acks: Acknowledger;
   readonly reports: JobReports;
   readonly processingTimeoutMs: number;
-  readonly closeTimeoutMs: number;
+  /** How long a job may go on after its timeout. */
+  readonly graceMs: number;
+  /** Whether acks say how long their jobs ran. */
+  readonly reportsDurations: boolean;
   /** A job has ignored its processing timeout. */
-  readonly onStuck: (error: unknown) => void;
+  readonly onStuck: (lease: Lease, error: unknown) => void;
   /** No timer ran during most of a lock's duration. */
   readonly onBlocked: (lease: Lease, blockedMs: number) => void;
   /** The application releases or rejects a running job. */
@@ -106,7 +109,8 @@ export class JobLeases implements LeaseOwner {
       return false;
     }
     lease.state = "running";
-    lease.timeoutAtMs = nowMs + this.#options.processingTimeoutMs;
+    lease.startedAtMs = nowMs;
+    lease.timeoutAtMs = nowMs + (lease.ownTimeoutMs ?? this.#options.processingTimeoutMs);
     this.#running += 1;
     this.#alarm.at(lease.timeoutAtMs);
     return true;
@@ -120,13 +124,17 @@ export class JobLeases implements LeaseOwner {
   finish(lease: Lease, given: JobAction, done: AckCallback): void {
     const action: JobAction =
       lease.isInterrupted && given.kind === "release" && given.delayMs === undefined ? { kind: "return" } : given;
-    if (lease.state === "finished" && !(lease.acceptance !== undefined && action.kind === "accept")) {
+    // A handler that was given up learns why its late ack fails.
+    const isLate = lease.hasTimedOut && this.#options.acks.isDisposed;
+    if (lease.state === "finished" && !isLate && !(lease.acceptance !== undefined && action.kind === "accept")) {
       return done(new AckError("INVALID_RECORD_STATE", "already acknowledged", "refused", lease));
     }
     if (action.kind === "accept") lease.acceptance ??= action;
     const nowMs = this.#options.clock.monotonicMs();
+    let sent = this.#options.reports.finish(lease, lease.acceptance ?? action);
     this.#held.delete(lease);
     if (lease.state === "running") {
+      if (this.#options.reportsDurations) sent = { ...sent, durationMs: Math.round(nowMs - lease.startedAtMs) };
       this.#checkBlocked(lease, nowMs);
       if (lease.acceptance !== undefined) this.#watchAccept(lease, nowMs);
       this.#running -= 1;
@@ -134,7 +142,7 @@ export class JobLeases implements LeaseOwner {
       this.#finished = undefined;
     }
     lease.state = "finished";
-    this.#options.acks.add(lease, this.#options.reports.finish(lease, lease.acceptance ?? action), nowMs, done);
+    this.#options.acks.add(lease, sent, nowMs, done);
   }
 
   reportFailure(job: Job, cause: unknown): void {
@@ -142,12 +150,17 @@ export class JobLeases implements LeaseOwner {
   }
 
   reportProgress(lease: Lease, json: EncodedProgress): void {
-    const { acks, clock, reports } = this.#options;
-    reports.progress(lease, json, (progress, done) => {
-      const action = { kind: "renew", isLeaving: this.#isLeaving && !lease.hasTimedOut, progress } as const;
-      acks.add(lease, action, clock.monotonicMs(), done);
-    });
+    this.#options.reports.progress(lease, json, this.#renewWith);
   }
+
+  reportLog(lease: Lease, message: string): void {
+    this.#options.reports.log(lease, message, this.#renewWith);
+  }
+
+  readonly #renewWith: Renew = (lease, report, done) => {
+    const action = { kind: "renew", isLeaving: this.#isLeaving && !lease.hasTimedOut, ...report } as const;
+    this.#options.acks.add(lease, action, this.#options.clock.monotonicMs(), done);
+  };
 
   /** Call when an ack is confirmed or has failed. */
   ackEnded({ lease, action }: PendingAck, error: AckError | undefined, confirmation: Confirmation | undefined): void {
@@ -157,7 +170,7 @@ export class JobLeases implements LeaseOwner {
       this.#watchAccept(lease, confirmation?.receivedAtMs ?? this.#options.clock.monotonicMs());
     this.#accepting.delete(lease);
     if (error?.code === "INVALID_RECORD_STATE") lease.abort(error);
-    if (error?.code === "INVALID_REQUEST" && action.kind === "release") this.#reopen(lease);
+    if (error?.code === "INVALID_REQUEST" && "delayMs" in action) this.#reopen(lease);
   }
 
   /** Renews the locks at this leader now, to learn which jobs it has revoked. */
@@ -295,10 +308,13 @@ export class JobLeases implements LeaseOwner {
   }
 
   #timeOut(lease: Lease, nowMs: number): void {
-    const { processingTimeoutMs, closeTimeoutMs, onStuck } = this.#options;
-    const error = new ProcessingTimeoutError(`the unacknowledged job at ${lease.name}`, processingTimeoutMs);
-    lease.timeoutAtMs = lease.hasTimedOut ? Number.POSITIVE_INFINITY : nowMs + closeTimeoutMs;
-    if (lease.hasTimedOut) return onStuck(error);
+    const { processingTimeoutMs, graceMs, onStuck } = this.#options;
+    const error = new ProcessingTimeoutError(
+      `the unacknowledged job at ${lease.name}`,
+      lease.ownTimeoutMs ?? processingTimeoutMs,
+    );
+    lease.timeoutAtMs = lease.hasTimedOut ? Number.POSITIVE_INFINITY : nowMs + graceMs;
+    if (lease.hasTimedOut) return onStuck(lease, error);
     lease.hasTimedOut = true;
     lease.isInterrupted = false;
     lease.abort(error);

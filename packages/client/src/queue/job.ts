@@ -17,6 +17,7 @@ export interface JobLock {
   acknowledge(action: JobAction): Promise<void>;
   /** @param json the encoded value of `Job.progress`. */
   reportProgress?(json: EncodedProgress): void;
+  reportLog?(message: string): void;
   /** The application is about to release or reject `job`. */
   reportFailure?(job: Job, cause: unknown): void;
 }
@@ -28,7 +29,11 @@ export interface ReleaseOptions {
   readonly cause?: unknown;
 }
 
-/** `accept`, `release` and `reject` resolve once the change is durable, and otherwise throw `AckError`. */
+export interface PostponeOptions {
+  readonly delayMs: number;
+}
+
+/** `accept`, `release`, `postpone` and `reject` resolve once the change is durable, and otherwise throw `AckError`. */
 export class Job extends ConsumerRecord {
   /** 1 for the first delivery. */
   readonly deliveryCount: number;
@@ -47,6 +52,11 @@ export class Job extends ConsumerRecord {
     );
     this.deliveryCount = lock.deliveryCount;
     this.#lock = lock;
+  }
+
+  /** @internal */
+  static lockOf(job: Job): JobLock {
+    return job.#lock;
   }
 
   /** The `jobId` that it was sent with. */
@@ -92,6 +102,11 @@ export class Job extends ConsumerRecord {
     const checkedMs = delayMs === undefined ? undefined : checkDelayMs("delayMs", delayMs);
     this.#lock.reportFailure?.(this, cause);
     await this.#lock.acknowledge({ kind: "release", delayMs: checkedMs, ...failureOf(cause) });
+  }
+
+  /** Returns the job to its queue for `delayMs`, at no cost in attempts. With order per key, it keeps its place. */
+  async postpone(options: PostponeOptions): Promise<void> {
+    await this.#lock.acknowledge({ kind: "postpone", delayMs: checkDelayMs("delayMs", options?.delayMs) });
   }
 
   /** Dead-letters the job without further attempts. @param cause an error or a text. */

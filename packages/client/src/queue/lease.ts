@@ -5,7 +5,7 @@ import type { Offset } from "@varve/model";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import type { EncodedProgress } from "../jobs/job-values.ts";
 import { type AckError, Job, type JobLock } from "./job.ts";
-import { expiryOf, priorityOf } from "./job-fields.ts";
+import { expiryOf, priorityOf, timeoutOf } from "./job-fields.ts";
 import type { QueuePartition } from "./queue-partitions.ts";
 
 /** The rest of a lock's duration allows for clock drift and late timers. */
@@ -22,6 +22,7 @@ export type AckCallback = (error: AckError | undefined, confirmation?: Confirmat
 export interface LeaseOwner {
   finish(lease: Lease, action: JobAction, done: AckCallback): void;
   reportProgress(lease: Lease, json: EncodedProgress): void;
+  reportLog(lease: Lease, message: string): void;
   reportFailure(job: Job, cause: unknown): void;
 }
 
@@ -47,6 +48,10 @@ export class Lease implements JobLock {
   readonly priority: number;
   /** Monotonic. It follows the broker's clock, so this machine's may be wrong. */
   readonly expiresAtMs: number;
+  /** It replaces the worker's `processingTimeoutMs`. */
+  readonly ownTimeoutMs: number | undefined;
+  /** Monotonic. */
+  startedAtMs = 0;
   state: "prefetched" | "running" | "finished" = "prefetched";
   /** The lock started, or was last renewed, no earlier (monotonic). */
   lockedAtMs: number;
@@ -80,6 +85,7 @@ export class Lease implements JobLock {
     this.lockedAtMs = grant.lockedAtMs;
     this.offset = record.offset;
     this.priority = priorityOf(record);
+    this.ownTimeoutMs = timeoutOf(record);
     const leftMs = (expiryOf(record) ?? Number.NaN) - (grant.brokerTimeMs ?? Number.NaN);
     this.expiresAtMs = Number.isNaN(leftMs) ? Number.POSITIVE_INFINITY : grant.lockedAtMs + leftMs;
     this.#job = new Job(record, this);
@@ -126,6 +132,10 @@ export class Lease implements JobLock {
 
   reportProgress(json: EncodedProgress): void {
     this.#owner.reportProgress(this, json);
+  }
+
+  reportLog(message: string): void {
+    this.#owner.reportLog(this, message);
   }
 
   reportFailure(job: Job, cause: unknown): void {

@@ -11,12 +11,15 @@ import { JobReports } from "../jobs/job-reports.ts";
 import type { CallOptions } from "../options/call-options.ts";
 import { type Values, withDefaults } from "../options/options.ts";
 import { abandonable, withGrace } from "../retries/deadline.ts";
+import { isTransient } from "../routing/brokers.ts";
 import { Acknowledger } from "./acknowledger.ts";
 import { Acquirer } from "./acquirer.ts";
 import { GroupSettings, type Settings } from "./group-settings.ts";
 import { sendHeartbeats } from "./heartbeats.ts";
 import { JobLeases } from "./job-leases.ts";
+import { JobSelection, type JobSelectionOptions } from "./job-selection.ts";
 import type { Lease } from "./lease.ts";
+import { settingsOf } from "./option-settings.ts";
 import { PrefetchBuffer } from "./prefetch-buffer.ts";
 import { QueuePartitions } from "./queue-partitions.ts";
 import { RevocationWatch } from "./revocation-watch.ts";
@@ -26,8 +29,11 @@ import { WorkerWarnings } from "./worker-warnings.ts";
 
 /** How long a closing worker waits for brokers, other than for the acks of finished jobs. */
 const leaveMs = 2_000;
+const firstHeartbeatMsMax = 1_000;
 /** How long it waits for interrupted handlers to stop, so that their jobs can return at once. */
 const interruptMs = 1_000;
+/** How long the handler of a queue object may go on after its timeout, before its attempt fails without it. */
+const timeoutGraceMs = 1_000;
 /** Each attempt of a user who may not create the dead-letter topic is audited. */
 const restoreIntervalMs = 30_000;
 
@@ -45,6 +51,14 @@ export interface QueueWorkerOptions {
   readonly newGroup: Settings;
   /** Runs once the topics are known to exist. */
   readonly prepare?: ((signal: AbortSignal) => Promise<void>) | undefined;
+  readonly queueObject?: QueueObjectWorker | undefined;
+}
+
+/** What makes a worker that of a queue object. */
+export interface QueueObjectWorker {
+  /** Creates the queue. It runs before anything else. */
+  readonly declare: (signal: AbortSignal) => Promise<void>;
+  readonly selection: JobSelectionOptions;
 }
 
 export class QueueWorker {
@@ -60,6 +74,10 @@ export class QueueWorker {
   readonly closed: Promise<void>;
   /** Closing waits for these, since a handler may go on after it has acknowledged its job. */
   handlers: Promise<unknown> = Promise.resolve();
+  /** Whether a timeout always fails the attempt, and a handler that ignores it gives up its share of `concurrency`. */
+  readonly isStrictOnTimeouts: boolean;
+  /** A job has ignored its timeout. */
+  onStuck = (_lease: Lease, error: unknown): void => this.abandon(error);
   readonly #topics: readonly string[];
   readonly #memberId: string;
   readonly #backoff: Backoff;
@@ -71,12 +89,24 @@ export class QueueWorker {
   readonly #abandoned = new AbortController();
   readonly #ended = new AbortController();
   readonly #ready = Promise.withResolvers<void>();
+  readonly #firstHeartbeat = Promise.withResolvers<void>();
   #hasSentHeartbeat = false;
+  #isStarted = false;
   #failure: { readonly error: unknown } | undefined;
   #closeTimer: Timer | undefined;
 
   /** @throws {ClusterError} for invalid options. */
-  constructor({ context, topics, options, workers, turns, isLoop, newGroup, prepare }: QueueWorkerOptions) {
+  constructor({
+    context,
+    topics,
+    options,
+    workers,
+    turns,
+    isLoop,
+    newGroup,
+    prepare,
+    queueObject,
+  }: QueueWorkerOptions) {
     const { clock, entropy } = context.ports;
     const { group: groupId, from: start = "earliest" } = options;
     if (typeof groupId !== "string")
@@ -85,7 +115,8 @@ export class QueueWorker {
     checkChoice("from", start, ["earliest", "latest", "start", "end"]);
     const from = start === "latest" || start === "end" ? "latest" : "earliest";
     this.#topics = topicNames(topics);
-    const settings = new GroupSettings(context, this.#topics, options, newGroup);
+    const settings = new GroupSettings(context, this.#topics, groupId, settingsOf(options), newGroup);
+    this.isStrictOnTimeouts = queueObject !== undefined;
     this.context = context;
     this.options = options;
     this.limits = withDefaults(workBounds, options);
@@ -117,8 +148,10 @@ export class QueueWorker {
       clock,
       acks,
       reports,
-      ...this.limits,
-      onStuck: (error) => this.abandon(error),
+      processingTimeoutMs: this.limits.processingTimeoutMs,
+      graceMs: queueObject === undefined ? this.limits.closeTimeoutMs : timeoutGraceMs,
+      reportsDurations: queueObject !== undefined,
+      onStuck: (lease, error) => this.onStuck(lease, error),
       onBlocked,
       onFailure: (job, cause) => context.tracing.fail(job, cause),
     });
@@ -135,6 +168,7 @@ export class QueueWorker {
     this.warnings = warnings;
     this.buffer = buffer;
     this.#revocations = new RevocationWatch({ ...member, leases });
+    const selected = queueObject?.selection ?? selectionByFilter(settings.given.get("share.filter"));
     this.#acquirer = new Acquirer({
       ...member,
       from,
@@ -143,13 +177,14 @@ export class QueueWorker {
       leases,
       acks,
       turns,
+      selection: selected && new JobSelection(selected, (message) => warnings.report("selection", message)),
       onPositioned: () => this.#checkReady(),
       onJobs: (partition) => this.#revocations.watch(partition),
       onSuspects: (partition) => warnings.isolating(partition),
       onFailure,
     });
     workers.add(this);
-    this.closed = this.#run(settings, prepare).finally(() => workers.delete(this));
+    this.closed = this.#run(settings, prepare, queueObject?.declare).finally(() => workers.delete(this));
     this.closed.then(this.#ready.resolve, this.#ready.reject);
     this.#ready.promise.catch(() => {});
     context.log.follow("worker", groupId, this.#ready.promise, this.closed);
@@ -201,10 +236,15 @@ export class QueueWorker {
   }
 
   #checkReady(): void {
-    if (this.#hasSentHeartbeat && this.#partitions.all.every(({ isPositioned }) => isPositioned)) this.#ready.resolve();
+    if (this.#isStarted && this.#hasSentHeartbeat && this.#partitions.all.every(({ isPositioned }) => isPositioned))
+      this.#ready.resolve();
   }
 
-  async #run(settings: GroupSettings, prepare: QueueWorkerOptions["prepare"]): Promise<void> {
+  async #run(
+    settings: GroupSettings,
+    prepare: QueueWorkerOptions["prepare"],
+    declare: QueueWorkerOptions["prepare"],
+  ): Promise<void> {
     const { context, closing } = this;
     const { signal } = this.options;
     const abort = () => this.fail(signal?.reason);
@@ -214,13 +254,20 @@ export class QueueWorker {
     signal?.addEventListener("abort", abort, { once: true });
     try {
       signal?.throwIfAborted();
+      if (declare !== undefined) await retry(() => declare(closing));
       await Promise.all(this.#topics.map((name) => retry(() => context.metadata.resolve(name, closing))));
       const wait = context.waits.track(`a worker of queue ${this.options.group} is waiting to start`);
-      await retry(() => settings.store(closing, wait));
+      if (settings.given.size > 0) {
+        // The coordinator compares a worker's options with those of the others only if it knows the worker.
+        heartbeats = this.#sendHeartbeats(settings);
+        await this.#awaitFirstHeartbeat();
+      }
+      await retry(() => settings.store(closing, { workerId: this.#memberId, wait }));
       this.warnings.retriesAtOnce = settings.retriesAtOnce;
       await retry(async () => prepare?.(closing));
       this.#partitions.watch();
-      heartbeats = this.#sendHeartbeats(settings);
+      this.#isStarted = true;
+      heartbeats ??= this.#sendHeartbeats(settings);
       await abandonable(new Promise(() => {}), closing);
     } catch (error) {
       if (!closing.aborted) this.fail(error);
@@ -230,11 +277,26 @@ export class QueueWorker {
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 
+  /** In an outage, storing the settings reports what the worker waits for. */
+  async #awaitFirstHeartbeat(): Promise<void> {
+    const timer = this.context.ports.clock.setTimer(firstHeartbeatMsMax, this.#firstHeartbeat.resolve);
+    await abandonable(this.#firstHeartbeat.promise, this.closing).finally(() => timer.cancel());
+  }
+
   #sendHeartbeats(settings: GroupSettings): Promise<void> {
     const { group: groupId, clientId = "varve" } = this.options;
     const { clock } = this.context.ports;
     let restoreAtMs = Number.NEGATIVE_INFINITY;
+    let dispute: string | undefined;
     const follow = ({ assignment, problems, missingTopic }: QueueHeartbeatResponse) => {
+      const before = dispute;
+      dispute = problems.find(({ kind }) => kind === "workers-disagree")?.what;
+      if (!this.#isStarted) return this.warnings.problems(problems.filter(({ what }) => what === dispute));
+      // The queue may have kept another worker's values, or have been changed by one that did not know of this one.
+      if (dispute !== before && settings.given.size > 0)
+        settings.store(this.closing, { workerId: this.#memberId, isRepeat: true }).catch((error: unknown) => {
+          if (isTransient(error)) dispute = "";
+        });
       this.#partitions.compare(assignment);
       if (missingTopic === "" || clock.monotonicMs() < restoreAtMs) return this.warnings.problems(problems);
       restoreAtMs = clock.monotonicMs() + restoreIntervalMs;
@@ -242,7 +304,14 @@ export class QueueWorker {
     };
     return sendHeartbeats({
       context: this.context,
-      member: { groupId, memberId: this.#memberId, clientId, clientHost: "", topicNames: this.#topics },
+      member: {
+        groupId,
+        memberId: this.#memberId,
+        clientId,
+        clientHost: "",
+        topicNames: this.#topics,
+        options: { settings: settings.given },
+      },
       closing: this.closing,
       ended: this.#ended.signal,
       onResponse: (response) => {
@@ -250,6 +319,7 @@ export class QueueWorker {
         if (response === undefined) this.#acquirer.interrupt();
         else follow(response);
         this.#hasSentHeartbeat = true;
+        this.#firstHeartbeat.resolve();
         this.#checkReady();
       },
     });
@@ -285,6 +355,13 @@ export class QueueWorker {
     this.#acks.dispose();
     this.#closeTimer?.cancel();
   }
+}
+
+/** The queue's filter may be wider than the worker's, while another worker has another one. */
+function selectionByFilter(filter: string | undefined): JobSelectionOptions | undefined {
+  if (!filter) return undefined;
+  const advice = "they wait for a worker that takes them, or for `varve queue purge`";
+  return { filter, isPartial: false, describeLeft: () => `it has jobs that this worker's filter rejects; ${advice}` };
 }
 
 export function topicNames(topics: string | readonly string[]): readonly string[] {

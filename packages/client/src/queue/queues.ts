@@ -10,7 +10,7 @@ import { JobChecks } from "./job-checks.ts";
 import { JobLoop, loopConcurrency } from "./job-loop.ts";
 import { hasJobOptions, hasOwnJobOptions, type JobOptions } from "./job-options.ts";
 import { prepareJobs } from "./prepare-jobs.ts";
-import { QueueWorker } from "./queue-worker.ts";
+import { type QueueObjectWorker, QueueWorker } from "./queue-worker.ts";
 import { createReplyTopic, replyTopicOf, type Send, serveGroupOf } from "./request-protocol.ts";
 import { type RequestHandler, RequestServer, type ServeOptions } from "./request-server.ts";
 import { Requester } from "./requester.ts";
@@ -54,6 +54,7 @@ export class Queues {
     topics: string | readonly string[],
     options: WorkOptions,
     handler: JobHandler | undefined,
+    queueObject?: QueueObjectWorker,
   ): QueueRun | JobStream {
     if (typeof options !== "object" || options === null || (handler !== undefined && typeof handler !== "function"))
       throw new ClusterError(
@@ -66,6 +67,7 @@ export class Queues {
       workers: this.workers,
       turns: this.#turns,
       newGroup: newWorkGroup,
+      queueObject,
     };
     if (handler !== undefined) return runHandlers(new QueueWorker({ ...shared, options, isLoop: false }), handler);
     const { concurrency = loopConcurrency } = options;

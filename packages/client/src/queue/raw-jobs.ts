@@ -27,9 +27,10 @@ import { callQueueLeader } from "../queue-admin/leader-call.ts";
 import { jobStates, type PeekedJob, summariesOf, withRecords } from "../queue-admin/peek.ts";
 import type { TopicPartition } from "../routing/leader-calls.ts";
 import { forEachJob, storedCodecsOf } from "./acquired-jobs.ts";
-import { deadLetterKey, GroupSettings, newWorkGroup } from "./group-settings.ts";
+import { GroupSettings, newWorkGroup } from "./group-settings.ts";
 import { sendHeartbeats } from "./heartbeats.ts";
 import { byPriority } from "./job-fields.ts";
+import { deadLetterKey } from "./option-settings.ts";
 import { type AckFailure, type AckOptions, acknowledgeJobs, type JobLocation } from "./raw-acks.ts";
 import { type TakenJob, type TakeOptions, takeJobs } from "./raw-take.ts";
 import { resolvePinned, type TopicPin } from "./topic-pin.ts";
@@ -71,7 +72,7 @@ export class RawJobs {
   /** Gives a new group the settings that `work` gives it, and a dead-letter topic. */
   async prepare(groupId: string, topic: string, signal: AbortSignal): Promise<void> {
     await this.#context.metadata.resolveFresh(topic, signal);
-    await new GroupSettings(this.#context, [topic], { group: groupId }, newWorkGroup).store(signal);
+    await new GroupSettings(this.#context, [topic], groupId, new Map(), newWorkGroup).store(signal);
   }
 
   /** Whether `prepare` would change nothing. */

@@ -82,7 +82,10 @@ export interface WorkOptions {
   readonly onError?: ((error: unknown, job: Job) => void) | undefined;
   /** Names the worker in `varve queue desc`. */
   readonly clientId?: string | undefined;
-  /** A job's signal aborts when it has run this long. `closeTimeoutMs` later the worker fails. Default 300,000. */
+  /**
+   * A job's signal aborts when it has run this long. `closeTimeoutMs` later its attempt fails, and a worker
+   * whose handlers all hang fails too. Default 300,000.
+   */
   readonly processingTimeoutMs?: number | undefined;
   /** How long closing waits for jobs in progress. Default 30,000. */
   readonly closeTimeoutMs?: number | undefined;

@@ -61,6 +61,14 @@ export class WorkerWarnings {
     );
   }
 
+  stuck({ name }: Lease): void {
+    const advice = "pass job.signal to whatever it waits for, or raise the timeout";
+    this.#once(
+      "stuck",
+      () => `the handler of ${name} ignores its timeout, so its attempt has failed while it still runs; ${advice}`,
+    );
+  }
+
   abandoned(jobs: number): void {
     const effect = "they return to the queue when their locks expire";
     this.#once(
@@ -77,7 +85,7 @@ export class WorkerWarnings {
     );
   }
 
-  /** About a job's progress or result. */
+  /** Any other warning, once per kind. */
   report(kind: string, message: string): void {
     this.#once(kind, () => message);
   }

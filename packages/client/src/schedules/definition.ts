@@ -2,7 +2,7 @@
 // which the wire would coerce.
 
 import type { MissedTickRule, ScheduleDefinition, ScheduleDescription, ScheduleTiming } from "@varve/api";
-import { ClusterError, scheduleLimits } from "@varve/model";
+import { ClusterError, type DeduplicationMode, queueHeaders, scheduleLimits } from "@varve/model";
 import type { RecordField } from "@varve/record";
 import { type DateLike, describeValue, isDate } from "../errors/describe-value.ts";
 import { checkFields, checkIsRecord, headerFields } from "../producer/producer-record.ts";
@@ -25,11 +25,18 @@ export interface ScheduleTimes<Time = number | DateLike> {
   readonly endAt?: Time | undefined;
 }
 
+export type ScheduleOverlap = "allow" | "skip" | "keepLast";
+
 export interface ScheduleRules {
   /** The job's priority in queues, from -255 to 255. */
   readonly priority?: number | undefined;
   /** No queue delivers the job from this long after its tick. */
   readonly expiresInMs?: number | undefined;
+  /**
+   * What a queue does with a tick while an earlier one's job is unfinished: run it too (the default), skip it, or
+   * keep the latest tick waiting.
+   */
+  readonly overlap?: ScheduleOverlap | undefined;
   /** The schedule finishes once it has written this many ticks. */
   readonly limit?: number | undefined;
   /** Which ticks are still written after an outage: none, the latest (the default), or `catchUpMax`. */
@@ -58,7 +65,10 @@ export interface Schedule extends ScheduleTimes<number>, ScheduleRules, Omit<Sch
 }
 
 const timeNames = ["cron", "timeZone", "everyMs", "startAt", "endAt"] as const;
-const ruleNames = ["priority", "expiresInMs", "limit", "missed", "graceMs", "catchUpMax"] as const;
+const ruleNames = ["priority", "expiresInMs", "overlap", "limit", "missed", "graceMs", "catchUpMax"] as const;
+/** Overlap rules are deduplication modes, with an id for each schedule. */
+const overlapModes = { skip: "drop", keepLast: "keepLast" } as const satisfies Record<string, DeduplicationMode>;
+const overlapHeaders: readonly string[] = [queueHeaders.deduplicationId, queueHeaders.deduplicationMode];
 const encoder = new TextEncoder();
 
 /** @throws {ClusterError} INVALID_CONFIG, as do the other checks. */
@@ -75,7 +85,7 @@ export function toTiming(times: ScheduleTimes, otherNames: readonly string[] = [
 }
 
 /** @throws also INVALID_RECORD; {InvalidValueError} */
-export async function toDefinition(options: ScheduleOptions<TopicRef>): Promise<ScheduleDefinition> {
+export async function toDefinition(name: string, options: ScheduleOptions<TopicRef>): Promise<ScheduleDefinition> {
   const timing = toTiming(options, ["topic", "record", ...ruleNames]);
   const { topic, record, priority, expiresInMs, limit, missed, graceMs, catchUpMax } = options;
   if (record === undefined) throw invalid('a schedule needs a record, as in record: { value: "text" }');
@@ -85,7 +95,7 @@ export async function toDefinition(options: ScheduleOptions<TopicRef>): Promise<
   const value = isTopic(topic) ? await encodeValue(topic, record.value) : (record.value as RecordField);
   if (value instanceof Rejection) throw new InvalidValueError(topicName(topic), value);
   checkFields(key, value);
-  const headers = headerFields(record.headers ?? []);
+  const headers = [...headerFields(record.headers ?? []), ...overlapFields(name, options.overlap)];
   if (headers.length > scheduleLimits.headersMax)
     throw invalid(`the record has ${headers.length} headers; a schedule's may have ${scheduleLimits.headersMax}`);
   return {
@@ -106,8 +116,27 @@ export async function toDefinition(options: ScheduleOptions<TopicRef>): Promise<
 export function toSchedule({ name, definition, ...status }: ScheduleDescription): Schedule {
   const { timing, topic, key = null, value = null, headers, ...rules } = definition;
   const { startAtMs: startAt, endAtMs: endAt, ...times } = timing;
-  const record = { key, value, headers: headers.map((header) => [header.key, header.value ?? null] as const) };
-  return { name, topic, ...times, startAt, endAt, record, ...rules, ...status };
+  const [id, mode] = overlapHeaders.map((wanted) =>
+    new TextDecoder().decode(headers.findLast((header) => header.key === wanted)?.value ?? new Uint8Array(0)),
+  );
+  const overlap = id !== overlapIdOf(name) ? undefined : mode === "drop" ? "skip" : "keepLast";
+  const own = headers.filter((header) => overlap === undefined || !overlapHeaders.includes(header.key));
+  const record = { key, value, headers: own.map((header) => [header.key, header.value ?? null] as const) };
+  return { name, topic, ...times, startAt, endAt, record, ...(overlap && { overlap }), ...rules, ...status };
+}
+
+function overlapFields(name: string, overlap: ScheduleOverlap = "allow"): { key: string; value: string }[] {
+  if (overlap === "allow") return [];
+  if (!Object.hasOwn(overlapModes, overlap))
+    throw invalid(`overlap is ${describeValue(overlap)}; it must be "allow", "skip" or "keepLast"`);
+  return [
+    { key: queueHeaders.deduplicationId, value: overlapIdOf(name) },
+    { key: queueHeaders.deduplicationMode, value: overlapModes[overlap] },
+  ];
+}
+
+function overlapIdOf(name: string): string {
+  return `schedule ${name}`;
 }
 
 export function checkText<Text extends string | undefined>(name: string, value: Text | null): Text {
@@ -126,8 +155,9 @@ export function checkInteger(name: string, value: number | undefined, bound: num
 /** An error rather than a warning: with a misspelt `timeZone`, a schedule would tick at other times. */
 export function checkNames(what: string, given: object, known: readonly string[]): void {
   if (typeof given !== "object" || given === null) throw invalid(`${what} is an object, not ${describeValue(given)}`);
-  const unknown = Object.entries(given).find(([name, value]) => value !== undefined && !known.includes(name));
-  if (unknown !== undefined) throw invalid(`${what} has no option ${unknown[0]}; it has ${known.join(", ")}`);
+  for (const name of Object.keys(given))
+    if (!known.includes(name) && given[name as keyof object] !== undefined)
+      throw invalid(`${what} has no option ${name}; it has ${known.join(", ")}`);
 }
 
 /** Copies, since a retry may come after the caller has reused its buffer. */

@@ -5,6 +5,7 @@ import { ClusterError, scheduleLimits } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import type { CallOptions } from "../options/call-options.ts";
 import { withDefaults } from "../options/options.ts";
+import { requireJobRules } from "../queue/job-checks.ts";
 import { FinalError } from "../routing/brokers.ts";
 import type { TopicRef } from "../typed/topic.ts";
 import {
@@ -72,7 +73,9 @@ export class ScheduleAdmin {
     { signal }: CallOptions = {},
   ): Promise<ScheduleChange> {
     const what = `storing schedule ${checkName(name)}`;
-    const definition = await toDefinition(schedule);
+    const definition = await toDefinition(name, schedule);
+    if ((schedule.overlap ?? "allow") !== "allow")
+      await requireJobRules(this.#context, "overlap", definition.topic, signal);
     const callId = this.#context.ports.entropy.u32() || 1;
     return this.#calls.changeWithRetries(
       what,

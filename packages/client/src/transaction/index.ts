@@ -1,14 +1,12 @@
 // The public names of transactions.
 
 export { CommitUnknownError } from "./errors.ts";
-export {
-  type Pipeline,
-  type PipelineHandler,
-  type PipelineOptions,
-  type PipelineTransaction,
-  pipelineBounds,
-  type Transaction,
-  type TransactionBody,
-  type TransactionOptions,
-  transactionBounds,
+export type {
+  Pipeline,
+  PipelineHandler,
+  PipelineOptions,
+  PipelineTransaction,
+  Transaction,
+  TransactionBody,
+  TransactionOptions,
 } from "./options.ts";

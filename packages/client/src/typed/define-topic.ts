@@ -104,7 +104,8 @@ function define(
   });
 }
 
-function schemaProblem(schema: unknown): string | undefined {
+/** Completes a sentence that starts with the schema's name. */
+export function schemaProblem(schema: unknown): string | undefined {
   const standard = (schema as Partial<StandardSchema> | undefined)?.["~standard"];
   if (typeof standard?.validate === "function")
     return standard.version === 1 ? undefined : `implements Standard Schema version ${standard.version}; expected 1`;

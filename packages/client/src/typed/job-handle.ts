@@ -1,4 +1,4 @@
-// The handle of a job whose topic has a `result` schema.
+// The handle of a job whose result may have a schema.
 
 import { ClusterError } from "@varve/model";
 import { checkResultOptions, JobHandle, type ResultOptions } from "../jobs/job-handle.ts";
@@ -8,24 +8,26 @@ import type { CallOptions } from "../options/call-options.ts";
 import { InvalidValueError } from "./errors.ts";
 import { decodeStoredResult } from "./job-results.ts";
 import { isTopic, type Topic } from "./topic.ts";
+import type { ValueFormat } from "./values.ts";
+
+/** @throws {ClusterError} INVALID_CONFIG */
+export function resultFormatOf(topic: Topic): ValueFormat {
+  if (isTopic(topic) && topic.result !== undefined) return topic.result;
+  throw new ClusterError("INVALID_CONFIG", "the third argument of job is a topic(name, schema, { result: schema })");
+}
 
 export class TypedJobHandle extends JobHandle {
-  readonly #format: Topic;
+  readonly #format: ValueFormat | undefined;
 
-  /** @throws {ClusterError} INVALID_CONFIG; as `JobHandle`. */
-  constructor(lookups: JobLookups, group: string, ref: JobRef, topic: Topic) {
+  /** @throws as `JobHandle`. */
+  constructor(lookups: JobLookups, group: string, ref: JobRef, format: ValueFormat | undefined) {
     super(lookups, group, ref);
-    if (!isTopic(topic) || topic.result === undefined)
-      throw new ClusterError(
-        "INVALID_CONFIG",
-        "the third argument of job is a topic(name, schema, { result: schema })",
-      );
-    this.#format = topic.result;
+    this.#format = format;
   }
 
   override async status(options?: CallOptions): Promise<JobStatus> {
     const status = await super.status(options);
-    if (status.result === undefined) return status;
+    if (status.result === undefined || this.#format === undefined) return status;
     try {
       return { ...status, result: await decodeStoredResult(this.#format, status.result) };
     } catch (error) {
@@ -35,6 +37,7 @@ export class TypedJobHandle extends JobHandle {
   }
 
   override async result(given: ResultOptions = {}): Promise<unknown> {
+    if (this.#format === undefined) return super.result(given);
     checkResultOptions(given);
     const { parse, ...options } = given;
     const result = await decodeStoredResult(this.#format, await super.result(options));

@@ -8,6 +8,12 @@ const affected = object({
   first: array(topicPartition, "Up to 100, of the topics that the caller may see."),
 });
 const advice = object({ what: text(), next: text("What to do.") });
+const warning = object({
+  what: text(),
+  next: text("What to do."),
+  kind: text("A stable name for programs."),
+  resources: array(object({ type: text(), name: text() }), "The topics and groups that it is about."),
+});
 
 export const nodeFields = {
   nodeId: integer(),
@@ -29,7 +35,7 @@ export const clusterSchema = object({
   controllerId: nullable(integer("The active controller.")),
   status: text("unavailable: some reads, writes or changes fail.", { enum: ["healthy", "degraded", "unavailable"] }),
   problems: array(advice),
-  warnings: array(advice, "These need attention, but do not change the status."),
+  warnings: array(warning, "These need attention, but do not change the status."),
   nodes: array(object(nodeFields)),
   partitionCount: integer(),
   leaderless: affected,

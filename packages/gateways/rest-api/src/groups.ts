@@ -1,17 +1,21 @@
 // Consumer groups: their members, their lag, and the result of a seek.
 
+import { figureAge } from "./lists.ts";
 import { array, boolean, integer, nullable, object, type Static, text } from "./schema.ts";
 
 const groupState = text(undefined, { enum: ["empty", "reconciling", "stable"] });
 
 export type GroupRow = Static<typeof groupRowSchema>;
-export const groupRowSchema = object({
-  groupId: text(),
-  state: groupState,
-  memberCount: integer(),
-  lag: nullable(integer("Over the topics that the caller may see. Null if it could not be measured.")),
-  topics: array(text()),
-});
+export const groupRowSchema = object(
+  {
+    groupId: text(),
+    state: groupState,
+    memberCount: integer(),
+    lag: nullable(integer("Over the topics that the caller may see. Null if it could not be measured.")),
+    topics: array(text()),
+  },
+  figureAge,
+);
 
 export type Assignment = Static<ReturnType<typeof assignment>>;
 const assignment = (description: string) => array(object({ topic: text(), partitions: array(integer()) }), description);

@@ -1,10 +1,27 @@
 // The query and the response of a list that is read in pages.
 
-import { integer, nullable, object, type Static, text } from "./schema.ts";
+import { boolean, integer, nullable, object, type Static, text } from "./schema.ts";
 
 export type ListQuery = Static<ReturnType<typeof listQuery>>;
 export function listQuery(rowsMax: number) {
   return object({}, listFields(rowsMax));
+}
+
+/** For a row of a list whose figures are measured. */
+export const figureAge = {
+  figuresAgeMs: integer("Present if the figures could not be measured in time, and are this old."),
+};
+
+export const lastKnown = boolean("A row that is not measured in time keeps its last figures.", { default: false });
+
+/** For a list that can also be sorted by its figures. */
+export function orderedListFields(rowsMax: number, orders: readonly string[]) {
+  return {
+    ...listFields(rowsMax),
+    sort: text(undefined, { enum: ["id", ...orders], default: "id" }),
+    descending: boolean(undefined, { default: false }),
+    lastKnown,
+  };
 }
 
 /** For a list whose query has more fields. */

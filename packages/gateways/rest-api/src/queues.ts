@@ -1,5 +1,6 @@
 // Queues and their jobs, as an operator sees them.
 
+import { figureAge } from "./lists.ts";
 import { topicName } from "./names.ts";
 import { recordRef } from "./records.ts";
 import { array, boolean, integer, nullable, object, type Static, text, unchecked } from "./schema.ts";
@@ -19,12 +20,13 @@ const summary = {
   isPaused: boolean(),
   deadLetters: nullable(integer("Those that are neither redriven nor discarded. Null if unknown.")),
   isDeadLettersExact: boolean("If false, deadLetters is an upper bound."),
+  problemCount: integer("How many problems hold up its jobs."),
   accepted: nullable(integer("Jobs since the queue began. This and the next are null if they are unknown.")),
   failed: nullable(integer("Deliveries that have failed since the queue began.")),
 };
 
 export type QueueRow = Static<typeof queueRowSchema>;
-export const queueRowSchema = object(summary);
+export const queueRowSchema = object(summary, figureAge);
 
 export type Queue = Static<typeof queueSchema>;
 export const queueSchema = object({
@@ -63,42 +65,84 @@ export const jobStates = ["ready", "locked", "delayed", "blocked", "dead"] as co
 export const jobPositionSchema = object({ topic: text(), partition: integer(), offset: integer() });
 
 export type Job = Static<typeof jobSchema>;
-export const jobSchema = object({
-  state: text("blocked waits for an earlier job with its key; dead waits for its dead letter to be stored.", {
-    enum: [...jobStates, "dead-lettered"],
-  }),
-  deliveryCount: integer(),
-  dueTimeMs: nullable(integer("When a delayed job is due.")),
-  error: nullable(text("Why a dead letter's last delivery failed.")),
-  stack: nullable(text("That error's name, stack and causes.")),
-  origin: nullable({ ...jobPositionSchema, description: "Where a dead letter's job was." }),
+export const jobSchema = object(
+  {
+    state: text(
+      "blocked waits for its key, its children or a job with its deduplication id; dead waits for its dead letter to be stored.",
+      {
+        enum: [...jobStates, "dead-lettered"],
+      },
+    ),
+    deliveryCount: integer(),
+    dueTimeMs: nullable(integer("When a delayed job is due.")),
+    error: nullable(text("Why a dead letter's last delivery failed.")),
+    stack: nullable(text("That error's name, stack and causes.")),
+    origin: nullable({ ...jobPositionSchema, description: "Where a dead letter's job was." }),
+    id: nullable(text()),
+    priority: integer(),
+    expiresAtMs: nullable(integer()),
+    record: recordRef,
+  },
+  { name: text("The name that a queue object gave it.") },
+);
+
+export type FinishedJob = Static<typeof finishedJobSchema>;
+export const finishedJobSchema = object({
+  state: text("How it ended, as in a job's status."),
+  name: nullable(text()),
   id: nullable(text()),
-  priority: integer(),
-  expiresAtMs: nullable(integer()),
+  deliveryCount: integer(),
+  endTimeMs: integer(),
+  durationMs: nullable(integer("Of its last attempt.")),
   record: recordRef,
+});
+
+export type FlowJob = Static<typeof flowJobSchema>;
+export const flowJobSchema = object({
+  name: nullable(text()),
+  position: { ...jobPositionSchema, description: "Where it was added." },
+  parent: nullable(integer("An index into the list. Null for the root.")),
+  state: text("As in a job's status."),
+  error: nullable(text()),
 });
 
 export type JobPage = Static<typeof jobPageSchema>;
 export const jobPageSchema = object({ next: nullable(text("Null on the last page.")), jobs: array(jobSchema) });
 
 export type JobStatus = Static<typeof jobStatusSchema>;
-export const jobStatusSchema = object({
-  state: text(
-    "That of an unfinished job, or how it ended: accepted, deadLettered, dropped, cancelled, purged, expired, deduplicated, filtered, removed, or finished if that was not kept. unknown if there is no such job.",
+export const jobStatusSchema = object(
+  {
+    state: text(
+      "That of an unfinished job, or how it ended: accepted, deadLettered, dropped, cancelled, purged, expired, deduplicated, filtered, removed, or finished if that was not kept. unknown if there is no such job.",
+    ),
+    isFinished: boolean(),
+    position: nullable(jobPositionSchema),
+    deliveryCount: integer(),
+    dueTimeMs: nullable(integer()),
+    expiresAtMs: nullable(integer()),
+    priority: nullable(integer()),
+    progress: unchecked<unknown>({ description: "The last value that a handler reported, or null." }),
+    endTimeMs: nullable(integer()),
+    error: nullable(text("Why the last delivery failed.")),
+    result: unchecked<unknown>({ description: 'What the handler returned, with keepResult. Bytes are {"b64":…}.' }),
+    resultError: nullable(text("Why an accepted job has no result.")),
+    duplicateOf: nullable({ ...jobPositionSchema, description: "The job that ran in place of a deduplicated one." }),
+    job: nullable({ ...jobSchema, description: "While the job is unfinished or an outstanding dead letter." }),
+  },
+  { log: array(text(), "The lines that its handlers logged, if any.") },
+);
+
+export type DeadLetterErrors = Static<typeof deadLetterErrorsSchema>;
+export const deadLetterErrorsSchema = object({
+  errors: array(
+    object({
+      error: text("It has an ellipsis where the letters differ in a number or an id."),
+      lastTimeMs: integer(),
+      letters: array(object({ partition: integer(), offset: integer() })),
+    }),
+    "The most frequent first.",
   ),
-  isFinished: boolean(),
-  position: nullable(jobPositionSchema),
-  deliveryCount: integer(),
-  dueTimeMs: nullable(integer()),
-  expiresAtMs: nullable(integer()),
-  priority: nullable(integer()),
-  progress: unchecked<unknown>({ description: "The last value that a handler reported, or null." }),
-  endTimeMs: nullable(integer()),
-  error: nullable(text("Why the last delivery failed.")),
-  result: unchecked<unknown>({ description: 'What the handler returned, with keepResult. Bytes are {"b64":…}.' }),
-  resultError: nullable(text("Why an accepted job has no result.")),
-  duplicateOf: nullable({ ...jobPositionSchema, description: "The job that ran in place of a deduplicated one." }),
-  job: nullable({ ...jobSchema, description: "While the job is unfinished or an outstanding dead letter." }),
+  isComplete: boolean("If false, more dead letters follow those that were grouped."),
 });
 
 export type DeadLetterCount = Static<typeof deadLetterCountSchema>;

@@ -19,6 +19,12 @@ export const scheduleTimes = {
 const rules = {
   priority: integer("The job's priority in queues.", { minimum: -255, maximum: 255 }),
   expiresInMs: integer("No queue delivers the job from this long after its tick."),
+  overlap: text(
+    "While an earlier tick's job is unfinished: run the next too (default), skip it, or keep the latest waiting.",
+    {
+      enum: ["allow", "skip", "keepLast"],
+    },
+  ),
   limit: integer("The schedule finishes once it has written this many ticks."),
   missed: text("Which late ticks are written after an outage: none, the latest (default), or `catchUpMax`.", {
     enum: ["skip", "once", "all"],

@@ -7,9 +7,14 @@ const sizes = {
   diskBytes: nullable(integer("The copies on all brokers that responded.")),
 };
 
+const remoteBytes = nullable(
+  integer("In the object store; `bytes` is then the local part. Null unless it is tiered and its leaders responded."),
+);
+
 const details = {
   records: nullable(integer("Offsets in use. With compaction or transactions, an upper bound on the records.")),
   ...sizes,
+  remoteBytes,
   cleanupPolicy: nullable(text("This and retentionMs are null without the describe-configs permission.")),
   retentionMs: nullable(integer("-1 for no limit.")),
   health: nullable(text("That of the worst partition.", { enum: ["healthy", "under-replicated", "offline", null] })),
@@ -32,9 +37,6 @@ export const topicRowSchema = object(
   details,
 );
 
-const remoteBytes = nullable(
-  integer("In the object store; `bytes` is then the local part. Null unless it is tiered and its leaders responded."),
-);
 const nodeIds = array(integer());
 
 export type Partition = Topic["partitions"][number];

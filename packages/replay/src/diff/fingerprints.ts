@@ -1,6 +1,6 @@
 // Reads one side of a comparison as fixed-size fingerprints, so no record is kept in memory.
 
-import { forEachDecoded } from "@varve/client";
+import { forEachDecoded } from "@varve/client/tooling";
 import { baseOffsetOf, lastOffsetOf, schemaIdOf } from "@varve/record";
 import type { Context } from "../context.ts";
 import type { RecordFilter } from "../filter.ts";

@@ -97,6 +97,19 @@ test("a record that is retried for a minute is named, but not one that has just 
     expect(await findingsOf(varve)).toEqual([]);
   }));
 
+test("a partition that waits its turn behind another's backlog gets no advice to skip", () =>
+  scenario({ partitions: 2 }, async ({ cluster, varve, write }) => {
+    await Promise.all([write(0, 0, 100), write(1, 0, 100)]);
+    await varve.admin.groups.seek("g", "earliest", { topics: ["orders"] });
+    const run = varve.run("orders", { ...earliest, concurrency: 2 }, ({ partition }, { signal }) =>
+      partition === 0 ? cluster.pass(1_000) : aborted(signal),
+    );
+    await cluster.pass(80_000);
+    expect(await notesOf(varve)).toEqual([expect.stringMatching(/no progress at orders-1 .*wait its turn[^@]*$/)]);
+    run.close();
+    await run;
+  }));
+
 test("a stall continues across restarts of the only member", () =>
   scenario({}, async ({ cluster, varve, write }) => {
     await write(0, 0, 1);

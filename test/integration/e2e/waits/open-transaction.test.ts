@@ -1,6 +1,7 @@
 // A transaction that stays open is named wherever it holds up a reader. In virtual time.
 
-import { healthProblems, healthWarnings, heldPartitionNotes, type Varve } from "@varve/client";
+import type { Varve } from "@varve/client";
+import { healthProblems, healthWarnings, heldPartitionNotes } from "@varve/client/tooling";
 import { startCluster, type TestCluster } from "@varve/testing";
 import { expect, test } from "vitest";
 import { startUserCluster } from "../../../support/security/sdk-users.ts";

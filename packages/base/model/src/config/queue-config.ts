@@ -109,6 +109,61 @@ export const queueConfigTable = {
     restart: false,
     about: "The window of share.rate.limit.jobs.",
   },
+  "share.partition.concurrency": {
+    type: "count",
+    default: -1,
+    min: -1,
+    max: 250_000,
+    restart: false,
+    about: "The most jobs of one partition that run at once, for all workers together. -1 is no limit.",
+  },
+  "share.key.concurrency": {
+    type: "count",
+    default: -1,
+    min: -1,
+    max: 250_000,
+    restart: false,
+    about: "The most jobs of one key that run at once, for all workers together. -1 is no limit.",
+  },
+  "share.key.rate.limit.jobs": {
+    type: "count",
+    default: -1,
+    min: -1,
+    max: 1_000_000,
+    restart: false,
+    about: "The most deliveries of one key's jobs in any share.key.rate.limit.interval.ms. -1 is no limit.",
+  },
+  "share.key.rate.limit.interval.ms": {
+    type: "ms",
+    default: 1_000,
+    min: 10,
+    max: 86_400_000,
+    restart: false,
+    about: "The window of share.key.rate.limit.jobs.",
+  },
+  "share.history.jobs": {
+    type: "count",
+    default: 0,
+    min: 0,
+    max: 10_000,
+    restart: false,
+    about: "How many finished jobs each partition lists.",
+  },
+  "share.policy": {
+    type: "choice",
+    choices: ["workers", "default", "declared"],
+    default: "workers",
+    restart: false,
+    about:
+      "With declared, no worker changes the settings by starting. A queue object that has no policy yet has default.",
+  },
+  "share.owns.topic": {
+    type: "boolean",
+    default: false,
+    restart: false,
+    about:
+      "Whether the queue may delete its topic's records without force. A queue object sets it if the topic is new.",
+  },
   "share.filter": {
     type: "text",
     default: "",
@@ -157,6 +212,13 @@ export function hasOwnQueueSettings(keys: Iterable<string>): boolean {
 }
 
 const ownerLengthMax = 255;
+const limitKeys = [
+  "share.delivery.count.limit",
+  "share.rate.limit.jobs",
+  "share.partition.concurrency",
+  "share.key.concurrency",
+  "share.key.rate.limit.jobs",
+] as const;
 
 export type QueueConfigKey = keyof typeof queueConfigTable;
 export type QueueSettings = Values<typeof queueConfigTable>;
@@ -180,7 +242,7 @@ export function parseQueueConfig(texts: ReadonlyMap<string, string>): QueueSetti
   const deadLetterTopic = settings["errors.deadletterqueue.topic.name"];
   const problem = deadLetterTopic === "" ? undefined : topicNameProblem(deadLetterTopic);
   if (problem !== undefined) throw new ClusterError("INVALID_CONFIG", `errors.deadletterqueue.topic.name: ${problem}`);
-  for (const key of ["share.delivery.count.limit", "share.rate.limit.jobs"] as const) {
+  for (const key of limitKeys) {
     if (settings[key] === 0) throw new ClusterError("INVALID_CONFIG", `${key} must be 1 or more, or -1 for no limit`);
   }
   if (settings["share.owner"].length > ownerLengthMax)
@@ -198,6 +260,17 @@ const jobsLevelKeys: readonly QueueConfigKey[] = [
   "share.filter",
   "share.deduplication.window.ms",
   "share.result.retention.ms",
+];
+
+/** The settings that need `featureLevels.jobRules`. */
+export const jobRulesLevelKeys: readonly QueueConfigKey[] = [
+  "share.partition.concurrency",
+  "share.key.concurrency",
+  "share.key.rate.limit.jobs",
+  "share.key.rate.limit.interval.ms",
+  "share.history.jobs",
+  "share.policy",
+  "share.owns.topic",
 ];
 
 /** The first setting that a node below `featureLevels.jobs` would reject. @throws as `parseQueueConfig` */

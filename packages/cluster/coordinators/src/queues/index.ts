@@ -23,3 +23,4 @@ export { unknownOwner } from "./partition/locks.ts";
 export { isReservable, type JobSource, type NewJob, ruleHeaders, toJob, traitsOf } from "./partition/new-job.ts";
 export { OffsetMap } from "./partition/offset-map.ts";
 export { ReadyView } from "./partition/ready-view.ts";
+export { type RecordRules, recordRulesOf } from "./partition/record-rules.ts";

@@ -30,3 +30,5 @@ export const hotKeysMax = 16;
 export const deadCauseCharactersMax = 1_000_000;
 /** The same for their stacks. */
 export const deadStackCharactersMax = 4_000_000;
+/** Deliveries that one partition remembers for its rate limit per key. At the limit, its jobs wait. */
+export const keyWindowDeliveriesMax = 1_000_000;

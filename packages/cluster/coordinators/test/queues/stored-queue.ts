@@ -3,6 +3,8 @@
 import { parseQueueConfig } from "@varve/model";
 import { JobQueue, ReadyView } from "../../src/queues/index.ts";
 
+const observer = { count() {}, finished() {}, admitted() {}, succeededBy() {} };
+
 export class StoredQueue {
   readonly blocks = new Map<number, Uint8Array>();
   nowMs = 1_000_000;
@@ -11,7 +13,7 @@ export class StoredQueue {
   jobs: JobQueue;
 
   constructor(config: Record<string, string | number> = {}) {
-    this.jobs = new JobQueue(settingsOf(config), { count() {}, finished() {} });
+    this.jobs = new JobQueue(settingsOf(config), observer);
     this.jobs.reset(0, 0);
   }
 
@@ -19,7 +21,9 @@ export class StoredQueue {
     return { wallMs: this.nowMs + this.wallErrorMs, monotonicMs: this.nowMs };
   }
 
-  append(...jobs: { keyHash?: number; delayMs?: number; priority?: number; expiresMs?: number }[]): void {
+  append(
+    ...jobs: { keyHash?: number; delayMs?: number; priority?: number; expiresMs?: number; rules?: object }[]
+  ): void {
     const { readOffset } = this.jobs.head;
     const added = jobs.map(({ keyHash = 0, delayMs = 0, ...traits }, at) => ({
       ...traits,
@@ -66,7 +70,7 @@ export class StoredQueue {
 
   /** Continues from the stored blocks, as a new leader would. */
   reload(): void {
-    this.jobs = new JobQueue(this.jobs.settings, { count() {}, finished() {} });
+    this.jobs = new JobQueue(this.jobs.settings, observer);
     for (const [index, bytes] of [...this.blocks].sort(([one], [other]) => one - other))
       this.jobs.restore({ index, bytes }, this.now);
   }

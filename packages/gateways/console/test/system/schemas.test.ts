@@ -1,6 +1,6 @@
 // The console's schemas, and its view of registered records.
 
-import { createEncoder } from "@varve/client";
+import { createEncoder } from "@varve/client/tooling";
 import { afterAll, expect, test } from "vitest";
 import { patience, startBrowser } from "../../../../../test/support/clients/browser.ts";
 import { startProtocolCluster } from "../../../../../test/support/processes/protocol-cluster.ts";

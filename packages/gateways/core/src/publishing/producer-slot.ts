@@ -1,13 +1,7 @@
 // Holds a client's idempotent acks=all producer, and replaces one that has stopped.
 
-import {
-  type ErrorCode,
-  type Producer,
-  type ProducerOptions,
-  producerBounds,
-  type TopicId,
-  type Varve,
-} from "@varve/client";
+import type { ErrorCode, Producer, ProducerOptions, TopicId, Varve } from "@varve/client";
+import { producerBounds } from "@varve/client/tooling";
 import { gatewayDeliveryMs } from "../limits.ts";
 
 /** Errors that concern one record, and say nothing about the producer or the partition. */

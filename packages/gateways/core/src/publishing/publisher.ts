@@ -1,6 +1,7 @@
 // Writes the messages of all connections of a node through one producer. Design: docs/decisions/0025-gateway.md.
 
-import { type ProducerOptions, partitionOfKey, producerBounds, type TopicId } from "@varve/client";
+import { type ProducerOptions, partitionOfKey, type TopicId } from "@varve/client";
+import { producerBounds } from "@varve/client/tooling";
 import { InvariantError, type ProtocolName } from "@varve/model";
 import type { BusCaller } from "../bus/contract.ts";
 import { FairPool } from "../fairness/fair-pool.ts";

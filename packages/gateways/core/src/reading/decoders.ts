@@ -1,7 +1,8 @@
 // Decodes registered records for the callers of a node, from one bounded cache. Each caller fetches
 // schemas with its own client, so the brokers apply its ACLs.
 
-import { type DecodeNeeds, RecordDecoder, type SchemaAdmin, SchemaCache } from "@varve/client";
+import { type DecodeNeeds, RecordDecoder, type SchemaAdmin } from "@varve/client";
+import { SchemaCache } from "@varve/client/tooling";
 import type { RecordFilter } from "@varve/replay";
 import type { Clock } from "@varve/runtime";
 import type { Principal } from "@varve/security";

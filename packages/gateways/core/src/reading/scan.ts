@@ -1,6 +1,7 @@
 // Scans offset ranges of a topic for the records that pass a filter, within a budget.
 
-import { type ConsumerRecord, type DecodedRecord, decodedSize, type Varve } from "@varve/client";
+import type { ConsumerRecord, DecodedRecord, Varve } from "@varve/client";
+import { decodedSize } from "@varve/client/tooling";
 import { ClusterError } from "@varve/model";
 import type { RecordFilter } from "@varve/replay";
 import { type Clock, TimeSlicer } from "@varve/runtime";

@@ -1,6 +1,7 @@
 // Writes a record as one line of JSON, in the form that the produce request and `varve produce` read.
 
-import { type ConsumerRecord, type DecodedRecord, decodedJson } from "@varve/client";
+import type { ConsumerRecord, DecodedRecord } from "@varve/client";
+import { decodedJson } from "@varve/client/tooling";
 import { ascii, checkJson } from "./json-scanner.ts";
 
 export interface RecordJsonOptions {

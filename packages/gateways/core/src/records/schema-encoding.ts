@@ -1,6 +1,7 @@
 // Encodes the JSON keys and values of a request with registered schemas.
 
-import { createEncoder, parseSchemaSelector, type SchemaCache, type SchemaEncoder, type Varve } from "@varve/client";
+import type { SchemaEncoder, Varve } from "@varve/client";
+import { createEncoder, parseSchemaSelector, type SchemaCache } from "@varve/client/tooling";
 import { ClusterError } from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
 import { schemaPatternsSizeMax } from "../limits.ts";

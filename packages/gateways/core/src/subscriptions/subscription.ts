@@ -1,7 +1,7 @@
 // One subscriber's progress through its partitions. It holds offsets and no records, and each step
 // sends it at most one event's worth from the shared cache.
 
-import { decodedSize } from "@varve/client";
+import { decodedSize } from "@varve/client/tooling";
 import type { RecordFilter } from "@varve/replay";
 import type { Clock, Timer } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";

@@ -3,17 +3,22 @@
 import type { GroupSummary } from "@varve/client";
 import type { GroupRow } from "@varve/rest-api";
 import type { Caller } from "../access/caller.ts";
-import { measureEach } from "./listing.ts";
+import { KnownFigures } from "./known-figures.ts";
 
-export async function withLag(caller: Caller, groups: readonly GroupSummary[]): Promise<readonly GroupRow[]> {
-  const { admin } = await caller.client();
-  // Describing the cluster lists all groups. Asking for the others would fill the audit log on each poll.
-  const allowed = groups.filter(({ groupId }) =>
-    caller.permissions.allows("describe", { type: "group", name: groupId }),
+const knownLags = new KnownFigures(async ({ groups }, groupId, signal) => {
+  const { lag, partitions } = await groups.lag(groupId, { signal, findHeld: false });
+  return { lag, topics: [...new Set(partitions.map(({ topic }) => topic))] };
+});
+
+export async function withLag(
+  caller: Caller,
+  groups: readonly GroupSummary[],
+  lastKnown: boolean,
+): Promise<readonly GroupRow[]> {
+  const lags = await knownLags.of(
+    caller,
+    groups.map(({ groupId }) => groupId),
+    lastKnown,
   );
-  const lags = await measureEach(allowed, caller.signal, async ({ groupId }, signal) => {
-    const { lag, partitions } = await admin.groups.lag(groupId, { signal, findHeld: false });
-    return { lag, topics: [...new Set(partitions.map(({ topic }) => topic))] };
-  });
-  return groups.map((group) => ({ ...group, lag: null, topics: [], ...lags.get(group) }));
+  return groups.map((group) => ({ ...group, lag: null, topics: [], ...lags.get(group.groupId) }));
 }

@@ -54,5 +54,17 @@ export function jobJson({ record, ...fields }: Job, values: ValueFormat): string
 export function toListedJob(job: PeekedJob): Omit<ListedJob, "record"> & Job {
   const { record, state, deliveryCount, priority = 0 } = job;
   const { dueTimeMs = null, error = null, stack = null, origin = null, id = null, expiresAtMs = null } = job;
-  return { state, deliveryCount, dueTimeMs, error, stack, origin, id, priority, expiresAtMs, record };
+  return {
+    state,
+    deliveryCount,
+    dueTimeMs,
+    error,
+    stack,
+    origin,
+    id,
+    priority,
+    expiresAtMs,
+    ...(job.name !== undefined && { name: job.name }),
+    record,
+  };
 }

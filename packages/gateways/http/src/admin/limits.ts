@@ -3,8 +3,10 @@
 
 /** Groups, queues or transactions in one page. */
 export const listRowsMax = 200;
-/** A list leaves out the lag or depth that it has not measured after this long. */
+/** A list stops measuring lag or depth after this long. */
 export const listMeasureMs = 2_000;
+/** It then shows figures of up to this age. */
+export const knownFiguresMsMax = 300_000;
 
 /** Jobs that one request peeks at, takes or acknowledges. */
 export const jobsPerRequestMax = 100;

@@ -22,6 +22,37 @@ export function pageOf<Row>(
   };
 }
 
+/**
+ * A page of groups or queues with their figures. Those change between requests, so any order but that of
+ * ascending ids continues at a row's number.
+ * @param rank undefined for the order of ids. Rows that it gives no figure come last.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
+export async function measuredPageOf<Listed extends { readonly groupId: string }, Row>(
+  all: readonly Listed[],
+  query: ListQuery & { readonly descending: boolean },
+  measure: (rows: readonly Listed[]) => Promise<readonly Row[]>,
+  rank: ((row: Row) => number | null) | undefined,
+): Promise<ReturnType<typeof pageOf<Row>>> {
+  const { search, after, limit, descending } = query;
+  const idOf = ({ groupId }: Listed) => groupId;
+  if (rank === undefined && !descending) {
+    const { rows, ...page } = pageOf(all, idOf, query);
+    return { rows: await measure(rows), ...page };
+  }
+  if (!/^\d{0,9}$/.test(after))
+    throw new ClusterError("INVALID_REQUEST", "after is not the `next` of a page in this order");
+  const { rows: matches, total } = pageOf(all, idOf, { search, after: "", limit: all.length });
+  const [start, end] = [Number(after), Number(after) + limit];
+  const page = { total, next: end < total ? String(end) : null };
+  if (rank === undefined) return { rows: await measure(matches.toReversed().slice(start, end)), ...page };
+  const sorted = (await measure(matches)).toSorted((left, right) => {
+    const [a, b] = [rank(left), rank(right)];
+    return a === null || b === null ? Number(a === null) - Number(b === null) : descending ? b - a : a - b;
+  });
+  return { rows: sorted.slice(start, end), ...page };
+}
+
 /** Leaves out the rows that fail or are late, so that one unavailable partition does not hide the list. */
 export async function measureEach<Row, Result>(
   rows: readonly Row[],

@@ -12,8 +12,21 @@ export async function withSizes(caller: Caller, topics: readonly TopicRow[]): Pr
   const names = topics.map(({ name }) => name);
   const sized = new Map((await admin.describeSizes(names, { signal: caller.signal })).map((one) => [one.name, one]));
   return topics.map((topic) => {
-    const { records = null, bytes = null, diskBytes = null, partitions } = sized.get(topic.name) ?? {};
-    return { ...topic, records, bytes, diskBytes, health: partitions === undefined ? null : healthOf(partitions) };
+    const {
+      records = null,
+      bytes = null,
+      diskBytes = null,
+      remoteBytes = null,
+      partitions,
+    } = sized.get(topic.name) ?? {};
+    return {
+      ...topic,
+      records,
+      bytes,
+      diskBytes,
+      remoteBytes,
+      health: partitions === undefined ? null : healthOf(partitions),
+    };
   });
 }
 
@@ -40,7 +53,7 @@ const sortKeys: Readonly<Record<TopicOrder, (topic: TopicRow) => string | number
   partitions: ({ partitionCount }) => partitionCount,
   replicas: ({ replicationFactor }) => replicationFactor,
   records: ({ records }) => records,
-  bytes: ({ bytes }) => bytes,
+  bytes: ({ bytes, remoteBytes }) => (bytes == null ? bytes : Math.max(bytes, remoteBytes ?? 0)),
   health: ({ health }) => health && healthRanks[health],
   // By how long a record stays: a retention, then none, then compaction alone.
   policy: ({ cleanupPolicy, retentionMs }) =>

@@ -1,6 +1,7 @@
 // /v1/cluster: health and nodes, traffic counters, and the groups with the most lag.
 
-import { type AffectedPartitions, type ClusterHealth, healthProblems, healthWarnings } from "@varve/client";
+import type { AffectedPartitions, ClusterHealth } from "@varve/client";
+import { healthProblems } from "@varve/client/tooling";
 import { ClusterError, clusterResource } from "@varve/model";
 import {
   array,
@@ -9,6 +10,7 @@ import {
   clusterSchema,
   groupRowSchema,
   integer,
+  lastKnown,
   object,
   responses,
   trafficSchema,
@@ -70,12 +72,15 @@ export function clusterRoutes(app: App): void {
         operationId: "listWorstLag",
         summary: "List the groups with the most lag",
         tags,
-        querystring: object({}, { limit: integer(undefined, { default: 5, minimum: 1, maximum: listRowsMax }) }),
+        querystring: object(
+          {},
+          { limit: integer(undefined, { default: 5, minimum: 1, maximum: listRowsMax }), lastKnown },
+        ),
         response: responses({
           200: object({
             groups: array(groupRowSchema, "Largest lag first."),
             total: integer("Groups that the caller may list."),
-            measured: integer("Those whose lag was measured in time. Groups with members go first."),
+            measured: integer("Those whose lag is known. Groups with members are measured first."),
           }),
         }),
       },
@@ -85,7 +90,9 @@ export function clusterRoutes(app: App): void {
       const all = (await admin.groups.list({ signal: caller.signal })).toSorted(
         (a, b) => b.memberCount - a.memberCount,
       );
-      const measured = (await withLag(caller, all)).filter(({ lag }) => lag !== null).sort((a, b) => b.lag! - a.lag!);
+      const measured = (await withLag(caller, all, query.lastKnown))
+        .filter(({ lag }) => lag !== null)
+        .sort((a, b) => b.lag! - a.lag!);
       return { groups: measured.slice(0, query.limit), total: all.length, measured: measured.length };
     },
   );
@@ -112,7 +119,9 @@ function describe(health: ClusterHealth): Cluster {
     controllerId,
     status: isUnavailable ? "unavailable" : problems.length > 0 ? "degraded" : "healthy",
     problems,
-    warnings: healthWarnings(health),
+    warnings: (health.findings ?? [])
+      .filter(({ severity }) => severity === "warning")
+      .map(({ what, next, kind, resources }) => ({ what, next, kind, resources })),
     nodes: nodesOf(health),
     partitionCount,
     leaderless: named(leaderless),

@@ -1,22 +1,26 @@
 // /v1/groups: list, describe and delete consumer groups, and read their lag.
 
-import { type AssignedTopic, type GroupDescription, rebalanceNotes } from "@varve/client";
+import type { AssignedTopic, GroupDescription } from "@varve/client";
+import { rebalanceNotes } from "@varve/client/tooling";
+import { redriveProgressSuffix } from "@varve/model";
 import {
   array,
+  boolean,
   type Group,
+  type GroupRow,
   groupLagSchema,
   groupParams,
   groupRowSchema,
   groupSchema,
-  listQuery,
   noContent,
   object,
+  orderedListFields,
   pageFields,
   responses,
 } from "@varve/rest-api";
 import { withLag } from "../admin/group-rows.ts";
 import { listRowsMax } from "../admin/limits.ts";
-import { pageOf } from "../admin/listing.ts";
+import { measuredPageOf } from "../admin/listing.ts";
 import type { App } from "../context.ts";
 
 const tags = ["groups"];
@@ -27,20 +31,30 @@ export function groupRoutes(app: App): void {
     {
       schema: {
         operationId: "listGroups",
-        summary: "List consumer groups by id, with their lag",
+        summary: "List consumer groups with their lag, by id unless sorted otherwise",
         tags,
-        querystring: listQuery(listRowsMax),
+        querystring: object(
+          {},
+          {
+            ...orderedListFields(listRowsMax, ["lag"]),
+            internal: boolean("Includes the groups that hold the progress of redrives.", { default: true }),
+          },
+        ),
         response: responses({ 200: object({ groups: array(groupRowSchema), ...pageFields }) }),
       },
     },
     async ({ caller, query }) => {
       const { admin } = await caller.client();
-      const { rows, ...page } = pageOf(
-        await admin.groups.list({ signal: caller.signal }),
-        ({ groupId }) => groupId,
+      const all = await admin.groups.list({ signal: caller.signal });
+      const shown = all.filter(({ groupId }) => query.internal || !groupId.endsWith(redriveProgressSuffix));
+      const rank = query.sort === "lag" ? ({ lag }: GroupRow) => lag : undefined;
+      const { rows, ...page } = await measuredPageOf(
+        shown,
         query,
+        (listed) => withLag(caller, listed, query.lastKnown),
+        rank,
       );
-      return { groups: await withLag(caller, rows), ...page };
+      return { groups: rows, ...page };
     },
   );
 

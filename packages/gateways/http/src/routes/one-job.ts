@@ -2,11 +2,14 @@
 // character, so it is never part of the path.
 
 import { Buffer } from "node:buffer";
-import type { JobDetails, JobRef } from "@varve/client";
+import type { FlowStatus, JobDetails, JobRef } from "@varve/client";
 import { ClusterError, jobIdBytesMax } from "@varve/model";
 import {
+  array,
   boolean,
   deadLetterTopicName,
+  type FlowJob,
+  flowJobSchema,
   jobChangeSchema,
   jobStatusSchema,
   object,
@@ -72,6 +75,26 @@ export function oneJobRoutes(app: App, { memory }: AppContext): void {
     },
   );
 
+  const { deadLetterTopic: _, ...flowFields } = jobFields;
+  app.get(
+    "/v1/queues/:queue/job/flow",
+    {
+      schema: {
+        operationId: "describeFlow",
+        summary: "List the jobs of the flow that a job belongs to, each parent before its children",
+        tags,
+        params: queueParams,
+        querystring: object({}, flowFields),
+        response: responses({ 200: object({ jobs: array(flowJobSchema, "Empty if the job is in no flow.") }) }),
+      },
+    },
+    async ({ caller, params, query }) => {
+      const { queues } = (await caller.client()).admin;
+      const flow = await slots.run(caller, (signal) => queues.describeFlow(params.queue, refOf(query), { signal }));
+      return { jobs: flow === undefined ? [] : flatten(flow, null, []) };
+    },
+  );
+
   app.post(
     "/v1/queues/:queue/job/cancel",
     {
@@ -107,6 +130,12 @@ function refOf({ id, topic, partition, offset }: Static<typeof job>): JobRef {
   if (id === undefined && topic !== undefined && partition !== undefined && offset !== undefined)
     return { topic, partition, offset };
   throw new ClusterError("INVALID_REQUEST", "name the job either by id, or by topic, partition and offset");
+}
+
+function flatten({ name, position, status, children }: FlowStatus, parent: number | null, jobs: FlowJob[]): FlowJob[] {
+  const at = jobs.push({ name: name ?? null, position, parent, state: status.state, error: status.error ?? null }) - 1;
+  for (const child of children) flatten(child, at, jobs);
+  return jobs;
 }
 
 function statusOf({ job: _, expiryTimeMs: expiresAtMs, ...status }: JobDetails): object {

@@ -1,14 +1,18 @@
-// An operator's view of a queue's jobs: list them and the dead letters in pages, and purge.
+// An operator's view of a queue's jobs: list them and the dead letters in pages, and drop them.
 
 import type { JobList } from "@varve/client";
 import { pageBytesMax } from "@varve/gateway";
 import {
   array,
+  boolean,
   deadLetterCountSchema,
+  deadLetterErrorsSchema,
   deadLetterTopicName,
+  finishedJobSchema,
   integer,
   jobPageSchema,
   jobStates,
+  noContent,
   object,
   partitionNumbers,
   queueParams,
@@ -62,6 +66,34 @@ export function queueJobRoutes(app: App, { memory }: AppContext): void {
     },
   );
 
+  const { after: _, ...finishedFields } = pageFields;
+  app.get(
+    "/v1/queues/:queue/finished",
+    {
+      schema: {
+        operationId: "listFinishedJobs",
+        summary: "List the latest finished jobs, newest first",
+        tags,
+        params: queueParams,
+        querystring: object({}, finishedFields),
+        response: responses({ 200: serialized(object({ jobs: array(finishedJobSchema) })) }),
+      },
+    },
+    async ({ caller, params, query }, reply) => {
+      const { queues } = (await caller.client()).admin;
+      const { after: _, ...options } = optionsOf(query);
+      const found = await slots.run(caller, (signal) => queues.finished(params.queue, { ...options, signal }));
+      const jobs = found.map(({ name = null, id = null, durationMs = null, ...job }) => ({
+        ...job,
+        name,
+        id,
+        durationMs,
+      }));
+      sendJobs(reply, memory, jobs, query.values, jobs.length);
+      return reply;
+    },
+  );
+
   app.get(
     "/v1/queues/:queue/dead-letters",
     {
@@ -95,6 +127,45 @@ export function queueJobRoutes(app: App, { memory }: AppContext): void {
     async ({ caller, params, query }) => {
       const { queues } = (await caller.client()).admin;
       return slots.run(caller, (signal) => queues.countDeadLetters(params.queue, { ...query, signal }));
+    },
+  );
+
+  app.get(
+    "/v1/queues/:queue/dead-letters/errors",
+    {
+      schema: {
+        operationId: "groupDeadLetters",
+        summary: "Group the first 1,000 outstanding dead letters by their error",
+        tags,
+        params: queueParams,
+        querystring: object({}, { deadLetterTopic: deadLetterTopicName }),
+        response: responses({ 200: deadLetterErrorsSchema }),
+      },
+    },
+    async ({ caller, params, query }) => {
+      const { queues } = (await caller.client()).admin;
+      return slots.run(caller, (signal) => queues.deadLetterErrors(params.queue, { ...query, signal }));
+    },
+  );
+
+  app.post(
+    "/v1/queues/:queue/empty",
+    {
+      schema: {
+        operationId: "emptyQueue",
+        summary: "Drop all jobs and dead letters, and delete the jobs' records",
+        tags,
+        params: queueParams,
+        body: object(
+          {},
+          { force: boolean("Allows a queue of `work`, whose topics then lose the records for every reader.") },
+        ),
+        response: responses({ 204: noContent }),
+      },
+    },
+    async ({ caller, params, body }, reply) => {
+      await (await caller.client()).admin.queues.empty(params.queue, { ...body, signal: caller.signal });
+      return reply.code(204).send();
     },
   );
 

@@ -1,14 +1,12 @@
 // /v1/queues: list, describe, pause and delete queues, and change their settings.
 
-import type { QueueDetails } from "@varve/client";
 import { printValue, queueConfigTable } from "@varve/model";
 import {
   array,
-  listQuery,
   noContent,
   object,
+  orderedListFields,
   pageFields,
-  type QueueRow,
   queueParams,
   queueRowSchema,
   queueSchema,
@@ -17,13 +15,12 @@ import {
   settingList,
 } from "@varve/rest-api";
 import { listRowsMax } from "../admin/limits.ts";
-import { measureEach, pageOf } from "../admin/listing.ts";
+import { measuredPageOf } from "../admin/listing.ts";
+import { problemsOf, queueRanks, summarize, withFigures } from "../admin/queue-rows.ts";
 import type { App } from "../context.ts";
 import { changesOf } from "../settings.ts";
 
 const tags = ["queues"];
-const unknownFigures = { depth: null, locked: null, delayed: null, oldestAgeMs: null, accepted: null, failed: null };
-const unknownRow = { topics: [], deadLetterTopic: null, isPaused: false, deadLetters: null, isDeadLettersExact: false };
 const switches = [
   ["pause", "Deliver no jobs until the queue is resumed; running ones finish"],
   ["resume", "Deliver jobs again"],
@@ -35,25 +32,22 @@ export function queueRoutes(app: App): void {
     {
       schema: {
         operationId: "listQueues",
-        summary: "List queues by id, with their depth",
+        summary: "List queues with their depth, by id unless sorted otherwise",
         tags,
-        querystring: listQuery(listRowsMax),
+        querystring: object({}, orderedListFields(listRowsMax, ["trouble", "depth", "deadLetters"])),
         response: responses({ 200: object({ queues: array(queueRowSchema), ...pageFields }) }),
       },
     },
     async ({ caller, query }) => {
       const { queues } = (await caller.client()).admin;
-      const { rows, ...page } = pageOf(await queues.list({ signal: caller.signal }), ({ groupId }) => groupId, query);
-      const allowed = rows.filter(({ groupId }) =>
-        caller.permissions.allows("describe", { type: "group", name: groupId }),
+      const all = await queues.list({ signal: caller.signal });
+      const { rows, ...page } = await measuredPageOf(
+        all,
+        query,
+        (listed) => withFigures(caller, listed, query.lastKnown),
+        queueRanks[query.sort],
       );
-      const measured = await measureEach(allowed, caller.signal, async ({ groupId }, signal) =>
-        summarize(await queues.describe(groupId, { signal })),
-      );
-      return {
-        queues: rows.map((row) => measured.get(row) ?? { ...row, ...unknownRow, ...unknownFigures }),
-        ...page,
-      };
+      return { queues: rows, ...page };
     },
   );
 
@@ -72,12 +66,11 @@ export function queueRoutes(app: App): void {
       const { admin } = await caller.client();
       const queue = await admin.queues.describe(params.queue, { signal: caller.signal });
       const { deadLettered, dropped, removed, cancelled, purged, expired, deduplicated, filtered } = queue.counts;
-      const problems = queue.partitions.flatMap(({ status }) => status?.problems ?? []);
       return {
         ...summarize(queue),
         ...{ deadLettered, dropped, removed, cancelled, purged, expired, deduplicated, filtered },
         rateLimit: queue.rateLimit ?? null,
-        problems: [...new Map(problems.map((problem) => [problem.what, problem])).values()],
+        problems: problemsOf(queue),
         members: queue.members.map(({ topicNames, ...member }) => ({ ...member, topics: topicNames })),
         partitions: queue.partitions.map(({ topic, partition, status, error }) => ({
           topic,
@@ -164,21 +157,4 @@ export function queueRoutes(app: App): void {
       return reply.code(204).send();
     },
   );
-}
-
-function summarize(queue: QueueDetails): QueueRow {
-  const { groupId, config, members, partitions, counts, isPaused } = queue;
-  const { depth, locked, delayed, accepted, failedDeliveries: failed } = counts;
-  const statuses = partitions.flatMap(({ status }) => status ?? []);
-  const oldestAgeMs = statuses.reduce((oldest, status) => Math.max(oldest, status.oldestAgeMs), 0);
-  return {
-    groupId,
-    memberCount: members.length,
-    topics: [...new Set(partitions.map(({ topic }) => topic))],
-    deadLetterTopic: config["errors.deadletterqueue.topic.name"] || null,
-    ...(counts.isComplete ? { depth, locked, delayed, oldestAgeMs, accepted, failed } : unknownFigures),
-    isPaused,
-    deadLetters: counts.deadLetters ?? null,
-    isDeadLettersExact: counts.isDeadLettersExact,
-  };
 }

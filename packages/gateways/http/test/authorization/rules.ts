@@ -115,6 +115,21 @@ export const rules: Readonly<Record<string, Rule | readonly Rule[]>> = {
     needs: ["describe queue", "describe redriveGroup", "describe deadLetters"],
     fixture: "queue",
   },
+  "GET /v1/queues/:queue/dead-letters/errors": {
+    needs: ["describe queue", "describe redriveGroup", "read deadLetters"],
+    fixture: "queue",
+  },
+  "GET /v1/queues/:queue/finished": { needs: ["describe queue"], fixture: "queue" },
+  "GET /v1/queues/:queue/job/flow": {
+    needs: ["read queue", "read topic"],
+    fixture: "queue",
+    query: ({ topic }) => `topic=${topic}&partition=0&offset=2`,
+  },
+  "POST /v1/queues/:queue/empty": {
+    needs: ["read queue", "read topic", "delete topic", "read redriveGroup", "read deadLetters"],
+    fixture: "queue",
+    body: () => ({ force: true }),
+  },
   "POST /v1/queues/:queue/discard": {
     needs: ["describe queue", "read redriveGroup", "read deadLetters"],
     fixture: "queue",

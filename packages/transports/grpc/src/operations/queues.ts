@@ -189,8 +189,9 @@ function toJobState(text: string): JobState {
   return oneOf(jobStates, text, "a state");
 }
 
-export function toQueueHeartbeat({ groupId, member, isLeaving }: values.QueueHeartbeatRequest): QueueHeartbeatRequest {
-  return { groupId, ...required(member, "member"), isLeaving };
+export function toQueueHeartbeat(request: values.QueueHeartbeatRequest): QueueHeartbeatRequest {
+  const { groupId, member, isLeaving, options } = request;
+  return { groupId, ...required(member, "member"), isLeaving, ...(options && { options }) };
 }
 
 export function fromQueueHeartbeat(request: QueueHeartbeatRequest): values.QueueHeartbeatRequestInput {

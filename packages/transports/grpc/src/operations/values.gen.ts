@@ -117,7 +117,7 @@ export interface QueueService {
   readonly acknowledge: Rpc<ValueCodec<AcknowledgeRequestInput, AcknowledgeRequest, "acknowledgements">, ValueCodec<AcknowledgeResponseInput, AcknowledgeResponse, "results">>;
   readonly awaitRevocation: Rpc<ValueCodec<AwaitRevocationRequestInput, AwaitRevocationRequest, never>, ValueCodec<AwaitRevocationResponseInput, AwaitRevocationResponse, never>>;
   readonly peekQueue: Rpc<ValueCodec<PeekQueueRequestInput, PeekQueueRequest, never>, ValueCodec<PeekQueueResponseInput, PeekQueueResponse, "jobs">>;
-  readonly listJobs: Rpc<ValueCodec<ListJobsRequestInput, ListJobsRequest, "states">, ValueCodec<ListJobsResponseInput, ListJobsResponse, "jobs">>;
+  readonly listJobs: Rpc<ValueCodec<ListJobsRequestInput, ListJobsRequest, "states">, ValueCodec<ListJobsResponseInput, ListJobsResponse, "jobs" | "finished">>;
   readonly changeJobs: Rpc<ValueCodec<ChangeJobsRequestInput, ChangeJobsRequest, "offsets">, ValueCodec<ChangeJobsResponseInput, ChangeJobsResponse, "results">>;
   readonly purgeJobs: Rpc<ValueCodec<PurgeJobsRequestInput, PurgeJobsRequest, "states">, ValueCodec<PurgeJobsResponseInput, PurgeJobsResponse, never>>;
   readonly startQueue: Rpc<ValueCodec<StartQueueRequestInput, StartQueueRequest, never>, ValueCodec<StartQueueResponseInput, StartQueueResponse, never>>;
@@ -3774,6 +3774,8 @@ export type Acknowledgement = {
   readonly isUnstarted: boolean;
   readonly mayRelock: boolean;
   readonly isInOrder: boolean;
+  readonly log: string;
+  readonly durationMs: number | undefined;
 };
 export type AcknowledgementInput = {
   readonly id: PartitionId;
@@ -3791,6 +3793,8 @@ export type AcknowledgementInput = {
   readonly isUnstarted?: boolean | undefined;
   readonly mayRelock?: boolean | undefined;
   readonly isInOrder?: boolean | undefined;
+  readonly log?: string | undefined;
+  readonly durationMs?: number | undefined;
 };
 export function toAcknowledgement(message: contract.Acknowledgement, bounds: Bounds): Acknowledgement {
 return {
@@ -3809,6 +3813,8 @@ return {
   isUnstarted: message.isUnstarted,
   mayRelock: message.mayRelock,
   isInOrder: message.isInOrder,
+  log: message.log,
+  durationMs: message.durationMs != null ? message.durationMs : undefined,
 };
 }
 export function fromAcknowledgement(value: AcknowledgementInput): contract.AcknowledgementInput {
@@ -3828,6 +3834,8 @@ return {
   isUnstarted: value.isUnstarted,
   mayRelock: value.mayRelock,
   isInOrder: value.isInOrder,
+  log: value.log,
+  durationMs: value.durationMs,
 };
 }
 
@@ -3980,21 +3988,58 @@ return {
 export type ListJobsResponse = {
   readonly jobs: readonly JobSummary[];
   readonly nextOffset: Offset | undefined;
+  readonly finished?: readonly FinishedJob[];
 };
 export type ListJobsResponseInput = {
   readonly jobs?: readonly JobSummaryInput[] | undefined;
   readonly nextOffset?: number | undefined;
+  readonly finished?: readonly FinishedJobInput[] | undefined;
 };
 export function toListJobsResponse(message: contract.ListJobsResponse, bounds: Bounds): ListJobsResponse {
 return {
   jobs: withinBound(message.jobs, "jobs", bounds.jobs).map((item) => toJobSummary(item, bounds)),
   nextOffset: message.nextOffset != null ? toOffset(message.nextOffset, "next_offset") : undefined,
+  ...(message.finished.length > 0 && { finished: withinBound(message.finished, "finished", bounds.finished).map((item) => toFinishedJob(item, bounds)) }),
 };
 }
 export function fromListJobsResponse(value: ListJobsResponseInput): contract.ListJobsResponseInput {
 return {
   jobs: value.jobs === undefined ? undefined : value.jobs.map((item) => fromJobSummary(item)),
   nextOffset: value.nextOffset,
+  finished: value.finished === undefined ? undefined : value.finished.map((item) => fromFinishedJob(item)),
+};
+}
+
+export type FinishedJob = {
+  readonly offset: Offset;
+  readonly ending: api.JobEnding;
+  readonly deliveryCount: number;
+  readonly endTimeMs: number;
+  readonly durationMs: number | undefined;
+};
+export type FinishedJobInput = {
+  readonly offset?: number | undefined;
+  readonly ending?: api.JobEnding | undefined;
+  readonly deliveryCount?: number | undefined;
+  readonly endTimeMs?: number | undefined;
+  readonly durationMs?: number | undefined;
+};
+export function toFinishedJob(message: contract.FinishedJob, _bounds: Bounds): FinishedJob {
+return {
+  offset: toOffset(message.offset, "offset"),
+  ending: message.ending as api.JobEnding,
+  deliveryCount: message.deliveryCount,
+  endTimeMs: toSafeInteger(message.endTimeMs, "end_time_ms"),
+  durationMs: message.durationMs != null ? message.durationMs : undefined,
+};
+}
+export function fromFinishedJob(value: FinishedJobInput): contract.FinishedJobInput {
+return {
+  offset: value.offset,
+  ending: value.ending,
+  deliveryCount: value.deliveryCount,
+  endTimeMs: value.endTimeMs,
+  durationMs: value.durationMs,
 };
 }
 
@@ -4006,6 +4051,7 @@ export type ListJobsRequest = {
   readonly states: readonly string[];
   readonly readsAhead: boolean | undefined;
   readonly skipsHeld: boolean | undefined;
+  readonly finished?: boolean;
 };
 export type ListJobsRequestInput = {
   readonly groupId?: string | undefined;
@@ -4015,6 +4061,7 @@ export type ListJobsRequestInput = {
   readonly states?: readonly string[] | undefined;
   readonly readsAhead?: boolean | undefined;
   readonly skipsHeld?: boolean | undefined;
+  readonly finished?: boolean | undefined;
 };
 export function toListJobsRequest(message: contract.ListJobsRequest, bounds: Bounds): ListJobsRequest {
 return {
@@ -4025,6 +4072,7 @@ return {
   states: withinBound(message.states, "states", bounds.states),
   readsAhead: message.readsAhead != null ? message.readsAhead : undefined,
   skipsHeld: message.skipsHeld != null ? message.skipsHeld : undefined,
+  ...(message.finished != null && { finished: message.finished }),
 };
 }
 export function fromListJobsRequest(value: ListJobsRequestInput): contract.ListJobsRequestInput {
@@ -4036,6 +4084,7 @@ return {
   states: value.states,
   readsAhead: value.readsAhead,
   skipsHeld: value.skipsHeld,
+  finished: value.finished,
 };
 }
 
@@ -4337,17 +4386,20 @@ export type QueueHeartbeatRequest = {
   readonly groupId: string;
   readonly member: QueueMember | undefined;
   readonly isLeaving: boolean;
+  readonly options: WorkerOptions | undefined;
 };
 export type QueueHeartbeatRequestInput = {
   readonly groupId?: string | undefined;
   readonly member?: QueueMemberInput | undefined;
   readonly isLeaving?: boolean | undefined;
+  readonly options?: WorkerOptionsInput | undefined;
 };
 export function toQueueHeartbeatRequest(message: contract.QueueHeartbeatRequest, bounds: Bounds): QueueHeartbeatRequest {
 return {
   groupId: message.groupId,
   member: message.member != null ? toQueueMember(message.member, bounds) : undefined,
   isLeaving: message.isLeaving,
+  options: message.options != null ? toWorkerOptions(message.options, bounds) : undefined,
 };
 }
 export function fromQueueHeartbeatRequest(value: QueueHeartbeatRequestInput): contract.QueueHeartbeatRequestInput {
@@ -4355,6 +4407,7 @@ return {
   groupId: value.groupId,
   member: value.member === undefined ? undefined : fromQueueMember(value.member),
   isLeaving: value.isLeaving,
+  options: value.options === undefined ? undefined : fromWorkerOptions(value.options),
 };
 }
 
@@ -4384,6 +4437,23 @@ return {
   clientId: value.clientId,
   clientHost: value.clientHost,
   topicNames: value.topicNames,
+};
+}
+
+export type WorkerOptions = {
+  readonly settings: ReadonlyMap<string, string>;
+};
+export type WorkerOptionsInput = {
+  readonly settings?: ReadonlyMap<string, string> | undefined;
+};
+export function toWorkerOptions(message: contract.WorkerOptions, _bounds: Bounds): WorkerOptions {
+return {
+  settings: toConfig(message.settings),
+};
+}
+export function fromWorkerOptions(value: WorkerOptionsInput): contract.WorkerOptionsInput {
+return {
+  settings: value.settings === undefined ? undefined : Object.fromEntries(value.settings),
 };
 }
 
@@ -4440,6 +4510,7 @@ export type AlterQueueConfigRequest = {
   readonly unset: readonly string[];
   readonly validateOnly: boolean;
   readonly ifOwner: string | undefined;
+  readonly workerId?: string;
 };
 export type AlterQueueConfigRequestInput = {
   readonly groupId?: string | undefined;
@@ -4447,6 +4518,7 @@ export type AlterQueueConfigRequestInput = {
   readonly unset?: readonly string[] | undefined;
   readonly validateOnly?: boolean | undefined;
   readonly ifOwner?: string | undefined;
+  readonly workerId?: string | undefined;
 };
 export function toAlterQueueConfigRequest(message: contract.AlterQueueConfigRequest, bounds: Bounds): AlterQueueConfigRequest {
 return {
@@ -4455,6 +4527,7 @@ return {
   unset: withinBound(message.unset, "unset", bounds.unset),
   validateOnly: message.validateOnly,
   ifOwner: message.ifOwner != null ? message.ifOwner : undefined,
+  ...(message.workerId != null && { workerId: message.workerId }),
 };
 }
 export function fromAlterQueueConfigRequest(value: AlterQueueConfigRequestInput): contract.AlterQueueConfigRequestInput {
@@ -4464,6 +4537,7 @@ return {
   unset: value.unset,
   validateOnly: value.validateOnly,
   ifOwner: value.ifOwner,
+  workerId: value.workerId,
 };
 }
 
@@ -4601,6 +4675,7 @@ export type QueuePartitionStatus = api.Outcome<{
   readonly filtered: number;
   readonly failedDeliveries: number;
   readonly removedAtMs: number;
+  readonly blocked?: number;
 }>;
 export type QueuePartitionStatusInput = api.Outcome<{
   readonly startOffset?: number | undefined;
@@ -4623,6 +4698,7 @@ export type QueuePartitionStatusInput = api.Outcome<{
   readonly filtered?: number | undefined;
   readonly failedDeliveries?: number | undefined;
   readonly removedAtMs?: number | undefined;
+  readonly blocked?: number | undefined;
 }>;
 export function toQueuePartitionStatus(message: contract.QueuePartitionStatus, bounds: Bounds): QueuePartitionStatus {
 return toOutcome(message, () => ({
@@ -4646,6 +4722,7 @@ return toOutcome(message, () => ({
   filtered: toSafeInteger(message.filtered, "filtered"),
   failedDeliveries: toSafeInteger(message.failedDeliveries, "failed_deliveries"),
   removedAtMs: toSafeInteger(message.removedAtMs, "removed_at_ms"),
+  ...(message.blocked != null && { blocked: toSafeInteger(message.blocked, "blocked") }),
 }));
 }
 export function fromQueuePartitionStatus(value: QueuePartitionStatusInput): contract.QueuePartitionStatusInput {
@@ -4670,6 +4747,7 @@ return fromOutcome(value, (value) => ({
   filtered: value.filtered,
   failedDeliveries: value.failedDeliveries,
   removedAtMs: value.removedAtMs,
+  blocked: value.blocked,
 }));
 }
 
@@ -4768,6 +4846,8 @@ export type JobDescription = {
   readonly keepsResult: boolean;
   readonly result: JobResult | undefined;
   readonly original: JobPosition | undefined;
+  readonly admission?: api.JobAdmission;
+  readonly log?: string;
 };
 export type JobDescriptionInput = {
   readonly state?: api.JobDescription["state"] | undefined;
@@ -4783,6 +4863,8 @@ export type JobDescriptionInput = {
   readonly keepsResult?: boolean | undefined;
   readonly result?: JobResultInput | undefined;
   readonly original?: JobPositionInput | undefined;
+  readonly admission?: api.JobAdmission | undefined;
+  readonly log?: string | undefined;
 };
 export function toJobDescription(message: contract.JobDescription, bounds: Bounds): JobDescription {
 return {
@@ -4799,6 +4881,8 @@ return {
   keepsResult: message.keepsResult,
   result: message.result != null ? toJobResult(message.result, bounds) : undefined,
   original: message.original != null ? toJobPosition(message.original, bounds) : undefined,
+  ...(message.admission != null && { admission: message.admission as api.JobAdmission }),
+  ...(message.log != null && { log: message.log }),
 };
 }
 export function fromJobDescription(value: JobDescriptionInput): contract.JobDescriptionInput {
@@ -4816,6 +4900,8 @@ return {
   keepsResult: value.keepsResult,
   result: value.result === undefined ? undefined : fromJobResult(value.result),
   original: value.original === undefined ? undefined : fromJobPosition(value.original),
+  admission: value.admission,
+  log: value.log,
 };
 }
 
@@ -4923,17 +5009,20 @@ export type AwaitJobsRequest = {
   readonly groupId: string;
   readonly jobs: readonly AwaitedJob[];
   readonly maxWaitMs: number;
+  readonly untilRead?: boolean;
 };
 export type AwaitJobsRequestInput = {
   readonly groupId?: string | undefined;
   readonly jobs?: readonly AwaitedJobInput[] | undefined;
   readonly maxWaitMs?: number | undefined;
+  readonly untilRead?: boolean | undefined;
 };
 export function toAwaitJobsRequest(message: contract.AwaitJobsRequest, bounds: Bounds): AwaitJobsRequest {
 return {
   groupId: message.groupId,
   jobs: withinBound(message.jobs, "jobs", bounds.jobs).map((item) => toAwaitedJob(item, bounds)),
   maxWaitMs: message.maxWaitMs,
+  ...(message.untilRead != null && { untilRead: message.untilRead }),
 };
 }
 export function fromAwaitJobsRequest(value: AwaitJobsRequestInput): contract.AwaitJobsRequestInput {
@@ -4941,6 +5030,7 @@ return {
   groupId: value.groupId,
   jobs: value.jobs === undefined ? undefined : value.jobs.map((item) => fromAwaitedJob(item)),
   maxWaitMs: value.maxWaitMs,
+  untilRead: value.untilRead,
 };
 }
 
@@ -5024,6 +5114,7 @@ export type JobClaim = {
   readonly keepsResult: boolean;
   readonly isRedriven: boolean;
   readonly isUndeliverable: boolean;
+  readonly isFlow?: boolean;
 };
 export type JobClaimInput = {
   readonly offset?: number | undefined;
@@ -5034,6 +5125,7 @@ export type JobClaimInput = {
   readonly keepsResult?: boolean | undefined;
   readonly isRedriven?: boolean | undefined;
   readonly isUndeliverable?: boolean | undefined;
+  readonly isFlow?: boolean | undefined;
 };
 export function toJobClaim(message: contract.JobClaim, _bounds: Bounds): JobClaim {
 return {
@@ -5045,6 +5137,7 @@ return {
   keepsResult: message.keepsResult,
   isRedriven: message.isRedriven,
   isUndeliverable: message.isUndeliverable,
+  ...(message.isFlow != null && { isFlow: message.isFlow }),
 };
 }
 export function fromJobClaim(value: JobClaimInput): contract.JobClaimInput {
@@ -5057,6 +5150,7 @@ return {
   keepsResult: value.keepsResult,
   isRedriven: value.isRedriven,
   isUndeliverable: value.isUndeliverable,
+  isFlow: value.isFlow,
 };
 }
 
@@ -9283,6 +9377,9 @@ export type JobChange = {
   readonly cause: string;
   readonly result: JobResult | undefined;
   readonly progress: Uint8Array;
+  readonly entry?: JobEntry;
+  readonly nextOffset?: Offset;
+  readonly log?: string;
 };
 export type JobChangeInput = {
   readonly offset?: number | undefined;
@@ -9291,6 +9388,9 @@ export type JobChangeInput = {
   readonly cause?: string | undefined;
   readonly result?: JobResultInput | undefined;
   readonly progress?: Uint8Array | undefined;
+  readonly entry?: JobEntryInput | undefined;
+  readonly nextOffset?: number | undefined;
+  readonly log?: string | undefined;
 };
 export function toJobChange(message: contract.JobChange, bounds: Bounds): JobChange {
 return {
@@ -9300,6 +9400,9 @@ return {
   cause: message.cause,
   result: message.result != null ? toJobResult(message.result, bounds) : undefined,
   progress: toBytes(message.progress),
+  ...(message.entry != null && { entry: toJobEntry(message.entry, bounds) }),
+  ...(message.nextOffset != null && { nextOffset: toOffset(message.nextOffset, "next_offset") }),
+  ...(message.log != null && { log: message.log }),
 };
 }
 export function fromJobChange(value: JobChangeInput): contract.JobChangeInput {
@@ -9310,6 +9413,34 @@ return {
   cause: value.cause,
   result: value.result === undefined ? undefined : fromJobResult(value.result),
   progress: value.progress,
+  entry: value.entry === undefined ? undefined : fromJobEntry(value.entry),
+  nextOffset: value.nextOffset,
+  log: value.log,
+};
+}
+
+export type JobEntry = {
+  readonly admission: api.JobAdmission;
+  readonly keepsResult: boolean;
+  readonly rootOffset: Offset | undefined;
+};
+export type JobEntryInput = {
+  readonly admission?: api.JobAdmission | undefined;
+  readonly keepsResult?: boolean | undefined;
+  readonly rootOffset?: number | undefined;
+};
+export function toJobEntry(message: contract.JobEntry, _bounds: Bounds): JobEntry {
+return {
+  admission: message.admission as api.JobAdmission,
+  keepsResult: message.keepsResult,
+  rootOffset: message.rootOffset != null ? toOffset(message.rootOffset, "root_offset") : undefined,
+};
+}
+export function fromJobEntry(value: JobEntryInput): contract.JobEntryInput {
+return {
+  admission: value.admission,
+  keepsResult: value.keepsResult,
+  rootOffset: value.rootOffset,
 };
 }
 

@@ -9,7 +9,7 @@ import type * as values from "../operations/values.gen.ts";
 
 /** Upper bounds of the encoded sizes, without causes, progress and results. */
 const requestHeadBytes = 2_048;
-const acknowledgementBytes = 112;
+const acknowledgementBytes = 124;
 
 export function checkRange<Range extends OffsetRange>(range: Range): Range {
   const { firstOffset, lastOffset } = range;
@@ -22,10 +22,18 @@ export function toAcknowledgement(message: values.Acknowledgement): Acknowledgem
   return { id, firstOffset, lastOffset, action: { ...toAction(message), ...toReport(message) }, deliveryCount };
 }
 
-function toReport({ progress, result }: values.Acknowledgement): JobReport {
+const noReport: JobReport = {};
+
+function toReport({ progress, result, log, durationMs }: values.Acknowledgement): JobReport {
   if (result !== undefined && !["json", "bytes", "error"].includes(result.format))
     throw invalidRequest("the format of a result must be one of json, bytes, error");
-  return { ...(progress.length > 0 && { progress }), ...(result && { result }) };
+  if (progress.length === 0 && log === "" && (result ?? durationMs) === undefined) return noReport;
+  return {
+    ...(progress.length > 0 && { progress }),
+    ...(result && { result }),
+    ...(log !== "" && { log }),
+    ...(durationMs !== undefined && { durationMs }),
+  };
 }
 
 function toAction({
@@ -59,6 +67,8 @@ function toAction({
       };
     case jobActions.JOB_ACTION_RETURN:
       return { kind: "return", ...(isUnstarted && { isUnstarted }) };
+    case jobActions.JOB_ACTION_POSTPONE:
+      return { kind: "postpone", delayMs: atLeast(0, delayMs ?? 0, "delay_ms") };
     default:
       throw invalidRequest(`${action} is not a job action`);
   }
@@ -70,6 +80,7 @@ const actionNumbers: Readonly<Record<JobAction["kind"], contract.JobAction>> = {
   reject: jobActions.JOB_ACTION_REJECT,
   renew: jobActions.JOB_ACTION_RENEW,
   return: jobActions.JOB_ACTION_RETURN,
+  postpone: jobActions.JOB_ACTION_POSTPONE,
 };
 
 export function fromAcknowledgement({
@@ -79,7 +90,7 @@ export function fromAcknowledgement({
   action,
   deliveryCount,
 }: Acknowledgement): values.AcknowledgementInput {
-  const delayMs = action.kind === "release" ? action.delayMs : undefined;
+  const delayMs = action.kind === "release" || action.kind === "postpone" ? action.delayMs : undefined;
   const { cause, stack } = "cause" in action ? shortened(action.cause, action.stack) : noFailure;
   const isLeaving = (action.kind === "renew" && action.isLeaving) || undefined;
   return {
@@ -98,6 +109,8 @@ export function fromAcknowledgement({
     isInOrder: (action.kind === "accept" && action.isInOrder) || undefined,
     progress: action.progress,
     result: action.result,
+    log: action.log,
+    durationMs: action.durationMs,
   };
 }
 
@@ -123,7 +136,7 @@ export function* withinRequestLimits(
     const characters =
       Math.min(cause.length, deadLetterCauseLengthMax) + Math.min(stack.length, deadLetterStackLengthMax);
     const reported = (action.progress?.length ?? 0) + (action.result?.bytes.length ?? 0);
-    const size = acknowledgementBytes + 3 * characters + reported;
+    const size = acknowledgementBytes + 3 * (characters + (action.log?.length ?? 0)) + reported;
     if (bytes + size > adminRequestBytesMax || at - start === acknowledgementsMax) {
       yield acknowledgements.slice(start, at);
       start = at;

@@ -1,11 +1,13 @@
 // The members of a shard's groups. Soft state: only heartbeats keep it, and no job depends on it.
 
-import type { QueueMember } from "@varve/api";
+import type { QueueConfig, QueueMember } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { queueMemberBytesMax, queueSessionTimeoutMs } from "../limits.ts";
+import type { WorkerOptions } from "./worker-options.ts";
 
 interface Session {
   readonly member: QueueMember;
+  readonly settings: QueueConfig | undefined;
   readonly bytes: number;
   readonly deadlineMs: number;
 }
@@ -29,9 +31,16 @@ export class Members {
     return [...(this.#groups.get(groupId)?.values() ?? [])].map(({ member }) => member);
   }
 
+  /** The members that have reported their options. */
+  optionsOf(groupId: string): WorkerOptions[] {
+    const sessions = [...(this.#groups.get(groupId)?.values() ?? [])];
+    return sessions.flatMap(({ member, settings }) => (settings === undefined ? [] : { ...member, settings }));
+  }
+
   /** @throws {ClusterError} GROUP_MAX_SIZE_REACHED */
-  renew(groupId: string, member: QueueMember, nowMs: number): void {
+  renew(groupId: string, member: QueueMember, nowMs: number, settings?: QueueConfig): void {
     const texts = [groupId, member.memberId, member.clientId, member.clientHost, ...member.topicNames];
+    for (const setting of settings ?? []) texts.push(...setting);
     const bytes = texts.reduce((sum, text) => sum + nameOverheadBytes + text.length, sessionOverheadBytes);
     const sessions = this.#groups.get(groupId) ?? new Map<string, Session>();
     const total = this.#bytes + bytes - (sessions.get(member.memberId)?.bytes ?? 0);
@@ -40,7 +49,7 @@ export class Members {
     this.#bytes = total;
     this.#groups.set(
       groupId,
-      sessions.set(member.memberId, { member, bytes, deadlineMs: nowMs + queueSessionTimeoutMs }),
+      sessions.set(member.memberId, { member, settings, bytes, deadlineMs: nowMs + queueSessionTimeoutMs }),
     );
   }
 

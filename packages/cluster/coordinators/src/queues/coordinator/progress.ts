@@ -2,6 +2,7 @@
 
 import { failureOf } from "@varve/model";
 import { decodeHead, decodeJobs, headIndex } from "../partition/block-codec.ts";
+import { blockIndexesPerLog } from "../partition/block-log.ts";
 import type { StoredPartition } from "./state.ts";
 
 /** Every record below it is finished. 0 if the group has not started here, or the state is unreadable. */
@@ -12,7 +13,7 @@ export function storedStartOf(partition: StoredPartition | undefined): number {
     const { floor, readOffset } = decodeHead({ index: headIndex, bytes: headBytes }).head;
     let index = Number.POSITIVE_INFINITY;
     for (const each of partition.blocks.keys()) if (each !== headIndex && each < index) index = each;
-    const bytes = partition.blocks.get(index);
+    const bytes = index < blockIndexesPerLog ? partition.blocks.get(index) : undefined;
     const first = bytes && decodeJobs({ index, bytes })[0]?.job.offset;
     return Math.max(floor, Math.min(readOffset, first ?? readOffset));
   } catch (error) {

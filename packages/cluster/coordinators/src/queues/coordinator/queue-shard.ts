@@ -44,6 +44,7 @@ import { takePermits } from "./permits.ts";
 import { hasReservation, storedStartOf } from "./progress.ts";
 import type { QueueRecord } from "./records.ts";
 import { queueMachine, type ShardState } from "./state.ts";
+import { disagreement, reconciled } from "./worker-options.ts";
 
 export interface QueueShardOptions extends CoordinatorPorts, LedgerOptions {
   /** Has every topic that an earlier coordinator knew, so a missing topic is a deleted one. */
@@ -144,18 +145,24 @@ export class QueueShard {
     clientId,
     clientHost,
     topicNames,
-  }: QueueHeartbeatRequest): Pick<QueueHeartbeatResponse, "heartbeatIntervalMs" | "assignment"> {
+    options,
+  }: QueueHeartbeatRequest): Omit<QueueHeartbeatResponse, "missingTopic"> {
     this.signal.throwIfAborted();
     if (isLeaving) {
       this.#members.remove(groupId, memberId);
-      return { heartbeatIntervalMs, assignment: [] };
+      return { heartbeatIntervalMs, assignment: [], problems: [] };
     }
-    this.#members.renew(groupId, { memberId, clientId, clientHost, topicNames }, this.#options.clock.monotonicMs());
+    const member = { memberId, clientId, clientHost, topicNames };
+    this.#members.renew(groupId, member, this.#options.clock.monotonicMs(), options?.settings);
+    const problem =
+      options &&
+      disagreement(groupId, { ...member, ...options }, this.configOf(groupId), this.#members.optionsOf(groupId));
     this.#sweepLater();
     const topics = [...new Set(topicNames)].flatMap((name) => topicByName(this.#options.image(), name) ?? []);
     return {
       heartbeatIntervalMs,
       assignment: topics.map(({ topicId, partitions }) => ({ topicId, partitions: [...partitions.keys()] })),
+      problems: problem === undefined ? [] : [problem],
     };
   }
 
@@ -164,7 +171,10 @@ export class QueueShard {
   }
 
   alterConfig(change: QueueConfigChange): Promise<void> {
-    return this.#replicated.execute((state) => alterConfig(state, change));
+    const { groupId } = change;
+    return this.#replicated.execute((state) =>
+      alterConfig(state, reconciled(change, configOf(state, groupId), this.#members.optionsOf(groupId))),
+    );
   }
 
   /** @throws {ClusterError} GROUP_ID_NOT_FOUND */

@@ -26,7 +26,7 @@ export interface PermitGrant {
 export interface NoteKey extends PartitionKey {
   readonly offset: number;
 }
-/** A job's result or progress. As an "error" it may also be the cause of a failure. */
+/** A job's result, progress or log. As an "error" it may also be the cause of a failure. */
 export interface Note extends JobResult {
   readonly timeMs: number;
 }
@@ -44,6 +44,7 @@ interface Layouts {
   entries: [PartitionKey & { readonly index: number }, { readonly bytes: Uint8Array }];
   outcome: [NoteKey, Note];
   progress: [NoteKey, Note];
+  log: [NoteKey, Note];
 }
 
 export type QueueRecord = RecordOf<Layouts>;
@@ -76,4 +77,5 @@ export const queueCodec: RecordCodec<QueueRecord> = recordCodec<Layouts>("queue"
   },
   outcome: { type: 1011, key: noteKey, value: note },
   progress: { type: 1012, key: noteKey, value: note },
+  log: { type: 1013, key: noteKey, value: note },
 });

@@ -72,7 +72,7 @@ function replay(state: ShardState, record: QueueRecord): void {
     state.lastStateEpoch = record.value?.stateEpoch ?? state.lastStateEpoch;
     return;
   }
-  if (record.kind === "entries" || record.kind === "outcome" || record.kind === "progress")
+  if (record.kind === "entries" || record.kind === "outcome" || record.kind === "progress" || record.kind === "log")
     return state.ledger.replay(record);
   const group: StoredGroup = state.groups.get(record.key.groupId) ?? { config: undefined, topics: new Map() };
   if (record.kind === "group")

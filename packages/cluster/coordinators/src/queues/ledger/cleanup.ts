@@ -5,13 +5,16 @@
 import type { PartitionKey } from "../coordinator/records.ts";
 import type { ShardState } from "../coordinator/state.ts";
 import { type Entry, entryBytes, ledgerBlockOf, ledgerBlockOffsets, readEntries } from "./entries.ts";
-import { LedgerEdit, type NoteKind } from "./ledger-edit.ts";
+import { isNeeded } from "./entry-links.ts";
+import { LedgerEdit } from "./ledger-edit.ts";
 import {
   entryAt,
   type LedgerBlock,
   type LedgerGroup,
   type LedgerPartition,
   type LedgerRecord,
+  type NoteKind,
+  noteKinds,
 } from "./ledger-state.ts";
 import { endingKeptMsMin, endingKeptMsWhenFull, sendTimeSlackMs } from "./limits.ts";
 import type { Period } from "./send-times.ts";
@@ -37,8 +40,9 @@ export function* forgetFrom(state: ShardState, key: PartitionKey, start: number)
   if (partition === undefined) return;
   for (const block of blocksIn(partition, start, Number.POSITIVE_INFINITY))
     yield editBlock(state, block, (edit, { offset }) => offset >= start && edit.delete(offset));
-  for (const offset of partition.progress.keys())
-    yield offset >= start ? [noteTombstone(partition, "progress", offset)] : nothing;
+  for (const kind of ["progress", "log"] as const)
+    for (const offset of partition[kind].keys())
+      yield offset >= start ? [noteTombstone(partition, kind, offset)] : nothing;
 }
 
 /** Ends the unfinished entries in [start, end) whose jobs the stored queue has dropped. */
@@ -73,16 +77,26 @@ export function* expireEntries(state: ShardState, partition: LedgerPartition, ex
       block.unfinished * entryBytes < block.bytes.length &&
       block.lastEndedMs + keptMs <= nowMs &&
       (windowMs === 0 || isOutOfReach(block));
-    yield isExpired ? editBlock(state, block, (edit, { offset, ending }) => ending && edit.delete(offset)) : nothing;
+    const isUnused = (entry: Entry) =>
+      entry.ending !== undefined && !isNeeded(partition, entry, isFull ? Infinity : nowMs);
+    yield isExpired ? editBlock(state, block, (edit, entry) => isUnused(entry) && edit.delete(entry.offset)) : nothing;
   }
 }
 
-/** Deletes old results and causes, and the progress of finished jobs without an entry. */
+/** Deletes old results, causes and logs, and the progress of finished jobs without an entry. */
 export function* expireNotes(state: ShardState, partition: LedgerPartition, expiry: Expiry): Cleanup {
   const { resultRetentionMs, nowMs } = expiry;
   for (const [offset, { timeMs }] of partition.outcome) {
     if (timeMs + resultRetentionMs > nowMs) break;
-    yield [noteTombstone(partition, "outcome", offset)];
+    yield isNeeded(partition, entryAt(partition, offset), nowMs)
+      ? nothing
+      : [noteTombstone(partition, "outcome", offset)];
+  }
+  for (const [offset, { timeMs }] of partition.log) {
+    if (timeMs + resultRetentionMs > nowMs) break;
+    const entry = entryAt(partition, offset);
+    const isKept = entry !== undefined || listedJobs(state, partition.key)(offset);
+    yield isKept ? nothing : [noteTombstone(partition, "log", offset)];
   }
   for (const [offset, { timeMs }] of partition.progress) {
     if (timeMs + endingKeptMsWhenFull > nowMs) break;
@@ -91,26 +105,35 @@ export function* expireNotes(state: ShardState, partition: LedgerPartition, expi
   }
 }
 
-/** Deletes the oldest notes of the groups that have the most, until all notes fit into `bytesMax`. */
+/**
+ * Deletes the oldest notes of the groups that have the most, until all notes fit into `bytesMax`.
+ * It spares the results that an unfinished parent waits to read.
+ */
 export function* evictNotes({ ledger }: ShardState, bytesMax: number, onEvict: (groupId: string) => void): Cleanup {
+  const exhausted = new Set<LedgerGroup>();
   while (ledger.noteBytes > bytesMax) {
-    const group = [...ledger.groups.values()].reduce((one, other) => (other.noteBytes > one.noteBytes ? other : one));
+    const groups = [...ledger.groups.values()].filter((group) => !exhausted.has(group));
+    if (groups.length === 0) return;
+    const group = groups.reduce((one, other) => (other.noteBytes > one.noteBytes ? other : one));
     onEvict(group.groupId);
     const groupBytesMax = Math.max(0.9 * group.noteBytes, group.noteBytes - (ledger.noteBytes - bytesMax));
     const queues = noteQueues(group);
     while (group.noteBytes > groupBytesMax && queues.length > 0) {
       queues.sort((one, other) => other.timeMs - one.timeMs);
       const oldest = queues.at(-1)!;
-      yield [noteTombstone(oldest.partition, oldest.kind, oldest.offset)];
+      const { partition, kind, offset } = oldest;
+      const isKept = kind === "outcome" && isNeeded(partition, entryAt(partition, offset), Infinity);
+      yield isKept ? nothing : [noteTombstone(partition, kind, offset)];
       if (!oldest.advance()) queues.pop();
     }
+    if (queues.length === 0) exhausted.add(group);
   }
 }
 
 /** A cursor at the oldest note of each kind and partition. */
 function noteQueues({ partitions }: LedgerGroup) {
   const queues = [...partitions.values()].flatMap((partition) =>
-    (["outcome", "progress"] as const).map((kind) => {
+    noteKinds.map((kind) => {
       const notes = partition[kind].entries();
       const queue = {
         partition,

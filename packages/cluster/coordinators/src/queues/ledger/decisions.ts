@@ -1,11 +1,12 @@
 // The ledger's decisions: which records are duplicates, and what a leader's write says of its jobs.
 
 import type { JobChange, JobClaim, JobClaims } from "@varve/api";
-import type { Offset } from "@varve/model";
+import { appendJobLog, type Offset } from "@varve/model";
 import type { Decision } from "../../shard/index.ts";
 import type { Note, PartitionKey, QueueRecord } from "../coordinator/records.ts";
 import type { ShardState } from "../coordinator/state.ts";
 import { type Entry, holdsId } from "./entries.ts";
+import { anonymousEntry, withNext } from "./entry-links.ts";
 import { isSameId } from "./id-hash.ts";
 import { LedgerEdit } from "./ledger-edit.ts";
 import type { LedgerRecord } from "./ledger-state.ts";
@@ -14,6 +15,7 @@ import type { SendTimes } from "./send-times.ts";
 import { liveRuns, settingsOf, storedHead } from "./stored-queue.ts";
 
 const encoder = new TextEncoder();
+const decoder = new TextDecoder();
 
 /** @returns the offsets of the duplicates. */
 export function claimJobs(
@@ -96,6 +98,8 @@ function newEntry(claim: JobClaim, sentMs: number, original: Entry | undefined, 
     isRedriven,
     isUndeliverable,
     followsUnfinished: original !== undefined && original.ending === undefined,
+    isAnonymous: false,
+    isInFlow: claim.isFlow === true,
   };
 }
 
@@ -111,14 +115,24 @@ export function changeJobs(
   nowMs: number,
 ): LedgerRecord[] {
   const edit = new LedgerEdit(ledger, key);
-  for (const { offset, ending, deliveryCount, cause, result, progress } of changes) {
+  for (const change of changes) {
+    const { offset, ending, deliveryCount, cause, result, progress, log } = change;
+    if (log !== undefined && hasCapacity) {
+      const stored = edit.storedNote("log", offset);
+      const text = appendJobLog(stored === undefined ? "" : decoder.decode(stored.bytes), log);
+      edit.putNote("log", offset, { format: "bytes", timeMs: nowMs, bytes: encoder.encode(text) });
+    }
     // The copies keep a note from pinning the buffer of a whole request.
     if (progress.length > 0 && hasCapacity) {
       const timeMs = Math.max(nowMs, (edit.storedNote("progress", offset)?.timeMs ?? 0) + 1);
       edit.putNote("progress", offset, { format: "json", timeMs, bytes: new Uint8Array(progress) });
     }
-    const entry = edit.stored(offset);
-    if (ending === undefined || entry === undefined) continue;
+    const entry = linkedEntry(edit, change, nowMs);
+    if (entry === undefined) continue;
+    if (ending === undefined) {
+      if ((change.entry ?? change.nextOffset) !== undefined) edit.put(entry);
+      continue;
+    }
     const kept = ending === "accepted" && entry.keepsResult ? result : undefined;
     edit.put({ ...entry, ending, endedMs: nowMs, deliveryCount, hasResult: kept !== undefined });
     const note: Note | undefined = kept
@@ -130,4 +144,14 @@ export function changeJobs(
     else edit.deleteNote("outcome", offset);
   }
   return edit.records();
+}
+
+/** The job's entry, with the start and the link that the change has. */
+function linkedEntry(edit: LedgerEdit, { offset, entry, nextOffset }: JobChange, nowMs: number): Entry | undefined {
+  const current = entry === undefined ? edit.stored(offset) : anonymousEntry(offset, entry, nowMs);
+  if (nextOffset === undefined) return current;
+  if (current !== undefined) return withNext(current, nextOffset);
+  // A dead letter can be redriven long after its entry has expired.
+  const revived = anonymousEntry(offset, { admission: "added", keepsResult: true, rootOffset: undefined }, nowMs);
+  return withNext({ ...revived, ending: "deadLettered", endedMs: nowMs }, nextOffset);
 }

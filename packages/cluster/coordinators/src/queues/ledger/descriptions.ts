@@ -1,20 +1,23 @@
 // Describes jobs from the ledger alone. The state of an unfinished job is known only to its leader.
 
-import type { JobDescription, JobIdHash, JobPosition, JobResult } from "@varve/api";
+import type { JobAdmission, JobDescription, JobIdHash, JobPosition, JobResult } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
 import type { Offset } from "@varve/model";
 import type { PartitionKey } from "../coordinator/records.ts";
 import type { ShardState } from "../coordinator/state.ts";
 import { hashText } from "../partition/hash.ts";
 import { type Entry, holdsId } from "./entries.ts";
+import { admissionOf, isNeeded, nextOffsetOf } from "./entry-links.ts";
 import { hashJobId, isSameId } from "./id-hash.ts";
-import { entryAt, type Located } from "./ledger-state.ts";
+import { entryAt, type LedgerPartition, type Located } from "./ledger-state.ts";
 import { endingKeptMsMin } from "./limits.ts";
 import { liveRuns, settingsOf, storedHead } from "./stored-queue.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 const noBytes = new Uint8Array(0);
+/** Replacements that one description follows. The caller follows the rest. */
+const hopsMax = 64;
 
 export const unknownJob: JobDescription = {
   state: "unknown",
@@ -57,6 +60,9 @@ export class LedgerView {
   readonly #groupId: string;
   readonly #image: MetadataImage;
   readonly #hash: (jobId: Uint8Array) => JobIdHash;
+  /** Most positions of a request are in one partition, whose name need not be built again. */
+  #lastId: JobPosition["id"] | undefined;
+  #lastName = "";
   readonly #nowMs: number;
   readonly #resultsSinceMs: number;
   readonly #readOffsets = new Map<string, number | undefined>();
@@ -80,7 +86,11 @@ export class LedgerView {
   }
 
   readState({ id, offset }: JobPosition): ReadState {
-    const name = `${id.topicId} ${id.partition}`;
+    const last = this.#lastId;
+    if (last?.topicId !== id.topicId || last.partition !== id.partition)
+      this.#lastName = `${id.topicId} ${id.partition}`;
+    this.#lastId = id;
+    const name = this.#lastName;
     if (!this.#readOffsets.has(name))
       this.#readOffsets.set(name, storedHead(this.#state, { groupId: this.#groupId, ...id })?.readOffset);
     const readOffset = this.#readOffsets.get(name);
@@ -88,7 +98,8 @@ export class LedgerView {
   }
 
   /**
-   * "unknown" without an entry, though perhaps with progress.
+   * "unknown" without an entry, though perhaps with progress. A job without an id that was redriven is described
+   * by its redrive, which has another position.
    * @param jobId unless empty, an entry with another id does not count. The log was then truncated.
    */
   at(position: JobPosition, jobId: string): JobDescription {
@@ -96,6 +107,9 @@ export class LedgerView {
     // A verdict is final only once the leader has stored that it read the record.
     const partition = this.readState(position) === "read" ? this.#state.ledger.partition(key) : undefined;
     const entry = entryAt(partition, position.offset);
+    const redrive = entry?.ending === "deadLettered" ? this.#next(partition!, entry) : undefined;
+    if (redrive !== undefined && jobId === "" && redrive.offset > position.offset)
+      return this.at({ ...position, offset: redrive.offset as Offset }, "");
     const isOtherJob = jobId !== "" && (entry === undefined || !isSameId(entry, this.#hash(encoder.encode(jobId))));
     const progress = isOtherJob ? undefined : partition?.progress.get(position.offset);
     const known = {
@@ -108,8 +122,14 @@ export class LedgerView {
     const { ending, keepsResult } = entry;
     if (ending === undefined) return { ...known, state: "unfinished", keepsResult };
     const stored = partition?.outcome.get(position.offset);
-    const outcome = stored !== undefined && stored.timeMs > this.#resultsSinceMs ? stored : undefined;
-    const original = ending === "deduplicated" ? this.#originalOf(entry) : undefined;
+    const isKept = stored !== undefined && (stored.timeMs > this.#resultsSinceMs || isNeeded(partition!, entry, 0));
+    const outcome = isKept ? stored : undefined;
+    const isDuplicate = ending === "deduplicated";
+    const original = isDuplicate
+      ? entry.isAnonymous
+        ? this.#last(partition!, entry)
+        : this.#originalOf(entry)
+      : undefined;
     return {
       ...known,
       state: ending,
@@ -120,6 +140,18 @@ export class LedgerView {
       result: !entry.hasResult ? undefined : outcome ? { format: outcome.format, bytes: outcome.bytes } : deletedResult,
       original: original && this.#positionOf(original.partition.key, original.entry.offset),
     };
+  }
+
+  /** Undefined until the queue has read the job, and for a job that is not tracked. */
+  admissionAt(position: JobPosition): JobAdmission | undefined {
+    const entry =
+      this.readState(position) === "read" ? entryAt(this.#partitionOf(position), position.offset) : undefined;
+    return entry && admissionOf(entry);
+  }
+
+  logAt(position: JobPosition): string | undefined {
+    const note = this.#partitionOf(position)?.log.get(position.offset);
+    return note && decoder.decode(note.bytes);
   }
 
   /**
@@ -138,7 +170,28 @@ export class LedgerView {
   /** Whether a duplicate without an original will have one again, once a new leader has repeated its claim. */
   awaitsOriginal({ id, offset }: JobPosition): boolean {
     const entry = entryAt(this.#state.ledger.partition({ groupId: this.#groupId, ...id }), offset);
-    return entry !== undefined && this.#mustHaveOriginal(entry);
+    if (entry === undefined) return false;
+    const nextOffset = nextOffsetOf(entry);
+    if (nextOffset === undefined) return this.#mustHaveOriginal(entry);
+    return this.readState({ id, offset: nextOffset as Offset, topicName: "" }) === "unread";
+  }
+
+  #partitionOf({ id }: JobPosition): LedgerPartition | undefined {
+    return this.#state.ledger.partition({ groupId: this.#groupId, ...id });
+  }
+
+  /** The entry of the job that runs in place of one without an id, once the queue has stored that it read it. */
+  #next(partition: LedgerPartition, entry: Entry): Entry | undefined {
+    const offset = nextOffsetOf(entry);
+    const isRead = offset !== undefined && this.readState(this.#positionOf(partition.key, offset)) === "read";
+    return isRead ? entryAt(partition, offset) : undefined;
+  }
+
+  #last(partition: LedgerPartition, duplicate: Entry): Located | undefined {
+    let entry = duplicate;
+    for (let hops = 0; hops < hopsMax && entry.ending === "deduplicated"; hops += 1)
+      entry = this.#next(partition, entry) ?? entry;
+    return entry === duplicate ? undefined : { partition, entry };
   }
 
   #standIns(runs: readonly Located[], { position, timestamp }: SentRecord): Located[] {

@@ -1,8 +1,9 @@
-// The ledger's entries, one per job with an id, and the blocks that hold them in memory and on disk.
+// The ledger's entries, one per tracked job, and the blocks that hold them in memory and on disk.
 // Layout: docs/formats/queue-state.md.
 
 import type { JobEnding, JobIdHash } from "@varve/api";
 import { ClusterError } from "@varve/model";
+import { storedEndings as endings } from "../partition/job-history.ts";
 
 export interface Entry extends JobIdHash {
   readonly offset: number;
@@ -19,33 +20,32 @@ export interface Entry extends JobIdHash {
   readonly isUndeliverable: boolean;
   /** A duplicate of a job that was still unfinished. */
   readonly followsUnfinished: boolean;
+  /** The job has no id, and the fields of the hash hold its links. See entry-links.ts. */
+  readonly isAnonymous: boolean;
+  readonly isInFlow: boolean;
 }
 
 export const ledgerBlockOffsets = 128;
 export const entryBytes = 29;
 
 const field = { slot: 0, flags: 1, ending: 2, deliveryCount: 3, high: 5, middle: 9, low: 13, sent: 17, ended: 23 };
-const flag = { keepsResult: 1, hasResult: 2, isRedriven: 4, isUndeliverable: 8, followsUnfinished: 16 };
-/** By stored code. */
-const endings: readonly (JobEnding | undefined)[] = [
-  undefined,
-  "accepted",
-  "deadLettered",
-  "dropped",
-  "cancelled",
-  "purged",
-  "expired",
-  "deduplicated",
-  "filtered",
-  "removed",
-];
+const flag = {
+  keepsResult: 1,
+  hasResult: 2,
+  isRedriven: 4,
+  isUndeliverable: 8,
+  followsUnfinished: 16,
+  isAnonymous: 32,
+  isInFlow: 64,
+};
 
 export function ledgerBlockOf(offset: number): number {
   return Math.floor(offset / ledgerBlockOffsets);
 }
 
 /** Whether later records with the entry's id can be its duplicates. A job that never ran leaves its id free. */
-export function holdsId({ ending, deliveryCount, isUndeliverable }: Entry): boolean {
+export function holdsId({ ending, deliveryCount, isUndeliverable, isAnonymous }: Entry): boolean {
+  if (isAnonymous) return false;
   if (ending === undefined) return !isUndeliverable;
   return ending === "accepted" || ((ending === "deadLettered" || ending === "dropped") && deliveryCount > 0);
 }
@@ -94,6 +94,8 @@ export function readEntry(bytes: Uint8Array, at: number, blockIndex: number): En
     isRedriven: (flags & flag.isRedriven) !== 0,
     isUndeliverable: (flags & flag.isUndeliverable) !== 0,
     followsUnfinished: (flags & flag.followsUnfinished) !== 0,
+    isAnonymous: (flags & flag.isAnonymous) !== 0,
+    isInFlow: (flags & flag.isInFlow) !== 0,
   };
 }
 
@@ -131,7 +133,9 @@ function writeEntry(bytes: Uint8Array, at: number, entry: Entry): void {
     (entry.hasResult ? flag.hasResult : 0) |
     (entry.isRedriven ? flag.isRedriven : 0) |
     (entry.isUndeliverable ? flag.isUndeliverable : 0) |
-    (entry.followsUnfinished ? flag.followsUnfinished : 0);
+    (entry.followsUnfinished ? flag.followsUnfinished : 0) |
+    (entry.isAnonymous ? flag.isAnonymous : 0) |
+    (entry.isInFlow ? flag.isInFlow : 0);
   bytes[at + field.ending] = endings.indexOf(entry.ending);
   write(bytes, at + field.deliveryCount, 2, Math.min(entry.deliveryCount, 0xffff));
   write(bytes, at + field.high, 4, entry.high >>> 0);

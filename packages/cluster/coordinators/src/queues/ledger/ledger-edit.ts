@@ -2,9 +2,15 @@
 
 import type { Note, PartitionKey } from "../coordinator/records.ts";
 import { type Entry, ledgerBlockOf, ledgerBlockOffsets, withChanges } from "./entries.ts";
-import { entryAt, type LedgerPartition, type LedgerRecord, type LedgerState, noEntries } from "./ledger-state.ts";
-
-export type NoteKind = "outcome" | "progress";
+import {
+  entryAt,
+  type LedgerPartition,
+  type LedgerRecord,
+  type LedgerState,
+  type NoteKind,
+  noEntries,
+  noteKinds,
+} from "./ledger-state.ts";
 
 export class LedgerEdit {
   readonly #key: PartitionKey;
@@ -34,8 +40,7 @@ export class LedgerEdit {
   /** Deletes the job's notes too. */
   delete(offset: number): void {
     this.#set(offset, undefined);
-    this.deleteNote("outcome", offset);
-    this.deleteNote("progress", offset);
+    for (const kind of noteKinds) this.deleteNote(kind, offset);
   }
 
   putNote(kind: NoteKind, offset: number, note: Note): void {

@@ -41,6 +41,8 @@ export class LedgerKeeper {
   readonly #times = new Map<string, Map<string, SendTimes>>();
   #timer: Timer | undefined;
   #isEvicting = false;
+  /** What the last eviction could not bring within the limit, since flows need it. Each sweep forgets it. */
+  #unevictableBytes = 0;
 
   constructor(replicated: ReplicatedState<ShardState, QueueRecord>, options: LedgerOptions) {
     this.#replicated = replicated;
@@ -57,7 +59,8 @@ export class LedgerKeeper {
   changed(): void {
     const { state, signal } = this.#replicated;
     if (state.ledger.groups.size === 0 || signal.aborted) return;
-    if (state.ledger.noteBytes > ledgerLimits.noteBytesMax) this.#evictNotes().catch(failureOf);
+    if (state.ledger.noteBytes > ledgerLimits.noteBytesMax && this.#unevictableBytes === 0)
+      this.#evictNotes().catch(failureOf);
     this.#timer ??= this.#options.clock.setTimer(sweepIntervalMs, () => {
       void this.#sweep()
         .catch(failureOf)
@@ -123,6 +126,7 @@ export class LedgerKeeper {
   async #sweep(): Promise<void> {
     const { state } = this.#replicated;
     const { ledger } = state;
+    this.#unevictableBytes = 0;
     await this.#sample();
     // One budget, since many small partitions would each stay within their own.
     const slicer = new TimeSlicer(this.#options.clock);
@@ -160,6 +164,7 @@ export class LedgerKeeper {
     const onEvict = (groupId: string) => this.evictedAtMs.set(groupId, this.#options.clock.wallMs());
     try {
       await this.run(evictNotes(this.#replicated.state, fullShare * ledgerLimits.noteBytesMax, onEvict), () => true);
+      this.#unevictableBytes = Math.max(0, this.#replicated.state.ledger.noteBytes - ledgerLimits.noteBytesMax);
     } finally {
       this.#isEvicting = false;
     }

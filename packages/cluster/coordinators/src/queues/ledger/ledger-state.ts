@@ -1,5 +1,5 @@
-// The ledger of one shard, and how records change it: an entry for each job with an id, and notes with
-// the results, causes and progress of jobs.
+// The ledger of one shard, and how records change it: an entry for each tracked job, and notes with
+// the results, causes, progress and logs of jobs.
 
 import type { JobIdHash } from "@varve/api";
 import { partitionKey } from "@varve/model";
@@ -18,7 +18,9 @@ import { isSameId } from "./id-hash.ts";
 import { IdIndex } from "./id-index.ts";
 import { runsPerIdMax } from "./limits.ts";
 
-export type LedgerRecord = QueueRecord & { kind: "entries" | "outcome" | "progress" };
+export const noteKinds = ["outcome", "progress", "log"] as const;
+export type NoteKind = (typeof noteKinds)[number];
+export type LedgerRecord = QueueRecord & { kind: "entries" | NoteKind };
 
 export interface LedgerBlock {
   readonly partition: LedgerPartition;
@@ -39,9 +41,10 @@ export interface LedgerPartition {
   readonly key: PartitionKey;
   readonly group: LedgerGroup;
   readonly blocks: Map<number, LedgerBlock>;
-  /** The result or the cause of a job, by offset. As with `progress`, the oldest comes first. */
+  /** The result or the cause of a job, by offset. As in the other notes, the oldest comes first. */
   readonly outcome: Map<number, Note>;
   readonly progress: Map<number, Note>;
+  readonly log: Map<number, Note>;
 }
 
 export interface LedgerGroup {
@@ -65,7 +68,7 @@ export class LedgerState {
   readonly groups: Map<string, LedgerGroup> = new Map();
   entryBytes = 0;
   noteBytes = 0;
-  /** Omits duplicates. */
+  /** Omits duplicates, and jobs without an id. */
   readonly #index = new IdIndex();
   readonly #blocks: (LedgerBlock | undefined)[] = [undefined];
   readonly #freeNumbers: number[] = [];
@@ -94,10 +97,11 @@ export class LedgerState {
       blocks: new Map(),
       outcome: new Map(),
       progress: new Map(),
+      log: new Map(),
     };
     if (record.kind === "entries") this.#setBlock(partition, record.key.index, record.value?.bytes ?? noEntries);
     else this.#setNote(group, partition[record.kind], record.key, record.value);
-    if (partition.blocks.size + partition.outcome.size + partition.progress.size > 0)
+    if (partition.blocks.size + partition.outcome.size + partition.progress.size + partition.log.size > 0)
       group.partitions.set(name, partition);
     else group.partitions.delete(name);
     if (group.partitions.size > 0) this.groups.set(groupId, group);
@@ -149,20 +153,21 @@ export class LedgerState {
 
   #forget(block: LedgerBlock, entry: Entry): void {
     if (entry.ending === undefined) block.unfinished -= 1;
-    this.#index.delete(entry, referenceTo(block, entry));
+    if (!entry.isAnonymous) this.#index.delete(entry, referenceTo(block, entry));
   }
 
   #learn(block: LedgerBlock, entry: Entry): void {
     if (entry.ending === undefined) block.unfinished += 1;
     else {
       block.lastEndedMs = Math.max(block.lastEndedMs, entry.endedMs);
-      block.keepsResults ||= entry.keepsResult;
+      block.keepsResults ||= entry.keepsResult && (!entry.isAnonymous || entry.hasResult || hasFailed(entry));
       if (holdsId(entry)) {
         block.firstSentMs = Math.min(block.firstSentMs, entry.sentMs);
         block.lastSentMs = Math.max(block.lastSentMs, entry.sentMs);
       }
     }
-    if (entry.ending === "deduplicated" || this.#index.add(entry, referenceTo(block, entry)) < runsPerIdMax) return;
+    if (entry.isAnonymous || entry.ending === "deduplicated") return;
+    if (this.#index.add(entry, referenceTo(block, entry)) < runsPerIdMax) return;
     // An id that is used over and over must not slow down each search for it.
     const runs = this.#index.find(entry).map((reference) => ({ reference, entry: this.#resolve(reference).entry }));
     const least = runs.reduce((one, other) => (worthOf(other.entry) < worthOf(one.entry) ? other : one));
@@ -183,6 +188,10 @@ export function entryAt(partition: LedgerPartition | undefined, offset: number):
 
 export function noteCost(note: Note | null | undefined): number {
   return note ? overheadBytes.note + note.bytes.length : 0;
+}
+
+function hasFailed({ ending }: Entry): boolean {
+  return ending === "deadLettered" || ending === "dropped";
 }
 
 function blockCost({ length }: Uint8Array): number {

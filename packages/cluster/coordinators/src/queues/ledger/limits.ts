@@ -15,6 +15,8 @@ export const sendTimeSlackMs = 120_000;
 export const endingKeptMsMin = 120_000;
 /** The same in a shard that is nearly full, whatever the settings. */
 export const endingKeptMsWhenFull = 10_000;
+/** How long the endings and results of a flow outlast its dead-lettered root, which may still be redriven. */
+export const failedFlowKeptMs = 1_209_600_000;
 /** Runs of one id that new records are compared with. */
 export const runsPerIdMax = 64;
 /** Changes in one state write, and the ledger blocks that they may touch. */

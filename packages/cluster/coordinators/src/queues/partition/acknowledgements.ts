@@ -6,6 +6,7 @@ import { backoffMsOf, excusedAfterExpiry, isExhausted } from "./attempts.ts";
 import { isAwaited } from "./early-accepts.ts";
 import type { Instant } from "./instant.ts";
 import type { JobFailure } from "./job-index.ts";
+import { withRetryRules } from "./job-rules.ts";
 import type { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";
 import { newLock, unknownOwner } from "./locks.ts";
@@ -27,6 +28,8 @@ export interface AcknowledgementsOptions {
   canLock(): boolean;
   /** Removes an accepted job, or the run that it starts. */
   finish(job: Job, count: number): void;
+  /** Told of a job that waits again after a delivery. */
+  retried(offset: number): void;
   /** Told of what is added to the history's `failedDeliveries`. */
   countFailed(deliveries: number): void;
 }
@@ -73,6 +76,9 @@ export class Acknowledgements {
       // An earlier job's ending can unblock a later one, so each is read again.
       const job = first.state === "locked" ? first : store.index.table.get(first.offset)!;
       if (action.kind === "renew" && job.state !== "locked") this.#relock(owner, job, now);
+      if (action.durationMs !== undefined && store.finished.isEnabled)
+        for (let offset = job.offset; offset < job.offset + count; offset += 1)
+          store.finished.noteDuration(offset, action.durationMs);
       const lock = action.kind === "renew" ? store.index.locks.get(job.offset) : undefined;
       if (lock?.owner === unknownOwner) store.index.locks.add(job.offset, { ...lock, owner });
       if (action.kind === "accept" && action.isInOrder && this.#acceptEarly(owner, job, now)) early += 1;
@@ -98,12 +104,12 @@ export class Acknowledgements {
 
   /** Ends deliveries whose worker has vanished. @param delayMs undefined for the group's backoff. */
   expire(offsets: readonly number[], delayMs: number | undefined, cause: string, now: Instant): void {
-    const { store, settings } = this.#options;
+    const { store } = this.#options;
     this.#countFailedDeliveries(offsets.filter((offset) => !store.index.locks.get(offset)!.isLeaving).length);
     for (const offset of offsets) {
       const job = store.index.table.get(offset)!;
       const { isAlone, isLeaving } = store.index.locks.get(offset)!;
-      const excused = excusedAfterExpiry(job, settings(), isAlone);
+      const excused = excusedAfterExpiry(job, this.#settingsOf(job), isAlone);
       store.touch(offset);
       if (isLeaving) this.#applyTo(job, { kind: "return" }, now);
       else if (excused === undefined) store.index.unlock({ ...job, state: "dead" }, { cause });
@@ -178,9 +184,8 @@ export class Acknowledgements {
     if (job.excused === 0 || job.state === "dead" || (holder !== undefined && holder !== owner)) return false;
     if (action.kind === "accept") return deliveryCount <= job.deliveryCount;
     if (holder !== undefined || deliveryCount !== job.deliveryCount) return false;
-    return (
-      action.kind === "return" || (action.kind === "renew" && action.mayRelock === true && this.#options.canLock())
-    );
+    if (action.kind === "renew") return action.mayRelock === true && this.#options.canLock();
+    return action.kind === "return";
   }
 
   /** @returns false if no earlier job of its run is unfinished. */
@@ -206,7 +211,7 @@ export class Acknowledgements {
   }
 
   #applyTo(job: Job, action: JobAction, now: Instant, count = 1): void {
-    const { store, settings, finish } = this.#options;
+    const { store, finish } = this.#options;
     const { index } = store;
     // A renewal changes no block, but only a real write proves that the coordinator is not deposed.
     store.touch(job.offset);
@@ -218,14 +223,20 @@ export class Acknowledgements {
       case "reject": {
         const failure: JobFailure = { cause: action.cause, stack: action.stack };
         this.#countFailure(action.cause, now);
-        if (action.kind === "reject" || isExhausted(job, settings()))
+        if (action.kind === "reject" || isExhausted(job, this.#settingsOf(job)))
           return index.unlock({ ...job, state: "dead" }, failure);
         return this.#retry(job, action.delayMs, now);
       }
       case "renew":
         return index.locks.renew(job.offset, now, action.isLeaving === true, action.lockMs);
+      case "postpone": {
+        // As in a backoff, the job keeps its place among those of its key.
+        const isInRun = job.isInRun || (index.keys.order !== undefined && job.keyHash !== 0);
+        return this.#retry({ ...job, deliveryCount: job.deliveryCount - 1, isInRun }, action.delayMs, now);
+      }
       case "return": {
         const deliveryCount = job.deliveryCount - 1;
+        if (action.isUnstarted) index.keys.limits?.refund(job);
         if (job.state === "locked") return index.unlock({ ...job, state: "ready", deliveryCount });
         // The job never started, so it is no suspect for the expiry.
         return index.takeBack({ ...job, deliveryCount, excused: job.excused - 1 }, now.wallMs);
@@ -234,12 +245,17 @@ export class Acknowledgements {
   }
 
   #retry(job: Job, delayMs: number | undefined, now: Instant): void {
-    const { store, settings } = this.#options;
-    const waitMs = delayMs ?? backoffMsOf(job, settings());
+    const { store } = this.#options;
+    const waitMs = delayMs ?? backoffMsOf(job, this.#settingsOf(job));
     if (waitMs > 0) this.#options.times.noteBackoff(now);
     store.index.unlock(
       waitMs > 0 ? { ...job, state: "delayed", dueMs: now.wallMs + waitMs } : { ...job, state: "ready" },
     );
+    if (store.index.rules.hasDeduplication) this.#options.retried(job.offset);
+  }
+
+  #settingsOf({ offset }: Job): QueueSettings {
+    return withRetryRules(this.#options.settings(), this.#options.store.index.rules.get(offset));
   }
 
   #countFailedDeliveries(count: number): void {

@@ -5,8 +5,10 @@ import type { JobState, QueueStateBlock } from "@varve/api";
 import { ByteWriter, ClusterError, type Revocation } from "@varve/model";
 import type { LetterTarget } from "./dead-letter.ts";
 import type { JobFailure } from "./job-index.ts";
+import type { JobRules } from "./job-rules.ts";
 import { blockOffsets, type Job } from "./job-table.ts";
 import type { Lock } from "./locks.ts";
+import { readRules, writeRules } from "./rules-codec.ts";
 
 export interface Head {
   /** Jobs below it are finished even if a block still lists them. */
@@ -78,6 +80,7 @@ export interface StoredJob {
   readonly revocation: Revocation | undefined;
   /** As in `Lock`. */
   readonly isAccepted: boolean;
+  readonly rules: JobRules | undefined;
 }
 
 /** What an entry holds besides its `Job`, by offset. */
@@ -85,13 +88,16 @@ export interface JobDetails {
   lockOf(offset: number): Lock;
   failureOf(offset: number): JobFailure;
   revocationOf(offset: number): Revocation | undefined;
+  rulesOf(offset: number): JobRules | undefined;
 }
 
 export const headIndex = 0;
 
-/** Version 1 needs `featureLevels.jobs`. Only a head has version 2, which needs `featureLevels.queueReservations`. */
-const jobsVersionMax = 1;
-const headVersionMax = 2;
+/**
+ * Version 1 needs `featureLevels.jobs`. Version 2 needs `featureLevels.queueReservations` in a head, and
+ * `featureLevels.jobRules` elsewhere.
+ */
+const versionMax = 2;
 /** Release 0.2 writes no history, and ignores one. */
 const historyAt = 21;
 const firstFields = ["deadLettered", "dropped", "removed", "removedAtMs", "idleSinceMs", "backoffAtMs"] as const;
@@ -165,10 +171,16 @@ export function decodeHead(block: QueueStateBlock): { readonly head: Head; reado
   });
 }
 
-/** Empty bytes if there are no jobs, which deletes the block. The version is 0 unless a job needs 1. */
+/** Empty bytes if there are no jobs, which deletes the block. The version is the lowest that the jobs allow. */
 export function encodeJobs(block: number, jobs: readonly Job[], details: JobDetails): QueueStateBlock {
   if (jobs.length === 0) return { index: block + 1, bytes: noBytes };
-  const version = Number(jobs.some((job) => traitsOf(job, details) !== 0));
+  let hasRules = false;
+  let hasTraits = false;
+  for (let at = 0; at < jobs.length && !hasRules; at += 1) {
+    hasRules = details.rulesOf(jobs[at]!.offset) !== undefined;
+    hasTraits ||= traitsOf(jobs[at]!, details) !== 0;
+  }
+  const version = hasRules ? 2 : Number(hasTraits);
   writer.restart();
   writer.int8(version);
   let previousDueMs = 0;
@@ -179,6 +191,7 @@ export function encodeJobs(block: number, jobs: readonly Job[], details: JobDeta
     writer.int8(offset % blockOffsets);
     writer.int8((excused << excusedShift) | fields | states.indexOf(state === "blocked" ? "ready" : state));
     if (version > 0) writeTraits(job, details);
+    if (hasRules) writeRules(writer, offset, details.rulesOf(offset));
     if (fields & hasCount) writer.int16(deliveryCount);
     if (fields & hasDueTime) writer.float64(dueMs);
     if (fields & hasKey) writer.int32(keyHash);
@@ -254,6 +267,7 @@ export function decodeJobs(block: QueueStateBlock): StoredJob[] {
         traits & hasChosenLock
           ? { durationMs: view.getUint32(advance(4)), wallDeadlineMs: view.getFloat64(advance(8)) }
           : undefined;
+      const rules = view.getUint8(0) > 1 ? readRules(view, advance, offset) : undefined;
       const deliveryCount = flags & hasCount ? view.getUint16(advance(2)) : 0;
       if (flags & hasDueTime) dueMs = view.getFloat64(advance(8));
       const keyHash = flags & hasKey ? view.getInt32(advance(4)) : 0;
@@ -286,6 +300,7 @@ export function decodeJobs(block: QueueStateBlock): StoredJob[] {
         target,
         revocation: state === "locked" ? revocationOfMark(traits & markMask) : undefined,
         isAccepted: state === "locked" && (traits & markMask) === acceptedMark,
+        rules,
       });
     }
     return jobs;
@@ -299,7 +314,7 @@ function revocationOfMark(mark: number): Revocation | undefined {
 
 function decoding<T>({ index, bytes }: QueueStateBlock, decode: (view: DataView) => T): T {
   try {
-    if (!(bytes[0]! <= (index === headIndex ? headVersionMax : jobsVersionMax)))
+    if (!(bytes[0]! <= versionMax))
       throw new RangeError(`its version is ${bytes[0]}; was it written by a newer release?`);
     return decode(new DataView(bytes.buffer, bytes.byteOffset, bytes.length));
   } catch (error) {

@@ -1,10 +1,12 @@
 // The headers of a dead letter: the job's own, and where and why it failed.
 
-import { deadLetterHeaderPrefix, deadLetterHopsMax, isQueueHeader } from "@varve/model";
+import { deadLetterHeaderPrefix, deadLetterHopsMax, isQueueHeader, queueHeaders } from "@varve/model";
 import type { HeaderField, LogRecord, RecordHeader } from "@varve/record";
 
 export interface DeadLetterOrigin {
   readonly topic: string;
+  /** Starts the origin header of the jobs of this partition. */
+  readonly originPrefix?: string;
   readonly partition: number;
   readonly group: string;
   readonly attempts: number;
@@ -60,8 +62,17 @@ export function deadLetterHeaders(
   };
   return [
     ...headers.filter(({ key }) => !isQueueHeader(key)),
+    ...originHeader(headers, origin.originPrefix, offset),
     ...Object.entries(fields).map(([name, value]) => ({ key: deadLetterHeaderPrefix + name, value: String(value) })),
   ];
+}
+
+/** Lets a redrive stand in for a job that has no id, or is in a flow. A job that fails again keeps its first origin. */
+function originHeader(headers: readonly RecordHeader[], prefix: string | undefined, offset: number): HeaderField[] {
+  const header = (name: string) => headers.findLast(({ key }) => key === name)?.value;
+  const isFollowed = header(queueHeaders.flow) || (header(queueHeaders.keepResult) && !header(queueHeaders.jobId));
+  const hasOrigin = header(queueHeaders.origin) !== undefined;
+  return prefix !== undefined && isFollowed && !hasOrigin ? [{ key: queueHeaders.origin, value: prefix + offset }] : [];
 }
 
 /** Undefined if the record is no dead letter. */

@@ -1,4 +1,4 @@
-// Changes to jobs that no worker makes: cancelling, purging, promoting and expiry.
+// Changes to jobs that no worker makes: cancelling, replacing, purging, promoting and expiry.
 
 import type { JobChangeRequest, JobChangeResult, JobState } from "@varve/api";
 import { expiredJobCause } from "@varve/model";
@@ -21,7 +21,7 @@ export class JobEdits {
     this.#acks = acks;
   }
 
-  /** @param offset below the read position. */
+  /** Cancelling a parent also cancels its descendants. @param offset below the read position. */
   change(offset: number, action: JobChangeRequest["action"], nowMs: number): JobChangeResult {
     const { index } = this.#store;
     const job = index.table.get(offset);
@@ -34,9 +34,17 @@ export class JobEdits {
     }
     // A dead job's letter may be on its way.
     if (job.state === "dead" || (job.state === "locked" && action === "cancel")) return job.state;
+    const children = index.rules.get(offset)?.children?.pending;
     this.#remove(job, "cancelled");
     this.#endings.count("cancelled", 1);
+    for (const child of children ?? []) this.change(index.rules.offsetOf(child), action, nowMs);
     return "changed";
+  }
+
+  /** Ends a waiting job, because a later one has its deduplication id. */
+  replace(offset: number): void {
+    this.#remove(this.#store.index.table.get(offset)!, "deduplicated");
+    this.#endings.count("deduplicated", 1);
   }
 
   /**
@@ -81,7 +89,7 @@ export class JobEdits {
     this.#endings.count("expired", expired);
   }
 
-  #remove(job: Job, ending: "cancelled" | "purged" | "expired"): void {
+  #remove(job: Job, ending: "cancelled" | "purged" | "expired" | "deduplicated"): void {
     const { index } = this.#store;
     const lock = index.locks.get(job.offset);
     // A lock with a deadline of its own may last for hours, and its holder expects a purge to free every key.
@@ -90,7 +98,8 @@ export class JobEdits {
       (ending === "cancelled" || (ending === "purged" && lock.wallDeadlineMs === undefined))
     )
       index.addRevoked({ job, ending }, lock);
-    if (job.deliveryCount > 0) this.#acks.noteFailed(job, ending === "expired" ? undefined : ending);
+    if (job.deliveryCount > 0)
+      this.#acks.noteFailed(job, ending === "cancelled" || ending === "purged" ? ending : undefined);
     this.#endings.finish(job, ending);
   }
 }

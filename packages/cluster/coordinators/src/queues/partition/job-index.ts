@@ -1,7 +1,7 @@
 // Keeps every unfinished job in the one index that its state calls for, so that finding the next
 // job to deliver, expire or dead-letter never scans the backlog.
 
-import { deadLetterCauseLengthMax, deadLetterStackLengthMax, invariant } from "@varve/model";
+import { deadLetterCauseLengthMax, deadLetterStackLengthMax, invariant, type QueueSettings } from "@varve/model";
 import {
   blockedJobsMax,
   deadCauseCharactersMax,
@@ -11,8 +11,11 @@ import {
 } from "../limits.ts";
 import type { LetterTarget } from "./dead-letter.ts";
 import { EarlyAccepts } from "./early-accepts.ts";
+import { RuleIndex } from "./job-rules.ts";
 import { type Job, JobTable, rankOf } from "./job-table.ts";
-import { KeyOrder, type KeyRuns } from "./key-order.ts";
+import { KeyGate } from "./key-gate.ts";
+import type { KeyRuns } from "./key-order.ts";
+import type { KeyWindow } from "./key-window.ts";
 import { acceptedLock, type Lock, Locks } from "./locks.ts";
 import type { ReadyView } from "./ready-view.ts";
 import { type RevokedJob, RevokedJobs } from "./revoked-jobs.ts";
@@ -46,6 +49,9 @@ export interface Selection {
 export class JobIndex {
   readonly table: JobTable = new JobTable();
   readonly locks: Locks = new Locks();
+  /** Add a job's rules before the job. */
+  readonly rules: RuleIndex = new RuleIndex();
+  readonly keys: KeyGate;
   /** They are in no other index. Change them with `addRevoked` and `endRevoked`. */
   readonly revoked: RevokedJobs = new RevokedJobs();
   readonly earlyAccepts: EarlyAccepts = new EarlyAccepts();
@@ -60,11 +66,18 @@ export class JobIndex {
     return job?.state === "delayed" && job.dueMs === dueMs;
   });
   readonly #expiries = new SweptHeap((offset) => this.table.has(offset));
-  #order: KeyOrder | undefined;
   #delayedCount = 0;
   #blockedCount = 0;
   #causeCharacters = 0;
   #stackCharacters = 0;
+
+  constructor(keyWindow: KeyWindow) {
+    this.keys = new KeyGate(this.table, keyWindow, (job) => this.#makeReady(job));
+  }
+
+  get blockedCount(): number {
+    return this.#blockedCount;
+  }
 
   get delayedCount(): number {
     return this.#delayedCount;
@@ -73,7 +86,7 @@ export class JobIndex {
   get isFull(): boolean {
     return (
       this.table.size >= trackedJobsMax ||
-      (this.#blockedCount >= blockedJobsMax && this.#order!.waitingKeys >= hotKeysMax)
+      (this.#blockedCount >= blockedJobsMax && (this.keys.order?.waitingKeys ?? 0) >= hotKeysMax)
     );
   }
 
@@ -96,21 +109,20 @@ export class JobIndex {
   }
 
   /** Jobs that are locked stay locked, and each key waits for all of them. */
-  setOrdered(isOrdered: boolean): void {
-    if (isOrdered === (this.#order !== undefined)) return;
-    this.#order = isOrdered ? new KeyOrder(this.table, (job) => this.#makeReady(job)) : undefined;
+  configure(settings: QueueSettings): void {
+    if (!this.keys.configure(settings)) return;
     for (const job of this.table.from(0)) {
       if (job.state === "blocked") this.#makeReady(job);
-      this.#order?.adopt(job);
+      this.keys.adopt(job);
       this.earlyAccepts.changed(job);
     }
     for (const block of this.revoked.blockNumbers())
-      for (const { job } of this.revoked.inBlock(block)) this.#order?.revoked(job);
+      for (const { job } of this.revoked.inBlock(block)) this.keys.revoked(job);
   }
 
   /** The delivered job that holds the key. Undefined without order per key. */
   firstOfKey(keyHash: number): Job | undefined {
-    return this.#order?.holderOf(keyHash);
+    return this.keys.order?.holderOf(keyHash);
   }
 
   /** Replaces the lock of a locked job. */
@@ -123,7 +135,13 @@ export class JobIndex {
   add(job: Job, failure?: JobFailure): void {
     this.#place(job, failure);
     this.#watchExpiry(job);
-    this.#order?.adopt(job);
+    this.keys.adopt(job);
+  }
+
+  /** Makes a blocked job ready, unless it still waits for other jobs. */
+  reconsider(offset: number): void {
+    const job = this.rules.isWaiting(offset) ? undefined : this.table.get(offset);
+    if (job?.state === "blocked") this.#makeReady(job);
   }
 
   /** Makes delayed jobs ready, up to a step's worth. */
@@ -161,7 +179,7 @@ export class JobIndex {
   /** The first job that may be locked. Undefined also after a step's worth of work without a result. */
   next(nowMs: number, { view, runs, ignoresLaterLocks = false, follows }: Selection): Job | undefined {
     // A due job that is still to be promoted may precede the ready jobs of its key.
-    if (this.#order !== undefined && this.nextDueMs <= nowMs) return undefined;
+    if (this.keys.order !== undefined && this.nextDueMs <= nowMs) return undefined;
     if (this.nextExpiryMs <= nowMs) return undefined;
     if (follows !== undefined) return this.#follower(follows.owner, follows.offsets);
     const ready = view?.candidates ?? this.#ready;
@@ -173,10 +191,9 @@ export class JobIndex {
       if (ready.size === 0) break;
       const job = this.table.get(ready.first!);
       const isWanted = job?.state === "ready" && (view === undefined || view.accepts(job));
-      if (isWanted === undefined || (isWanted && (this.#order?.admit(job!, runs, ignoresLaterLocks) ?? true)))
-        return job;
+      if (isWanted === undefined || (isWanted && this.keys.admit(job!, runs, ignoresLaterLocks))) return job;
       ready.pop();
-      if (isWanted) this.#place({ ...job!, state: "blocked" });
+      if (isWanted || (job?.state === "ready" && !this.keys.passOver(job))) this.#place({ ...job!, state: "blocked" });
     }
     return undefined;
   }
@@ -184,32 +201,33 @@ export class JobIndex {
   /** How many jobs, from the one that `next` has just returned, can be locked in one step. */
   readyRun({ offset }: Job, countMax: number, { view, follows }: Selection): number {
     const limit = (view ?? follows) === undefined ? Math.min(countMax, this.#ready.leadingRun) : 1;
-    return this.table.runLength(offset, limit, this.#order !== undefined);
+    return this.table.runLength(offset, limit, this.keys.isActive);
   }
 
   /** How many jobs, from this one on, one worker holds and can finish in one step. At least 1. */
   lockedRun({ offset }: Job, countMax: number): number {
     const owner = this.locks.ownerOf(offset);
     if (owner === undefined) return 1;
-    const limit = this.table.runLength(offset, countMax, this.#order !== undefined);
+    const limit = this.table.runLength(offset, countMax, this.keys.isActive);
     let count = 1;
     while (count < limit && this.locks.ownerOf(offset + count) === owner) count += 1;
     return count;
   }
 
   /** @param job what `next` has just returned. @param count within its `readyRun`. */
-  lock(job: Job, count: number, lock: Lock, { view, runs, follows }: Selection): void {
+  lock(job: Job, count: number, lock: Lock, { view, runs, follows }: Selection, nowMs: number): void {
+    this.keys.limits?.delivered(job, nowMs);
     if (follows !== undefined) return this.#lockFollower(job, lock);
     invariant(job.state === "ready", "a job was delivered that is locked, delayed, blocked or dead");
     if (view === undefined) this.#ready.pop(count);
     else view.candidates.pop();
     job.state = "locked";
-    job.isInRun ||= runs !== undefined && this.#order !== undefined && job.keyHash !== 0;
+    job.isInRun ||= runs !== undefined && this.keys.order !== undefined && job.keyHash !== 0;
     job.deliveryCount = Math.min(job.deliveryCount + 1, deliveryCountMax);
     this.table.put(job);
     this.table.spread(job.offset, count);
     for (let index = 0; index < count; index += 1) this.locks.add(job.offset + index, lock);
-    this.#order?.locked(job, runs);
+    this.keys.locked(job, runs);
   }
 
   /** Continues a delivery whose lock has expired. @param job neither locked nor dead. */
@@ -219,7 +237,7 @@ export class JobIndex {
     if (job.state === "blocked") this.#blockedCount -= 1;
     this.table.put({ ...job, state: "locked" });
     this.locks.add(job.offset, lock);
-    this.#order?.relocked(job);
+    this.keys.relocked(job);
   }
 
   /** @param job a locked job, with its new state. */
@@ -271,19 +289,22 @@ export class JobIndex {
       this.dead.delete(offset);
     }
     for (let index = 0; index < count; index += 1) this.locks.delete(offset + index);
+    if (this.rules.size > 0 && this.revoked.get(offset) === undefined)
+      for (let index = 0; index < count; index += 1) this.#deleteRules(offset + index);
     this.#changed(job, job.state === "locked");
   }
 
   /** Call before the job is removed, or its key would be free in between. */
   addRevoked(revoked: RevokedJob, lock: Lock): void {
     this.revoked.add(revoked, lock);
-    this.#order?.revoked(revoked.job);
+    this.keys.revoked(revoked.job);
   }
 
   endRevoked(offset: number): void {
     const { job } = this.revoked.get(offset)!;
     this.revoked.delete(offset);
-    this.#order?.revocationEnded(job);
+    this.#deleteRules(offset);
+    this.keys.revocationEnded(job);
   }
 
   /** One step of freeing stale heap entries. */
@@ -297,7 +318,7 @@ export class JobIndex {
     const isOwn = ({ offset }: Job) => this.locks.ownerOf(offset) === owner;
     for (const offset of offsets) {
       const held = this.table.get(offset);
-      const job = held !== undefined && isOwn(held) ? this.#order?.follower(held.keyHash, owner, isOwn) : undefined;
+      const job = held !== undefined && isOwn(held) ? this.keys.follower(held.keyHash, owner, isOwn) : undefined;
       if (job !== undefined) return job;
     }
     return undefined;
@@ -310,8 +331,13 @@ export class JobIndex {
   }
 
   #changed(job: Job, wasLocked: boolean): void {
-    this.#order?.changed(job, wasLocked);
+    this.keys.changed(job, wasLocked);
     this.earlyAccepts.changed(job);
+  }
+
+  #deleteRules(offset: number): void {
+    const next = this.rules.delete(offset);
+    if (next !== undefined) this.reconsider(next);
   }
 
   #watchExpiry({ offset, expiresMs }: Job): void {
@@ -319,9 +345,10 @@ export class JobIndex {
   }
 
   #place(job: Job, failure: JobFailure = causeNotKept): void {
+    if (job.state === "ready" && this.rules.isWaiting(job.offset)) job.state = "blocked";
     this.table.put(job);
     if (job.state === "ready") {
-      this.#ready.push(job.offset, rankOf(job));
+      this.#ready.push(job.offset, rankOf(job) - job.offset + (this.rules.get(job.offset)?.place ?? job.offset));
       if (this.views.size > 0) for (const view of this.views) view.offer(job);
     }
     if (job.state === "blocked") this.#blockedCount += 1;

@@ -1,11 +1,13 @@
 // One group's state in one partition: the read position and every unfinished job below it. Pure:
 // its owner feeds it records and the time, and stores the blocks that `takeChanges` returns.
 
-import type { Acknowledgement, JobState, JobSummary, QueuePartitionStatus, QueueStateBlock } from "@varve/api";
+import type { Acknowledgement, FinishedJob, JobSummary, QueuePartitionStatus, QueueStateBlock } from "@varve/api";
 import type { Failure, Offset, QueueSettings } from "@varve/model";
 import { Acknowledgements, type FailureRun } from "./acknowledgements.ts";
+import { Admission } from "./admission.ts";
 import type { Head, History } from "./block-codec.ts";
 import { DeadJobs } from "./dead-jobs.ts";
+import { Flows } from "./flows.ts";
 import { hashText } from "./hash.ts";
 import type { Instant } from "./instant.ts";
 import { JobEdits } from "./job-edits.ts";
@@ -26,6 +28,7 @@ export class JobQueue {
   readonly edits: JobEdits;
   readonly dead: DeadJobs;
   readonly #endings: JobEndings;
+  readonly #admission: Admission;
   readonly #observer: JobQueueObserver;
   readonly #store = new JobStore();
   readonly times: Timekeeper = new Timekeeper(this.#store);
@@ -35,19 +38,21 @@ export class JobQueue {
     settings: () => this.#settings,
     canLock: () => this.canLock,
     finish: (job, count) => this.#endings.finish(job, "accepted", count),
+    retried: (offset) => this.#admission.retried(offset),
     countFailed: (deliveries) => this.#observer.count("failed", deliveries),
   });
   /** The owners with a connection hold. */
   readonly #holders = new Set<number>();
   #settings: QueueSettings;
-  #reserved: ReservedJobs | undefined;
 
   constructor(settings: QueueSettings, observer: JobQueueObserver) {
     this.#settings = settings;
     this.#observer = observer;
-    this.#endings = new JobEndings(this.#store, observer);
+    const flows = new Flows(this.#store);
+    this.#endings = new JobEndings(this.#store, flows, observer);
     this.edits = new JobEdits(this.#store, this.#endings, this.#acks);
     this.dead = new DeadJobs(this.#store, this.#endings, this.#acks);
+    this.#admission = new Admission({ store: this.#store, endings: this.#endings, edits: this.edits, flows, observer });
     this.configure(settings);
   }
 
@@ -92,7 +97,22 @@ export class JobQueue {
   }
 
   get canLock(): boolean {
-    return this.#index.locks.size < this.#settings["share.partition.max.record.locks"];
+    return this.#locksLeft > 0 && !this.#store.keyWindow.isFull;
+  }
+
+  /** Whether a new record may be a duplicate of an unfinished job, or replace it. */
+  get hasDeduplication(): boolean {
+    return this.#index.rules.hasDeduplication;
+  }
+
+  /** The offsets of the parents that wait for a dead letter. */
+  get stalledParents(): ReadonlySet<number> {
+    return this.#index.rules.stalledParents;
+  }
+
+  /** Whether jobs wait because no more deliveries can be remembered for the rate limit per key. */
+  get isKeyWindowFull(): boolean {
+    return this.#store.keyWindow.isFull;
   }
 
   /** Add a view before selecting with it, and delete it afterwards. */
@@ -107,10 +127,11 @@ export class JobQueue {
 
   /** Milliseconds until `advance` has something to do; Infinity if nothing is pending. */
   idleMs(now: Instant): number {
-    const { nextDueMs, nextExpiryMs, locks, revoked, earlyAccepts } = this.#index;
+    const { nextDueMs, nextExpiryMs, locks, revoked, earlyAccepts, keys } = this.#index;
     if (earlyAccepts.hasChanges) return 0;
     const nextScanMs = Math.min(locks.nextScanMs, revoked.locks.nextScanMs);
-    return Math.max(0, Math.min(Math.min(nextDueMs, nextExpiryMs) - now.wallMs, nextScanMs - now.monotonicMs));
+    const nextWallMs = Math.min(nextDueMs, nextExpiryMs, keys.nextPermitMs);
+    return Math.max(0, Math.min(nextWallMs - now.wallMs, nextScanMs - now.monotonicMs));
   }
 
   /** Call once the cluster is at `featureLevels.jobs`. Until then the newer counters are not stored. */
@@ -125,7 +146,8 @@ export class JobQueue {
 
   configure(settings: QueueSettings): void {
     this.#settings = settings;
-    this.#index.setOrdered(settings["share.order"] === "key");
+    this.#index.configure(settings);
+    this.#store.finished.configure(settings["share.history.jobs"]);
   }
 
   /**
@@ -166,12 +188,12 @@ export class JobQueue {
   lockReserved(end: number, owner: number, now: Instant): void {
     if (end <= this.head.readOffset) return;
     const ordered = this.#settings["share.order"] === "key" ? this.#index.table.from(0) : undefined;
-    this.#reserved = new ReservedJobs(end, unclaimedLock(this.#lockMs, now, owner), ordered);
+    this.#admission.reserved = new ReservedJobs(end, unclaimedLock(this.#lockMs, now, owner), ordered);
   }
 
   /** Forgets all jobs and continues at `offset`. */
   reset(offset: number, readEpoch: number): void {
-    this.#reserved = undefined;
+    this.#admission.reserved = undefined;
     this.#acks.clear();
     this.#store.reset(offset, readEpoch);
     this.configure(this.#settings);
@@ -179,17 +201,7 @@ export class JobQueue {
 
   /** Adds the jobs among the records from the read position up to `readOffset`. */
   append(jobs: readonly NewJob[], readOffset: number, readEpoch: number): void {
-    const skipped = { deduplicated: 0, filtered: 0 };
-    for (const added of jobs) {
-      const { offset, ending, isTracked = false } = added;
-      if (ending === undefined) this.#add(added);
-      else {
-        this.#endings.skip(offset, ending, isTracked);
-        skipped[ending] += 1;
-      }
-    }
-    this.#endings.count("deduplicated", skipped.deduplicated);
-    this.#endings.count("filtered", skipped.filtered);
+    this.#admission.addAll(jobs);
     this.#store.head = { floor: this.#store.head.floor, readOffset, readEpoch };
   }
 
@@ -200,7 +212,9 @@ export class JobQueue {
 
   /** Expires locks and jobs, and makes due jobs ready. */
   advance(now: Instant): void {
+    this.#store.nowMs = now.wallMs;
     this.times.advance(now);
+    this.#index.keys.advance(now.wallMs);
     const { locks, revoked } = this.#index;
     if (locks.nextScanMs <= now.monotonicMs) {
       const expired = locks.expired(now.monotonicMs, this.#holders);
@@ -222,8 +236,7 @@ export class JobQueue {
 
   /** How many consecutive jobs, from the one that `next` has just returned, can be locked in one step. At least 1. */
   runLength(job: Job, countMax: number, selection: Selection = anyJob): number {
-    const locksLeft = this.#settings["share.partition.max.record.locks"] - this.#index.locks.size;
-    return this.#index.readyRun(job, Math.min(countMax, locksLeft), selection);
+    return this.#index.readyRun(job, Math.min(countMax, this.#locksLeft), selection);
   }
 
   /**
@@ -240,7 +253,7 @@ export class JobQueue {
     let shared: { readonly lock: Lock; readonly now: Instant } | undefined;
     return (job, now, isAlone = false, count = 1) => {
       if (shared?.now !== now) shared = { lock: newLock(owner, this.#lockMs, lockMs, now), now };
-      this.#index.lock(job, count, isAlone ? { ...shared.lock, isAlone } : shared.lock, selection);
+      this.#index.lock(job, count, isAlone ? { ...shared.lock, isAlone } : shared.lock, selection, now.wallMs);
       this.#store.touch(job.offset);
       return job.deliveryCount;
     };
@@ -285,7 +298,7 @@ export class JobQueue {
     wasReceived?: (offset: number, deliveryCount: number) => boolean,
   ): void {
     const owner = memberId === undefined ? unknownOwner : hashText(memberId);
-    const action = { kind: "return" } as const;
+    const action = { kind: "return", isUnstarted: true } as const;
     const jobAt = (offset: number) => this.#index.table.get(offset) ?? this.#index.revoked.get(offset)!.job;
     const lostOf = (locks: Locks) =>
       locks.ownedBy(owner).filter((offset) => !wasReceived?.(offset, jobAt(offset).deliveryCount)) as Offset[];
@@ -347,13 +360,14 @@ export class JobQueue {
   /** @param end the offset after the last acknowledged record. */
   status(end: number, now: Instant): Omit<QueuePartitionStatus, "heldBack" | "problems" | "lastError"> {
     const { idleSinceMs, backoffAtMs, reservedEnd, reservedOwner, lapsed, ...counters } = this.history;
-    const { table, locks, delayedCount } = this.#index;
+    const { table, locks, delayedCount, blockedCount } = this.#index;
     const [first] = table.from(0);
     return {
       startOffset: (first?.offset ?? this.#store.head.readOffset) as Offset,
       depth: table.size + Math.max(0, end - this.#store.head.readOffset),
       locked: locks.size,
       delayed: delayedCount,
+      ...(blockedCount > 0 && { blocked: blockedCount }),
       oldestAgeMs: table.size === delayedCount ? 0 : Math.max(0, now.wallMs - table.oldestDueMs()),
       ...counters,
       removedAtMs: Math.floor(counters.removedAtMs),
@@ -370,40 +384,16 @@ export class JobQueue {
     return jobs;
   }
 
-  #add(added: NewJob): void {
-    const {
-      offset,
-      count = 1,
-      keyHash,
-      dueMs,
-      isDelayed,
-      cause,
-      priority = 0,
-      expiresMs = 0,
-      isTracked = false,
-    } = added;
-    const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
-    // The index copies it, so one object serves the whole run.
-    const job = {
-      offset,
-      state: state as JobState,
-      deliveryCount: 0,
-      excused: 0,
-      dueMs,
-      keyHash,
-      priority,
-      expiresMs,
-      isTracked,
-      isInRun: false,
-    };
-    for (; job.offset < offset + count; job.offset += 1) {
-      const lock = this.#reserved?.lockOf(added, job.offset);
-      job.state = lock ? "locked" : state;
-      job.deliveryCount = lock ? 1 : 0;
-      this.#index.add(job, cause === undefined ? undefined : { cause });
-      if (lock !== undefined) this.#index.locks.add(job.offset, lock);
-      this.#store.touch(job.offset);
-    }
+  /** The latest finished jobs, newest first. */
+  finished(limit: number): FinishedJob[] {
+    return this.#store.finished.latest(limit);
+  }
+
+  /** A revoked job may still be running, so it counts against the concurrency. */
+  get #locksLeft(): number {
+    const { locks, revoked } = this.#index;
+    const { "share.partition.concurrency": concurrency, "share.partition.max.record.locks": locksMax } = this.#settings;
+    return (concurrency < 0 ? locksMax : Math.min(locksMax, concurrency - revoked.locks.size)) - locks.size;
   }
 
   #settleEarlyAccepts(now: Instant): void {

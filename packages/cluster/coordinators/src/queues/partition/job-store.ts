@@ -14,8 +14,10 @@ import {
   type StoredJob,
 } from "./block-codec.ts";
 import type { Instant } from "./instant.ts";
+import { JobHistory } from "./job-history.ts";
 import { JobIndex } from "./job-index.ts";
 import { blockOf, type Job } from "./job-table.ts";
+import { KeyWindow } from "./key-window.ts";
 import { type Lock, newLock, unclaimedLock, unknownOwner } from "./locks.ts";
 
 const unstarted: Head = { floor: 0, readOffset: 0, readEpoch: -1 };
@@ -23,14 +25,21 @@ const unstarted: Head = { floor: 0, readOffset: 0, readEpoch: -1 };
 const encodedJobs: Job[] = [];
 
 export class JobStore {
+  /** This and the next outlast a reset. */
+  readonly finished: JobHistory = new JobHistory();
+  readonly keyWindow: KeyWindow = new KeyWindow();
   /** After changing the stored fields of a job, call `touch`. */
-  index: JobIndex = new JobIndex();
+  index: JobIndex = new JobIndex(this.keyWindow);
+  /** The wall time of the latest call that had one. */
+  nowMs = 0;
   head: Head = unstarted;
   history: History = noHistory;
   /** 1 once the cluster's feature level allows it. */
   headVersion: 0 | 1 = 0;
   storesRevoked = false;
   readonly #dirtyBlocks = new Set<number>();
+  /** The dirty blocks in which a parent has changed, and whether a redriven one has. */
+  readonly #parentBlocks = new Map<number, boolean>();
   /** A dirty block, or -1. */
   #lastTouched = -1;
   #storedHead = unstarted;
@@ -41,6 +50,7 @@ export class JobStore {
     lockOf: (offset) => this.index.locks.get(offset) ?? this.index.revoked.locks.get(offset)!,
     failureOf: (offset) => this.index.dead.get(offset)!,
     revocationOf: (offset) => this.index.revoked.get(offset)?.ending,
+    rulesOf: (offset) => this.index.rules.get(offset),
   };
 
   get isStarted(): boolean {
@@ -48,6 +58,7 @@ export class JobStore {
   }
 
   get hasChanges(): boolean {
+    if (this.finished.log.hasChanges || this.keyWindow.log.hasChanges) return true;
     return this.#dirtyBlocks.size > 0 || this.head !== this.#storedHead || this.history !== this.#storedHistory;
   }
 
@@ -61,6 +72,12 @@ export class JobStore {
     this.#lastTouched = block;
   }
 
+  /** As `touch`, for a parent whose children have changed. */
+  touchParent(offset: number, isRedriven: boolean): void {
+    this.touch(offset);
+    this.#parentBlocks.set(blockOf(offset), isRedriven || this.#parentBlocks.get(blockOf(offset)) === true);
+  }
+
   /** @returns how many of the block's jobs were void. */
   restore(block: QueueStateBlock, lockMs: number, now: Instant): number {
     if (block.index === headIndex) {
@@ -69,14 +86,23 @@ export class JobStore {
       this.#storedHistory = this.history;
       return 0;
     }
+    if (this.finished.log.owns(block)) {
+      this.finished.log.restore(block);
+      return 0;
+    }
+    if (this.keyWindow.log.owns(block)) {
+      this.keyWindow.restore(block);
+      return 0;
+    }
     let voided = 0;
     for (const stored of decodeJobs(block)) {
-      const { job, cause, target, revocation } = stored;
+      const { job, cause, target, revocation, rules } = stored;
       if (job.offset < this.head.floor || job.offset >= this.head.readOffset) {
         this.touch(job.offset);
         if (revocation === undefined) voided += 1;
         continue;
       }
+      if (rules !== undefined) this.index.rules.add(job.offset, rules);
       if (revocation !== undefined) {
         this.index.addRevoked({ job, ending: revocation }, restoredLock(stored, lockMs, now));
         continue;
@@ -92,7 +118,8 @@ export class JobStore {
     for (const block of this.index.table.blockNumbers()) this.#dirtyBlocks.add(block);
     for (const block of this.index.revoked.blockNumbers()) this.#dirtyBlocks.add(block);
     const { views } = this.index;
-    this.index = new JobIndex();
+    this.index = new JobIndex(this.keyWindow);
+    this.finished.forgetDurations();
     for (const view of views) {
       view.restart();
       this.index.views.add(view);
@@ -110,7 +137,10 @@ export class JobStore {
   takeChanges(): QueueStateBlock[] {
     const blocks: QueueStateBlock[] = [];
     if (this.#resetHead !== undefined) blocks.push(encodeHead(this.#resetHead, this.history, this.headVersion));
-    for (const block of this.#dirtyBlocks) blocks.push(encodeJobs(block, this.#jobsIn(block), this.#details));
+    this.keyWindow.log.takeChanges(blocks);
+    for (const block of this.#parentBlocks.size === 0 ? this.#dirtyBlocks : this.#parentsFirst())
+      blocks.push(encodeJobs(block, this.#jobsIn(block), this.#details));
+    this.finished.log.takeChanges(blocks);
     if (this.head !== (this.#resetHead ?? this.#storedHead) || this.history !== this.#storedHistory)
       blocks.push(encodeHead(this.head, this.history, this.headVersion));
     this.#dirtyBlocks.clear();
@@ -119,6 +149,16 @@ export class JobStore {
     this.#storedHistory = this.history;
     this.#resetHead = undefined;
     return blocks;
+  }
+
+  /** If a child's ending were stored without its parent's change, the parent would wait forever. */
+  #parentsFirst(): Iterable<number> {
+    const parents = [...this.#parentBlocks].sort(
+      ([one, isOneRedriven], [other, isOtherRedriven]) =>
+        Number(isOtherRedriven) - Number(isOneRedriven) || one - other,
+    );
+    this.#parentBlocks.clear();
+    return new Set([...parents.map(([block]) => block), ...this.#dirtyBlocks]);
   }
 
   #jobsIn(block: number): Job[] {

@@ -58,6 +58,10 @@ export function rankOf({ offset, priority }: Job): number {
   return offset - priority * priorityFactor;
 }
 
+export function offsetOfRank(rank: number): number {
+  return rank - Math.floor(rank / priorityFactor) * priorityFactor;
+}
+
 export class JobTable {
   /** Ascending, because jobs are added in offset order. */
   readonly #blocks = new Map<number, Block>();

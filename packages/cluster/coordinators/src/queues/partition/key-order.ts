@@ -1,6 +1,7 @@
 // Order per key. A delivered job holds its key until it is finished; the key's other jobs are set
 // aside as they reach the front of the queue, and come back one at a time, or as a run for one worker.
 
+import { addCount } from "./counts.ts";
 import { type Job, type JobTable, rankOf } from "./job-table.ts";
 import { KeyLine } from "./key-line.ts";
 
@@ -55,7 +56,7 @@ export class KeyOrder {
   /** Registers a job that was loaded, or that predates the order. Call in offset order. */
   adopt(job: Job): void {
     if (job.keyHash === 0 || !hasPlace(job)) return;
-    if (job.state === "locked") count(this.#lockCounts, job.keyHash, 1);
+    if (job.state === "locked") addCount(this.#lockCounts, job.keyHash, 1);
     if (this.#holders.has(job.keyHash)) this.#wait(job);
     else this.#holders.set(job.keyHash, job.offset);
   }
@@ -75,10 +76,18 @@ export class KeyOrder {
     return false;
   }
 
+  /** Keeps the key for an admitted job that cannot run now, so that no later one overtakes it. */
+  keepPlace(job: Job): void {
+    job.isInRun = true;
+    this.#jobs.put(job);
+    this.#holders.set(job.keyHash, job.offset);
+    this.#openRuns.delete(job.keyHash);
+  }
+
   locked(job: Job, runs: KeyRuns | undefined): void {
     const { keyHash, offset } = job;
     if (keyHash === 0) return;
-    count(this.#lockCounts, keyHash, 1);
+    addCount(this.#lockCounts, keyHash, 1);
     const run = this.#openRuns.get(keyHash);
     if (run !== undefined) {
       run.left -= 1;
@@ -112,16 +121,16 @@ export class KeyOrder {
   relocked({ keyHash }: Job): void {
     if (keyHash === 0) return;
     this.#openRuns.delete(keyHash);
-    count(this.#lockCounts, keyHash, 1);
+    addCount(this.#lockCounts, keyHash, 1);
   }
 
   /** No job of the key is admitted until `revocationEnded`. */
   revoked({ keyHash }: Job): void {
-    if (keyHash !== 0) count(this.#revokedCounts, keyHash, 1);
+    if (keyHash !== 0) addCount(this.#revokedCounts, keyHash, 1);
   }
 
   revocationEnded(job: Job): void {
-    if (job.keyHash !== 0) count(this.#revokedCounts, job.keyHash, -1);
+    if (job.keyHash !== 0) addCount(this.#revokedCounts, job.keyHash, -1);
     this.changed(job, false);
   }
 
@@ -130,7 +139,7 @@ export class KeyOrder {
     if (keyHash === 0) return;
     this.#openRuns.delete(keyHash);
     const job = this.#jobs.get(offset);
-    if (wasLocked) count(this.#lockCounts, keyHash, -1);
+    if (wasLocked) addCount(this.#lockCounts, keyHash, -1);
     const waiting = this.#waiting.get(keyHash);
     if (job === undefined) waiting?.finished(offset);
     else waiting?.unlocked(offset, rankOf(job));
@@ -180,10 +189,4 @@ export class KeyOrder {
     waiting.push(job.offset, rankOf(job));
     this.#waiting.set(job.keyHash, waiting);
   }
-}
-
-function count(counts: Map<number, number>, keyHash: number, change: number): void {
-  const sum = (counts.get(keyHash) ?? 0) + change;
-  if (sum === 0) counts.delete(keyHash);
-  else counts.set(keyHash, sum);
 }

@@ -2,6 +2,7 @@
 
 import { jobPriorityMax, queueHeaders } from "@varve/model";
 import type { RecordHeader } from "@varve/record";
+import { malformed, type RecordRules } from "./record-rules.ts";
 
 /** The headers that a queue acts on. */
 export const ruleHeaders: readonly string[] = Object.values(queueHeaders);
@@ -35,6 +36,9 @@ export interface NewJob {
   readonly isTimed?: boolean;
   /** Set if the record ends without becoming a job. */
   readonly ending?: "deduplicated" | "filtered";
+  readonly rules?: RecordRules;
+  /** Set if the job is tracked without an id, so that its admission is reported. */
+  readonly anonymous?: { readonly keepsResult: boolean };
 }
 
 /** A malformed header counts as absent, and sets `cause`. */
@@ -83,8 +87,9 @@ export function toJob(source: JobSource, delayMsMax: number, nowMs: number, hasT
  * Whether a reservation covers the job. Every leader must agree, so nothing that depends on a clock or the
  * ledger is covered. Nor is a priority, which changes the order of a key's jobs.
  */
-export function isReservable({ isDelayed, isTimed, expiresMs, isTracked, priority, cause, ending }: NewJob): boolean {
-  return !isDelayed && !isTimed && !expiresMs && !isTracked && !priority && (cause ?? ending) === undefined;
+export function isReservable(job: NewJob): boolean {
+  const { isDelayed, isTimed, expiresMs, isTracked, priority, cause, ending, rules } = job;
+  return !isDelayed && !isTimed && !expiresMs && !isTracked && !priority && (cause ?? ending ?? rules) === undefined;
 }
 
 export function traitsOf(headers: readonly RecordHeader[]): JobTraits {
@@ -109,8 +114,4 @@ function headerText(headers: readonly RecordHeader[], name: string): string | un
     if (key === name) return value === null ? "" : decoder.decode(value.subarray(0, quotedBytesMax));
   }
   return undefined;
-}
-
-function malformed(name: string, text: string, expected: string): string {
-  return `${name} is ${JSON.stringify(text)}, not ${expected}`;
 }

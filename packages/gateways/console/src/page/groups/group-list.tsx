@@ -3,9 +3,9 @@
 import type { GroupRow } from "@varve/rest-api";
 import { url } from "../api/url.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";
-import { Badge, PageHeader, TopicLinks } from "../ui/page.tsx";
+import { Badge, FiguresAge, PageHeader, TopicLinks } from "../ui/page.tsx";
 import { SearchList } from "../ui/search-list.tsx";
-import { column, numberColumn } from "../ui/table.tsx";
+import { column, numberColumn, sorted } from "../ui/table.tsx";
 
 const stateTones = { stable: "good", reconciling: "warn", empty: "plain" } as const;
 
@@ -14,11 +14,21 @@ export function GroupState({ state }: Pick<GroupRow, "state">) {
 }
 
 export const groupColumns = [
-  column<GroupRow>("Group", ({ groupId }) => <a href={url`#/groups/${groupId}`}>{groupId}</a>),
+  sorted(
+    "id",
+    column<GroupRow>("Group", (group) => (
+      <>
+        <a href={url`#/groups/${group.groupId}`}>{group.groupId}</a> <FiguresAge row={group} />
+      </>
+    )),
+  ),
   column<GroupRow>("State", ({ state }) => <GroupState state={state} />),
   column<GroupRow>("Topics", ({ topics }) => <TopicLinks topics={topics} />),
   numberColumn<GroupRow>("Members", (group) => group.memberCount),
-  numberColumn<GroupRow>("Lag", (group) => group.lag),
+  sorted(
+    "lag",
+    numberColumn<GroupRow>("Lag", (group) => group.lag),
+  ),
 ];
 
 export function GroupList() {
@@ -30,6 +40,8 @@ export function GroupList() {
       <SearchList
         kind="group"
         columns={groupColumns}
+        query={{ internal: "false", lastKnown: true }}
+        order={{ sort: "lag", descending: "true" }}
         emptyHint="A group appears when a consumer joins it or commits an offset."
       />
     </>

@@ -82,6 +82,8 @@ export function GroupScreen({ id }: { id: string }) {
 
 function Lag({ lag, members }: { lag: GroupLag; members: readonly Member[] }) {
   const history = useBacklogHistory(url`/groups/${lag.groupId}`);
+  // The history has only the partitions with a committed offset.
+  const committed = lag.partitions.filter((one) => one.committed !== null);
   const clients = new Map(members.map(({ memberId, clientId }) => [memberId, clientId]));
   const columns = [
     column<PartitionLag>("Topic", ({ topic }) => <TopicLinks topics={[topic]} />),
@@ -93,8 +95,16 @@ function Lag({ lag, members }: { lag: GroupLag; members: readonly Member[] }) {
   ];
   return (
     <>
-      <Card title="Lag in records">
-        <Chart labels={["Lag"]} values={[lag.lag]} history={history} sampleKey={lag} format={compact} />
+      <Card
+        title={committed.length < lag.partitions.length ? "Lag in the partitions with an offset" : "Lag in records"}
+      >
+        <Chart
+          labels={["Lag"]}
+          values={[committed.reduce((sum, one) => sum + one.lag, 0)]}
+          history={history}
+          sampleKey={lag}
+          format={compact}
+        />
       </Card>
       <Card title="Offsets">
         <Table columns={columns} rows={lag.partitions} empty={<Empty title="No committed offsets" />} />

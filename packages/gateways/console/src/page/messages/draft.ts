@@ -25,7 +25,8 @@ export type Draft = Readonly<
 >;
 
 /** A copy would be skipped as a duplicate, as expired or as another queue's, or would pass for a dead letter or a tick. */
-const uncopiedHeaders = /^varve\.(job\.|queue\.|dlq\.|schedule(\.|$)|deliver\.at$|expires\.at$|priority$)/;
+const uncopiedHeaders =
+  /^varve\.(job\.(?!name$)|flow|dedup\.|queue\.|dlq\.|schedule(\.|$)|deliver\.at$|expires\.at$|priority$)/;
 
 const copiedHeaders = (original?: LogRecord) => original?.headers.filter(([name]) => !uncopiedHeaders.test(name)) ?? [];
 

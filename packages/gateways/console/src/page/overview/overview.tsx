@@ -4,29 +4,26 @@ import type { Cluster, ClusterNode, GroupRow, RateHistory } from "@varve/rest-ap
 import { pollMs, slowPollMs, useResource } from "../api/use-resource.ts";
 import { groupColumns } from "../groups/group-list.tsx";
 import { NodeState, rolesOf } from "../nodes/node-columns.tsx";
-import { count, plural } from "../text/format.ts";
+import { count } from "../text/format.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";
-import { Badge, Card, Figures, PageHeader } from "../ui/page.tsx";
-import { Prose } from "../ui/prose.tsx";
-import { Empty, Loaded, Notice } from "../ui/states.tsx";
+import { Card, PageHeader } from "../ui/page.tsx";
+import { Empty, Loaded } from "../ui/states.tsx";
 import { column, Table } from "../ui/table.tsx";
+import { Health, HealthBadge } from "./health.tsx";
 import { QueueActivity } from "./queue-activity.tsx";
 import { Throughput } from "./throughput.tsx";
 
-const statusTones = { healthy: "good", degraded: "warn", unavailable: "bad" } as const;
 /** As often as the node takes a sample. */
 const historyPollMs = 10_000;
-/** The most severe come first. */
-const noticesShown = 3;
 
 export function Overview() {
   const cluster = useResource<Cluster>("/cluster", pollMs);
   const { data: history } = useResource<RateHistory>("/cluster/history", historyPollMs);
   // A status that could not be refreshed says nothing about the present.
-  const status = cluster.problem === undefined ? cluster.data?.status : undefined;
+  const current = cluster.problem === undefined ? cluster.data : undefined;
   return (
     <>
-      <PageHeader title="Overview" badge={status && <Badge tone={statusTones[status]}>{status}</Badge>}>
+      <PageHeader title="Overview" badge={current && <HealthBadge cluster={current} />}>
         <CopyCli command={() => ({ path: "cluster health" })} />
       </PageHeader>
       <Loaded resource={cluster}>
@@ -54,48 +51,6 @@ export function Overview() {
   );
 }
 
-function Health({
-  cluster: { status, problems, warnings, nodes, partitionCount, underReplicated, leaderless },
-}: {
-  cluster: Cluster;
-}) {
-  const notices = [
-    ...problems.map((problem) => ({
-      ...problem,
-      tone: status === "unavailable" ? ("bad" as const) : ("warn" as const),
-    })),
-    ...warnings.map((warning) => ({ ...warning, tone: "warn" as const })),
-  ];
-  const shown = notices.map(({ what, next, tone }) => (
-    <Notice key={what} tone={tone}>
-      <strong>
-        <Prose text={what} />
-      </strong>{" "}
-      <Prose text={next} />
-    </Notice>
-  ));
-  const more = shown.splice(noticesShown);
-  return (
-    <>
-      {shown}
-      {more.length > 0 && (
-        <details class="folded">
-          <summary>{plural(more.length, "more finding")}</summary>
-          <div class="stack">{more}</div>
-        </details>
-      )}
-      <Figures
-        figures={{
-          "Nodes up": `${nodes.filter(({ isUp }) => isUp).length} of ${nodes.length}`,
-          Partitions: count(partitionCount),
-          "Under-replicated": count(underReplicated.count),
-          "Without a leader": count(leaderless.count),
-        }}
-      />
-    </>
-  );
-}
-
 const nodeColumns = [
   column<ClusterNode>("Node", ({ nodeId }) => <strong>Node {nodeId}</strong>),
   column<ClusterNode>("State", (node) => <NodeState node={node} />),
@@ -106,7 +61,7 @@ const rackColumn = column<ClusterNode>("Rack", ({ rack }) => rack || "–");
 
 function WorstLag() {
   const lag = useResource<{ groups: readonly GroupRow[]; total: number; measured: number }>(
-    "/cluster/lag?limit=5",
+    "/cluster/lag?limit=5&lastKnown=true",
     slowPollMs,
   );
   const { measured = 0, total = 0 } = lag.data ?? {};

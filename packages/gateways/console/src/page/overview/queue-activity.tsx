@@ -4,13 +4,13 @@ import type { QueueRow, RateHistory } from "@varve/rest-api";
 import { url } from "../api/url.ts";
 import { useChartHistory } from "../api/use-history.ts";
 import { useResource } from "../api/use-resource.ts";
-import { compact, count } from "../text/format.ts";
+import { compact, count, plural } from "../text/format.ts";
 import { Chart } from "../ui/chart.tsx";
 import { Badge, Card } from "../ui/page.tsx";
 import { Empty } from "../ui/states.tsx";
 import { column, numberColumn, Table } from "../ui/table.tsx";
 
-/** Each poll measures up to 200 queues. */
+/** Each poll measures the queues. */
 const queuePollMs = 10_000;
 const queuesShown = 5;
 
@@ -27,13 +27,16 @@ const columns = [
 ];
 
 export function QueueActivity({ history }: { history: RateHistory | undefined }) {
-  const { data } = useResource<{ queues: readonly QueueRow[]; total: number }>("/queues?limit=200", queuePollMs);
+  const { data } = useResource<{ queues: readonly QueueRow[]; total: number }>(
+    "/queues?limit=200&sort=deadLetters&descending=true&lastKnown=true",
+    queuePollMs,
+  );
   if (data === undefined || data.total === 0) return null;
   const { queues, total } = data;
-  const measured = queues.filter(({ deadLetters }) => deadLetters !== null);
-  const failing = measured
-    .filter(({ deadLetters }) => deadLetters! > 0)
-    .sort((a, b) => b.deadLetters! - a.deadLetters!);
+  const measured = queues.filter(
+    ({ deadLetters, deadLetterTopic, depth }) => deadLetters !== null || (deadLetterTopic === null && depth !== null),
+  );
+  const failing = measured.filter(({ deadLetters }) => deadLetters! > 0);
   const more =
     failing.length > queuesShown ? `${count(failing.length - queuesShown)} more with dead letters` : "All queues";
   const link = (
@@ -51,7 +54,13 @@ export function QueueActivity({ history }: { history: RateHistory | undefined })
           columns={columns}
           rows={failing.slice(0, queuesShown)}
           empty={
-            <Empty title={measured.length < total ? "None in the measured queues" : "No queue has dead letters"} />
+            <Empty
+              title={
+                measured.length < total
+                  ? `Not known for ${plural(total - measured.length, "queue")}`
+                  : "No queue has dead letters"
+              }
+            />
           }
         />
       </Card>

@@ -12,6 +12,7 @@ import { Loading, Notice, ProblemNotice } from "../ui/states.tsx";
 import { showToast } from "../ui/toast.tsx";
 import { JobList } from "./job-list.tsx";
 import { discardNeeds, type JobOwner, redriveNeeds, topicOption } from "./job-owner.ts";
+import { LetterErrors } from "./letter-errors.tsx";
 
 interface OwnerProps {
   readonly owner: JobOwner;
@@ -45,6 +46,7 @@ export function DeadLetters({ owner, total, onChanged }: OwnerProps & { total: n
           </Permitted>
         </>
       )}
+      summary={(reload) => (total ?? 0) > 1 && <LetterErrors owner={owner} total={total} onChanged={reload} />}
       onChanged={onChanged}
     />
   );

@@ -4,6 +4,7 @@ import type { Job } from "@varve/rest-api";
 import { idOf, Preview, type RecordColumn } from "../messages/record-table.tsx";
 import { visible } from "../text/fields.ts";
 import { RelativeTime } from "../ui/time.tsx";
+import { isInFlow } from "./job-flow.tsx";
 
 /** Its id, or else its position. A dead letter goes by the position that its job had. */
 export function jobName({ id, origin, record }: Job): string {
@@ -48,6 +49,7 @@ export function jobColumns(
       ),
     },
     { name: "job", title: "Job", cell: (job, opener) => opener(jobName(job), `Open job ${jobName(job)}`) },
+    ...ifAny(({ name }) => name, { name: "name", title: "Name", cell: ({ name }) => name && visible(name) }),
     ...ifAny(({ error }) => error, {
       name: "error",
       title: "Error",
@@ -79,7 +81,7 @@ export function jobColumns(
 }
 
 function When({ job: { state, dueTimeMs, record } }: { job: Job }) {
-  if (state === "blocked") return "behind its key";
+  if (state === "blocked") return isInFlow(record) ? "after its children" : "behind its key";
   if (state === "dead") return "dead-lettering";
   const [event, ms] =
     state === "delayed" && dueTimeMs !== null

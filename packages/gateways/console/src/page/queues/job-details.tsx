@@ -10,12 +10,13 @@ import { FieldView, RecordDetails, recordHref } from "../messages/record-details
 import { visible } from "../text/fields.ts";
 import { count } from "../text/format.ts";
 import { CopyButton } from "../ui/copy-cli.tsx";
-import { Badge, type Tone } from "../ui/page.tsx";
 import { Notice } from "../ui/states.tsx";
 import { RelativeTime, Time } from "../ui/time.tsx";
 import { JobActions } from "./job-actions.tsx";
 import { jobName } from "./job-columns.tsx";
+import { isInFlow, JobFlow } from "./job-flow.tsx";
 import type { JobOwner } from "./job-owner.ts";
+import { JobState } from "./job-state.tsx";
 
 /** Polls until the job has ended. Loads nothing without a `query`. */
 export function useJobStatus(groupId: string, query: Record<string, string | number> | undefined): Resource<JobStatus> {
@@ -41,19 +42,25 @@ export function ListedJob({
   onChanged,
   onClose,
 }: DetailsProps & { isGone: boolean; onClose(): void }) {
-  const { topic, partition, offset } = job.record;
   const isLetter = job.state === "dead-lettered";
-  const { data: status } = useJobStatus(owner.groupId, isLetter ? undefined : { topic, partition, offset });
+  const { topic, partition, offset } = job.origin ?? job.record;
+  // A dead letter has all but the log of a queue object's job.
+  const { data: status } = useJobStatus(
+    owner.groupId,
+    isLetter && !job.name ? undefined : { topic, partition, offset },
+  );
   const changed = () => {
     onChanged();
     onClose();
   };
-  const hasLeft = status === undefined ? isGone : status.job === null;
-  return <JobDetails {...{ owner, status, hasLeft, onClose }} job={status?.job ?? job} onChanged={changed} />;
+  const hasLeft = status === undefined || isLetter ? isGone : status.job === null;
+  return (
+    <JobDetails {...{ owner, status, hasLeft, onClose }} job={(!isLetter && status?.job) || job} onChanged={changed} />
+  );
 }
 
 /** The panel shows these by themselves. */
-const shownHeaders = /^varve\.(dlq\.|job\.id$|deliver\.at$|expires\.at$|priority$)/;
+export const shownHeaders = /^varve\.(dlq\.|flow|job\.(id|name|result)$|deliver\.at$|expires\.at$|priority$)/;
 
 export function JobDetails(
   props: DetailsProps & { status: JobStatus | undefined; hasLeft?: boolean; onClose?: (() => void) | undefined },
@@ -72,34 +79,19 @@ export function JobDetails(
       </div>
       {hasLeft && status === undefined && <Notice tone="info">This job has left the list.</Notice>}
       <JobSummary job={hasLeft && status !== undefined ? null : job} status={status} />
+      {isInFlow(record) && <JobFlow groupId={owner.groupId} at={origin ?? record} />}
     </RecordDetails>
   );
 }
 
-const states: Readonly<Record<string, readonly [label: string, tone: Tone]>> = {
-  ready: ["Waiting", "plain"],
-  blocked: ["Behind an earlier job with its key", "plain"],
-  locked: ["Running", "info"],
-  delayed: ["Delayed", "plain"],
-  dead: ["Being dead-lettered", "bad"],
-  "dead-lettered": ["Dead letter", "bad"],
-  deadLettered: ["Dead-lettered", "bad"],
-  accepted: ["Accepted", "good"],
-  dropped: ["Failed and dropped", "bad"],
-  expired: ["Expired", "warn"],
-  deduplicated: ["Skipped as a duplicate", "plain"],
-  filtered: ["Filtered out", "plain"],
-  removed: ["Removed unfinished", "warn"],
-};
-
 /** @param job null once the job has left the queue and its dead letters. */
 export function JobSummary({ job, status }: { job: Job | null; status: JobStatus | undefined }) {
   const state = job?.state ?? status!.state;
-  const [label, tone] = states[state] ?? [state, "plain"];
   const isLetter = state === "dead-lettered";
   const attempts = job?.deliveryCount ?? status?.deliveryCount;
   const facts: Record<string, ComponentChildren> = {
-    State: <Badge tone={tone}>{label}</Badge>,
+    State: <JobState state={state} />,
+    Name: job?.name && visible(job.name),
     Due: state === "delayed" && moment(job?.dueTimeMs),
     [isLetter ? "Failed" : "Sent"]: moment(job?.record.timestamp),
     Ended: !isLetter && moment(status?.endTimeMs),
@@ -127,6 +119,12 @@ export function JobSummary({ job, status }: { job: Job | null; status: JobStatus
       {(error || job?.stack) && <Failure text={withMessage(job?.stack, error ?? "")} />}
       {!status?.isFinished && !facts.Progress && json("Progress", status?.progress)}
       {json("Result", status?.result)}
+      {status?.log && (
+        <section aria-label="Log">
+          <h3>Log</h3>
+          <pre class="stack-trace">{status.log.map(visible).join("\n")}</pre>
+        </section>
+      )}
       {status?.resultError && <Notice tone="warn">No result was kept: {visible(status.resultError)}</Notice>}
     </>
   );

@@ -26,6 +26,8 @@ interface JobListProps {
   readonly about: ComponentChildren;
   /** The actions on the whole list, which the actions on a selection replace. */
   actions(reload: () => void, isEmpty: boolean): ComponentChildren;
+  /** Stands between the toolbar and the list. */
+  summary?(reload: () => void): ComponentChildren;
   onChanged(): void;
 }
 
@@ -38,7 +40,7 @@ function byUrgency(a: Job, b: Job): number {
   return a.state === "delayed" ? (a.dueTimeMs ?? 0) - (b.dueTimeMs ?? 0) : b.priority - a.priority || age;
 }
 
-export function JobList({ owner, path, noun, total, about, actions, onChanged }: JobListProps) {
+export function JobList({ owner, path, noun, total, about, actions, summary, onChanged }: JobListProps) {
   const { after, movesTo } = usePages();
   const pagePath = `${path}${path.includes("?") ? "&" : "?"}${new URLSearchParams({ limit: String(limit), ...(after && { after }) })}`;
   const resource = useResource<JobPage>(pagePath, slowPollMs);
@@ -74,6 +76,7 @@ export function JobList({ owner, path, noun, total, about, actions, onChanged }:
           </>
         )}
       </div>
+      {summary?.(reload)}
       {resource.data === undefined ? (
         <Card>
           <Loaded resource={resource}>{() => null}</Loaded>

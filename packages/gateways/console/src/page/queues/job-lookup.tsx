@@ -1,4 +1,4 @@
-// Finds one job of a queue by its id, in any state.
+// Finds one job of a queue by its id or a link to its position, in any state.
 
 import type { Queue } from "@varve/rest-api";
 import { useLayoutEffect, useState } from "preact/hooks";
@@ -7,18 +7,24 @@ import { visible } from "../text/fields.ts";
 import { Form, TextField } from "../ui/controls.tsx";
 import { Empty, Loaded } from "../ui/states.tsx";
 import { JobDetails, JobSummary, useJobStatus } from "./job-details.tsx";
+import { JobFlow } from "./job-flow.tsx";
 
 export function JobLookup({ queue, onChanged }: { queue: Queue; onChanged(): void }) {
-  const { id = "" } = useRoute().query;
-  const resource = useJobStatus(queue.groupId, id === "" ? undefined : { id });
+  const { id = "", at = "" } = useRoute().query;
+  const [topic = "", partition = "", offset = ""] = at.split(":");
+  const name = visible(id || at);
+  const resource = useJobStatus(queue.groupId, id ? { id } : at ? { topic, partition, offset } : undefined);
   const changed = () => {
     resource.reload();
     onChanged();
   };
   return (
     <>
-      <IdForm id={id} onSubmit={(typed) => (typed === id ? resource.reload() : setQuery({ id: typed }))} />
-      {id === "" ? (
+      <IdForm
+        id={id}
+        onSubmit={(typed) => (typed === id ? resource.reload() : setQuery({ id: typed, at: undefined }))}
+      />
+      {name === "" ? (
         <Empty title="Find a job by its id">
           A job has an id if it was sent with <code>jobId</code> or <code>keepResult</code>.
         </Empty>
@@ -30,17 +36,18 @@ export function JobLookup({ queue, onChanged }: { queue: Queue; onChanged(): voi
                 <JobDetails owner={{ ...queue, kind: "queue" }} job={status.job} status={status} onChanged={changed} />
               </div>
             ) : status.state === "unknown" ? (
-              <Empty title={`No job has the id “${visible(id)}”`}>
+              <Empty title={`No job has the id “${name}”`}>
                 The queue forgets a finished job after its de-duplication window and its result's retention.
               </Empty>
             ) : (
               <div class="found-job">
-                <aside class="card details" aria-label={`Job ${visible(id)}`}>
+                <aside class="card details" aria-label={`Job ${name}`}>
                   <header>
-                    <h2>Job {visible(id)}</h2>
+                    <h2>Job {name}</h2>
                   </header>
                   <div class="padded stack">
                     <JobSummary job={null} status={status} />
+                    {status.position && <JobFlow groupId={queue.groupId} at={status.position} />}
                   </div>
                 </aside>
               </div>

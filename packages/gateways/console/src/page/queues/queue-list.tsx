@@ -2,11 +2,11 @@
 
 import type { QueueRow } from "@varve/rest-api";
 import { url } from "../api/url.ts";
-import { count, duration, rate } from "../text/format.ts";
+import { count, duration, plural, rate } from "../text/format.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";
-import { Badge, PageHeader, TopicLinks } from "../ui/page.tsx";
+import { Badge, FiguresAge, PageHeader, TopicLinks } from "../ui/page.tsx";
 import { SearchList } from "../ui/search-list.tsx";
-import { type Column, column, numberColumn } from "../ui/table.tsx";
+import { type Column, column, numberColumn, sorted } from "../ui/table.tsx";
 import { useRate } from "./rate.ts";
 
 type Figures = Pick<QueueRow, "depth" | "locked" | "delayed" | "oldestAgeMs">;
@@ -34,8 +34,20 @@ export function DeadLetterCount({ queue: { groupId, deadLetters, isDeadLettersEx
   );
 }
 
+function QueueMarks({ queue }: { queue: QueueRow }) {
+  const { isPaused, problemCount } = queue;
+  return (
+    <>
+      {(isPaused || problemCount > 0) && (
+        <Badge tone="warn">{isPaused ? "Paused" : plural(problemCount, "problem")}</Badge>
+      )}{" "}
+      <FiguresAge row={queue} />
+    </>
+  );
+}
+
 function Rate({ queue, total }: { queue: QueueRow; total: "accepted" | "failed" }) {
-  const perSecond = useRate(queue[total], queue);
+  const perSecond = useRate(queue.figuresAgeMs === undefined ? queue[total] : null, queue);
   return <span class={total === "failed" && perSecond ? "failures" : undefined}>{rate(perSecond)}</span>;
 }
 
@@ -46,16 +58,20 @@ const rateColumn = (title: string, total: "accepted" | "failed"): Column<QueueRo
 });
 
 const columns: readonly Column<QueueRow>[] = [
-  column("Queue", ({ groupId, isPaused, topics }) => (
-    <>
-      <a href={url`#/queues/${groupId}`}>{groupId}</a> {isPaused && <Badge tone="warn">Paused</Badge>}
-      <small class="sources">
-        <TopicLinks topics={topics} />
-      </small>
-    </>
-  )),
-  { title: "Dead letters", isNumeric: true, cell: (queue) => <DeadLetterCount queue={queue} /> },
-  ...figureColumns,
+  sorted(
+    "id",
+    column("Queue", (queue) => (
+      <>
+        <a href={url`#/queues/${queue.groupId}`}>{queue.groupId}</a> <QueueMarks queue={queue} />
+        <small class="sources">
+          <TopicLinks topics={queue.topics} />
+        </small>
+      </>
+    )),
+  ),
+  sorted("deadLetters", { title: "Dead letters", isNumeric: true, cell: (queue) => <DeadLetterCount queue={queue} /> }),
+  sorted("depth", figureColumns[0]!),
+  ...figureColumns.slice(1),
   rateColumn("Accepted", "accepted"),
   rateColumn("Failed or lock expired", "failed"),
   numberColumn("Workers", (queue) => queue.memberCount),
@@ -67,7 +83,13 @@ export function QueueList() {
       <PageHeader title="Queues">
         <CopyCli command={() => ({ path: "queue list" })} />
       </PageHeader>
-      <SearchList<QueueRow> kind="queue" columns={columns} emptyHint="A queue appears when its first worker starts." />
+      <SearchList<QueueRow>
+        kind="queue"
+        columns={columns}
+        query={{ lastKnown: true }}
+        order={{ sort: "trouble" }}
+        emptyHint="A queue appears when its first worker starts."
+      />
     </>
   );
 }

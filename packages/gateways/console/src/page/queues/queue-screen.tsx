@@ -9,6 +9,7 @@ import { Card, PageHeader, TabCount, Tabs } from "../ui/page.tsx";
 import { Settings } from "../ui/settings.tsx";
 import { Empty, Loaded } from "../ui/states.tsx";
 import { DeadLetters } from "./dead-letters.tsx";
+import { FinishedJobs } from "./finished-jobs.tsx";
 import { JobLookup } from "./job-lookup.tsx";
 import { QueueBadges, QueueControls } from "./queue-controls.tsx";
 import { waitingOf } from "./queue-list.tsx";
@@ -22,11 +23,17 @@ export function QueueScreen({ id, tab = "" }: { id: string; tab: string | undefi
   const viewOf = (queue: Queue) => {
     if (view !== undefined) return <UnfinishedJobs key={tab} queue={queue} view={view} onChanged={reload} />;
     if (tab === "dead-letters") return <QueueDeadLetters queue={queue} onChanged={reload} />;
+    if (tab === "finished") return <FinishedJobs groupId={id} />;
     if (tab === "job") return <JobLookup queue={queue} onChanged={reload} />;
     return tab === "settings" ? <Settings kind="queue" name={id} /> : <QueueStatus queue={queue} />;
   };
   const command = () => ({
-    path: view !== undefined || tab === "dead-letters" ? "queue peek" : "queue describe",
+    path:
+      view !== undefined || tab === "dead-letters"
+        ? "queue peek"
+        : tab === "finished"
+          ? "queue finished"
+          : "queue describe",
     args: [id],
     flags: { dead: tab === "dead-letters", state: view?.states },
   });
@@ -57,6 +64,7 @@ function tabsOf(queue: Queue) {
     jobs: <TabCount label="Waiting" value={waitingOf(queue)} />,
     running: <TabCount label="Running" value={queue.locked} />,
     delayed: <TabCount label="Delayed" value={queue.delayed} />,
+    finished: "Finished",
     "dead-letters": <TabCount label="Dead letters" value={queue.deadLetters} tone="bad" />,
     job: "Find a job",
     settings: "Settings",

@@ -95,6 +95,7 @@ function Details({ schedule }: { schedule: ScheduleRow }) {
               ["Topic", <TopicLinks key="topic" topics={[schedule.topic]} />],
               ["Key", record.key === null ? undefined : fieldText(record.key)],
               ["Value", fieldText(record.value)],
+              ["Overlap", schedule.overlap ?? "allow"],
               ...record.headers.map(([name, value]) => [`Header ${visible(name)}`, fieldText(value)] as const),
               ["Priority", schedule.priority],
               ["Expiry", expiresInMs === undefined ? undefined : `${exactDuration(expiresInMs)} after the tick`],

@@ -9,14 +9,12 @@ import { CopyCli } from "../ui/copy-cli.tsx";
 import { DialogButton } from "../ui/dialog.tsx";
 import { Badge, PageHeader } from "../ui/page.tsx";
 import { SearchList } from "../ui/search-list.tsx";
-import { type Column, column, numberColumn } from "../ui/table.tsx";
+import { type Column, column, numberColumn, sorted } from "../ui/table.tsx";
 import { CreateTopic } from "./create-topic.tsx";
 
 const healthTones = { healthy: "good", "under-replicated": "warn", offline: "bad" } as const;
 
-const sorted = (sortKey: string, plain: Column<TopicRow>): Column<TopicRow> => ({ ...plain, sortKey });
-
-const columns = [
+const columns: readonly Column<TopicRow>[] = [
   sorted(
     "name",
     column("Name", ({ name }) => <a href={url`#/topics/${name}`}>{name}</a>),
@@ -34,7 +32,7 @@ const columns = [
     isNumeric: true,
     cell: (topic) => (
       <span class="nowrap" title={`${bytes(topic.diskBytes)} on disk with replicas`}>
-        {bytes(topic.bytes)}
+        {topic.remoteBytes == null ? bytes(topic.bytes) : <TieredSize local={topic.bytes} remote={topic.remoteBytes} />}
       </span>
     ),
   }),
@@ -51,6 +49,16 @@ const columns = [
     column("Policy", (topic) => <span class="nowrap">{policyOf(topic)}</span>),
   ),
 ];
+
+/** The two tiers overlap, so their sum would be too much. */
+function TieredSize({ local, remote }: { local: number | null | undefined; remote: number }) {
+  return (
+    <>
+      <Badge tone="info">Tiered</Badge> {bytes(Math.max(local ?? 0, remote))}
+      <small>{bytes(local)} local</small>
+    </>
+  );
+}
 
 function policyOf({ cleanupPolicy, retentionMs }: TopicRow): string {
   if (cleanupPolicy == null || retentionMs == null) return "–";

@@ -3,7 +3,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { url } from "../api/url.ts";
-import { compact } from "../text/format.ts";
+import { compact, relative } from "../text/format.ts";
 
 export type Tone = "good" | "info" | "warn" | "bad" | "plain";
 
@@ -110,6 +110,11 @@ export function Figures({ figures }: { figures: Readonly<Record<string, Componen
 
 export function Badge({ tone, children }: { tone: Tone; children: ComponentChildren }) {
   return <span class={`badge ${tone}`}>{children}</span>;
+}
+
+/** Marks a row whose figures the node could not measure in time. */
+export function FiguresAge({ row: { figuresAgeMs } }: { row: { readonly figuresAgeMs?: number | undefined } }) {
+  return figuresAgeMs === undefined ? null : <Badge tone="plain">as of {relative(-figuresAgeMs)}</Badge>;
 }
 
 const linksShown = 3;

@@ -27,6 +27,8 @@ interface SearchListProps<Row> {
   /** Says how the first one comes to exist. */
   readonly emptyHint: string;
   readonly query?: Query;
+  /** Until the user chooses another. Default: the first column's. */
+  readonly order?: { readonly sort: string; readonly descending?: "true" };
   /** More controls beside the search box. */
   readonly children?: ComponentChildren;
 }
@@ -41,9 +43,11 @@ export function SearchList<Row>({
   columns,
   emptyHint,
   query,
+  order,
   children,
 }: SearchListProps<Row>) {
-  const { search = "", sort, descending } = useRoute().query;
+  const { search = "", ...chosen } = useRoute().query;
+  const { sort, descending } = chosen.sort === undefined && order !== undefined ? order : chosen;
   const { after, movesTo } = usePages();
   const resource = useResource<Listing<Row>>(
     withQuery(`/${kind}s`, { ...query, search, sort, descending, after, limit }),

@@ -6,6 +6,7 @@ import { request } from "../api/request.ts";
 import { url } from "../api/url.ts";
 import { useResource } from "../api/use-resource.ts";
 import { Permitted } from "../shell/permitted.tsx";
+import { sdkOptions } from "../text/sdk-options.ts";
 import { describeValue } from "../text/setting-value.ts";
 import { TextField } from "./controls.tsx";
 import { DialogButton, FormDialog } from "./dialog.tsx";
@@ -24,7 +25,7 @@ export function Settings({ kind, name }: Owner) {
   const columns = [
     column<Setting>("Setting", ({ key, about }) => (
       <>
-        <code>{key}</code>
+        <code>{key}</code> {kind === "queue" && key in sdkOptions && <Badge tone="plain">{sdkOptions[key]}</Badge>}
         <small>{about}</small>
       </>
     )),

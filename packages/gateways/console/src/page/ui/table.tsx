@@ -24,6 +24,10 @@ export function numberColumn<Row>(
   return { title, isNumeric: true, cell: (row) => format(value(row)) };
 }
 
+export function sorted<Row>(sortKey: string, plain: Column<Row>): Column<Row> {
+  return { ...plain, sortKey };
+}
+
 /** The table only shows the order; its owner sorts the rows. */
 export interface Sorting {
   readonly key: string;

@@ -1,6 +1,7 @@
 // The topics and group settings that hold queues. This is a stored format: docs/formats/amqp-queues.md.
 
-import { type ConsumerRecord, producerBounds, type TopicSpec } from "@varve/client";
+import type { ConsumerRecord, TopicSpec } from "@varve/client";
+import { producerBounds } from "@varve/client/tooling";
 import { type FoundGroup, transientTopicConfig } from "@varve/gateway";
 import {
   amqpCommonTopics,

@@ -1,0 +1,26 @@
+// `varve queue empty`: deletes a queue's jobs and dead letters for good.
+
+import type { Invocation } from "../definition/command.ts";
+import type { changeFlags } from "../group/flags.ts";
+import type { emptyFlags, QueueFlags } from "../queue/flags.ts";
+import { withQueue } from "../queue/with-queue.ts";
+import { exitOfPlan, isApproved } from "../terminal/plan.ts";
+import { counted, printable } from "../terminal/table.ts";
+
+export async function run(
+  invocation: Invocation<QueueFlags & typeof emptyFlags & typeof changeFlags>,
+): Promise<number> {
+  const { args, flags, output, signal } = invocation;
+  const emptied = isApproved(flags);
+  const { counts, partitions } = await withQueue(invocation, async (queues, groupId) => {
+    const before = await queues.describe(groupId, { signal });
+    if (emptied) await queues.empty(groupId, { force: flags.force, signal });
+    return before;
+  });
+  const { depth, deadLetters = 0 } = counts;
+  const topics = [...new Set(partitions.map(({ topic }) => topic))];
+  const what = `${counted(depth, "unfinished job")}, ${counted(deadLetters, "dead letter")} and all records of ${topics.join(", ") || "no topic"}`;
+  if (flags.format === "json") output.json({ groupId: args[0], emptied, depth, deadLetters, topics });
+  else output.print(printable(`${args[0]}: ${emptied ? "dropped" : "would drop"} ${what}`));
+  return exitOfPlan(invocation, "nothing was deleted; add --yes to empty the queue");
+}

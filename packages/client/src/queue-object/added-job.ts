@@ -1,0 +1,34 @@
+// The handles of a queue object's jobs.
+
+import type { JobLookups } from "../jobs/job-lookups.ts";
+import type { JobPosition } from "../jobs/job-status.ts";
+import { TypedJobHandle } from "../typed/job-handle.ts";
+import type { ValueFormat } from "../typed/values.ts";
+import type { AddedFlow, AddedJob } from "./types.ts";
+
+export class QueueJobHandle extends TypedJobHandle {
+  protected override get followsPosition(): boolean {
+    return true;
+  }
+}
+
+const noChildren: readonly AddedFlow[] = [];
+
+export class AddedJobHandle extends QueueJobHandle implements AddedFlow {
+  readonly position: JobPosition;
+  readonly outcome: AddedJob["outcome"];
+  readonly children: readonly AddedFlow[];
+
+  constructor(
+    lookups: JobLookups,
+    stored: JobPosition & { readonly jobId?: string | undefined; readonly timestamp: number },
+    format: ValueFormat | undefined,
+    outcome: AddedJob["outcome"],
+    children: readonly AddedFlow[] = noChildren,
+  ) {
+    super(lookups, stored.topic, stored, format);
+    this.position = { topic: stored.topic, partition: stored.partition, offset: stored.offset };
+    this.outcome = outcome;
+    this.children = children;
+  }
+}

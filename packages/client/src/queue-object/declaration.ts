@@ -1,0 +1,176 @@
+// Creates a queue object's topic and group on first use, and stores its policy unless it has one.
+
+import { ClusterError, type QueueConfigKey, queueConfigTable } from "@varve/model";
+import { createTopicIfMissing } from "../admin/create-topic.ts";
+import type { ClientContext } from "../client-context.ts";
+import { describeTopics, partitionsOf, rangesOf } from "../group-admin/partition-ranges.ts";
+import { isTopicGone } from "../jobs/job-status.ts";
+import { GroupSettings, newWorkGroup, type Settings } from "../queue/group-settings.ts";
+import { requireJobRules } from "../queue/job-checks.ts";
+import { deadLetterKey, rateLimitSettings, settingsOf, settingText } from "../queue/option-settings.ts";
+import { startQueue } from "../queue-admin/create.ts";
+import type { QueueAdmin } from "../queue-admin/queue-admin.ts";
+import { abandonable, withDeadline } from "../retries/deadline.ts";
+import { checkNames } from "../schedules/definition.ts";
+import { checkRetry } from "./job-kinds.ts";
+import type { QueuePolicy } from "./types.ts";
+
+export const policyNames: readonly (keyof QueuePolicy)[] = [
+  "retry",
+  "concurrency",
+  "rateLimit",
+  "perKey",
+  "orderBy",
+  "lockMs",
+  "deadLetter",
+  "deadLetterExpired",
+  "deduplicationWindowMs",
+  "resultRetentionMs",
+  "keepFinished",
+];
+
+/** The settings that a policy decides, by stating or omitting them. */
+const policyKeys = (Object.keys(queueConfigTable) as QueueConfigKey[]).filter((key) =>
+  /^share\.(retry|rate|key|order|record|delivery|expired|dedup|result|history|partition\.concurrency)/.test(key),
+);
+const newQueue: Settings = { ...newWorkGroup, "share.history.jobs": "1000" };
+
+export class Declaration {
+  isDone = false;
+  readonly #context: ClientContext;
+  readonly #name: string;
+  readonly #policy: ReadonlyMap<QueueConfigKey, string>;
+  #isUpdating = false;
+  #declaring: Promise<void> | undefined;
+
+  /** @throws {ClusterError} INVALID_CONFIG */
+  constructor(context: ClientContext, name: string, policy: QueuePolicy) {
+    this.#context = context;
+    this.#name = name;
+    this.#policy = policySettings(policy);
+    this.#settings(this.#policy);
+  }
+
+  /** Callers share one attempt. After a failure, the next call tries again. */
+  ensure(): Promise<void> {
+    const { brokers, ports, requestTimeoutMs } = this.#context;
+    this.#declaring ??= withDeadline(
+      ports.clock,
+      requestTimeoutMs,
+      `creating queue ${this.#name}`,
+      undefined,
+      (deadline) => this.#declare(AbortSignal.any([deadline, brokers.signal])),
+    ).then(
+      () => {
+        this.isDone = true;
+      },
+      (error: unknown) => {
+        this.forget();
+        throw error;
+      },
+    );
+    return this.#declaring;
+  }
+
+  /** The next use creates the queue again. */
+  forget(): void {
+    this.isDone = false;
+    this.#declaring = undefined;
+  }
+
+  /** Another client may have deleted the queue. */
+  failed(error: unknown): void {
+    if (this.isDone && error instanceof ClusterError && isTopicGone(error)) this.forget();
+  }
+
+  /** Replaces the stored policy with this one. */
+  async update(admin: QueueAdmin, signal: AbortSignal | undefined): Promise<void> {
+    const set = {
+      ...newQueue,
+      [deadLetterKey]: `dlq.${this.#name}`,
+      ...Object.fromEntries(this.#policy),
+      "share.policy": "declared",
+    };
+    this.#isUpdating = true;
+    await abandonable(this.ensure(), signal).finally(() => {
+      this.#isUpdating = false;
+    });
+    await admin.configure(this.#name, { set, unset: policyKeys.filter((key) => !(key in set)) }, { signal });
+  }
+
+  async #declare(signal: AbortSignal): Promise<void> {
+    const context = this.#context;
+    const name = this.#name;
+    await this.#createTopic(signal);
+    const partitions = partitionsOf(await describeTopics(context, [name], "throw", signal));
+    if (partitions.length > 1)
+      context.warn(
+        `queue ${name}: its topic has ${partitions.length} partitions; it adds jobs to the first, and its limits and order apply to each by itself`,
+        { group: name },
+      );
+    const settings = this.#settings(this.#policy);
+    // A user who may only add jobs cannot see the queue's settings.
+    const stored = await settings.read(signal).catch(ifGroupDenied);
+    if (stored === undefined) return;
+    const state = stored.get("share.policy") ?? "workers";
+    const wanted = this.#policy.size > 0 ? "declared" : "default";
+    if (state === "declared") this.#warnOfDifferences(stored);
+    else if (state !== wanted) {
+      const defaults = Object.entries(newQueue).filter(([key]) => !stored.has(key)) as [QueueConfigKey, string][];
+      // A topic that already has records may be one that others read.
+      if ((await rangesOf(context, partitions, signal)).every(({ end }) => end === 0))
+        defaults.push(["share.owns.topic", "true"]);
+      const storing = this.#settings(new Map([...defaults, ...this.#policy, ["share.policy", wanted]])).store(signal, {
+        workerId: "",
+      });
+      await (wanted === "declared" ? storing : storing.catch(ifGroupDenied));
+      // Another client may have been first.
+      this.#warnOfDifferences(await settings.read(signal));
+    }
+    await startQueue(context, name, partitions, "earliest", signal).catch(ifDenied);
+  }
+
+  #warnOfDifferences(stored: ReadonlyMap<string, string>): void {
+    if (!this.#isUpdating) this.#settings(this.#policy).warnOfDifferences(stored);
+  }
+
+  async #createTopic(signal: AbortSignal): Promise<void> {
+    const spec = { name: this.#name, partitions: 1, config: { "cleanup.policy": "delete" } };
+    await createTopicIfMissing(this.#context, spec, `queue ${this.#name} needs its topic`, signal);
+    await this.#context.metadata.resolve(this.#name, signal);
+    await requireJobRules(this.#context, "a queue object", this.#name, signal);
+  }
+
+  #settings(given: ReadonlyMap<QueueConfigKey, string>): GroupSettings {
+    return new GroupSettings(this.#context, [this.#name], this.#name, given, {});
+  }
+}
+
+function policySettings(policy: QueuePolicy): Map<QueueConfigKey, string> {
+  const { concurrency, perKey = {}, keepFinished } = policy;
+  checkRetry(policy.retry);
+  checkNames("perKey", perKey, ["concurrency", "rateLimit"]);
+  const settings = settingsOf(policy);
+  // As for a job, a long backoff is not cut to the default maximum.
+  const { backoffMs = 0, backoffMsMax } = policy.retry ?? {};
+  const maxKey = "share.retry.backoff.max.ms";
+  if (backoffMsMax === undefined && backoffMs > queueConfigTable[maxKey].default)
+    settings.set(maxKey, String(backoffMs));
+  const numbers = [
+    ["concurrency", "share.partition.concurrency", concurrency],
+    ["perKey.concurrency", "share.key.concurrency", perKey.concurrency],
+    ["keepFinished", "share.history.jobs", keepFinished],
+  ] as const;
+  for (const [name, key, value] of numbers) if (value !== undefined) settings.set(key, settingText(name, key, value));
+  if (perKey.rateLimit !== undefined)
+    for (const [key, text] of rateLimitSettings(perKey.rateLimit, "share.key")) settings.set(key, text);
+  return settings;
+}
+
+function ifGroupDenied(error: unknown): undefined {
+  if (!(error instanceof ClusterError && error.code === "GROUP_AUTHORIZATION_FAILED")) throw error;
+}
+
+function ifDenied(error: unknown): undefined {
+  if (!(error instanceof ClusterError && error.code.endsWith("_AUTHORIZATION_FAILED"))) throw error;
+}

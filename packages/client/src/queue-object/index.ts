@@ -1,0 +1,21 @@
+// The public names of queue objects.
+
+export type { Queue } from "./queue.ts";
+export type { JobEnded, JobHandlers, QueueJob } from "./queue-job.ts";
+export type {
+  AddedFlow,
+  AddedJob,
+  AddOptions,
+  ChildJob,
+  Deduplication,
+  Flow,
+  FlowJob,
+  JobCounts,
+  JobDefinition,
+  JobDefinitions,
+  JobToAdd,
+  QueueOptions,
+  QueuePolicy,
+  QueueSchedule,
+  QueueWorkOptions,
+} from "./types.ts";

@@ -1,0 +1,165 @@
+// Adds the jobs and flows of one queue object, in call order, and finds out what became of each.
+
+import type { Offset } from "@varve/model";
+import type { RecordField } from "@varve/record";
+import type { Receipt } from "../producer/pending-batch.ts";
+import { type HeadersInput, headerFields, type ProducerRecord } from "../producer/producer-record.ts";
+import { JobChecks } from "../queue/job-checks.ts";
+import { prepareJobs } from "../queue/prepare-jobs.ts";
+import { abandonable } from "../retries/deadline.ts";
+import type { MaybePromise } from "../typed/values.ts";
+import { AddedJobHandle } from "./added-job.ts";
+import { Admissions } from "./admissions.ts";
+import type { Declaration } from "./declaration.ts";
+import type { FlatJob } from "./flow-records.ts";
+import { FlowSender, type StoredFlow } from "./flow-sender.ts";
+import type { JobKind } from "./job-kinds.ts";
+import { type JobRecord, jobPartition } from "./job-records.ts";
+import type { QueueHost } from "./queue-host.ts";
+import type { AddedFlow, AddedJob, AddOptions } from "./types.ts";
+
+export interface NewJob {
+  readonly kind: JobKind;
+  readonly options: AddOptions;
+}
+
+/** A broker that recognizes a repeated batch may no longer know its offset. No job is at this one. */
+const unknownOffset = Number.MAX_SAFE_INTEGER as Offset;
+
+export class JobAdder {
+  readonly #host: QueueHost;
+  readonly #name: string;
+  readonly #declaration: Declaration;
+  readonly #admissions: Admissions;
+  readonly #flows: FlowSender;
+  readonly #checks: JobChecks;
+  /** Resolves when the last call that had to wait has passed its records on. */
+  #lastTurn: Promise<unknown> | undefined;
+
+  constructor(host: QueueHost, name: string, declaration: Declaration) {
+    this.#host = host;
+    this.#name = name;
+    this.#declaration = declaration;
+    this.#admissions = new Admissions(host.lookups, name);
+    this.#flows = new FlowSender(host.context, host.raw, name);
+    this.#checks = new JobChecks(host.context);
+  }
+
+  async add(
+    jobs: readonly NewJob[],
+    records: readonly MaybePromise<JobRecord>[],
+    signal: AbortSignal | undefined,
+  ): Promise<AddedJob[]> {
+    this.#host.beginAdd();
+    try {
+      const receipts = await this.#inTurn(records, signal, (ready) => this.#host.send(this.#name, ready, signal));
+      const isJudged = ({ options }: NewJob) => (options.id ?? options.deduplication) !== undefined;
+      const outcomes = jobs.some(isJudged)
+        ? await Promise.all(jobs.map((job, at) => (isJudged(job) ? this.#outcomeOf(receipts[at]!.offset) : "added")))
+        : undefined;
+      return receipts.map((receipt, at) => {
+        const stored =
+          receipt.offset === undefined
+            ? { ...receipt, offset: unknownOffset }
+            : (receipt as Receipt & { offset: Offset });
+        return new AddedJobHandle(this.#host.lookups, stored, jobs[at]!.kind.result, outcomes?.[at] ?? "added");
+      });
+    } catch (error) {
+      this.#declaration.failed(error);
+      throw error;
+    } finally {
+      this.#host.endAdd();
+    }
+  }
+
+  async addFlow(
+    jobs: readonly FlatJob[],
+    records: readonly MaybePromise<JobRecord>[],
+    jobId: string | undefined,
+    signal: AbortSignal | undefined,
+  ): Promise<AddedFlow> {
+    this.#host.beginAdd();
+    try {
+      const { offset, timestamp } = await this.#inTurn(records, signal, (ready) => this.#sendFlow(ready, signal));
+      const outcome = jobId === undefined ? "added" : await this.#outcomeOf(offset);
+      const handles = new Array<AddedFlow>(jobs.length);
+      for (let at = jobs.length - 1; at >= 0; at -= 1) {
+        const { kind, children } = jobs[at]!;
+        const stored = {
+          topic: this.#name,
+          partition: jobPartition,
+          offset: (offset + at) as Offset,
+          timestamp,
+          jobId: at === 0 ? jobId : undefined,
+        };
+        handles[at] = new AddedJobHandle(
+          this.#host.lookups,
+          stored,
+          kind.result,
+          outcome,
+          children.map((child) => handles[child]!),
+        );
+      }
+      return handles[0]!;
+    } catch (error) {
+      this.#declaration.failed(error);
+      throw error;
+    } finally {
+      this.#host.endAdd();
+    }
+  }
+
+  #outcomeOf(offset: Offset | undefined): MaybePromise<AddedJob["outcome"]> {
+    return offset === undefined ? "unknown" : this.#admissions.of(offset);
+  }
+
+  /** Passes the records on once they are encoded, the queue exists, and earlier calls have passed theirs on. */
+  #inTurn<T>(
+    records: readonly MaybePromise<JobRecord>[],
+    signal: AbortSignal | undefined,
+    pass: (records: readonly JobRecord[]) => Promise<T>,
+  ): Promise<T> {
+    const isReady = this.#declaration.isDone && !records.some((record) => record instanceof Promise);
+    if (isReady && this.#lastTurn === undefined) return pass(records as readonly JobRecord[]);
+    const earlier = this.#lastTurn;
+    const turn = Promise.all([Promise.all(records), this.#declaration.ensure(), earlier]).then(([ready]) => {
+      signal?.throwIfAborted();
+      return { passed: pass(ready) };
+    });
+    const over = Promise.allSettled([earlier, turn]).then(() => {
+      if (this.#lastTurn === over) this.#lastTurn = undefined;
+    });
+    this.#lastTurn = over;
+    return abandonable(
+      turn.then(({ passed }) => passed),
+      signal,
+    );
+  }
+
+  async #sendFlow(given: readonly JobRecord[], signal: AbortSignal | undefined): Promise<StoredFlow> {
+    const { context } = this.#host;
+    let records: readonly ProducerRecord[] = given;
+    if (given.some(({ jobOptions }) => jobOptions !== undefined)) {
+      const prepared = prepareJobs(context, given, {});
+      await this.#checks.check(this.#name, prepared, signal);
+      records = prepared.map(({ record }) => record);
+    }
+    signal?.throwIfAborted();
+    if (!context.tracing.wants(noRecord, true)) return abandonable(this.#flows.send(records), signal);
+    // All jobs of the flow continue the trace of its one send.
+    const sent = context.tracing.send(this.#name, noRecord, async ({ headers = [] }) => {
+      const traced = records.map((record) => ({
+        ...record,
+        headers: [record.headers ?? [], headers].flatMap(pairsOf),
+      }));
+      return { topic: this.#name, partition: jobPartition, ...(await this.#flows.send(traced)) };
+    });
+    return abandonable(sent as Promise<StoredFlow>, signal);
+  }
+}
+
+const noRecord: ProducerRecord = { value: null };
+
+function pairsOf(headers: HeadersInput): (readonly [string, RecordField])[] {
+  return headerFields(headers).map(({ key, value }) => [key, value] as const);
+}

@@ -1,0 +1,76 @@
+// Makes one handler of those that a worker has for each job name, and selects the jobs that it can run.
+
+import { workerHeaders } from "@varve/model";
+import { describeValue } from "../errors/describe-value.ts";
+import type { JobLookups } from "../jobs/job-lookups.ts";
+import type { Job } from "../queue/job.ts";
+import { nameOf } from "../queue/job-fields.ts";
+import type { JobSelectionOptions } from "../queue/job-selection.ts";
+import type { JobHandler } from "../queue/work-options.ts";
+import { InvalidRecordError, Rejection } from "../typed/errors.ts";
+import { storableResult } from "../typed/job-results.ts";
+import { andThen, decodeValue } from "../typed/values.ts";
+import { childrenOf } from "./children.ts";
+import type { JobKind, JobKinds } from "./job-kinds.ts";
+import { jobEnded, QueueJob } from "./queue-job.ts";
+
+type Handler = (job: QueueJob) => unknown;
+
+export class NamedHandlers {
+  readonly selection: JobSelectionOptions;
+  readonly #handlers = new Map<string, { readonly kind: JobKind; readonly handler: Handler }>();
+  readonly #childrenOf: (job: Job) => Promise<unknown>;
+
+  /** @throws {ClusterError} INVALID_CONFIG */
+  constructor(lookups: JobLookups, kinds: JobKinds, handlers: object) {
+    if (typeof handlers !== "object" || handlers === null)
+      throw kinds.invalid("work takes a handler for each job name, as in { welcome: (job) => … }");
+    for (const [name, handler] of Object.entries(handlers)) {
+      if (typeof handler === "function") this.#handlers.set(name, { kind: kinds.get(name), handler });
+      else if (handler !== undefined)
+        throw kinds.invalid(`the handler of ${name} is ${describeValue(handler)}, not a function`);
+    }
+    const names = [...this.#handlers.keys()].sort();
+    kinds.checkNameList(names);
+    const header = workerHeaders.name;
+    this.#childrenOf = (job) => childrenOf(lookups, kinds, job);
+    this.selection = {
+      // No worker could run a record without a name, so any of them dead-letters it.
+      filter: JSON.stringify({
+        any: [
+          { header, oneOf: names },
+          { header, exists: false },
+        ],
+      }),
+      accepts: (record) => {
+        const name = nameOf(record);
+        return name === undefined || this.#handlers.has(name);
+      },
+      isPartial: kinds.names !== undefined && names.length < kinds.names.length,
+      describeLeft: (record) =>
+        `this worker has no handler for ${JSON.stringify(nameOf(record)?.slice(0, 100))}, and leaves those jobs to another`,
+    };
+  }
+
+  readonly handle: JobHandler = (job) => {
+    const named = this.#handlers.get(nameOf(job) ?? "");
+    if (named === undefined) return reject(job, new Error(`the record has no header ${workerHeaders.name}`));
+    return andThen(decodeValue(named.kind.data, job.value), (decoded) => {
+      if (decoded instanceof Rejection) return reject(job, new InvalidRecordError(job, decoded));
+      const returned = named.handler(new QueueJob(job, named.kind.name, decoded.value, this.#childrenOf));
+      return resultOf(named.kind, returned);
+    });
+  };
+}
+
+async function resultOf({ result, hasResult }: JobKind, returned: unknown): Promise<unknown> {
+  const value = await returned;
+  if (!hasResult || value === jobEnded) return undefined;
+  return result === undefined ? value : storableResult(result, value);
+}
+
+/** No attempt could succeed. Throwing afterwards only reports the error. */
+async function reject(job: Job, error: Error): Promise<never> {
+  await job.reject(error);
+  throw error;
+}

@@ -1,0 +1,158 @@
+// Turns new records into jobs, and applies what they mean for the jobs already there: a record may be a
+// duplicate, replace a waiting job, or belong to a flow.
+
+import type { JobAdmission, JobState } from "@varve/api";
+import type { Offset } from "@varve/model";
+import type { Flows } from "./flows.ts";
+import type { JobEdits } from "./job-edits.ts";
+import type { JobEndings, JobQueueObserver } from "./job-endings.ts";
+import type { JobRules } from "./job-rules.ts";
+import type { JobStore } from "./job-store.ts";
+import type { NewJob } from "./new-job.ts";
+import type { RecordRules } from "./record-rules.ts";
+import type { ReservedJobs } from "./reserved-jobs.ts";
+
+type Skip = NonNullable<NewJob["ending"]>;
+
+export interface AdmissionOptions {
+  readonly store: JobStore;
+  readonly endings: JobEndings;
+  readonly edits: JobEdits;
+  readonly flows: Flows;
+  readonly observer: JobQueueObserver;
+}
+
+export class Admission {
+  reserved: ReservedJobs | undefined;
+  readonly #options: AdmissionOptions;
+  /** This and the next are about the records of one call. */
+  readonly #skippedParents = new Map<number, Skip>();
+  readonly #newParents: number[] = [];
+
+  constructor(options: AdmissionOptions) {
+    this.#options = options;
+  }
+
+  /** @param jobs must not end inside a flow. */
+  addAll(jobs: readonly NewJob[]): void {
+    for (let at = 0; at < jobs.length; at += 1) {
+      const added = jobs[at]!;
+      const ending = added.ending ?? this.#parentEnding(added);
+      if (ending !== undefined) this.#skip(added, ending);
+      else if (added.rules?.deduplication !== undefined && added.cause === undefined)
+        this.#deduplicate(added, added.rules);
+      else this.#add(added, "added", added.rules && this.#link(added, added.rules));
+    }
+    this.#options.endings.countSkipped();
+    if (this.#skippedParents.size > 0) this.#skippedParents.clear();
+    while (this.#newParents.length > 0) this.#options.flows.checkChildren(this.#newParents.pop()!);
+  }
+
+  /** Call when a delivery has left its job waiting. A job that was held behind it replaces it now. */
+  retried(offset: number): void {
+    const { store, edits, observer } = this.#options;
+    const next = store.index.rules
+      .laterThan(offset)
+      .find((later) => (store.index.table.get(later)?.state ?? "dead") !== "dead");
+    if (next === undefined) return;
+    edits.replace(offset);
+    observer.succeededBy(offset, next);
+  }
+
+  /** A flow whose root is a duplicate adds nothing. */
+  #parentEnding({ offset, rules }: NewJob): Skip | undefined {
+    const flow = rules?.flow;
+    return flow?.parent === undefined ? undefined : this.#skippedParents.get(offset - flow.index + flow.parent);
+  }
+
+  #skip(added: NewJob, ending: Skip): void {
+    const { offset, isTracked = false, rules } = added;
+    if (rules?.flow?.children.length) this.#skippedParents.set(offset, ending);
+    this.#report(added, "dropped");
+    this.#options.endings.skip(offset, ending, isTracked);
+  }
+
+  #deduplicate(added: NewJob, { deduplication, attempts, backoffMs, backoffMsMax }: RecordRules): void {
+    const { store, edits, observer } = this.#options;
+    const { table, rules } = store.index;
+    const { key: deduplicationKey, mode } = deduplication!;
+    const earlier = rules.lineOf(deduplicationKey).flatMap((offset) => table.get(offset) ?? []);
+    const original = mode === "drop" ? earlier.findLast(({ state }) => state !== "dead") : undefined;
+    if (original !== undefined) {
+      this.#skip(added, "deduplicated");
+      return observer.succeededBy(added.offset, original.offset);
+    }
+    const waiting = earlier.filter(({ state }) => state !== "locked" && state !== "dead");
+    // Without the place of the job that it replaces, a job that is often replaced would never reach the front.
+    const place = waiting[0] && (rules.get(waiting[0].offset)!.place ?? waiting[0].offset);
+    const timed = mode === "replace" ? waiting.findLast(({ deliveryCount }) => deliveryCount === 0) : undefined;
+    for (const job of waiting) {
+      edits.replace(job.offset);
+      observer.succeededBy(job.offset, added.offset);
+    }
+    const isHeld = rules.lineOf(deduplicationKey).length > 0;
+    this.#add(
+      timed === undefined ? added : { ...added, dueMs: timed.dueMs, isDelayed: timed.state === "delayed" },
+      waiting.length > 0 ? "replaced" : isHeld ? "held" : "added",
+      { attempts, backoffMs, backoffMsMax, deduplicationKey, place },
+    );
+  }
+
+  #link({ offset, cause }: NewJob, { attempts, backoffMs, backoffMsMax, origin, flow }: RecordRules): JobRules {
+    const { flows } = this.#options;
+    const retry = { attempts, backoffMs, backoffMsMax };
+    if (flow === undefined) return retry;
+    const self = origin ?? offset;
+    const root = self - flow.index;
+    const parent = flow.parent === undefined ? undefined : root + flow.parent;
+    // A redriven parent waits only for the children that are still in the queue.
+    const pending = (cause === undefined ? flow.children : [])
+      .map((index) => root + index)
+      .filter((child) => origin === undefined || flows.hasChild(self, child));
+    if (origin !== undefined && parent !== undefined) flows.childRedriven(parent, self);
+    if (pending.length === 0) return { ...retry, origin, parent };
+    if (origin === undefined) this.#newParents.push(offset);
+    const children = { onFailure: flow.onChildFailure, pending: new Set(pending), failed: undefined };
+    return { ...retry, origin, parent, children };
+  }
+
+  #report({ offset, anonymous, rules }: NewJob, admission: JobAdmission): void {
+    if (anonymous === undefined) return;
+    const { observer } = this.#options;
+    const rootOffset = rules?.flow && (((rules.origin ?? offset) - rules.flow.index) as Offset);
+    const { keepsResult } = anonymous;
+    observer.admitted(offset, { admission, keepsResult, rootOffset: rootOffset! >= 0 ? rootOffset : undefined });
+    if (rules?.origin !== undefined) observer.succeededBy(rules.origin, offset);
+  }
+
+  #add(added: NewJob, admission: JobAdmission, rules: JobRules | undefined): void {
+    const { store } = this.#options;
+    const { index } = store;
+    const { offset, count = 1, keyHash, dueMs, isDelayed, cause, priority = 0, expiresMs = 0 } = added;
+    const state: JobState = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
+    const isTracked = added.isTracked ?? false;
+    // The index copies it, so one object serves the whole run.
+    const job = {
+      offset,
+      state: state as JobState,
+      deliveryCount: 0,
+      excused: 0,
+      dueMs,
+      keyHash,
+      priority,
+      expiresMs,
+      isTracked,
+      isInRun: false,
+    };
+    this.#report(added, admission);
+    if (rules !== undefined) index.rules.add(offset, rules);
+    for (; job.offset < offset + count; job.offset += 1) {
+      const lock = this.reserved?.lockOf(added, job.offset);
+      job.state = lock ? "locked" : state;
+      job.deliveryCount = lock ? 1 : 0;
+      index.add(job, cause === undefined ? undefined : { cause });
+      if (lock !== undefined) index.locks.add(job.offset, lock);
+      store.touch(job.offset);
+    }
+  }
+}

@@ -1,0 +1,111 @@
+// A sequence of fixed-size entries that grows at its end and shrinks at its start. It is stored in blocks
+// beside those of the jobs, so a write covers only the ends. Layout: docs/formats/queue-state.md.
+
+import type { QueueStateBlock } from "@varve/api";
+import { ClusterError } from "@varve/model";
+
+/** Each log has this many block indexes, and the jobs have those before the first log's. */
+export const blockIndexesPerLog: number = 2 ** 46;
+
+const noBytes = new Uint8Array(0);
+
+export class BlockLog {
+  /** The entries are numbered from `start` up to, but excluding, `end`. */
+  start = 0;
+  end = 0;
+  readonly #firstIndex: number;
+  readonly #entryBytes: number;
+  readonly #blockEntries: number;
+  /** Ascending. Each begins with a version byte. */
+  readonly #blocks = new Map<number, DataView>();
+  readonly #dirty = new Set<number>();
+
+  /** @param number of the log, from 1. */
+  constructor(number: number, entryBytes: number, blockEntries: number) {
+    this.#firstIndex = number * blockIndexesPerLog;
+    this.#entryBytes = entryBytes;
+    this.#blockEntries = blockEntries;
+  }
+
+  get size(): number {
+    return this.end - this.start;
+  }
+
+  get hasChanges(): boolean {
+    return this.#dirty.size > 0;
+  }
+
+  owns({ index }: QueueStateBlock): boolean {
+    return index >= this.#firstIndex && index < this.#firstIndex + blockIndexesPerLog;
+  }
+
+  /** Holds the entry at `positionOf(entry)`. Call `touch` after changing it. */
+  viewOf(entry: number): DataView {
+    return this.#blocks.get(this.#blockOf(entry))!;
+  }
+
+  positionOf(entry: number): number {
+    return 1 + (entry % this.#blockEntries) * this.#entryBytes;
+  }
+
+  touch(entry: number): void {
+    this.#dirty.add(this.#blockOf(entry));
+  }
+
+  /** @returns the number of a new entry. */
+  append(): number {
+    if (!this.#blocks.has(this.#blockOf(this.end))) this.#addBlock(this.#blockOf(this.end));
+    this.touch(this.end);
+    return this.end++;
+  }
+
+  /** A block is stored until all its entries are dropped, so a restored log may have some of these again. */
+  dropBefore(entry: number): void {
+    if (entry <= this.start) return;
+    const isAll = entry === this.end;
+    // An empty log continues in a new block, so that its last one can be deleted.
+    if (isAll) this.end = Math.ceil(entry / this.#blockEntries) * this.#blockEntries;
+    const start = isAll ? this.end : entry;
+    for (let block = this.#blockOf(this.start); block < this.#blockOf(start); block += 1) {
+      this.#blocks.delete(block);
+      this.#dirty.add(block);
+    }
+    this.start = start;
+  }
+
+  /** Call in ascending order. @throws {ClusterError} INVALID_RECORD */
+  restore({ index, bytes }: QueueStateBlock): void {
+    const count = (bytes.length - 1) / this.#entryBytes;
+    if (bytes[0] !== 0 || !Number.isInteger(count) || count > this.#blockEntries)
+      throw new ClusterError("INVALID_RECORD", `block ${index} of the queue's state is malformed`);
+    const block = index - this.#firstIndex;
+    // A crash between the writes of one change can leave blocks that were being dropped.
+    if (block * this.#blockEntries !== this.end) {
+      this.dropBefore(this.end);
+      this.start = block * this.#blockEntries;
+    }
+    new Uint8Array(this.#addBlock(block).buffer).set(bytes);
+    this.end = block * this.#blockEntries + count;
+  }
+
+  takeChanges(into: QueueStateBlock[]): void {
+    if (this.#dirty.size === 0) return;
+    for (const block of this.#dirty) {
+      const view = this.#blocks.get(block);
+      const count = Math.min(this.#blockEntries, this.end - block * this.#blockEntries);
+      const bytes = view === undefined ? noBytes : new Uint8Array(view.buffer).slice(0, 1 + count * this.#entryBytes);
+      into.push({ index: this.#firstIndex + block, bytes });
+    }
+    this.#dirty.clear();
+  }
+
+  #addBlock(block: number): DataView {
+    const view = new DataView(new ArrayBuffer(1 + this.#blockEntries * this.#entryBytes));
+    this.#blocks.set(block, view);
+    return view;
+  }
+
+  #blockOf(entry: number): number {
+    return Math.floor(entry / this.#blockEntries);
+  }
+}

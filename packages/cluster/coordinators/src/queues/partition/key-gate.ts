@@ -1,0 +1,126 @@
+// Decides whether a ready job's key lets it run: by the order per key, and then by the limits per key.
+
+import type { QueueSettings } from "@varve/model";
+import type { Job, JobTable } from "./job-table.ts";
+import { KeyLimits } from "./key-limits.ts";
+import { KeyOrder, type KeyRuns } from "./key-order.ts";
+import type { KeyWindow } from "./key-window.ts";
+
+export class KeyGate {
+  order: KeyOrder | undefined;
+  limits: KeyLimits | undefined;
+  readonly #jobs: JobTable;
+  readonly #window: KeyWindow;
+  readonly #unblock: (job: Job) => void;
+  /** Whether the order also holds between workers that select different jobs. */
+  #ordersAcrossViews = false;
+
+  /** @param unblock makes a blocked job ready. */
+  constructor(jobs: JobTable, window: KeyWindow, unblock: (job: Job) => void) {
+    this.#jobs = jobs;
+    this.#window = window;
+    this.#unblock = unblock;
+  }
+
+  get isActive(): boolean {
+    return this.order !== undefined || this.limits !== undefined;
+  }
+
+  /** When a job that waits for its key's rate may become ready; Infinity if none waits. */
+  get nextPermitMs(): number {
+    return this.limits?.hasWaiting || this.#window.isFull ? this.#window.nextExpiryMs : Number.POSITIVE_INFINITY;
+  }
+
+  /** @returns whether it has forgotten all jobs. The caller must then unblock and `adopt` each. */
+  configure(settings: QueueSettings): boolean {
+    const isOrdered = settings["share.order"] === "key";
+    const concurrency = limitOf(settings["share.key.concurrency"]);
+    const deliveries = limitOf(settings["share.key.rate.limit.jobs"]);
+    const before = this.limits?.bounds ?? { concurrency: Infinity, deliveries: Infinity };
+    this.#ordersAcrossViews = settings["share.policy"] !== "workers";
+    this.#window.intervalMs = deliveries < Infinity ? settings["share.key.rate.limit.interval.ms"] : 0;
+    if (
+      isOrdered === (this.order !== undefined) &&
+      concurrency === before.concurrency &&
+      deliveries === before.deliveries
+    )
+      return false;
+    this.order = isOrdered ? new KeyOrder(this.#jobs, this.#unblock) : undefined;
+    this.limits =
+      Math.min(concurrency, deliveries) < Infinity
+        ? new KeyLimits({ concurrency, deliveries }, this.#jobs, this.#window, this.#unblock)
+        : undefined;
+    return true;
+  }
+
+  advance(nowMs: number): void {
+    if (this.#window.log.size > 0) this.#window.advance(nowMs, (keyHash) => this.limits?.wake(keyHash));
+  }
+
+  /** Registers a job that is new or was loaded. Call in offset order. */
+  adopt(job: Job): void {
+    this.order?.adopt(job);
+    if (job.state === "locked") this.limits?.started(job);
+  }
+
+  /** Whether the job may be locked now. If not, the caller must mark it as blocked. */
+  admit(job: Job, runs: KeyRuns | undefined, ignoresLaterLocks: boolean): boolean {
+    const { order, limits } = this;
+    if (order?.admit(job, runs, ignoresLaterLocks) === false) {
+      limits?.wake(job.keyHash);
+      return false;
+    }
+    if (limits?.admit(job) !== false) return true;
+    if (order !== undefined && order.holderOf(job.keyHash) === undefined) order.keepPlace(job);
+    return false;
+  }
+
+  /** A worker's filter has rejected a ready job. @returns false if the caller must mark it as blocked. */
+  passOver(job: Job): boolean {
+    if (job.keyHash === 0) return true;
+    this.limits?.wake(job.keyHash);
+    if (this.order === undefined || !this.#ordersAcrossViews) return true;
+    if (!this.order.admit(job, undefined, false)) return false;
+    this.order.keepPlace(job);
+    return true;
+  }
+
+  /** As `KeyOrder.follower`. */
+  follower(keyHash: number, owner: number, isOwn: (job: Job) => boolean): Job | undefined {
+    return this.limits?.hasCapacity(keyHash) === false ? undefined : this.order?.follower(keyHash, owner, isOwn);
+  }
+
+  locked(job: Job, runs: KeyRuns | undefined): void {
+    this.order?.locked(job, runs);
+    this.limits?.started(job);
+  }
+
+  relocked(job: Job): void {
+    this.order?.relocked(job);
+    this.limits?.started(job);
+  }
+
+  /** The job is finished, but its worker may still be running it. */
+  revoked(job: Job): void {
+    this.order?.revoked(job);
+    this.limits?.started(job);
+  }
+
+  revocationEnded(job: Job): void {
+    this.order?.revocationEnded(job);
+    this.limits?.stopped(job);
+    this.limits?.wake(job.keyHash);
+  }
+
+  /** Call after the table reflects that the job was unlocked or finished. */
+  changed(job: Job, wasLocked: boolean): void {
+    this.order?.changed(job, wasLocked);
+    if (wasLocked) this.limits?.stopped(job);
+    this.limits?.wake(job.keyHash);
+  }
+}
+
+/** A setting has -1 for no limit. */
+function limitOf(setting: number): number {
+  return setting < 0 ? Number.POSITIVE_INFINITY : setting;
+}

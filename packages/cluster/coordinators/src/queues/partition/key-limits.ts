@@ -1,0 +1,94 @@
+// Concurrency and rate per key. A job whose key is at a limit is set aside when it reaches the front of the
+// queue. Each event that may free one slot of a key brings back one of its jobs.
+
+import { addCount } from "./counts.ts";
+import { type Job, type JobTable, offsetOfRank, rankOf } from "./job-table.ts";
+import type { KeyWindow } from "./key-window.ts";
+import { OffsetHeap } from "./offset-heap.ts";
+
+/** Infinity is no limit. */
+export interface KeyBounds {
+  readonly concurrency: number;
+  readonly deliveries: number;
+}
+
+export class KeyLimits {
+  readonly bounds: KeyBounds;
+  readonly #jobs: JobTable;
+  readonly #window: KeyWindow;
+  readonly #unblock: (job: Job) => void;
+  /** Locked and revoked jobs per key. */
+  readonly #running = new Map<number, number>();
+  /** The ranks of each key's blocked jobs. Entries may be stale or repeated. A single one needs no heap. */
+  readonly #lines = new Map<number, number | OffsetHeap>();
+  /** By offset, a locked job's entry in the window. */
+  readonly #deliveries = new Map<number, number>();
+
+  /** @param unblock makes a blocked job ready. */
+  constructor(bounds: KeyBounds, jobs: JobTable, window: KeyWindow, unblock: (job: Job) => void) {
+    this.bounds = bounds;
+    this.#jobs = jobs;
+    this.#window = window;
+    this.#unblock = unblock;
+  }
+
+  get hasWaiting(): boolean {
+    return this.#lines.size > 0;
+  }
+
+  hasCapacity(keyHash: number): boolean {
+    const { concurrency, deliveries } = this.bounds;
+    return (this.#running.get(keyHash) ?? 0) < concurrency && this.#window.countOf(keyHash) < deliveries;
+  }
+
+  /** Whether the job may be locked now. If not, the caller must mark it as blocked. */
+  admit(job: Job): boolean {
+    if (this.hasCapacity(job.keyHash)) return true;
+    const line = this.#lines.get(job.keyHash);
+    if (line === undefined) this.#lines.set(job.keyHash, rankOf(job));
+    else if (typeof line === "object") line.push(rankOf(job));
+    else this.#lines.set(job.keyHash, heapOf(line, rankOf(job)));
+    return false;
+  }
+
+  /** The job holds a slot of its key until `stopped`. */
+  started({ keyHash }: Job): void {
+    if (keyHash !== 0) addCount(this.#running, keyHash, 1);
+  }
+
+  /** Counts a delivery against the rate. */
+  delivered({ keyHash, offset }: Job, nowMs: number): void {
+    if (keyHash !== 0 && this.bounds.deliveries < Number.POSITIVE_INFINITY)
+      this.#deliveries.set(offset, this.#window.add(keyHash, nowMs));
+  }
+
+  /** No handler saw the job, so its delivery does not count. Call before `stopped`. */
+  refund({ offset }: Job): void {
+    const entry = this.#deliveries.get(offset);
+    if (entry !== undefined) this.#window.refund(entry);
+  }
+
+  stopped({ keyHash, offset }: Job): void {
+    if (keyHash === 0) return;
+    addCount(this.#running, keyHash, -1);
+    this.#deliveries.delete(offset);
+  }
+
+  /** Call when the key may have gained a slot, or a job that was brought back will not use its slot now. */
+  wake(keyHash: number): void {
+    const line = this.#lines.get(keyHash);
+    if (line === undefined || !this.hasCapacity(keyHash)) return;
+    let job = typeof line === "number" ? this.#jobs.get(offsetOfRank(line)) : undefined;
+    while (typeof line === "object" && line.size > 0 && job?.state !== "blocked")
+      job = this.#jobs.get(offsetOfRank(line.pop()!));
+    if (typeof line === "number" || line.size === 0) this.#lines.delete(keyHash);
+    if (job?.state === "blocked") this.#unblock(job);
+  }
+}
+
+function heapOf(one: number, other: number): OffsetHeap {
+  const heap = new OffsetHeap();
+  heap.push(one);
+  heap.push(other);
+  return heap;
+}

@@ -1,0 +1,95 @@
+// Reads a record's retry options, deduplication id and place in a flow from its headers.
+
+import type { JobIdHash } from "@varve/api";
+import {
+  type DeduplicationMode,
+  deduplicationModes,
+  type FlowNode,
+  flowNodeLengthMax,
+  jobIdBytesMax,
+  parseFlowNode,
+  queueConfigTable,
+  queueHeaders,
+} from "@varve/model";
+import type { RecordHeader } from "@varve/record";
+import type { RetryRules } from "./job-rules.ts";
+
+export interface RecordRules extends RetryRules {
+  readonly deduplication?: { readonly key: string; readonly mode: DeduplicationMode } | undefined;
+  readonly flow?: FlowNode | undefined;
+  /** Of a redrive: the offset of the job's first record. */
+  readonly origin?: number | undefined;
+}
+
+export interface RuleContext {
+  readonly hash: (id: Uint8Array) => JobIdHash;
+  /** @returns the offset in an origin header, if the record is this queue's redrive within this partition. */
+  readonly originOf: (text: string) => number | undefined;
+}
+
+const retryHeaders = [
+  ["attempts", queueConfigTable["share.delivery.count.limit"]],
+  ["backoffMs", queueConfigTable["share.retry.backoff.ms"]],
+  ["backoffMsMax", queueConfigTable["share.retry.backoff.max.ms"]],
+] as const;
+const names = [
+  "attempts",
+  "backoffMs",
+  "backoffMsMax",
+  "deduplicationId",
+  "deduplicationMode",
+  "flow",
+  "origin",
+] as const;
+const nameByHeader = new Map<string, (typeof names)[number]>(names.map((name) => [queueHeaders[name], name]));
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+const noBytes = new Uint8Array(0);
+
+/** @returns the cause for a dead letter if a header is malformed, and undefined if the record has none of them. */
+export function recordRulesOf(
+  headers: readonly RecordHeader[],
+  context: RuleContext,
+): RecordRules | string | undefined {
+  let found: { [Name in (typeof names)[number]]?: Uint8Array } | undefined;
+  for (const { key, value } of headers) {
+    const name = nameByHeader.get(key);
+    if (name === undefined) continue;
+    found ??= {};
+    found[name] = value ?? noBytes;
+  }
+  if (found === undefined) return undefined;
+  const rules: { -readonly [Field in keyof RecordRules]: RecordRules[Field] } = {};
+  for (const [name, { min, max }] of retryHeaders) {
+    if (found[name] === undefined) continue;
+    const text = textOf(found[name]);
+    const value = /^-?\d{1,9}$/.test(text) ? Number(text) : Number.NaN;
+    if (!(value >= min && value <= max) || (value === 0 && name === "attempts"))
+      return malformed(queueHeaders[name], text, `a whole number from ${name === "attempts" ? 1 : min} to ${max}`);
+    rules[name] = value;
+  }
+  rules.origin = found.origin && context.originOf(textOf(found.origin));
+  // Any other copy of a dead letter has left its flow.
+  if (found.flow !== undefined && (found.origin === undefined || rules.origin !== undefined)) {
+    rules.flow = parseFlowNode(textOf(found.flow));
+    if (rules.flow === undefined) return malformed(queueHeaders.flow, textOf(found.flow), "a place in a flow");
+  }
+  const id = found.deduplicationId;
+  if (id === undefined) return rules;
+  if (id.length === 0 || id.length > jobIdBytesMax)
+    return `${queueHeaders.deduplicationId} has ${id.length} bytes, not 1 to ${jobIdBytesMax}`;
+  if (rules.flow !== undefined) return `a job of a flow cannot have ${queueHeaders.deduplicationId}`;
+  const modeText = found.deduplicationMode === undefined ? "drop" : textOf(found.deduplicationMode);
+  const mode = deduplicationModes.find((each) => each === modeText);
+  if (mode === undefined) return malformed(queueHeaders.deduplicationMode, modeText, deduplicationModes.join(" or "));
+  const { high, middle, low } = context.hash(id);
+  rules.deduplication = { key: String.fromCharCode(high >>> 16, high, middle >>> 16, middle, low >>> 16, low), mode };
+  return rules;
+}
+
+export function malformed(name: string, text: string, expected: string): string {
+  return `${name} is ${JSON.stringify(text.slice(0, 40))}, not ${expected}`;
+}
+
+function textOf(bytes: Uint8Array): string {
+  return decoder.decode(bytes.subarray(0, flowNodeLengthMax + 1));
+}

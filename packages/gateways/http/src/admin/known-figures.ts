@@ -1,0 +1,58 @@
+// Measures the figures of groups or queues for a list. A busy cluster cannot measure them all in time, so
+// those that are late keep their last figures, and go first in the next request.
+
+import type { Admin, Varve } from "@varve/client";
+import type { Caller } from "../access/caller.ts";
+import { knownFiguresMsMax } from "./limits.ts";
+import { measureEach } from "./listing.ts";
+
+interface Known<Figures> {
+  readonly figures: Figures;
+  /** Monotonic. */
+  readonly atMs: number;
+}
+
+export class KnownFigures<Figures extends object> {
+  readonly #measure: (admin: Admin, groupId: string, signal: AbortSignal) => Promise<Figures>;
+  readonly #isWhole: (figures: Figures) => boolean;
+  /** A client acts for one principal, so no caller sees what another was allowed to measure. */
+  readonly #byClient = new WeakMap<Varve, Map<string, Known<Figures>>>();
+
+  /** @param isWhole false for figures with gaps, which do not replace known ones. */
+  constructor(
+    measure: (admin: Admin, groupId: string, signal: AbortSignal) => Promise<Figures>,
+    isWhole = (_figures: Figures) => true,
+  ) {
+    this.#isWhole = isWhole;
+    this.#measure = measure;
+  }
+
+  /** By id. Leaves out those without figures. @param lastKnown whether old figures will do. */
+  async of(
+    caller: Caller,
+    groupIds: readonly string[],
+    lastKnown: boolean,
+  ): Promise<ReadonlyMap<string, Figures & { figuresAgeMs?: number }>> {
+    const varve = await caller.client();
+    const { clock } = varve.raw.ports;
+    const known = this.#byClient.get(varve) ?? new Map<string, Known<Figures>>();
+    this.#byClient.set(varve, known);
+    for (const [groupId, { atMs }] of known) if (clock.monotonicMs() - atMs > knownFiguresMsMax) known.delete(groupId);
+    // Describing the cluster lists all groups. Asking for the others would fill the audit log on each poll.
+    const allowed = groupIds.filter((name) => caller.permissions.allows("describe", { type: "group", name }));
+    const measuredMs = (groupId: string) => known.get(groupId)?.atMs ?? -1;
+    allowed.sort((one, other) => measuredMs(one) - measuredMs(other));
+    const fresh = await measureEach(allowed, caller.signal, (groupId, signal) =>
+      this.#measure(varve.admin, groupId, signal),
+    );
+    const nowMs = clock.monotonicMs();
+    const found = new Map<string, Figures & { figuresAgeMs?: number }>(fresh);
+    for (const groupId of allowed) {
+      const [figures, last] = [fresh.get(groupId), known.get(groupId)];
+      if (figures !== undefined && this.#isWhole(figures)) known.set(groupId, { figures, atMs: nowMs });
+      else if (last !== undefined && lastKnown)
+        found.set(groupId, { ...last.figures, figuresAgeMs: Math.ceil(nowMs - last.atMs) });
+    }
+    return found;
+  }
+}

@@ -1,0 +1,129 @@
+// The deduplication modes of queue objects.
+
+import { expect, test } from "vitest";
+import { queueWorld } from "./queue-world.ts";
+
+async function syncWorld(options = {}) {
+  const world = await queueWorld(options);
+  const queue = world.varve.queue("q");
+  const ran: unknown[] = [];
+  const sync = async (job) => {
+    ran.push(job.data);
+    await world.sleep(1_000);
+    return job.data;
+  };
+  const add = (data, mode, options = {}) =>
+    world.run(queue.add("sync", data, { deduplication: { id: "a", mode }, ...options }));
+  return {
+    ...world,
+    queue,
+    ran,
+    add,
+    work: (concurrency = 4) => world.run(queue.work({ sync }, { concurrency }).ready()),
+  };
+}
+
+test("drop skips a job while another with its id is unfinished, and no longer", async () => {
+  await using world = await syncWorld();
+  await world.work();
+  const [first, second] = [await world.add(1, "drop"), await world.add(2, "drop")];
+  expect([first.outcome, second.outcome]).toEqual(["added", "dropped"]);
+  expect(await world.run(second.result())).toBe(1);
+  expect((await world.add(3, "drop")).outcome).toBe("added");
+  await world.cluster.pass(2_000);
+  expect(world.ran).toEqual([1, 3]);
+});
+
+test("each debounced burst runs once, with its last value, a delay after its last job", async () => {
+  await using world = await syncWorld();
+  await world.work();
+  for (const burst of [10, 20]) {
+    const added = [];
+    for (const step of [1, 2, 3]) {
+      added.push(await world.add(burst + step, "debounce", { delayMs: 1_500 }));
+      await world.cluster.pass(1_000);
+    }
+    expect(added.map(({ outcome }) => outcome)).toEqual(["added", "replaced", "replaced"]);
+    expect(world.ran).not.toContain(burst + 3);
+    expect(await world.run(added[0]!.result())).toBe(burst + 3);
+  }
+  expect(world.ran).toEqual([13, 23]);
+});
+
+test("replace keeps the time of the waiting job", async () => {
+  await using world = await syncWorld();
+  await world.work();
+  await world.add(1, "replace", { delayMs: 1_500 });
+  await world.cluster.pass(1_000);
+  await world.add(2, "replace", { delayMs: 1_500 });
+  await world.cluster.pass(700);
+  expect(world.ran).toEqual([2]);
+});
+
+test("keepLast runs the first and the last job, one after the other, across a failover", async () => {
+  await using world = await syncWorld({ brokers: 3 });
+  const finish = Promise.withResolvers<void>();
+  void world.queue.work({ sync: (job) => world.ran.push(job.data) && finish.promise }, { concurrency: 4 });
+  await world.add(1, "keepLast");
+  await world.cluster.pass(500);
+  expect((await world.add(2, "keepLast")).outcome).toBe("held");
+  await world.failOver();
+  expect((await world.add(3, "keepLast")).outcome).toBe("replaced");
+  expect(world.ran).toEqual([1]);
+  finish.resolve();
+  await world.cluster.pass(1_000);
+  expect(world.ran).toEqual([1, 3]);
+});
+
+test("a replacement keeps its place in the backlog", async () => {
+  await using world = await syncWorld();
+  await world.add(1, "keepLast");
+  await world.run(world.queue.add("sync", "other"));
+  await world.add(2, "keepLast");
+  await world.work(1);
+  await world.cluster.pass(3_000);
+  expect(world.ran).toEqual([2, "other"]);
+});
+
+test("a redriven job does not replace a newer one", async () => {
+  await using world = await syncWorld();
+  const worker = world.queue.work({ sync: (job) => job.reject("down") });
+  await expect(world.run((await world.add(1, "keepLast")).result())).rejects.toThrow("down");
+  worker.close();
+  await world.run(worker);
+  await world.add(2, "keepLast", { delayMs: 5_000 });
+  await world.run(world.queue.redrive());
+  await world.work();
+  await world.cluster.pass(7_000);
+  expect(world.ran).toEqual([1, 2]);
+});
+
+test("the handle of a replaced job cancels its replacement", async () => {
+  await using world = await syncWorld();
+  const first = await world.add(1, "debounce", { delayMs: 5_000 });
+  await world.add(2, "debounce", { delayMs: 5_000 });
+  expect(await world.run(first.cancel())).toEqual({ changed: true, outcome: "cancelled" });
+  expect(await world.run(world.queue.counts())).toMatchObject({ depth: 0, deduplicated: 1, cancelled: 1 });
+});
+
+test("a job with a known id is dropped, and its receipt says so", async () => {
+  await using world = await syncWorld();
+  const added = await world.run(world.queue.addBulk([1, 2].map((data) => ({ name: "sync", data, id: "a" }))));
+  expect(added.map(({ outcome }) => outcome)).toEqual(["added", "dropped"]);
+});
+
+test("a held job replaces the running one once that is postponed", async () => {
+  await using world = await syncWorld();
+  const sync = async (job) => {
+    world.ran.push(job.data);
+    await world.sleep(1_000);
+    return job.data === 1 ? job.postpone({ delayMs: 3_600_000 }) : job.data;
+  };
+  void world.queue.work({ sync });
+  const first = await world.add(1, "keepLast");
+  await world.cluster.pass(500);
+  expect((await world.add(2, "keepLast")).outcome).toBe("held");
+  await world.cluster.pass(3_000);
+  expect(world.ran).toEqual([1, 2]);
+  expect(await world.run(first.status())).toMatchObject({ state: "deduplicated", duplicateOf: { offset: 1 } });
+});
