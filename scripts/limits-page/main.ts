@@ -8,6 +8,7 @@ import * as jobs from "../../packages/broker/src/queues/limits.ts";
 import * as remoteFetches from "../../packages/broker/src/tiering/remote-fetches.ts";
 import { concurrentUploadsMax } from "../../packages/broker/src/tiering/tiering.ts";
 import { pendingRequestsMax } from "../../packages/client/src/queue/requester.ts";
+import { flowBytesMax } from "../../packages/client/src/queue-object/flow-sender.ts";
 import { schemaCacheLimits } from "../../packages/client/src/schemas/schema-cache.ts";
 import { passwordBytesMax } from "../../packages/client/src/security-admin/requests.ts";
 import { pipelineIdLengthMax } from "../../packages/client/src/transaction/pipeline.ts";
@@ -88,7 +89,8 @@ ${header}
 | Kafka share sessions | ${count(kafka.shareSessionsMax)} per broker, ${kafka.connectionShareSessionsMax} per connection | One is evicted, or SHARE_SESSION_LIMIT_REACHED |
 | Fetch | ${size(grpc.fetchBytesMax)} or one batch, and a wait of ${time(grpc.fetchWaitMsMax)} | Capped |
 | Produce timeout | ${time(grpc.produceTimeoutMsMax)} | Capped |
-| A stalled client | ${time(grpc.defaultGrpcLimits.streamStallMsMax)}; ${time(kafka.contendedStallMsMax)} for a Kafka upload while memory is short | Disconnected |
+| A stalled client | ${time(grpc.defaultGrpcLimits.streamStallMsMax)}, and for Kafka a second more for each ${kafka.transferBytesPerMsMin} kB in transfer; ${time(kafka.contendedStallMsMax)} for a Kafka upload while memory is short | Disconnected |
+| Kafka responses that clients have not read, apart from \`memory.pool.bytes\` | ${size(kafka.defaultKafkaLimits.unsentBytesMax)} per broker | Fetches shrink; at twice that, the slowest readers are disconnected |
 
 ## Groups, transactions and queues
 
@@ -111,6 +113,9 @@ ${header}
 | Job | ${size(jobs.jobBytesMax)} decompressed, ${count(jobs.jobHeadersMax)} headers | Dead-lettered without delivery |
 | Job ids per shard | ${size(ledgerLimits.entryBytesMax)}, at about 50 bytes each | Queues wait at their next record with an id |
 | Results and progress per shard | ${size(ledgerLimits.noteBytesMax)} | The oldest are deleted early |
+| Flow | ${count(model.flowJobsMax)} jobs and ${size(flowBytesMax)} | Rejected, and nothing is added |
+| Deliveries in one window of a rate limit per key | ${count(share.keyWindowDeliveriesMax)} per partition | Jobs wait |
+| Log of a job | ${count(model.jobLogLengthMax)} characters | The oldest lines are dropped |
 | Result of a job | ${size(model.jobResultBytesMax)} | The job is accepted without it |
 | Progress of a job | ${size(model.jobProgressBytesMax)} | The SDK drops it with a warning; other clients get INVALID_REQUEST |
 | Dead-letter topics that a record passes through | ${model.deadLetterHopsMax} | It stays in the last one |

@@ -79,6 +79,7 @@ describe.each(each)("varve %s", (words, command) => {
         "queue redrive",
         "queue discard",
         "queue purge",
+        "queue empty",
         "queue remove",
         "queue prune",
         "job cancel",
