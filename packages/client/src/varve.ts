@@ -32,7 +32,7 @@ import type {
 import { Queues } from "./queue/queues.ts";
 import { Queue } from "./queue-object/queue.ts";
 import { QueueHost } from "./queue-object/queue-host.ts";
-import type { AnyJobs, JobDefinitions, QueueOptions } from "./queue-object/types.ts";
+import type { AnyJobs, JobDefinitions, QueueOptions } from "./queue-object/queue-options.ts";
 import { abandonable } from "./retries/deadline.ts";
 import { closedError } from "./routing/brokers.ts";
 import { startRun } from "./run/dispatcher.ts";

@@ -4,7 +4,7 @@ import type { JobLookups } from "../jobs/job-lookups.ts";
 import type { JobPosition } from "../jobs/job-status.ts";
 import { TypedJobHandle } from "../typed/job-handle.ts";
 import type { ValueFormat } from "../typed/values.ts";
-import type { AddedFlow, AddedJob } from "./types.ts";
+import type { AddedFlow, AddedJob } from "./queue-options.ts";
 
 export class QueueJobHandle extends TypedJobHandle {
   protected override get followsPosition(): boolean {

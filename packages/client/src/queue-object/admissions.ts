@@ -6,7 +6,7 @@ import { awaitedJobsMax, ClusterError, type Offset } from "@varve/model";
 import type { JobLookups } from "../jobs/job-lookups.ts";
 import { withDeadline } from "../retries/deadline.ts";
 import { jobPartition } from "./job-records.ts";
-import type { AddedJob } from "./types.ts";
+import type { AddedJob } from "./queue-options.ts";
 
 type Outcome = AddedJob["outcome"];
 

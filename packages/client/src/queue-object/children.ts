@@ -7,7 +7,7 @@ import type { Job } from "../queue/job.ts";
 import { textOf } from "../queue/job-fields.ts";
 import { decodeStoredResult } from "../typed/job-results.ts";
 import type { JobKinds } from "./job-kinds.ts";
-import type { AnyJobs, ChildJob } from "./types.ts";
+import type { AnyJobs, ChildJob } from "./queue-options.ts";
 
 /** @throws {JobError}; {InvalidValueError}. */
 export async function childrenOf(lookups: JobLookups, kinds: JobKinds, parent: Job): Promise<ChildJob<AnyJobs>[]> {

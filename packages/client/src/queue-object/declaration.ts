@@ -13,7 +13,7 @@ import type { QueueAdmin } from "../queue-admin/queue-admin.ts";
 import { abandonable, withDeadline } from "../retries/deadline.ts";
 import { checkNames } from "../schedules/definition.ts";
 import { checkRetry } from "./job-kinds.ts";
-import type { QueuePolicy } from "./types.ts";
+import type { QueuePolicy } from "./queue-options.ts";
 
 export const policyNames: readonly (keyof QueuePolicy)[] = [
   "retry",

@@ -6,7 +6,7 @@ import { checkNames } from "../schedules/definition.ts";
 import { andThen, type MaybePromise } from "../typed/values.ts";
 import type { JobKind, JobKinds } from "./job-kinds.ts";
 import { flowJobOptionNames, type JobRecord, jobRecordOf, observed } from "./job-records.ts";
-import type { AnyJobs, Flow, FlowJob } from "./types.ts";
+import type { AnyJobs, Flow, FlowJob } from "./queue-options.ts";
 
 export interface FlatJob {
   readonly kind: JobKind;

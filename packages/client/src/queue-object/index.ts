@@ -18,4 +18,4 @@ export type {
   QueuePolicy,
   QueueSchedule,
   QueueWorkOptions,
-} from "./types.ts";
+} from "./queue-options.ts";

@@ -16,7 +16,7 @@ import { FlowSender, type StoredFlow } from "./flow-sender.ts";
 import type { JobKind } from "./job-kinds.ts";
 import { type JobRecord, jobPartition } from "./job-records.ts";
 import type { QueueHost } from "./queue-host.ts";
-import type { AddedFlow, AddedJob, AddOptions } from "./types.ts";
+import type { AddedFlow, AddedJob, AddOptions } from "./queue-options.ts";
 
 export interface NewJob {
   readonly kind: JobKind;

@@ -9,7 +9,7 @@ import { checkNames } from "../schedules/definition.ts";
 import { schemaProblem } from "../typed/define-topic.ts";
 import type { StandardSchema } from "../typed/standard-schema.ts";
 import type { ValueFormat } from "../typed/values.ts";
-import type { AttemptOptions, JobDefinition, JobDefinitions } from "./types.ts";
+import type { AttemptOptions, JobDefinition, JobDefinitions } from "./queue-options.ts";
 
 export type Header = readonly [key: string, value: string];
 

@@ -9,7 +9,7 @@ import { checkNames } from "../schedules/definition.ts";
 import { InvalidValueError, Rejection } from "../typed/errors.ts";
 import { andThen, encodeValue, type MaybePromise } from "../typed/values.ts";
 import { headersOf, type JobKind, type JobKinds } from "./job-kinds.ts";
-import type { AddOptions, Deduplication } from "./types.ts";
+import type { AddOptions, Deduplication } from "./queue-options.ts";
 
 export interface JobRecord extends ProducerRecord {
   readonly headers: readonly (readonly [string, RecordField])[];

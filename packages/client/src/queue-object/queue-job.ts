@@ -2,7 +2,7 @@
 
 import type { JobPosition } from "../jobs/job-status.ts";
 import { Job, type PostponeOptions, type ReleaseOptions } from "../queue/job.ts";
-import type { AnyJobs, ChildJob, JobData, JobName, JobOutput } from "./types.ts";
+import type { AnyJobs, ChildJob, JobData, JobName, JobOutput } from "./queue-options.ts";
 
 declare const endedBrand: unique symbol;
 

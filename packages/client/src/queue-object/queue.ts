@@ -41,7 +41,7 @@ import type {
   QueueOptions,
   QueueSchedule,
   QueueWorkOptions,
-} from "./types.ts";
+} from "./queue-options.ts";
 
 type Page = Omit<PageOptions, "topics" | "partitions">;
 
