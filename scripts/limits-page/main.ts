@@ -114,7 +114,7 @@ ${header}
 | Job ids per shard | ${size(ledgerLimits.entryBytesMax)}, at about 50 bytes each | Queues wait at their next record with an id |
 | Results and progress per shard | ${size(ledgerLimits.noteBytesMax)} | The oldest are deleted early |
 | Flow | ${count(model.flowJobsMax)} jobs and ${size(flowBytesMax)} | Rejected, and nothing is added |
-| Deliveries in one window of a rate limit per key | ${count(share.keyWindowDeliveriesMax)} per partition | Jobs wait |
+| Deliveries in one window of a rate limit per key | ${count(share.keyWindowDeliveriesMax)} per partition | Jobs wait; health and workers warn |
 | Log of a job | ${count(model.jobLogLengthMax)} characters | The oldest lines are dropped |
 | Result of a job | ${size(model.jobResultBytesMax)} | The job is accepted without it |
 | Progress of a job | ${size(model.jobProgressBytesMax)} | The SDK drops it with a warning; other clients get INVALID_REQUEST |

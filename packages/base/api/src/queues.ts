@@ -146,6 +146,7 @@ export interface QueueProblem {
     | "suspects"
     | "lock-limit"
     | "rate-limit"
+    | "key-window"
     | "job-ids"
     | "unreadable"
     | "paused"

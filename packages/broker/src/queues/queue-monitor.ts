@@ -33,6 +33,7 @@ const healthKinds: readonly QueueProblem["kind"][] = [
   "suspects",
   "failing-jobs",
   "failed-children",
+  "key-window",
   "no-handler",
 ];
 const workerKinds: readonly QueueProblem["kind"][] = [
@@ -41,6 +42,7 @@ const workerKinds: readonly QueueProblem["kind"][] = [
   "open-transaction",
   "lock-limit",
   "paused",
+  "key-window",
   "no-handler",
 ];
 

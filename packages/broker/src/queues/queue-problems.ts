@@ -128,7 +128,7 @@ function* ruleProblems({ place: { groupId }, jobs, unhandledName }: QueueConditi
     };
   if (jobs.isKeyWindowFull)
     yield {
-      kind: "rate-limit",
+      kind: "key-window",
       what: `jobs of queue ${groupId} wait, because it has made ${keyWindowDeliveriesMax} deliveries within one window of its rate limit per key`,
       next: "shorten share.key.rate.limit.interval.ms, and lower share.key.rate.limit.jobs to match",
     };

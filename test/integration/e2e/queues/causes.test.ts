@@ -1,6 +1,7 @@
 // A queue that waits or fails names the cause: to its workers, in its description and in health.
 
-import { expect, test } from "vitest";
+import { JobQueue } from "@varve/coordinators";
+import { expect, test, vi } from "vitest";
 import { numbered, scenario } from "./fixture.ts";
 
 test("without onError, the first failure is one warning, and the dead letter keeps name, stack and cause", () =>
@@ -87,6 +88,17 @@ test("a worker is told that another holds all locks and finishes nothing", () =>
       ["queue-lock-limit"],
       [expect.stringContaining("share.partition.max.record.locks")],
     ]);
+  }));
+
+test("health and workers report a full window of the rate limit per key", () =>
+  scenario({}, async ({ cluster, varve, work, findings, warnings }) => {
+    // Filling the window takes a million deliveries.
+    using _full = vi.spyOn(JobQueue.prototype, "isKeyWindowFull", "get").mockReturnValue(true);
+    await work().run.ready();
+    await varve.send("jobs", { value: "a" });
+    await cluster.pass(20_000);
+    expect(await findings()).toEqual(["queue-key-window"]);
+    expect(warnings).toEqual([expect.stringContaining("share.key.rate.limit.interval.ms")]);
   }));
 
 test("a failure that ready() reports is no unhandled rejection", () =>

@@ -133,3 +133,26 @@ test("a key's deliveries from the future count from now", () => {
   queue.nowMs += 1_000;
   expect(queue.acquire("w", 9)).toEqual([1]);
 });
+
+test.each([
+  ["no rule", {}, false],
+  ["a limit per key", { "share.key.concurrency": 1 }, false],
+  ["order per key", { "share.order": "key" }, false],
+  ["a worker that selects jobs", {}, true],
+])("with %s, a job that is replaced all the time runs at its first place", (_, settings, hasView) => {
+  const queue = new StoredQueue(settings);
+  const selection = { view: hasView ? queue.view(() => true) : undefined };
+  const plain = { keyHash: 7 };
+  const replacing = { keyHash: 7, rules: { deduplication: { key: "report", mode: "replace" } } };
+  queue.append(plain, plain, plain, replacing, plain, plain);
+  const delivered: number[] = [];
+  for (let turn = 0; turn < 4; turn += 1) {
+    queue.append(plain, replacing);
+    const [offset] = queue.acquire("w", 1, selection);
+    // Another worker's attempt sets aside the jobs that wait for the key.
+    if (Object.keys(settings).length > 0) expect(queue.acquire("other", 1)).toEqual([]);
+    queue.acknowledge("w", offset!, { kind: "accept" });
+    delivered.push(offset!);
+  }
+  expect(delivered).toEqual([0, 1, 2, 13]);
+});

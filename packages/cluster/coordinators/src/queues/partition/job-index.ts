@@ -12,7 +12,7 @@ import {
 import type { LetterTarget } from "./dead-letter.ts";
 import { EarlyAccepts } from "./early-accepts.ts";
 import { RuleIndex } from "./job-rules.ts";
-import { type Job, JobTable, rankOf } from "./job-table.ts";
+import { type Job, JobTable } from "./job-table.ts";
 import { KeyGate } from "./key-gate.ts";
 import type { KeyRuns } from "./key-order.ts";
 import type { KeyWindow } from "./key-window.ts";
@@ -72,7 +72,7 @@ export class JobIndex {
   #stackCharacters = 0;
 
   constructor(keyWindow: KeyWindow) {
-    this.keys = new KeyGate(this.table, keyWindow, (job) => this.#makeReady(job));
+    this.keys = new KeyGate(this.table, this.rules, keyWindow, (job) => this.#makeReady(job));
   }
 
   get blockedCount(): number {
@@ -184,7 +184,7 @@ export class JobIndex {
     if (follows !== undefined) return this.#follower(follows.owner, follows.offsets);
     const ready = view?.candidates ?? this.#ready;
     for (let step = 0; step < stepJobs; step += 1) {
-      if (view?.fill(this.table)) {
+      if (view?.fill(this.table, this.rules)) {
         step += stepJobs / 4;
         continue;
       }
@@ -348,8 +348,9 @@ export class JobIndex {
     if (job.state === "ready" && this.rules.isWaiting(job.offset)) job.state = "blocked";
     this.table.put(job);
     if (job.state === "ready") {
-      this.#ready.push(job.offset, rankOf(job) - job.offset + (this.rules.get(job.offset)?.place ?? job.offset));
-      if (this.views.size > 0) for (const view of this.views) view.offer(job);
+      const rank = this.rules.rankOf(job);
+      this.#ready.push(job.offset, rank);
+      if (this.views.size > 0) for (const view of this.views) view.offer(job.offset, rank);
     }
     if (job.state === "blocked") this.#blockedCount += 1;
     if (job.state === "delayed") {

@@ -1,6 +1,7 @@
 // What few jobs have besides their entry in the table: their own retry options, a deduplication id, or a place in a flow.
 
 import type { ChildFailureRule, QueueSettings } from "@varve/model";
+import type { Job } from "./job-table.ts";
 
 export interface RetryRules {
   readonly attempts?: number | undefined;
@@ -31,6 +32,8 @@ export interface AwaitedChildren {
 }
 
 const noOffsets: readonly number[] = [];
+/** Ranks are exact, and one step of priority outweighs any backlog. */
+const priorityFactor = 2 ** 43;
 
 /** The rules of the unfinished and revoked jobs, and the links between them. */
 export class RuleIndex {
@@ -52,6 +55,11 @@ export class RuleIndex {
 
   get(offset: number): JobRules | undefined {
     return this.#rules.size === 0 ? undefined : this.#rules.get(offset);
+  }
+
+  /** Jobs are delivered in ascending rank. For a job without a priority that has replaced none, it is the offset. */
+  rankOf({ offset, priority }: Job): number {
+    return (this.get(offset)?.place ?? offset) - priority * priorityFactor;
   }
 
   lineOf(deduplicationKey: string): readonly number[] {

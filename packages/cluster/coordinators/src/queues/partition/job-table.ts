@@ -32,8 +32,6 @@ const states: readonly JobState[] = ["ready", "locked", "delayed", "blocked", "d
 const stride = 4;
 /** The factor of priority and flags, above the key hash. */
 const traitsFactor = 2 ** 32;
-/** Ranks are exact, and one step of priority outweighs any backlog. */
-const priorityFactor = 2 ** 43;
 const stateShift = 8;
 const excusedShift = 11;
 const countShift = 14;
@@ -51,15 +49,6 @@ interface Block {
 
 export function blockOf(offset: number): number {
   return Math.floor(offset / blockOffsets);
-}
-
-/** Jobs are delivered in ascending rank. Without a priority it is the offset. */
-export function rankOf({ offset, priority }: Job): number {
-  return offset - priority * priorityFactor;
-}
-
-export function offsetOfRank(rank: number): number {
-  return rank - Math.floor(rank / priorityFactor) * priorityFactor;
 }
 
 export class JobTable {

@@ -1,6 +1,7 @@
 // Decides whether a ready job's key lets it run: by the order per key, and then by the limits per key.
 
 import type { QueueSettings } from "@varve/model";
+import type { RuleIndex } from "./job-rules.ts";
 import type { Job, JobTable } from "./job-table.ts";
 import { KeyLimits } from "./key-limits.ts";
 import { KeyOrder, type KeyRuns } from "./key-order.ts";
@@ -10,14 +11,16 @@ export class KeyGate {
   order: KeyOrder | undefined;
   limits: KeyLimits | undefined;
   readonly #jobs: JobTable;
+  readonly #rules: RuleIndex;
   readonly #window: KeyWindow;
   readonly #unblock: (job: Job) => void;
   /** Whether the order also holds between workers that select different jobs. */
   #ordersAcrossViews = false;
 
   /** @param unblock makes a blocked job ready. */
-  constructor(jobs: JobTable, window: KeyWindow, unblock: (job: Job) => void) {
+  constructor(jobs: JobTable, rules: RuleIndex, window: KeyWindow, unblock: (job: Job) => void) {
     this.#jobs = jobs;
+    this.#rules = rules;
     this.#window = window;
     this.#unblock = unblock;
   }
@@ -45,10 +48,10 @@ export class KeyGate {
       deliveries === before.deliveries
     )
       return false;
-    this.order = isOrdered ? new KeyOrder(this.#jobs, this.#unblock) : undefined;
+    this.order = isOrdered ? new KeyOrder(this.#jobs, this.#rules, this.#unblock) : undefined;
     this.limits =
       Math.min(concurrency, deliveries) < Infinity
-        ? new KeyLimits({ concurrency, deliveries }, this.#jobs, this.#window, this.#unblock)
+        ? new KeyLimits({ concurrency, deliveries }, this.#jobs, this.#rules, this.#window, this.#unblock)
         : undefined;
     return true;
   }

@@ -2,7 +2,8 @@
 // queue. Each event that may free one slot of a key brings back one of its jobs.
 
 import { addCount } from "./counts.ts";
-import { type Job, type JobTable, offsetOfRank, rankOf } from "./job-table.ts";
+import type { RuleIndex } from "./job-rules.ts";
+import type { Job, JobTable } from "./job-table.ts";
 import type { KeyWindow } from "./key-window.ts";
 import { OffsetHeap } from "./offset-heap.ts";
 
@@ -15,19 +16,21 @@ export interface KeyBounds {
 export class KeyLimits {
   readonly bounds: KeyBounds;
   readonly #jobs: JobTable;
+  readonly #rules: RuleIndex;
   readonly #window: KeyWindow;
   readonly #unblock: (job: Job) => void;
   /** Locked and revoked jobs per key. */
   readonly #running = new Map<number, number>();
-  /** The ranks of each key's blocked jobs. Entries may be stale or repeated. A single one needs no heap. */
+  /** The offsets of each key's blocked jobs, by rank. Entries may be stale or repeated. A single one needs no heap. */
   readonly #lines = new Map<number, number | OffsetHeap>();
   /** By offset, a locked job's entry in the window. */
   readonly #deliveries = new Map<number, number>();
 
   /** @param unblock makes a blocked job ready. */
-  constructor(bounds: KeyBounds, jobs: JobTable, window: KeyWindow, unblock: (job: Job) => void) {
+  constructor(bounds: KeyBounds, jobs: JobTable, rules: RuleIndex, window: KeyWindow, unblock: (job: Job) => void) {
     this.bounds = bounds;
     this.#jobs = jobs;
+    this.#rules = rules;
     this.#window = window;
     this.#unblock = unblock;
   }
@@ -44,10 +47,10 @@ export class KeyLimits {
   /** Whether the job may be locked now. If not, the caller must mark it as blocked. */
   admit(job: Job): boolean {
     if (this.hasCapacity(job.keyHash)) return true;
-    const line = this.#lines.get(job.keyHash);
-    if (line === undefined) this.#lines.set(job.keyHash, rankOf(job));
-    else if (typeof line === "object") line.push(rankOf(job));
-    else this.#lines.set(job.keyHash, heapOf(line, rankOf(job)));
+    let line = this.#lines.get(job.keyHash);
+    if (typeof line === "number") line = this.#heapOf(line);
+    line?.push(job.offset, this.#rules.rankOf(job));
+    this.#lines.set(job.keyHash, line ?? job.offset);
     return false;
   }
 
@@ -78,17 +81,17 @@ export class KeyLimits {
   wake(keyHash: number): void {
     const line = this.#lines.get(keyHash);
     if (line === undefined || !this.hasCapacity(keyHash)) return;
-    let job = typeof line === "number" ? this.#jobs.get(offsetOfRank(line)) : undefined;
-    while (typeof line === "object" && line.size > 0 && job?.state !== "blocked")
-      job = this.#jobs.get(offsetOfRank(line.pop()!));
+    let job = typeof line === "number" ? this.#jobs.get(line) : undefined;
+    while (typeof line === "object" && line.size > 0 && job?.state !== "blocked") job = this.#jobs.get(line.pop()!);
     if (typeof line === "number" || line.size === 0) this.#lines.delete(keyHash);
     if (job?.state === "blocked") this.#unblock(job);
   }
-}
 
-function heapOf(one: number, other: number): OffsetHeap {
-  const heap = new OffsetHeap();
-  heap.push(one);
-  heap.push(other);
-  return heap;
+  #heapOf(offset: number): OffsetHeap | undefined {
+    const job = this.#jobs.get(offset);
+    if (job === undefined) return undefined;
+    const heap = new OffsetHeap();
+    heap.push(offset, this.#rules.rankOf(job));
+    return heap;
+  }
 }

@@ -12,7 +12,7 @@ interface Passed {
 
 export class KeyLine {
   /** Has every job that is not known to be locked by the owner of `#passed`. */
-  readonly #rest = new OffsetHeap(true);
+  readonly #rest = new OffsetHeap();
   #passed: Passed | undefined;
 
   get size(): number {
@@ -47,7 +47,7 @@ export class KeyLine {
     const passed = this.#passed;
     if (!passed?.offsets.delete(offset) || passed.heap.size <= 2 * passed.offsets.size) return;
     const { heap, offsets } = passed;
-    passed.heap = new OffsetHeap(true);
+    passed.heap = new OffsetHeap();
     for (; heap.size > 0; heap.pop()) if (offsets.has(heap.first!)) passed.heap.push(heap.first!, heap.firstRank);
   }
 
@@ -56,7 +56,7 @@ export class KeyLine {
     const rest = this.#rest;
     if (this.#passed?.owner !== owner) {
       for (const heap = this.#passed?.heap; heap?.size; heap.pop()) rest.push(heap.first!, heap.firstRank);
-      this.#passed = { owner, heap: new OffsetHeap(true), offsets: new Set() };
+      this.#passed = { owner, heap: new OffsetHeap(), offsets: new Set() };
     }
     const { heap, offsets } = this.#passed;
     for (; rest.size > 0; rest.pop()) {

@@ -2,7 +2,8 @@
 // aside as they reach the front of the queue, and come back one at a time, or as a run for one worker.
 
 import { addCount } from "./counts.ts";
-import { type Job, type JobTable, rankOf } from "./job-table.ts";
+import type { RuleIndex } from "./job-rules.ts";
+import type { Job, JobTable } from "./job-table.ts";
 import { KeyLine } from "./key-line.ts";
 
 /** One acquire that takes several jobs of each key. Its identity tells acquires apart. */
@@ -25,6 +26,7 @@ function hasPlace(job: Job | undefined): boolean {
 
 export class KeyOrder {
   readonly #jobs: JobTable;
+  readonly #rules: RuleIndex;
   readonly #unblock: (job: Job) => void;
   readonly #holders = new Map<number, number>();
   /** Locked jobs per key. More than one only in a run, or if they were locked before the order was enabled. */
@@ -37,8 +39,9 @@ export class KeyOrder {
   readonly #openRuns = new Map<number, OpenRun>();
 
   /** @param unblock makes a blocked job ready. */
-  constructor(jobs: JobTable, unblock: (job: Job) => void) {
+  constructor(jobs: JobTable, rules: RuleIndex, unblock: (job: Job) => void) {
     this.#jobs = jobs;
+    this.#rules = rules;
     this.#unblock = unblock;
   }
 
@@ -67,7 +70,7 @@ export class KeyOrder {
    */
   admit(job: Job, runs: KeyRuns | undefined, ignoresLaterLocks: boolean): boolean {
     const run = this.#openRuns.get(job.keyHash);
-    if (run !== undefined && run.runs === runs && run.left > 0 && rankOf(job) < run.endRank) return true;
+    if (run !== undefined && run.runs === runs && run.left > 0 && this.#rules.rankOf(job) < run.endRank) return true;
     this.#openRuns.delete(job.keyHash);
     const holder = this.#holders.get(job.keyHash);
     const awaitsLocks = this.#lockCounts.has(job.keyHash) && !(ignoresLaterLocks && holder === job.offset);
@@ -142,7 +145,7 @@ export class KeyOrder {
     if (wasLocked) addCount(this.#lockCounts, keyHash, -1);
     const waiting = this.#waiting.get(keyHash);
     if (job === undefined) waiting?.finished(offset);
-    else waiting?.unlocked(offset, rankOf(job));
+    else waiting?.unlocked(offset, this.#rules.rankOf(job));
     if (waiting?.size === 0) this.#waiting.delete(keyHash);
     if (this.#holders.get(keyHash) === offset && !hasPlace(job)) this.#holders.delete(keyHash);
     const holder = this.#holders.get(keyHash);
@@ -186,7 +189,7 @@ export class KeyOrder {
 
   #wait(job: Job): void {
     const waiting = this.#waiting.get(job.keyHash) ?? new KeyLine();
-    waiting.push(job.offset, rankOf(job));
+    waiting.push(job.offset, this.#rules.rankOf(job));
     this.#waiting.set(job.keyHash, waiting);
   }
 }

@@ -1,14 +1,9 @@
-// Binary min-heaps of offsets. They hold plain numbers, which V8 stores unboxed.
+// A binary min-heap of offsets, by rank and then by offset. It holds plain numbers, which V8 stores unboxed.
 
 export class OffsetHeap {
-  #offsets: number[] = [];
-  /** Parallel to `#offsets`; undefined if the offsets are their own ranks. */
-  #ranks: number[] | undefined;
-
-  /** @param isRanked whether `push` gets a rank, such as a due time, to order by before the offset. */
-  constructor(isRanked = false) {
-    this.#ranks = isRanked ? [] : undefined;
-  }
+  readonly #offsets: number[] = [];
+  /** Parallel to `#offsets`. */
+  readonly #ranks: number[] = [];
 
   get size(): number {
     return this.#offsets.length;
@@ -20,12 +15,12 @@ export class OffsetHeap {
 
   /** Infinity if empty. */
   get firstRank(): number {
-    return (this.#ranks ?? this.#offsets)[0] ?? Number.POSITIVE_INFINITY;
+    return this.#ranks[0] ?? Number.POSITIVE_INFINITY;
   }
 
-  push(offset: number, rank: number = offset): void {
+  push(offset: number, rank: number): void {
     const offsets = this.#offsets;
-    const ranks = this.#ranks ?? offsets;
+    const ranks = this.#ranks;
     let at = offsets.length;
     ranks[at] = rank;
     offsets[at] = offset;
@@ -40,10 +35,10 @@ export class OffsetHeap {
 
   pop(): number | undefined {
     const offsets = this.#offsets;
-    const ranks = this.#ranks ?? offsets;
+    const ranks = this.#ranks;
     const first = offsets[0];
     const offset = offsets.pop()!;
-    const rank = this.#ranks?.pop() ?? offset;
+    const rank = ranks.pop()!;
     if (offsets.length === 0) return first;
     let at = 0;
     for (let child = 1; child < offsets.length; at = child, child = 2 * at + 1) {
@@ -61,10 +56,7 @@ export class OffsetHeap {
 
   /** Removes up to `count` leaves, each in constant time. */
   dropLast(count: number, visit: (offset: number, rank: number) => void): void {
-    for (let left = Math.min(count, this.size); left > 0; left -= 1) {
-      const offset = this.#offsets.pop()!;
-      visit(offset, this.#ranks?.pop() ?? offset);
-    }
+    for (let left = Math.min(count, this.size); left > 0; left -= 1) visit(this.#offsets.pop()!, this.#ranks.pop()!);
   }
 }
 

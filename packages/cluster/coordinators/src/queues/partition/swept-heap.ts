@@ -13,7 +13,7 @@ const seen = {};
 
 export class SweptHeap {
   readonly #isLive: (offset: number, rank: number) => boolean;
-  #heap = new OffsetHeap(true);
+  #heap = new OffsetHeap();
   #runStart = 0;
   #runLength = 0;
   #sweep: { readonly old: OffsetHeap; readonly kept: OffsetMap<object> } | undefined;
@@ -58,7 +58,7 @@ export class SweptHeap {
 
   clear(): void {
     this.#runLength = 0;
-    this.#heap = new OffsetHeap(true);
+    this.#heap = new OffsetHeap();
     this.#sweep = undefined;
   }
 
@@ -68,7 +68,7 @@ export class SweptHeap {
     if (this.#sweep === undefined) {
       if (this.#heap.size <= 2 * live + staleEntriesMin) return;
       this.#sweep = { old: this.#heap, kept: new OffsetMap() };
-      this.#heap = new OffsetHeap(true);
+      this.#heap = new OffsetHeap();
     }
     const { old, kept } = this.#sweep;
     old.dropLast(stepEntries, (offset, rank) => {
