@@ -260,12 +260,49 @@ test("a queue object neither empties nor deletes a topic that is older than it",
   await using world = await queueWorld();
   const { varve, run } = world;
   await run(varve.admin.createTopic({ name: "q", partitions: 1 }));
-  await run(varve.send("q", { value: "an order" }));
   const queue = varve.queue("q");
   await expect(run(queue.delete())).rejects.toThrow("may have other readers");
+  await run(queue.ready());
+  await run(varve.send("q", { value: "an order" }));
   await expect(run(queue.empty())).rejects.toThrow("pass force");
   await expect(run(queue.delete())).rejects.toThrow("may have other readers");
   expect(await run(Array.fromAsync(varve.consume("q", { from: "earliest", until: "end" })))).toHaveLength(1);
+});
+
+test("a queue object does not own a second topic that it reads, or a later topic of its name", async () => {
+  await using world = await queueWorld();
+  const { varve, run } = world;
+  const queue = varve.queue("q");
+  await run(queue.ready());
+  await run(varve.admin.createTopic({ name: "events", partitions: 1 }));
+  await run(varve.admin.queues.create("q", { topics: ["events"] }));
+  await expect(run(queue.empty())).rejects.toThrow("pass force");
+  await run(varve.admin.deleteTopic("q"));
+  const { topicId } = await run(varve.admin.createTopic({ name: "q", partitions: 1 }));
+  await expect(run(queue.delete())).rejects.toThrow("may have other readers");
+  await run(varve.admin.queues.configure("q", { set: { "share.own.topic.id": topicId } }));
+  await run(queue.delete());
+  await expect(run(varve.admin.describeTopic("q"))).rejects.toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION" });
+});
+
+test("deleting a queue keeps a dead-letter topic that another queue uses", async () => {
+  await using world = await queueWorld();
+  const { varve, run } = world;
+  await run(Promise.all([varve.queue("q").ready(), varve.queue("other", { deadLetter: "dlq.q" }).ready()]));
+  await run(varve.queue("q").delete());
+  expect(await run(varve.admin.describeTopic("dlq.q"))).toMatchObject({ name: "dlq.q" });
+});
+
+test("emptying a large queue stops its running jobs, and starts no others", async () => {
+  await using world = await queueWorld();
+  const queue = world.varve.queue("q");
+  await world.run(queue.addBulk(Array.from({ length: 11_000 }, () => ({ name: "a" }))));
+  const signals: AbortSignal[] = [];
+  void queue.work({ a: (job) => signals.push(job.signal) && once(job.signal, "abort") }, { concurrency: 3, prefetch: 0, ...quiet });
+  await world.cluster.pass(1_000);
+  await world.run(queue.empty());
+  await world.cluster.pass(3_000);
+  expect(signals.map(({ aborted }) => aborted)).toEqual([true, true, true]);
 });
 
 test("a handler that returns because of its timeout has failed", async () => {

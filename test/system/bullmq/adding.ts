@@ -14,10 +14,11 @@ function failing({ ran }) {
 /** Two children, of which "bad" fails. The parent returns the results that it gets. */
 function failedChild(bullmqOption: string, onChildFailure: "fail" | "continue", outcome: unknown): Row {
   const child = (job) => (job.data === "bad" ? Promise.reject(new Error("no")) : job.data);
+  const failure = (parents) => (parents.length === 0 ? "failed" : "ran and failed");
   return {
     outcome,
-    async bullmq({ name: queueName, flows, work, events }) {
-      work(async (job) => (job.name === "parent" ? Object.values(await job.getChildrenValues()) : child(job)));
+    async bullmq({ name: queueName, flows, work, events, ran, note }) {
+      work(async (job) => (job.name === "parent" ? note(job) ?? Object.values(await job.getChildrenValues()) : child(job)));
       const children = ["good", "bad"].map((data) => ({
         name: "child",
         queueName,
@@ -25,13 +26,13 @@ function failedChild(bullmqOption: string, onChildFailure: "fail" | "continue", 
         opts: { [bullmqOption]: true },
       }));
       const { job } = await flows.add({ name: "parent", queueName, children });
-      return job.waitUntilFinished(events).catch(() => "failed");
+      return job.waitUntilFinished(events).catch(() => failure(ran));
     },
-    async varve({ declare, work }) {
+    async varve({ declare, work, ran, note }) {
       const queue = declare(once);
-      work({ child, parent: async (job) => (await job.children()).flatMap(({ result }) => result ?? []) });
+      work({ child, parent: async (job) => note(job) ?? (await job.children()).flatMap(({ result }) => result ?? []) });
       const children = ["good", "bad"].map((data) => ({ name: "child", data }));
-      return (await queue.addFlow({ name: "parent", children, onChildFailure })).result().catch(() => "failed");
+      return (await queue.addFlow({ name: "parent", children, onChildFailure })).result().catch(() => failure(ran));
     },
   };
 }

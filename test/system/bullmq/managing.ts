@@ -50,10 +50,11 @@ function counted(outcome: unknown, bullmq, varve): Row {
 }
 
 /** A handler that notes how many jobs run as it starts. */
-function overlapping({ ran }) {
+function overlapping({ ran, after }) {
   let running = 0;
   return async () => {
     ran.push(++running);
+    await after(2);
     await sleep(100);
     running -= 1;
   };
@@ -94,6 +95,7 @@ export const managing: Record<string, Row> = {
       const [first] = await queue.addBulk(jobs("a", "b"));
       await until(async () => (await queue.getFailedCount()) === 2);
       await first!.retry();
+      await after(3);
       await queue.retryJobs();
       return after(4);
     },
@@ -103,6 +105,7 @@ export const managing: Record<string, Row> = {
       const [first] = await queue.addBulk(jobs("a", "b"));
       await until(async () => (await queue.counts()).deadLetters === 2);
       await first!.retry();
+      await after(3);
       await queue.redrive();
       return after(4);
     },
@@ -134,19 +137,19 @@ export const managing: Record<string, Row> = {
     },
   },
   "`setGlobalConcurrency`": {
-    outcome: true,
+    outcome: 2,
     async bullmq(side) {
       await side.queue.setGlobalConcurrency(2);
       await side.queue.addBulk(jobs(1, 2, 3, 4, 5, 6));
       const handler = overlapping(side);
       for (const _ of [1, 2]) side.work(handler, { concurrency: 3 });
-      return Math.max(...(await side.after(6))) <= 2;
+      return Math.max(...(await side.after(6)));
     },
     async varve(side) {
       await side.declare({ concurrency: 2 }).addBulk(jobs(1, 2, 3, 4, 5, 6));
       const handler = overlapping(side);
       for (const _ of [1, 2]) side.work({ job: handler }, { concurrency: 3 });
-      return Math.max(...(await side.after(6))) <= 2;
+      return Math.max(...(await side.after(6)));
     },
   },
   "`limiter`": {

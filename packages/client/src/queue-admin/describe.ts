@@ -7,6 +7,7 @@ import type { IdentifiedPartition } from "../group-admin/partition-ranges.ts";
 import type { CallOptions } from "../options/call-options.ts";
 
 export const deadLetterTopicKey: QueueConfigKey = "errors.deadletterqueue.topic.name";
+export const ownTopicKey: QueueConfigKey = "share.own.topic.id";
 
 export interface QueuePartition extends IdentifiedPartition {
   /** Undefined if the group has not read the partition yet, or with `error`. */

@@ -5,20 +5,18 @@ import { deleteRecords } from "../admin/delete-records.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { CallOptions } from "../options/call-options.ts";
 import { queueOwner } from "./dead-letter-owner.ts";
-import { deadLetterTopicKey, describeQueue } from "./describe.ts";
+import { deadLetterTopicKey, describeQueue, ownTopicKey } from "./describe.ts";
 import { purge } from "./purge.ts";
 import { discard } from "./redrive.ts";
 
 export interface EmptyOptions extends CallOptions {
-  /** Allows a queue that no queue object has created with its topic. Every other reader of its topics loses the records too. */
+  /** Allows topics that no queue object has created for this queue. Their other readers lose the records too. */
   readonly force?: boolean | undefined;
 }
 
-const readJobsMax = 10_000;
-
 export async function empty(context: ClientContext, groupId: string, { force, signal }: EmptyOptions): Promise<void> {
   const queue = await describeQueue(context, groupId, signal);
-  if (force !== true && queue.config["share.owns.topic"] !== "true") {
+  if (force !== true && queue.partitions.some(({ topicId }) => topicId !== queue.config[ownTopicKey])) {
     const problem = `queue ${groupId} may share its topics, and emptying it deletes their records for every reader`;
     throw new ClusterError("INVALID_REQUEST", `${problem}; pass force (--force) if that is intended, or purge it`);
   }
@@ -28,9 +26,8 @@ export async function empty(context: ClientContext, groupId: string, { force, si
     await discard(context, queueOwner(queue), { ...noLetters, signal });
   for (const topic of new Set(queue.partitions.map((each) => each.topic)))
     await deleteRecords(context, topic, [{ partition: 0, before: offsetZero }], { signal });
-  // Only a purge by states stops the running jobs at once. It reads every record, unless it is just for those.
-  const depth = queue.partitions.reduce((sum, { status }) => sum + (status?.depth ?? 0), 0);
-  await purge(context, groupId, { states: depth <= readJobsMax ? ["ready", "locked"] : ["locked"], signal });
+  // Only a purge by states stops the running jobs at once. The waiting ones go first, or workers would start them.
+  for (const states of [["ready", "delayed"], ["ready", "delayed", "locked"]] as const) await purge(context, groupId, { states, signal });
   // The purge comes first, or the queue would report its deleted jobs as lost.
   const purged = await purge(context, groupId, { signal });
   for (const [topic, partitions] of Map.groupBy(purged, (each) => each.topic)) {

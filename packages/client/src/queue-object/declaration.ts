@@ -1,14 +1,15 @@
 // Creates a queue object's topic and group on first use, and stores its policy unless it has one.
 
-import { ClusterError, type QueueConfigKey, queueConfigTable } from "@varve/model";
+import { ClusterError, type QueueConfigKey, queueConfigTable, type TopicId } from "@varve/model";
 import { createTopicIfMissing } from "../admin/create-topic.ts";
 import type { ClientContext } from "../client-context.ts";
-import { describeTopics, partitionsOf, rangesOf } from "../group-admin/partition-ranges.ts";
+import { describeTopics, partitionsOf } from "../group-admin/partition-ranges.ts";
 import { isTopicGone } from "../jobs/job-status.ts";
 import { GroupSettings, newWorkGroup, type Settings } from "../queue/group-settings.ts";
 import { requireJobRules } from "../queue/job-checks.ts";
 import { deadLetterKey, rateLimitSettings, settingsOf, settingText } from "../queue/option-settings.ts";
 import { startQueue } from "../queue-admin/create.ts";
+import { ownTopicKey } from "../queue-admin/describe.ts";
 import type { QueueAdmin } from "../queue-admin/queue-admin.ts";
 import { abandonable, withDeadline } from "../retries/deadline.ts";
 import { checkNames } from "../schedules/definition.ts";
@@ -41,6 +42,8 @@ export class Declaration {
   readonly #name: string;
   readonly #policy: ReadonlyMap<QueueConfigKey, string>;
   #isUpdating = false;
+  /** Until the queue's settings have it. */
+  #createdTopicId: TopicId | undefined;
   #declaring: Promise<void> | undefined;
 
   /** @throws {ClusterError} INVALID_CONFIG */
@@ -117,9 +120,6 @@ export class Declaration {
     if (state === "declared") this.#warnOfDifferences(stored);
     else if (state !== wanted) {
       const defaults = Object.entries(newQueue).filter(([key]) => !stored.has(key)) as [QueueConfigKey, string][];
-      // A topic that already has records may be one that others read.
-      if ((await rangesOf(context, partitions, signal)).every(({ end }) => end === 0))
-        defaults.push(["share.owns.topic", "true"]);
       const storing = this.#settings(new Map([...defaults, ...this.#policy, ["share.policy", wanted]])).store(signal, {
         workerId: "",
       });
@@ -127,6 +127,10 @@ export class Declaration {
       // Another client may have been first.
       this.#warnOfDifferences(await settings.read(signal));
     }
+    // A topic that was there before may be one that others read.
+    if (this.#createdTopicId !== undefined && this.#createdTopicId === partitions[0]?.topicId)
+      await this.#settings(new Map([[ownTopicKey, this.#createdTopicId]])).store(signal).catch(ifGroupDenied);
+    this.#createdTopicId = undefined;
     await startQueue(context, name, partitions, "earliest", signal).catch(ifDenied);
   }
 
@@ -136,7 +140,8 @@ export class Declaration {
 
   async #createTopic(signal: AbortSignal): Promise<void> {
     const spec = { name: this.#name, partitions: 1, config: { "cleanup.policy": "delete" } };
-    await createTopicIfMissing(this.#context, spec, `queue ${this.#name} needs its topic`, signal);
+    const need = `queue ${this.#name} needs its topic`;
+    this.#createdTopicId = (await createTopicIfMissing(this.#context, spec, need, signal)) ?? this.#createdTopicId;
     await this.#context.metadata.resolve(this.#name, signal);
     await requireJobRules(this.#context, "a queue object", this.#name, signal);
   }

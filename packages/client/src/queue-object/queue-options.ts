@@ -84,7 +84,7 @@ export interface Deduplication {
   /**
    * While a job with this id is unfinished:
    * - "drop" skips the new job. This is the default.
-   * - "replace" gives a waiting job's place and time to the new job.
+   * - "replace" gives a waiting job's place and time to the new job. Behind a running job, it keeps its own.
    * - "keepLast" replaces a waiting job too, and keeps the new job's own time.
    * - "debounce" is "keepLast" with a `delayMs`, so each job restarts the delay.
    */

@@ -4,9 +4,8 @@ import type { JobState, ScheduleChange } from "@varve/api";
 import { ClusterError, validateGroupId, validateTopicName } from "@varve/model";
 import { ignoreMissingGroup } from "../group-admin/queries.ts";
 import type { JobHandle } from "../jobs/job-handle.ts";
-import { isTopicGone, type JobRef } from "../jobs/job-status.ts";
+import type { JobRef } from "../jobs/job-status.ts";
 import type { CallOptions } from "../options/call-options.ts";
-import { deadLetterKey } from "../queue/option-settings.ts";
 import type { QueueRun } from "../queue/work-options.ts";
 import type { EmptyOptions } from "../queue-admin/empty.ts";
 import type { FinishedJob } from "../queue-admin/finished.ts";
@@ -24,6 +23,7 @@ import { JobAdder } from "./job-adder.ts";
 import { checkTimeoutMs, JobKinds } from "./job-kinds.ts";
 import { addOptionNames, jobRecordOf } from "./job-records.ts";
 import { NamedHandlers } from "./named-handlers.ts";
+import { ifTopicGone, topicsToDelete } from "./own-topics.ts";
 import type { QueueHost } from "./queue-host.ts";
 import type { JobHandlers } from "./queue-job.ts";
 import type {
@@ -217,24 +217,10 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
    */
   async delete({ signal }: CallOptions = {}): Promise<void> {
     const { admin } = this.#host;
-    const ifTopicGone = (error: unknown) => {
-      if (!(error instanceof ClusterError && isTopicGone(error))) throw error;
-    };
-    const queue = await admin.queues.describe(this.name, { signal }).catch(ignoreMissingGroup);
-    if (
-      queue?.config["share.owns.topic"] !== "true" &&
-      (await admin.describeTopic(this.name, { signal }).catch(ifTopicGone))
-    )
-      throw this.#kinds.invalid(
-        "its topic is older than the queue, and may have other readers; use admin.queues.delete and admin.deleteTopic",
-      );
-    if (queue?.members.length)
-      throw new ClusterError("NON_EMPTY_GROUP", `queue ${this.name} has workers; stop them first`);
+    const topics = await topicsToDelete(admin, this.name, signal);
     this.#declaration.forget();
     for (const { name } of await this.schedules({ signal })) await this.unschedule(name, { signal });
-    const letters = queue?.config[deadLetterKey];
-    for (const topic of letters === `dlq.${this.name}` ? [this.name, letters] : [this.name])
-      await admin.deleteTopic(topic, { signal }).catch(ifTopicGone);
+    for (const topic of topics) await admin.deleteTopic(topic, { signal }).catch(ifTopicGone);
     // The settings go last, since a repeat needs them.
     await admin.queues.delete(this.name, { signal }).catch(ignoreMissingGroup);
   }

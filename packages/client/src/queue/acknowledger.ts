@@ -42,6 +42,8 @@ export class Acknowledger {
   #isScheduled = false;
   /** A broker has confirmed a postponement. */
   #canPostpone = false;
+  /** Until then, postponements go alone, and take turns with the other acks. */
+  #wasPostponement = false;
   #isDisposed = false;
 
   constructor(options: AcknowledgerOptions) {
@@ -114,23 +116,28 @@ export class Acknowledger {
       let live = acks.filter((ack) => this.#isLive(ack, nowMs));
       if (live.length === 0) continue;
       if (nowMs < ackRetry.retryAtMs) this.#alarm.at(ackRetry.retryAtMs);
-      else if (leader !== undefined && !this.#canPostpone && live.some(isPostponement)) {
-        // An older broker rejects the whole request, and with it the acks of other jobs.
-        const first = this.#sent.has(leader) || byLeader.has(leader) ? undefined : live.find(isPostponement);
-        if (first !== undefined) void this.#send(leader, [[first]]);
-        live = live.filter((ack) => ack !== first);
-      } else if (leader !== undefined && !this.#sent.has(leader)) {
-        const request = byLeader.get(leader) ?? [];
-        const ranges = rangesOf(live);
-        const free = entriesPerCallMax - request.length;
-        byLeader.set(leader, request.concat(ranges.slice(0, free)));
-        live = ranges.slice(free).flat();
-      }
+      else if (leader !== undefined && !this.#sent.has(leader)) live = this.#take(leader, live, byLeader);
       if (live.length > 0) this.#waiting.set(partition, live.concat(this.#waiting.get(partition) ?? []));
       for (const { deadlineMs } of live) this.#alarm.at(deadlineMs);
     }
     for (const [leader, ranges] of byLeader) void this.#send(leader, ranges);
     this.#options.onSettled();
+  }
+
+  /** Adds acks to their leader's next request. @returns those that must wait. */
+  #take(leader: NodeId, acks: PendingAck[], byLeader: Map<NodeId, AckRange[]>): PendingAck[] {
+    // An older broker rejects the whole request, and with it the acks of other jobs.
+    const alone = this.#canPostpone ? [] : acks.filter(isPostponement);
+    const together = alone.length === 0 ? acks : acks.filter((ack) => !isPostponement(ack));
+    if (alone.length > 0 && !byLeader.has(leader) && (together.length === 0 || !this.#wasPostponement)) {
+      void this.#send(leader, [[alone[0]!]]);
+      return acks.filter((ack) => ack !== alone[0]);
+    }
+    const request = byLeader.get(leader) ?? [];
+    const ranges = rangesOf(together);
+    const free = entriesPerCallMax - request.length;
+    byLeader.set(leader, request.concat(ranges.slice(0, free)));
+    return ranges.slice(free).flat().concat(alone);
   }
 
   /** Settles an ack that must not be sent. */
@@ -149,6 +156,7 @@ export class Acknowledger {
     const request = { groupId, memberId, acknowledgements: ranges.map(acknowledgementOf) };
     const sentAtMs = context.ports.clock.monotonicMs();
     this.#sent.set(leader, ranges);
+    this.#wasPostponement = isPostponement(ranges[0]![0]!);
     const outcomes = await partitions.subscriptionAt(leader).call({
       partitions: [...new Set(ranges.map((range) => range[0]!.lease.grant.partition))],
       outcomeCount: ranges.length,

@@ -55,5 +55,5 @@ export function createReplyTopic(
       "segment.ms": requestBounds.timeoutMs.max,
     },
   };
-  return createTopicIfMissing(context, spec, `the reply topic needs the ${permission} permission`, signal);
+  await createTopicIfMissing(context, spec, `the reply topic needs the ${permission} permission`, signal);
 }

@@ -46,9 +46,9 @@ export class DeadLetterTopic {
     this.#group = group;
   }
 
-  createIfMissing(signal: AbortSignal): Promise<void> {
+  async createIfMissing(signal: AbortSignal): Promise<void> {
     const spec = { name: this.name, config: { ...deadLetterTopicConfig, "max.message.bytes": batchBytesMax } };
-    return createTopicIfMissing(this.#context, spec, "the dead-letter topic needs the write permission", signal);
+    await createTopicIfMissing(this.#context, spec, "the dead-letter topic needs the write permission", signal);
   }
 
   /** Resolves when all in-sync replicas have the dead letter. @throws {HandlerError} */

@@ -157,12 +157,12 @@ export const queueConfigTable = {
     about:
       "With declared, no worker changes the settings by starting. A queue object that has no policy yet has default.",
   },
-  "share.owns.topic": {
-    type: "boolean",
-    default: false,
+  "share.own.topic.id": {
+    type: "text",
+    default: "",
     restart: false,
     about:
-      "Whether the queue may delete its topic's records without force. A queue object sets it if the topic is new.",
+      "The id of the topic whose records the queue may delete without force. A queue object sets it when it creates its topic.",
   },
   "share.filter": {
     type: "text",
@@ -270,7 +270,7 @@ export const jobRulesLevelKeys: readonly QueueConfigKey[] = [
   "share.key.rate.limit.interval.ms",
   "share.history.jobs",
   "share.policy",
-  "share.owns.topic",
+  "share.own.topic.id",
 ];
 
 /** The first setting that a node below `featureLevels.jobs` would reject. @throws as `parseQueueConfig` */

@@ -3,6 +3,7 @@
 import type { FlowJob, LogRecord } from "@varve/rest-api";
 import { url, withQuery } from "../api/url.ts";
 import { slowPollMs, useResource } from "../api/use-resource.ts";
+import { ProblemNotice } from "../ui/states.tsx";
 import { visible } from "../text/fields.ts";
 import { JobState } from "./job-state.tsx";
 
@@ -13,8 +14,9 @@ export const isInFlow = ({ headers }: LogRecord): boolean => headers.some(([name
 /** Shows nothing for a job that is in no flow. */
 export function JobFlow({ groupId, at: { topic, partition, offset } }: { groupId: string; at: Position }) {
   const path = withQuery(url`/queues/${groupId}/job/flow`, { topic, partition, offset });
-  const { jobs = [] } = useResource<{ jobs: readonly FlowJob[] }>(path, slowPollMs).data ?? {};
-  if (jobs.length === 0) return null;
+  const { data, problem } = useResource<{ jobs: readonly FlowJob[] }>(path, slowPollMs);
+  const jobs = data?.jobs ?? [];
+  if (jobs.length === 0) return problem ? <ProblemNotice problem={problem} /> : null;
   const byParent = Map.groupBy(jobs.entries(), ([, { parent }]) => parent);
   const branchOf = (parent: number | null) =>
     byParent.has(parent) && (
