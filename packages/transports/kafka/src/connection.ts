@@ -2,25 +2,18 @@
 // leave in request order. Every limit applies backpressure by not reading from the socket.
 
 import { ClusterError, failureOf, InvariantError } from "@varve/model";
-import { isLeased, type MemoryShare, release, releaseAll, type TcpEvents, type TcpSocket } from "@varve/runtime";
+import { isLeased, release, releaseAll, type TcpEvents, type TcpSocket } from "@varve/runtime";
 import { type ClientServices, type Session, unauthenticatedBytesMax } from "@varve/security";
 import type { ConnectionHost } from "./connection-host.ts";
 import { apiName } from "./dispatch.ts";
 import type { RequestContext } from "./handler.ts";
-import {
-  connectionUnsentBytesMax,
-  requestsInFlightMax,
-  stallMsMax,
-  transferBytesPerMsMin,
-  unpooledRequestBytesMax,
-} from "./limits.ts";
+import { connectionUnsentBytesMax, requestsInFlightMax, stallMsMax, transferBytesPerMsMin } from "./limits.ts";
 import { ConnectionLogin } from "./login.ts";
 import type { CloseReason } from "./metrics.ts";
-import { requestSizeProblem } from "./request-size.ts";
+import { RequestReceiver } from "./request-receiver.ts";
 import { Produce } from "./schemas/index.ts";
 import { ConnectionThrottle } from "./throttle.ts";
-import { Upload } from "./upload.ts";
-import { FrameBuffer } from "./wire/frame-buffer.ts";
+import type { Upload } from "./upload.ts";
 import { encodeRawMessage, type RequestHeader, readRequestHeader } from "./wire/frames.ts";
 import { ProtocolError } from "./wire/protocol-error.ts";
 import { Reader } from "./wire/reader.ts";
@@ -45,15 +38,10 @@ export class Connection implements TcpEvents {
   readonly #host: ConnectionHost<Connection>;
   readonly #login: ConnectionLogin;
   readonly #throttle: ConnectionThrottle;
-  readonly #memory: MemoryShare;
-  readonly #input = new FrameBuffer();
+  readonly #receiver: RequestReceiver;
   readonly #closing = new AbortController();
   /** In request order, until the response is written. */
   readonly #inFlight: Exchange[] = [];
-  /** The request that is still arriving. */
-  #receiving: Upload | undefined;
-  /** The request for which this connection has overdrawn the pool. */
-  #overdrawn: Upload | undefined;
   #unsentBytes = 0;
   #pendingWrites = 0;
   #lastProgressMs: number;
@@ -68,7 +56,6 @@ export class Connection implements TcpEvents {
   constructor(socket: TcpSocket, host: ConnectionHost<Connection>) {
     this.#socket = socket;
     this.#host = host;
-    this.#memory = host.pool.join();
     this.#lastProgressMs = this.#nowMs;
     const { clock } = host.services;
     const fail = (cause: string) => this.#fail("login", cause);
@@ -80,6 +67,11 @@ export class Connection implements TcpEvents {
       },
     );
     this.#login = new ConnectionLogin(gate, clock, { fail, admit: () => host.admit(this) });
+    this.#receiver = new RequestReceiver(host, this.#login, {
+      fail: (cause) => this.#fail("protocol", cause),
+      mayTakeMemory: () => this.#mayTakeMemory(),
+      retryLater: () => host.retryLater(this),
+    });
     this.#throttle = new ConnectionThrottle(clock, () => {
       if (this.#unsentBytes === 0) this.#lastProgressMs = this.#nowMs;
       this.advance();
@@ -95,19 +87,18 @@ export class Connection implements TcpEvents {
   data(chunk: Uint8Array): void {
     if (!this.#isReading) return;
     this.#host.metrics.receivedBytes.add(chunk.length);
-    this.#receiving?.received(chunk.length, this.#nowMs);
-    this.#input.push(chunk);
+    this.#receiver.push(chunk);
     this.advance();
     if (
       !this.#login.isAuthenticated &&
-      this.#input.heldBytes + (this.#inFlight[0]?.upload.sizeBytes ?? 0) > unauthenticatedBytesMax
+      this.#receiver.bufferedBytes + (this.#inFlight[0]?.upload.sizeBytes ?? 0) > unauthenticatedBytesMax
     ) {
       this.#fail("protocol", `the client sent more than ${unauthenticatedBytesMax} bytes ahead of its login`);
     }
   }
 
   nextBuffer(): Uint8Array | undefined {
-    return this.#input.nextBuffer();
+    return this.#receiver.nextBuffer();
   }
 
   /** Requests already received still run: an acks=0 producer closes right after its last write. */
@@ -153,11 +144,11 @@ export class Connection implements TcpEvents {
   /** Call when the pool is full. */
   dropSlowUpload(): void {
     // It would keep the other partly received requests from completing.
-    if (this.#waiting.some(({ upload }) => upload === this.#overdrawn && upload.mustYield(this.#nowMs)))
+    if (this.#waiting.some(({ upload }) => upload === this.#receiver.overdrawn && upload.mustYield(this.#nowMs)))
       this.dropWaitingRequests();
     // With a backlog, the request waits for the broker rather than its client.
-    if (this.#input.hasBacklog) return;
-    if (this.#receiving?.mustYield(this.#nowMs))
+    if (this.#receiver.hasBacklog) return;
+    if (this.#receiver.receiving?.mustYield(this.#nowMs))
       this.#fail("stalled", "a request arrived too slowly while others needed its memory");
   }
 
@@ -166,10 +157,11 @@ export class Connection implements TcpEvents {
     const quietMs = this.#nowMs - this.#lastProgressMs;
     if (this.#pendingWrites > 0 && quietMs > transferMs(this.#unsentBytes)) {
       this.dropSlowReader();
-    } else if (this.#receiving !== undefined) {
-      if (this.#receiving.isStalled(this.#nowMs)) this.#fail("stalled", "the rest of a request did not arrive");
+    } else if (this.#receiver.receiving !== undefined) {
+      if (this.#receiver.receiving.isStalled(this.#nowMs))
+        this.#fail("stalled", "the rest of a request did not arrive");
     } else if (this.#inFlight.length === 0 && this.#pendingWrites === 0) {
-      this.#memory.rest();
+      this.#receiver.rest();
       if (quietMs <= this.#host.limits.idleMsMax || this.#throttle.isMuted) return;
       this.#host.metrics.closedConnections.add(1, { reason: "idle" });
       this.destroy();
@@ -179,23 +171,22 @@ export class Connection implements TcpEvents {
   /** Starts as many received requests as the limits allow. */
   advance(): void {
     while (this.#canStart) {
-      const frame = this.#nextFrame();
+      const frame = this.#receiver.nextFrame(this.#inFlight.length > 0);
       if (frame === undefined) break;
       const exchange = {
-        upload: this.#receiving!,
+        upload: this.#receiver.takeUpload(),
         isProduce: false,
         isPipelined: false,
         hasYielded: false,
         response: undefined,
       };
-      this.#receiving = undefined;
       this.#inFlight.push(exchange);
       this.#countStart();
       void this.#serve(frame, exchange);
       exchange.hasYielded = true;
     }
     // The socket is read until bytes queue up, so a close is noticed during a long poll.
-    const hasBacklog = this.#isReading && this.#input.hasBacklog;
+    const hasBacklog = this.#isReading && this.#receiver.hasBacklog;
     if (this.#isClosed) {
       if (!hasBacklog && this.#inFlight.length === 0) this.#dispose();
     } else if (!this.#isReading && this.#inFlight.length === 0) {
@@ -222,10 +213,9 @@ export class Connection implements TcpEvents {
       this.#startedThisTurn === requestsPerTurnMax
     )
       return false;
-    if (this.#receiving !== undefined) return true;
+    if (this.#receiver.receiving !== undefined) return true;
     if (this.#throttle.isMuted) return false;
-    const hasMemory =
-      this.#memory.heldBytes < this.#memory.windowBytes && this.#unsentBytes <= connectionUnsentBytesMax;
+    const hasMemory = this.#receiver.isWithinWindow && this.#unsentBytes <= connectionUnsentBytesMax;
     return hasMemory && this.#inFlight.length < requestsInFlightMax;
   }
 
@@ -236,56 +226,6 @@ export class Connection implements TcpEvents {
       this.#startedThisTurn = 0;
       this.advance();
     });
-  }
-
-  #nextFrame(): Uint8Array | undefined {
-    const size = this.#input.size();
-    if (size === undefined) return undefined;
-    const upload = this.#receiving ?? this.#beginUpload(size);
-    if (upload === undefined) return undefined;
-    if (!this.#reserve(upload)) {
-      upload.restartDeadlines(this.#nowMs);
-      this.#host.retryLater(this);
-      return undefined;
-    }
-    this.#receiving = upload;
-    return this.#input.frame(upload.capacityBytes);
-  }
-
-  #beginUpload(size: number): Upload | undefined {
-    const problem = requestSizeProblem(size, this.#login);
-    if (problem !== undefined) return void this.#fail("protocol", problem);
-    const isFree = !this.#login.isAuthenticated || (size <= unpooledRequestBytesMax && this.#inFlight.length === 0);
-    if (!isFree && !this.#mayTakeMemory()) return undefined;
-    const upload = new Upload(size, this.#nowMs);
-    if (isFree) upload.capacityBytes = size;
-    return upload;
-  }
-
-  /** Reserves memory for the bytes that have arrived. @returns false if the pool has none. */
-  #reserve(upload: Upload): boolean {
-    if (upload.capacityBytes === upload.sizeBytes) return true;
-    const { arrivedBytes } = this.#input;
-    if (arrivedBytes <= upload.capacityBytes) return true;
-    const { pool } = this.#host;
-    const growthTo = (capacity: number) => Math.min(capacity, pool.limits.poolBytesMax) - upload.pooledBytes;
-    let capacityBytes = upload.capacityFor(arrivedBytes, pool);
-    if (!this.#memory.take(growthTo(capacityBytes))) {
-      if (upload.pooledBytes === 0 || !this.#host.beginOverdraft()) return false;
-      this.#overdrawn = upload;
-      capacityBytes = upload.sizeBytes;
-      this.#memory.overdraw(growthTo(capacityBytes));
-    }
-    upload.pooledBytes += growthTo(capacityBytes);
-    upload.capacityBytes = capacityBytes;
-    return true;
-  }
-
-  #release(upload: Upload): void {
-    this.#memory.give(upload.pooledBytes);
-    if (upload !== this.#overdrawn) return;
-    this.#overdrawn = undefined;
-    this.#host.endOverdraft();
   }
 
   /** A request that needs the pool is nearly always a Produce, which must wait for its quota without memory. */
@@ -361,7 +301,7 @@ export class Connection implements TcpEvents {
       this.#fail(error instanceof ProtocolError ? "protocol" : "error", error.message, header);
     }
     release(frame);
-    this.#release(exchange.upload);
+    this.#receiver.release(exchange.upload);
     if (this.#unsentBytes === 0) this.#lastProgressMs = this.#nowMs;
     this.#addUnsentBytes(byteLengthOf(exchange.response));
     // One group commit acks many requests. Waiting a microtask lets their responses share a write.
@@ -419,15 +359,13 @@ export class Connection implements TcpEvents {
 
   #stopReading(): void {
     this.#isReading = false;
-    this.#input.discard();
+    this.#receiver.discard();
     this.#throttle.close();
-    if (this.#receiving !== undefined) this.#release(this.#receiving);
-    this.#receiving = undefined;
   }
 
   #dispose(): void {
     this.#stopReading();
-    this.#memory.rest();
+    this.#receiver.rest();
     this.#login.close();
     this.#host.remove(this);
   }

@@ -1,0 +1,150 @@
+// Assembles one connection's bytes into requests, and reserves pool memory for them as they arrive.
+
+import type { MemoryShare } from "@varve/runtime";
+import type { ConnectionHost } from "./connection-host.ts";
+import { unpooledRequestBytesMax } from "./limits.ts";
+import type { ConnectionLogin } from "./login.ts";
+import { requestSizeProblem } from "./request-size.ts";
+import { Upload } from "./upload.ts";
+import { FrameBuffer } from "./wire/frame-buffer.ts";
+
+type ReceiverHost = Pick<ConnectionHost<unknown>, "services" | "pool" | "beginOverdraft" | "endOverdraft">;
+
+export interface ReceiverOwner {
+  /** The client sent an invalid request size. */
+  fail(cause: string): void;
+  /** Whether a new request may reserve pool memory now. */
+  mayTakeMemory(): boolean;
+  /** The pool is full, so `nextFrame` must be called again shortly. */
+  retryLater(): void;
+}
+
+export class RequestReceiver {
+  readonly #host: ReceiverHost;
+  readonly #login: ConnectionLogin;
+  readonly #owner: ReceiverOwner;
+  readonly #memory: MemoryShare;
+  readonly #input = new FrameBuffer();
+  #receiving: Upload | undefined;
+  #overdrawn: Upload | undefined;
+
+  constructor(host: ReceiverHost, login: ConnectionLogin, owner: ReceiverOwner) {
+    this.#host = host;
+    this.#login = login;
+    this.#owner = owner;
+    this.#memory = host.pool.join();
+  }
+
+  /** The request that is still arriving. */
+  get receiving(): Upload | undefined {
+    return this.#receiving;
+  }
+
+  /** The request for which this connection has overdrawn the pool. */
+  get overdrawn(): Upload | undefined {
+    return this.#overdrawn;
+  }
+
+  /** Whether received bytes are waiting to be read. */
+  get hasBacklog(): boolean {
+    return this.#input.hasBacklog;
+  }
+
+  /** See `FrameBuffer.heldBytes`. */
+  get bufferedBytes(): number {
+    return this.#input.heldBytes;
+  }
+
+  /** Whether the connection holds less pool memory than its window allows. */
+  get isWithinWindow(): boolean {
+    return this.#memory.heldBytes < this.#memory.windowBytes;
+  }
+
+  push(chunk: Uint8Array): void {
+    this.#receiving?.received(chunk.length, this.#nowMs);
+    this.#input.push(chunk);
+  }
+
+  /** See `TcpEvents.nextBuffer`. */
+  nextBuffer(): Uint8Array | undefined {
+    return this.#input.nextBuffer();
+  }
+
+  /**
+   * The next request, once it is complete. The caller then calls `takeUpload`, and releases both.
+   * @param hasRequestsInFlight if so, even a small request needs pool memory.
+   */
+  nextFrame(hasRequestsInFlight: boolean): Uint8Array | undefined {
+    const size = this.#input.size();
+    if (size === undefined) return undefined;
+    const upload = this.#receiving ?? this.#beginUpload(size, hasRequestsInFlight);
+    if (upload === undefined) return undefined;
+    if (!this.#reserve(upload)) {
+      upload.restartDeadlines(this.#nowMs);
+      this.#owner.retryLater();
+      return undefined;
+    }
+    this.#receiving = upload;
+    return this.#input.frame(upload.capacityBytes);
+  }
+
+  /** Hands over the memory of the frame that `nextFrame` just returned. */
+  takeUpload(): Upload {
+    const upload = this.#receiving!;
+    this.#receiving = undefined;
+    return upload;
+  }
+
+  /** Returns a request's memory to the pool. */
+  release(upload: Upload): void {
+    this.#memory.give(upload.pooledBytes);
+    if (upload !== this.#overdrawn) return;
+    this.#overdrawn = undefined;
+    this.#host.endOverdraft();
+  }
+
+  /** See `MemoryShare.rest`. */
+  rest(): void {
+    this.#memory.rest();
+  }
+
+  /** Frees the received bytes and the incomplete request. Nothing can be read afterwards. */
+  discard(): void {
+    this.#input.discard();
+    if (this.#receiving !== undefined) this.release(this.#receiving);
+    this.#receiving = undefined;
+  }
+
+  get #nowMs(): number {
+    return this.#host.services.clock.monotonicMs();
+  }
+
+  #beginUpload(size: number, hasRequestsInFlight: boolean): Upload | undefined {
+    const problem = requestSizeProblem(size, this.#login);
+    if (problem !== undefined) return void this.#owner.fail(problem);
+    const isFree = !this.#login.isAuthenticated || (size <= unpooledRequestBytesMax && !hasRequestsInFlight);
+    if (!isFree && !this.#owner.mayTakeMemory()) return undefined;
+    const upload = new Upload(size, this.#nowMs);
+    if (isFree) upload.capacityBytes = size;
+    return upload;
+  }
+
+  /** Reserves memory for the bytes that have arrived. @returns false if the pool has none. */
+  #reserve(upload: Upload): boolean {
+    if (upload.capacityBytes === upload.sizeBytes) return true;
+    const { arrivedBytes } = this.#input;
+    if (arrivedBytes <= upload.capacityBytes) return true;
+    const { pool } = this.#host;
+    const growthTo = (capacity: number) => Math.min(capacity, pool.limits.poolBytesMax) - upload.pooledBytes;
+    let capacityBytes = upload.capacityFor(arrivedBytes, pool);
+    if (!this.#memory.take(growthTo(capacityBytes))) {
+      if (upload.pooledBytes === 0 || !this.#host.beginOverdraft()) return false;
+      this.#overdrawn = upload;
+      capacityBytes = upload.sizeBytes;
+      this.#memory.overdraw(growthTo(capacityBytes));
+    }
+    upload.pooledBytes += growthTo(capacityBytes);
+    upload.capacityBytes = capacityBytes;
+    return true;
+  }
+}
