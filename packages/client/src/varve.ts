@@ -30,8 +30,9 @@ import type {
   WorkOptions,
 } from "./queue/index.ts";
 import { Queues } from "./queue/queues.ts";
+import { PendingAdds } from "./queue-object/pending-adds.ts";
 import { Queue } from "./queue-object/queue.ts";
-import { QueueHost } from "./queue-object/queue-host.ts";
+import type { QueueHost } from "./queue-object/queue-host.ts";
 import type { AnyJobs, JobDefinitions, QueueOptions } from "./queue-object/queue-options.ts";
 import { abandonable } from "./retries/deadline.ts";
 import { closedError } from "./routing/brokers.ts";
@@ -267,15 +268,16 @@ export class Varve implements AsyncDisposable {
    */
   queue<const Jobs extends JobDefinitions = AnyJobs>(name: string, options: QueueOptions<Jobs> = {}): Queue<Jobs> {
     this.#jobs ??= new JobLookups(this.#context);
-    this.#queueHost ??= new QueueHost({
+    this.#queueHost ??= {
       context: this.#context,
       admin: this.admin,
       raw: this.raw,
       lookups: this.#jobs,
       queues: this.#queues,
+      adds: new PendingAdds(),
       isClosing: () => this.#closing !== undefined,
       send: (topic, records, signal) => this.#producers.send(topic, records, { signal }) as Promise<readonly Receipt[]>,
-    });
+    };
     return new Queue(this.#queueHost, name, options);
   }
 
@@ -422,7 +424,7 @@ export class Varve implements AsyncDisposable {
     for (const consumer of [...this.#consumers]) consumer.close();
     // Handlers that are finishing may still send.
     if (this.#members.size + this.#queues.workers.size > 0) await this.#closeMembers(options.signal);
-    if (this.#queueHost !== undefined) await abandonable(this.#queueHost.drain(), options.signal).catch(() => {});
+    if (this.#queueHost !== undefined) await abandonable(this.#queueHost.adds.drain(), options.signal).catch(() => {});
     if (this.#order.waiting > 0)
       await this.#order.passed(options.signal).catch(() => this.#order.abandon(closedError()));
     this.#queues.requester.close();

@@ -50,7 +50,7 @@ export class JobAdder {
     records: readonly MaybePromise<JobRecord>[],
     signal: AbortSignal | undefined,
   ): Promise<AddedJob[]> {
-    this.#host.beginAdd();
+    this.#host.adds.begin();
     try {
       const receipts = await this.#inTurn(records, signal, (ready) => this.#host.send(this.#name, ready, signal));
       const isJudged = ({ options }: NewJob) => (options.id ?? options.deduplication) !== undefined;
@@ -68,7 +68,7 @@ export class JobAdder {
       this.#declaration.failed(error);
       throw error;
     } finally {
-      this.#host.endAdd();
+      this.#host.adds.end();
     }
   }
 
@@ -78,7 +78,7 @@ export class JobAdder {
     jobId: string | undefined,
     signal: AbortSignal | undefined,
   ): Promise<AddedFlow> {
-    this.#host.beginAdd();
+    this.#host.adds.begin();
     try {
       const { offset, timestamp } = await this.#inTurn(records, signal, (ready) => this.#sendFlow(ready, signal));
       const outcome = jobId === undefined ? "added" : await this.#outcomeOf(offset);
@@ -105,7 +105,7 @@ export class JobAdder {
       this.#declaration.failed(error);
       throw error;
     } finally {
-      this.#host.endAdd();
+      this.#host.adds.end();
     }
   }
 
