@@ -37,6 +37,8 @@ export class ServerProcess {
   descriptorLimit: number | undefined;
   /** `http.listener` for the next start; empty for none. */
   httpAddress = "";
+  /** `kafka.listener`, with the bound port after a start; undefined for none. */
+  kafkaAddress: string | undefined;
   #child: ChildProcess | undefined;
 
   /** Resolves when clients are served. @throws with the server's output if it exits first. */
@@ -50,6 +52,7 @@ export class ServerProcess {
       this.address,
       "--http-listener",
       this.httpAddress,
+      ...(this.kafkaAddress === undefined ? [] : ["--kafka-listener", this.kafkaAddress]),
       "--log-level",
       "warn",
     ];
@@ -76,7 +79,9 @@ export class ServerProcess {
         reject(new Error(`the server ended with ${code ?? signal}: ${stderrText}`));
       });
     });
-    this.address = (JSON.parse(line) as { address: string }).address;
+    const bound = JSON.parse(line) as { address: string; kafkaAddress?: string };
+    this.address = bound.address;
+    this.kafkaAddress = bound.kafkaAddress;
   }
 
   /** Kills the process with SIGKILL and resolves when it has exited. */
