@@ -9,7 +9,7 @@ import { type GatewayRoute, type Health, requestPool, serveGrpc, type TransportM
 import type { KafkaListener } from "@varve/transport-kafka";
 import { hashingOf } from "./access.ts";
 import { kafkaListenerName } from "./advertised.ts";
-import { affordableConnections } from "./affordable-connections.ts";
+import { connectionLimits } from "./connection-limits.ts";
 import { type RelayEndpoint, relayGatekeeper } from "./relay/endpoint.ts";
 import type { ServerPorts } from "./server-ports.ts";
 import { transportLimits } from "./settings.ts";
@@ -93,7 +93,7 @@ async function listenForKafka(
     endpoints: config["kafka.listener"].map((address, at) => endpointOf(address, kafkaListenerName(at), ports, served)),
     pool,
     limits: {
-      connectionsMax: affordableConnections(config.connections, ports),
+      connectionsMax: connectionLimits(config, ports).kafka,
       idleMsMax: config["connections.max.idle.ms"],
     },
     autoCreateTopics: () => effectiveSetting(broker.image, config, "auto.create.topics.enable", config["node.id"]),

@@ -13,6 +13,7 @@ import { createAccessControl, followAccess } from "./access.ts";
 import { advertisedAddresses } from "./advertised.ts";
 import { listenForClients } from "./client-listeners.ts";
 import { votersOf } from "./config/voters.ts";
+import { connectionLimits } from "./connection-limits.ts";
 import { parseCron } from "./cron/cron.ts";
 import type { ExitReason } from "./exit-codes.ts";
 import { reportedFeatureLevels, watchFeatureLevel } from "./feature-level.ts";
@@ -26,7 +27,7 @@ import { nodeFigures } from "./monitoring/node-figures.ts";
 import { peerApi } from "./peer-api.ts";
 import { PeerLinks } from "./peers/peer-links.ts";
 import { type ProbeHooks, Probes } from "./probes.ts";
-import { type ProtocolAddresses, protocolConnectionsMax } from "./protocol-listeners.ts";
+import type { ProtocolAddresses } from "./protocol-listeners.ts";
 import { lazyExchangeApi, lazySchemaApi } from "./protocol-services.ts";
 import { RelayEndpoint } from "./relay/endpoint.ts";
 import { reportSlowRecovery } from "./report-slow-recovery.ts";
@@ -145,9 +146,10 @@ async function start(
   status.waitsFor("free disk space");
   await waitForDiskSpace(ports, config["disk.free.bytes"], signal);
   status.waitsFor("log recovery");
+  const connections = connectionLimits(config, ports);
   const storeOptions = {
     ...logStoreOptions(config, onStorageFailure),
-    promisedDescriptors: protocolConnectionsMax(config, ports),
+    promisedDescriptors: connections.gateways + connections.kafka,
     tuning: { ...hooks.journalTuning },
   };
   const opening = openLogStore(ports, storeOptions, signal);

@@ -8,12 +8,11 @@ import {
   invariant,
   type ProtocolName,
   protocols,
-  type ServerConfig,
 } from "@varve/model";
 import type { MemoryPool } from "@varve/runtime";
 import type { Gatekeeper } from "@varve/security";
 import { serveGrpcProtocol } from "@varve/transport-grpc";
-import { affordableConnections } from "./affordable-connections.ts";
+import { connectionLimits } from "./connection-limits.ts";
 import { loadProtocolModules } from "./protocol-modules.ts";
 import type { ServerPorts } from "./server-ports.ts";
 import { transportLimits } from "./settings.ts";
@@ -36,11 +35,6 @@ interface Served {
 const level = featureLevels.protocolGateways;
 const belowLevel = `the protocol gateways are served once all nodes are up and the cluster reaches feature level ${level}`;
 
-/** The connections of all protocol gateways. The log leaves them that many file descriptors. */
-export function protocolConnectionsMax(config: ServerConfig, ports: Pick<ServerPorts, "disk">): number {
-  return enabledProtocols(config).length === 0 ? 0 : affordableConnections(config["gateway.connections"], ports);
-}
-
 /** @throws if an address cannot be bound; nothing is left open then. */
 export async function listenForProtocols(
   context: ProtocolContext,
@@ -50,7 +44,7 @@ export async function listenForProtocols(
   const { config } = context;
   const names = enabledProtocols(config);
   const { ConnectionHost, gateways } = ports.protocols ?? (await loadProtocolModules(names));
-  const connectionsMax = protocolConnectionsMax(config, ports);
+  const connectionsMax = connectionLimits(config, ports).gateways;
   const unavailable = () => (featureLevel() < level ? belowLevel : undefined);
   const tls = ports.security?.tls?.clients;
   const host = new ConnectionHost({ ...ports, pool, gatekeeper, tls, connectionsMax, unavailable });

@@ -1,14 +1,13 @@
-// How the protocol gateways and the log share the process's file descriptors.
+// How the protocol gateways, the Kafka listeners and the log share the process's file descriptors.
 
 import { defaults, serverConfigTable } from "@varve/model";
 import { expect, test } from "vitest";
-import { protocolConnectionsMax } from "../src/protocol-listeners.ts";
+import { connectionLimits } from "../src/connection-limits.ts";
 
-const connectionsMax = (limit: number | undefined, listener: string) =>
-  protocolConnectionsMax(
-    { ...defaults(serverConfigTable), "mqtt.listener": listener },
-    { disk: { descriptorLimit: () => limit } },
-  );
+const mqtt = { "mqtt.listener": "127.0.0.1:1883" };
+const kafka = { "kafka.listener": ["127.0.0.1:9092"], connections: 10_000 };
+const limitsOf = (limit: number | undefined, config: object) =>
+  connectionLimits({ ...defaults(serverConfigTable), ...config }, { disk: { descriptorLimit: () => limit } });
 
 test.each([
   [undefined, 100_000],
@@ -16,6 +15,20 @@ test.each([
   [20_000, 16_000],
   [2_048, 1_408],
   [256, 128],
-])("under a limit of %s descriptors, enabled gateways get %i connections", (limit, connections) => {
-  expect([connectionsMax(limit, "127.0.0.1:1883"), connectionsMax(limit, "")]).toEqual([connections, 0]);
+])("under a limit of %s descriptors, enabled gateways get %i connections", (limit, gateways) => {
+  expect(limitsOf(limit, mqtt)).toEqual({ gateways, kafka: 0 });
+  expect(limitsOf(limit, {})).toEqual({ gateways: 0, kafka: 0 });
 });
+
+test.each([
+  [undefined, 10_000, 10_000],
+  [65_536, 10_000, 10_000],
+  [4_096, 3_276, 410],
+  [1_024, 512, 256],
+])(
+  "under a limit of %s descriptors, Kafka gets %i connections alone and %i beside gateways",
+  (limit, alone, beside) => {
+    expect(limitsOf(limit, kafka).kafka).toBe(alone);
+    expect(limitsOf(limit, { ...kafka, ...mqtt }).kafka).toBe(beside);
+  },
+);

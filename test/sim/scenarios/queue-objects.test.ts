@@ -298,7 +298,10 @@ test("emptying a large queue stops its running jobs, and starts no others", asyn
   const queue = world.varve.queue("q");
   await world.run(queue.addBulk(Array.from({ length: 11_000 }, () => ({ name: "a" }))));
   const signals: AbortSignal[] = [];
-  void queue.work({ a: (job) => signals.push(job.signal) && once(job.signal, "abort") }, { concurrency: 3, prefetch: 0, ...quiet });
+  void queue.work(
+    { a: (job) => signals.push(job.signal) && once(job.signal, "abort") },
+    { concurrency: 3, prefetch: 0, ...quiet },
+  );
   await world.cluster.pass(1_000);
   await world.run(queue.empty());
   await world.cluster.pass(3_000);

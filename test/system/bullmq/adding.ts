@@ -18,7 +18,9 @@ function failedChild(bullmqOption: string, onChildFailure: "fail" | "continue", 
   return {
     outcome,
     async bullmq({ name: queueName, flows, work, events, ran, note }) {
-      work(async (job) => (job.name === "parent" ? note(job) ?? Object.values(await job.getChildrenValues()) : child(job)));
+      work(async (job) =>
+        job.name === "parent" ? (note(job) ?? Object.values(await job.getChildrenValues())) : child(job),
+      );
       const children = ["good", "bad"].map((data) => ({
         name: "child",
         queueName,

@@ -27,7 +27,11 @@ export async function empty(context: ClientContext, groupId: string, { force, si
   for (const topic of new Set(queue.partitions.map((each) => each.topic)))
     await deleteRecords(context, topic, [{ partition: 0, before: offsetZero }], { signal });
   // Only a purge by states stops the running jobs at once. The waiting ones go first, or workers would start them.
-  for (const states of [["ready", "delayed"], ["ready", "delayed", "locked"]] as const) await purge(context, groupId, { states, signal });
+  for (const states of [
+    ["ready", "delayed"],
+    ["ready", "delayed", "locked"],
+  ] as const)
+    await purge(context, groupId, { states, signal });
   // The purge comes first, or the queue would report its deleted jobs as lost.
   const purged = await purge(context, groupId, { signal });
   for (const [topic, partitions] of Map.groupBy(purged, (each) => each.topic)) {

@@ -129,7 +129,9 @@ export class Declaration {
     }
     // A topic that was there before may be one that others read.
     if (this.#createdTopicId !== undefined && this.#createdTopicId === partitions[0]?.topicId)
-      await this.#settings(new Map([[ownTopicKey, this.#createdTopicId]])).store(signal).catch(ifGroupDenied);
+      await this.#settings(new Map([[ownTopicKey, this.#createdTopicId]]))
+        .store(signal)
+        .catch(ifGroupDenied);
     this.#createdTopicId = undefined;
     await startQueue(context, name, partitions, "earliest", signal).catch(ifDenied);
   }

@@ -11,7 +11,11 @@ import type { QueueHost } from "./queue-host.ts";
  * The queue's topic, and its default dead-letter topic unless another queue uses that too.
  * @throws {ClusterError} INVALID_CONFIG if the queue did not create its topic; NON_EMPTY_GROUP.
  */
-export async function topicsToDelete(admin: QueueHost["admin"], name: string, signal: AbortSignal | undefined): Promise<string[]> {
+export async function topicsToDelete(
+  admin: QueueHost["admin"],
+  name: string,
+  signal: AbortSignal | undefined,
+): Promise<string[]> {
   const queue = await admin.queues.describe(name, { signal }).catch(ignoreMissingGroup);
   const topic = await admin.describeTopic(name, { signal }).catch(ifTopicGone);
   if (topic !== undefined && topic.topicId !== queue?.config[ownTopicKey]) {

@@ -41,7 +41,7 @@ export function serveGroupOf(topic: string): string {
   return `serve.${topic}`;
 }
 
-export function createReplyTopic(
+export async function createReplyTopic(
   context: ClientContext,
   topic: string,
   permission: "read" | "write",

@@ -3,8 +3,8 @@
 import type { FlowJob, LogRecord } from "@varve/rest-api";
 import { url, withQuery } from "../api/url.ts";
 import { slowPollMs, useResource } from "../api/use-resource.ts";
-import { ProblemNotice } from "../ui/states.tsx";
 import { visible } from "../text/fields.ts";
+import { ProblemNotice } from "../ui/states.tsx";
 import { JobState } from "./job-state.tsx";
 
 type Position = FlowJob["position"];
