@@ -2,13 +2,7 @@
 
 import type { ProtocolContext } from "@varve/gateway";
 import type { ConnectionHost } from "@varve/listener";
-import {
-  enabledProtocols,
-  featureLevels,
-  invariant,
-  type ProtocolName,
-  protocols,
-} from "@varve/model";
+import { enabledProtocols, featureLevels, invariant, type ProtocolName, protocols } from "@varve/model";
 import type { MemoryPool } from "@varve/runtime";
 import type { Gatekeeper } from "@varve/security";
 import { serveGrpcProtocol } from "@varve/transport-grpc";
