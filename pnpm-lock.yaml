@@ -457,6 +457,31 @@ importers:
         specifier: 'catalog:'
         version: 4.6.7
 
+  packages/backup:
+    dependencies:
+      '@varve/api':
+        specifier: workspace:*
+        version: link:../base/api
+      '@varve/client':
+        specifier: workspace:*
+        version: link:../client
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../base/model
+      '@varve/record':
+        specifier: workspace:*
+        version: link:../base/record
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../base/runtime
+      '@varve/tiered':
+        specifier: workspace:*
+        version: link:../storage/tiered
+    devDependencies:
+      '@varve/testing':
+        specifier: workspace:*
+        version: link:../tools/testing
+
   packages/base/api:
     dependencies:
       '@varve/model':
@@ -591,6 +616,9 @@ importers:
       '@varve/api':
         specifier: workspace:*
         version: link:../base/api
+      '@varve/backup':
+        specifier: workspace:*
+        version: link:../backup
       '@varve/client':
         specifier: workspace:*
         version: link:../client

@@ -3,6 +3,7 @@
 import type { Row } from "../row.ts";
 import { amqpRows } from "./amqp.ts";
 import { amqpCounts } from "./amqp-counts.ts";
+import { backupRows } from "./backup.ts";
 import { balancePlan } from "./balance-plan.ts";
 import { clusterStart } from "./cluster-start.ts";
 import { compaction } from "./compaction.ts";
@@ -72,6 +73,7 @@ export const rows: readonly Row[] = [
   compaction,
   sustained,
   ...tieredRows,
+  ...backupRows,
   transactionProduce,
   transactionCommit,
   queueVersusRabbitMq,

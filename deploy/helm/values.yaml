@@ -138,6 +138,23 @@ monitoring:
     labels:
       grafana_dashboard: "1"
 
+# A CronJob that runs `varve backup create`, if `url` is set. See docs/backup.md.
+backup:
+  # s3://bucket/prefix, or file:///backups with `claimName`.
+  url: ""
+  schedule: "0 * * * *"
+  keep: 24
+  # As in [--throttle, 50MB/s, --store, endpoint=http://minio:9000].
+  args: []
+  # As for AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY from a Secret, if the pods have no role.
+  env: []
+  # A PersistentVolumeClaim, which is mounted at /backups.
+  claimName: ""
+  resources:
+    requests:
+      cpu: 100m
+      memory: 512Mi
+
 # On OpenShift, set the three ids to null.
 podSecurityContext:
   runAsNonRoot: true

@@ -1,14 +1,18 @@
-// Tiered storage on a real S3 server. Needs VARVE_TEST_PEERS=1, kcat and micromamba, which installs
+// Tiered storage and backups on a real S3 server. Needs VARVE_TEST_PEERS=1, kcat and micromamba, which installs
 // SeaweedFS on the first run. VARVE_TEST_TIERED_MB sets the size.
 
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { connect } from "@varve/client";
 import { defaults, serverConfigTable } from "@varve/model";
 import { bodyOf, listObjects, type ObjectStore } from "@varve/runtime";
 import { objectStoreContract } from "@varve/runtime/contract";
 import { nodeClock } from "@varve/runtime/node";
 import { loadObjectStore } from "@varve/server/node";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { bucket, type SeaweedFs, s3Environment, startSeaweedFs } from "../peers/s3/seaweedfs.ts";
 import { startStoreLink } from "../peers/s3/store-link.ts";
+import { bareEnvironment, startServer, varve } from "../support/processes/server-process.ts";
 import { passThrough, timeoutMs } from "../support/tiered/pass-through.ts";
 
 let seaweed: SeaweedFs;
@@ -55,4 +59,42 @@ test("a wrong secret or bucket is an outage", async () => {
 test("a replay from S3 matches what was written", { timeout: timeoutMs }, async ({ signal }) => {
   using link = await startStoreLink(seaweed.port);
   await passThrough({ environment: s3Environment(link.port, "clusters"), setDown: link.setDown }, signal);
+});
+
+test("a backup to S3 is extended, pruned and restored", { timeout: 600_000 }, async () => {
+  const [source, target] = [await startServer(), await startServer()];
+  onTestFinished(async () => void (await Promise.all([source.stop(), target.stop()])));
+  const backup = async (server, line: string, secrets = {}) => {
+    const env = {
+      ...bareEnvironment(),
+      ...s3Environment(seaweed.port, ""),
+      VARVE_BOOTSTRAP: server.address,
+      ...secrets,
+    };
+    const args = `${line} s3://${bucket}/backups --store endpoint=http://127.0.0.1:${seaweed.port} --format json`;
+    return JSON.parse(
+      (await promisify(execFile)(process.execPath, [varve, "backup", ...args.split(" ")], { env })).stdout,
+    );
+  };
+  await using writer = await connect(source.address);
+  await writer.admin.createTopic({ name: "orders", partitions: 2 });
+  const records = Array.from({ length: 4_000 }, (_, at) => ({ key: `${at}`, value: `${at}`.padEnd(10_000) }));
+  await writer.send("orders", records);
+  await expect(backup(source, "create --to", { AWS_SECRET_ACCESS_KEY: "wrong" })).rejects.toThrow(
+    "SignatureDoesNotMatch",
+  );
+  const first = await backup(source, "create --to");
+  await writer.transaction((tx) => tx.send("orders", { key: "last", value: "committed" }));
+  const second = await backup(source, "create --keep 1 --to");
+  expect(second.removed).toEqual([first.id]);
+  expect(second.uploadedBytes).toBeLessThan(first.uploadedBytes / 100);
+  await backup(target, "restore --yes --from");
+  await using reader = await connect(target.address);
+  const read = async (client) => {
+    const all = client.consume("orders", { from: "earliest", until: "end" });
+    return (await Array.fromAsync(all, (record) => `${record.partition} ${record.offset} ${record.text()}`)).sort();
+  };
+  const restored = await read(reader);
+  expect(restored).toHaveLength(4_001);
+  expect(restored).toEqual(await read(writer));
 });

@@ -18,7 +18,7 @@ const layers: readonly (readonly string[])[] = [
   ["cluster"],
   ["broker", "controller"],
   ["transports"],
-  ["client", "replay", "integrations"],
+  ["client", "backup", "replay", "integrations"],
   ["gateways"],
   ["server"],
   ["tools"],
@@ -125,6 +125,11 @@ export const packageRules: Readonly<Record<string, PackageRule>> = {
     job: "producer, consumer, admin: the SDK",
     mayImport: ["model", "runtime", "record", "api", "schemas", "security", "transport-grpc"],
   },
+  backup: {
+    directory: "backup",
+    job: "copies a running cluster to an object store, and restores it",
+    mayImport: ["model", "runtime", "record", "api", "tiered", "client"],
+  },
   replay: {
     directory: "replay",
     job: "plan, run, diff, verify",
@@ -212,7 +217,7 @@ export const packageRules: Readonly<Record<string, PackageRule>> = {
   cli: {
     directory: "cli",
     job: "the varve command",
-    mayImport: [...belowClient, "schemas", "client", "replay", "gateway", "server", "local-cluster"],
+    mayImport: [...belowClient, "schemas", "client", "backup", "replay", "gateway", "server", "local-cluster"],
   },
 };
 

@@ -11,6 +11,9 @@
 {{- if and $values.tls.clientCertificates (not (and $hasTls $values.superUser.secretName)) -}}
   {{- fail "tls.clientCertificates needs tls.secretName (or tls.issuerRef) and superUser.secretName" -}}
 {{- end -}}
+{{- if and (hasPrefix "file:" (default "" ($values.backup).url)) (not ($values.backup).claimName) -}}
+  {{- fail "a file: URL in backup.url needs backup.claimName, the volume that keeps the backups" -}}
+{{- end -}}
 {{- if and (has "zeromq" (default list $values.protocols)) (not $values.insecure) -}}
   {{- fail "zeromq in protocols needs insecure=true, because ZeroMQ has no TLS" -}}
 {{- end -}}

@@ -8,6 +8,7 @@ import { stateOf } from "./appliers/affected-partitions.ts";
 import { RemovalReports } from "./appliers/removal-reports.ts";
 import { TopicsApplier } from "./appliers/topics.ts";
 import { attempt } from "./attempt.ts";
+import { restoreFindings } from "./backup/backup-api.ts";
 import { createCatalog } from "./catalog/catalog.ts";
 import { clientApi } from "./client-api.ts";
 import type { BrokerCluster, MetadataListener } from "./cluster.ts";
@@ -52,7 +53,7 @@ import { securityStore } from "./security-store.ts";
 import { FilePublisher } from "./settings/file-publisher.ts";
 import { restoreApi } from "./tiering/restore-api.ts";
 import { Tiering } from "./tiering/tiering.ts";
-import { createTransactions } from "./transactions/transactions.ts";
+import { createTransactions, type Transactions } from "./transactions/transactions.ts";
 
 /** How long startup waits for missing logs to be created. */
 export const firstLogsMsMax = 10_000;
@@ -187,6 +188,9 @@ export function createBroker(
     get tiering() {
       return tiering;
     },
+    get commitHolds() {
+      return transactions.commitHolds;
+    },
     backlogRejection: (partition) => queues.backlogs.rejectionOf(partition),
     restores: restoreApi({ nodeId, metadata, archive, clock, logger, closed: lifetime.signal }),
     health: new HealthSources(nodeId, clock),
@@ -198,6 +202,7 @@ export function createBroker(
   context.health.add(() => corruptionFindings(context));
   context.health.add(() => replication.findings());
   context.health.add(() => leftoverThrottleFindings(metadata.image, options.settings, nodeId));
+  context.health.add(() => restoreFindings(metadata.image, nodeId));
   const file = options.settings;
   const publisher = new FilePublisher({ nodeId, incarnation, file, clock, logger, link, closeSignal: lifetime.signal });
   context.health.add(() => publisher.findings(metadata.image));
@@ -205,7 +210,7 @@ export function createBroker(
   const bounds = { nodeId, clock, connect: cluster.connect, image: () => metadata.image, localBounds };
   const groups = groupCoordinator(context, logger, metrics, options.groups);
   const catalog = createCatalog(context, logger, metrics, lifetime.signal);
-  const transactions = createTransactions(context, groups, logger, metrics);
+  const transactions: Transactions = createTransactions(context, groups, logger, metrics);
   const queues = createQueues(context, logger, metrics, new BoundsCache(bounds), catalog.api);
   const tiering: Tiering = new Tiering({
     broker: context,

@@ -3,6 +3,7 @@
 import type { BrokerApi, NewTopic } from "@varve/api";
 import type { WriteClass } from "@varve/log";
 import { ClusterError, countNodes, type ListenerId } from "@varve/model";
+import { backupApi } from "./backup/backup-api.ts";
 import type { BrokerContext } from "./context.ts";
 import {
   checkInternalConfig,
@@ -33,6 +34,7 @@ export function clientApi(context: BrokerContext, gate: WriteGate, listener: Lis
   return {
     ...inspectionApi(context, listener),
     ...context.restores,
+    ...backupApi(context),
     produce: (request) => produce(context, request, gate),
     fetch: (request, signal) => fetch(context, request, signal, listener),
     describeCluster: async () => describeCluster(context, listener),

@@ -17,6 +17,7 @@ import type { Repairs } from "./repair/repairs.ts";
 import type { RequestDeadlines } from "./request-deadlines.ts";
 import type { Tiering } from "./tiering/tiering.ts";
 import { TopicTraffic } from "./topic-traffic.ts";
+import type { CommitHolds } from "./transactions/commit-holds.ts";
 
 /** A counter that DescribeTraffic reports too. */
 class ReadableCounter implements Counter {
@@ -68,6 +69,7 @@ export interface BrokerContext {
   /** Why the partition rejects writes for the sake of a queue's backlog, if it does. */
   backlogRejection(partition: Partition): Failure | undefined;
   readonly restores: RestoreApi;
+  readonly commitHolds: CommitHolds;
   readonly health: HealthSources;
   readonly metrics: BrokerMetrics;
 }

@@ -4,6 +4,12 @@ import { emptyImage, type MetadataImage } from "@varve/metadata";
 import type { Failure, PartitionId, TopicId } from "@varve/model";
 import type { LeaderLookup, Partition } from "@varve/partition";
 
+/** Until its restore ends, a partition serves no client and no coordinator. They retry. */
+export function restoringFailure({ config, topicName }: Partition): Failure | undefined {
+  if (config["restore.id"] === "") return undefined;
+  return { code: "LEADER_NOT_AVAILABLE", message: `topic ${topicName} is being restored from a backup` };
+}
+
 export class Partitions {
   readonly #image: () => MetadataImage;
   readonly #byTopic = new Map<TopicId, Map<number, Partition>>();
@@ -80,6 +86,8 @@ export class Partitions {
     | Extract<LeaderLookup, { kind: "failed" }> {
     const partition = this.get(id);
     if (partition === undefined) return { kind: "failed", failure: this.missing(id) };
+    const restoring = restoringFailure(partition);
+    if (restoring !== undefined) return { kind: "failed", failure: restoring };
     const led = partition.led(leaderEpoch);
     return led.kind === "leader" ? { kind: "leader", leadership: led.leadership, partition } : led;
   }

@@ -73,6 +73,8 @@ describe.each(each)("varve %s", (words, command) => {
     expect(Object.hasOwn(command.flags, "yes")).toBe(
       [
         "reset",
+        "backup remove",
+        "backup restore",
         "cluster balance",
         "cluster config",
         "cluster decommission",

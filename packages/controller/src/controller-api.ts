@@ -23,6 +23,7 @@ import { reassignPartitions } from "./decide/reassign-partitions.ts";
 import { registerBroker } from "./decide/register-broker.ts";
 import { removeBroker } from "./decide/remove-broker.ts";
 import { reportDamage } from "./decide/report-damage.ts";
+import { restoreMetadata } from "./decide/restore-metadata.ts";
 import { setControllers } from "./decide/set-controllers.ts";
 import { contestsOf, fingerprint } from "./decide/unclean-recovery.ts";
 import type { DecisionLoop } from "./decision-loop.ts";
@@ -109,6 +110,10 @@ export function controllerApi(
     async alterSettings(change, signal) {
       await upgrade.pollIfBelow(featureLevels.settings);
       return loop.submit((image) => alterSettings(image, change, upgrade.blockers), signal);
+    },
+    restoreMetadata(request, signal) {
+      const topicIds = freshTopicIds(entropy, request.topics.length);
+      return loop.submit((image) => restoreMetadata(image, request, topicIds), signal);
     },
     publishSettings: (brokerId, brokerEpoch, file, signal) =>
       loop.submit((image) => publishSettings(image, brokerId, brokerEpoch, file), signal),

@@ -74,6 +74,7 @@ const noController: ControllerApi = {
   createPartitions: reject,
   alterConfigs: reject,
   alterSettings: reject,
+  restoreMetadata: reject,
   publishSettings: reject,
   confirmRemoval: reject,
   allocateProducerIds: reject,

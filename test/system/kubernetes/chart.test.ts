@@ -134,6 +134,7 @@ const combinations = [
         alerts: { enabled: true, disabled: ["VarveQuotaExceeded"] },
         dashboard: { enabled: true },
       },
+      backup: { url: "file:///backups", claimName: "backups", schedule: "0 0 29 2 *", args: ["--throttle", "50MB/s"] },
       podLabels: { team: "data" },
       extraEnv: [{ name: "TZ", value: "UTC" }],
       serviceAccountAnnotations: { "eks.amazonaws.com/role-arn": "arn:aws:iam::111122223333:role/varve" },

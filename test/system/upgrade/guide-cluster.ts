@@ -1,5 +1,5 @@
-// Runs the shell commands of docs/production.md and docs/backup.md against three local nodes. Only
-// addresses, paths and `systemctl` differ from a real deployment: node N is 127.0.0.N, and `ssh` runs
+// Runs the shell commands of docs/production.md and docs/reference/backup.md against three local nodes.
+// Only addresses, paths and `systemctl` differ from a real deployment: node N is 127.0.0.N, and `ssh` runs
 // its command locally with the node's paths below a temporary directory.
 
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
@@ -12,7 +12,7 @@ import { bareEnvironment, varve as currentCli } from "../../support/processes/se
 import { freeAddresses, VersionedNode } from "../../support/processes/versioned-node.ts";
 
 const root = join(import.meta.dirname, "../../..");
-const guides = ["docs/production.md", "docs/backup.md"];
+const guides = ["docs/production.md", "docs/reference/backup.md"];
 const guidePorts = [7070, 7071, 9092, 9644] as const;
 const nodePaths = /\/(?:etc|var\/lib)\/varve\b/g;
 const finished = "guide section finished";

@@ -1,4 +1,4 @@
-// Follows docs/production.md and docs/backup.md, by running their own commands.
+// Follows docs/production.md and docs/reference/backup.md, by running their own commands.
 
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
@@ -118,7 +118,7 @@ test("a cluster of the previous release is secured under load, and restored from
   expect(backedUp.offsets.reduce((sum, { offset }) => sum + offset, 0)).toBe(acked.size);
   expect(backedUp.users.map(({ name }) => name)).toEqual(["admin", "billing"]);
   expect(backedUp.acls).toHaveLength(3);
-  await cluster.follow("Taking a backup");
+  await cluster.follow("Copying the directories");
 
   await admin.send("orders", { value: "after the backup" });
   await admin.admin.security.deleteUser("billing");
@@ -126,7 +126,7 @@ test("a cluster of the previous release is secured under load, and restored from
   await cluster.run("all systemctl stop varve");
   // Node 1 keeps its newer data, which the restore must replace.
   for (const nodeId of [2, 3]) rmSync(cluster.path(nodeId, "/var/lib/varve"), { recursive: true });
-  await cluster.follow("Restoring a backup");
+  await cluster.follow("Restoring the directories");
 
   await using restoredAdmin = await connect(cluster.bootstrap, loginOf(cluster, "admin"));
   expect(await stateOf(restoredAdmin)).toEqual({ ...backedUp, records: acked });

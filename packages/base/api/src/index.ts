@@ -1,6 +1,7 @@
 // The cluster's client and inter-node operations, independent of any wire protocol.
 
 export * from "./admin.ts";
+export * from "./backup.ts";
 export * from "./balancing.ts";
 export * from "./broker-api.ts";
 export * from "./broker-queue-api.ts";

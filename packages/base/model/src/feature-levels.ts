@@ -92,6 +92,8 @@ export const featureLevels = {
   waitingLetters: 6,
   /** Flows, deduplication modes, retry options per job, limits per key, job logs, history and declared policies. */
   jobRules: 6,
+  /** The calls of backups and restores, and the topic setting `restore.id`. */
+  backups: 6,
 } as const;
 
 /** Both bounds are inclusive. */
@@ -148,6 +150,7 @@ const configGates: readonly ConfigGate[] = [
     { level: featureLevels.moveThrottles, key, longerThan: configValueLengthMax },
     { level: featureLevels.kafkaAdmin, key },
   ]),
+  { level: featureLevels.backups, key: "restore.id" },
   { level: featureLevels.defaultSizeLimits, key: "retention.bytes.default" },
   ...Object.keys(pulsarTopicConfigTable).map((key) => ({ level: featureLevels.pulsarSettings, key })),
   ...Object.keys(inertTopicConfigTable).map((key) => ({ level: featureLevels.kafkaAdmin, key })),

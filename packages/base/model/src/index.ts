@@ -36,6 +36,7 @@ export * from "./invariant.ts";
 export * from "./job-filter.ts";
 export * from "./job-log.ts";
 export * from "./jobs.ts";
+export * from "./join-bytes.ts";
 export * from "./listeners.ts";
 export * from "./offset.ts";
 export * from "./placement/input.ts";

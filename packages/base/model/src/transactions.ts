@@ -12,7 +12,12 @@ export const transactionPartitionsMax = 256;
 const rangeStart = 0x15_a000_0000_0000;
 const rangeLength = 2 ** 44;
 
-/** @param allocatedId from the controller; below 2^36. */
+/** A transactional producer id has room for this many ids from the controller. */
+export const allocatedProducerIdsMax: number = rangeLength / transactionPartitionsMax;
+/** Far more ids than a controller ever allocates, times `transactionPartitionsMax`. */
+const generationLength = 2 ** 40;
+
+/** @param allocatedId from the controller. */
 export function transactionalProducerId(allocatedId: number, coordinatorPartition: number): number {
   return rangeStart + allocatedId * transactionPartitionsMax + coordinatorPartition;
 }
@@ -20,6 +25,13 @@ export function transactionalProducerId(allocatedId: number, coordinatorPartitio
 /** Transactional batches of other producers never open a transaction; they count as committed. */
 export function isTransactionalProducerId(producerId: number): boolean {
   return producerId >= rangeStart && producerId < rangeStart + rangeLength;
+}
+
+/** An id of the same kind that no cluster issues, for batches that are copied into a cluster with other producers. */
+export function retiredProducerId(producerId: number): number {
+  const moved = producerId + generationLength;
+  const wraps = isTransactionalProducerId(producerId) && !isTransactionalProducerId(moved);
+  return wraps ? moved - rangeLength + generationLength : moved;
 }
 
 /** The partition of the transaction topic that issued a transactional producer id. */

@@ -812,6 +812,28 @@ export interface DescribeConfigsResponse {
   entries: readonly ConfigEntry[];
 }
 
+export interface DescribeExtentsRequestInput {
+  /**
+   * At most 1,000.
+   */
+  partitions?: readonly ReplicaToDescribeInput[] | undefined;
+}
+
+export interface DescribeExtentsRequest {
+  /**
+   * At most 1,000.
+   */
+  partitions: readonly ReplicaToDescribe[];
+}
+
+export interface DescribeExtentsResponseInput {
+  results?: readonly LogExtentResultInput[] | undefined;
+}
+
+export interface DescribeExtentsResponse {
+  results: readonly LogExtentResult[];
+}
+
 export interface DescribeHealthRequestInput {
 }
 
@@ -1062,6 +1084,104 @@ export interface Error {
   message: string;
 }
 
+/**
+ * Records are encoded MetadataRecord messages, and include credentials.
+ */
+export interface ExportMetadataRequestInput {
+  /**
+   * Empty, or the previous page's `next`.
+   */
+  after?: string | undefined;
+}
+
+/**
+ * Records are encoded MetadataRecord messages, and include credentials.
+ */
+export interface ExportMetadataRequest {
+  /**
+   * Empty, or the previous page's `next`.
+   */
+  after: string;
+}
+
+export interface ExportMetadataResponseInput {
+  clusterId?: string | undefined;
+  featureLevel?: number | undefined;
+  nodeCount?: number | undefined;
+  nextProducerId?: number | undefined;
+  /**
+   * Every page has all of them.
+   */
+  clusterSettings?: readonly Uint8Array[] | undefined;
+  /**
+   * Of the groups' settings, users, ACLs and quotas.
+   */
+  records?: readonly Uint8Array[] | undefined;
+  topics?: readonly ExportedTopicInput[] | undefined;
+  /**
+   * Empty on the last page.
+   */
+  next?: string | undefined;
+  /**
+   * Tells apart two clusters that were given the same id.
+   */
+  installationId?: string | undefined;
+}
+
+export interface ExportMetadataResponse {
+  clusterId: string;
+  featureLevel: number;
+  nodeCount: number;
+  nextProducerId: number;
+  /**
+   * Every page has all of them.
+   */
+  clusterSettings: readonly Uint8Array[];
+  /**
+   * Of the groups' settings, users, ACLs and quotas.
+   */
+  records: readonly Uint8Array[];
+  topics: readonly ExportedTopic[];
+  /**
+   * Empty on the last page.
+   */
+  next: string;
+  /**
+   * Tells apart two clusters that were given the same id.
+   */
+  installationId: string;
+}
+
+export interface ExportedTopicInput {
+  topicId?: Uint8Array | undefined;
+  name?: string | undefined;
+  config?: Readonly<Record<string, string>> | undefined;
+  /**
+   * The defaults in force that decide which records it keeps and accepts.
+   */
+  inherited?: Readonly<Record<string, string>> | undefined;
+  replicationFactor?: number | undefined;
+  /**
+   * By partition; -1 if it has none.
+   */
+  leaders?: readonly number[] | undefined;
+}
+
+export interface ExportedTopic {
+  topicId: Uint8Array;
+  name: string;
+  config: Readonly<Record<string, string>>;
+  /**
+   * The defaults in force that decide which records it keeps and accepts.
+   */
+  inherited: Readonly<Record<string, string>>;
+  replicationFactor: number;
+  /**
+   * By partition; -1 if it has none.
+   */
+  leaders: readonly number[];
+}
+
 export interface HealthFindingInput {
   /**
    * A stable name for programs, such as "disk-full".
@@ -1112,6 +1232,34 @@ export interface HealthFinding {
   topicNames: readonly string[];
   groupIds: readonly string[];
   transactionalIds: readonly string[];
+}
+
+/**
+ * The broker's transaction coordinators decide no commit for up to 3 seconds.
+ */
+export interface HoldCommitsRequestInput {
+  holdId?: string | undefined;
+  /**
+   * Of the transaction topic.
+   */
+  partitions?: readonly ReplicaToDescribeInput[] | undefined;
+}
+
+/**
+ * The broker's transaction coordinators decide no commit for up to 3 seconds.
+ */
+export interface HoldCommitsRequest {
+  holdId: string;
+  /**
+   * Of the transaction topic.
+   */
+  partitions: readonly ReplicaToDescribe[];
+}
+
+export interface HoldCommitsResponseInput {
+}
+
+export interface HoldCommitsResponse {
 }
 
 export interface InitProducerIdRequestInput {
@@ -1296,6 +1444,26 @@ export interface ListTopicsResponse {
   more: boolean;
 }
 
+export interface LogExtentResultInput {
+  error?: ErrorInput | null | undefined;
+  startOffset?: number | undefined;
+  /**
+   * The high watermark.
+   */
+  endOffset?: number | undefined;
+  leaderEpoch?: number | undefined;
+}
+
+export interface LogExtentResult {
+  error: Error | null;
+  startOffset: number;
+  /**
+   * The high watermark.
+   */
+  endOffset: number;
+  leaderEpoch: number;
+}
+
 export interface NewTopicInput {
   name?: string | undefined;
   /**
@@ -1412,6 +1580,44 @@ export interface PlannedChange {
   bytes: number;
 }
 
+export interface ReadBatchesRequestInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  leaderEpoch?: number | undefined;
+  fromOffset?: number | undefined;
+  /**
+   * No batch extends past it.
+   */
+  belowOffset?: number | undefined;
+  /**
+   * Only the first batch may exceed it.
+   */
+  bytesMax?: number | undefined;
+}
+
+export interface ReadBatchesRequest {
+  topicId: Uint8Array;
+  partition: number;
+  leaderEpoch: number;
+  fromOffset: number;
+  /**
+   * No batch extends past it.
+   */
+  belowOffset: number;
+  /**
+   * Only the first batch may exceed it.
+   */
+  bytesMax: number;
+}
+
+export interface ReadBatchesResponseInput {
+  batches?: Uint8Array | undefined;
+}
+
+export interface ReadBatchesResponse {
+  batches: Uint8Array;
+}
+
 export interface ReassignPartitionsRequestInput {
   changes?: readonly ReassignmentInput[] | undefined;
 }
@@ -1462,6 +1668,28 @@ export interface Reassignment {
    * limit. Needs feature level 5: older brokers ignore it.
    */
   throttleBytesPerSecond: number;
+}
+
+export interface ReleaseCommitsRequestInput {
+  holdId?: string | undefined;
+}
+
+export interface ReleaseCommitsRequest {
+  holdId: string;
+}
+
+export interface ReleaseCommitsResponseInput {
+  /**
+   * False if the hold has lapsed, or one of its partitions has a new leader.
+   */
+  wasHeld?: boolean | undefined;
+}
+
+export interface ReleaseCommitsResponse {
+  /**
+   * False if the hold has lapsed, or one of its partitions has a new leader.
+   */
+  wasHeld: boolean;
 }
 
 export interface RemoveBrokerRequestInput {
@@ -1542,6 +1770,88 @@ export interface ReplicaToDescribe {
   partition: number;
 }
 
+export interface RestoreBatchesRequestInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  restoreId?: string | undefined;
+  /**
+   * Whole batches that continue the log. They keep their offsets and epochs.
+   */
+  batches?: Uint8Array | undefined;
+  /**
+   * Set once the log has all its batches. The leader aborts its open transactions, and deletes the records below it.
+   */
+  startOffset?: number | undefined;
+  /**
+   * 1 and then 2 for the halves of a batch that is too large for one message; otherwise 0.
+   */
+  half?: number | undefined;
+  _startOffset?: "startOffset" | undefined;
+}
+
+export interface RestoreBatchesRequest {
+  topicId: Uint8Array;
+  partition: number;
+  restoreId: string;
+  /**
+   * Whole batches that continue the log. They keep their offsets and epochs.
+   */
+  batches: Uint8Array;
+  /**
+   * Set once the log has all its batches. The leader aborts its open transactions, and deletes the records below it.
+   */
+  startOffset?: number | undefined;
+  /**
+   * 1 and then 2 for the halves of a batch that is too large for one message; otherwise 0.
+   */
+  half: number;
+  _startOffset?: "startOffset" | undefined;
+}
+
+export interface RestoreBatchesResponseInput {
+  endOffset?: number | undefined;
+}
+
+export interface RestoreBatchesResponse {
+  endOffset: number;
+}
+
+export interface RestoreMetadataRequestInput {
+  /**
+   * Above 0 in the first request for a whole cluster, which must then be empty.
+   */
+  nextProducerId?: number | undefined;
+  records?: readonly Uint8Array[] | undefined;
+  topics?: readonly RestoredTopicSpecInput[] | undefined;
+  keepsTopicIds?: boolean | undefined;
+  /**
+   * These topics are complete, and open to clients from now on.
+   */
+  topicIds?: readonly Uint8Array[] | undefined;
+  validateOnly?: boolean | undefined;
+}
+
+export interface RestoreMetadataRequest {
+  /**
+   * Above 0 in the first request for a whole cluster, which must then be empty.
+   */
+  nextProducerId: number;
+  records: readonly Uint8Array[];
+  topics: readonly RestoredTopicSpec[];
+  keepsTopicIds: boolean;
+  /**
+   * These topics are complete, and open to clients from now on.
+   */
+  topicIds: readonly Uint8Array[];
+  validateOnly: boolean;
+}
+
+export interface RestoreMetadataResponseInput {
+}
+
+export interface RestoreMetadataResponse {
+}
+
 /**
  * Starts or continues a copy, and waits up to 5 seconds for it. Repeat it until `restored` is set.
  */
@@ -1584,6 +1894,38 @@ export interface RestorePartitionResponseInput {
 export interface RestorePartitionResponse {
   copiedBytes: number;
   restored: ArchivedPartition | null;
+}
+
+export interface RestoredTopicSpecInput {
+  topicId?: Uint8Array | undefined;
+  name?: string | undefined;
+  config?: Readonly<Record<string, string>> | undefined;
+  inherited?: Readonly<Record<string, string>> | undefined;
+  replicationFactor?: number | undefined;
+  /**
+   * Stored as the topic's restore.id until it is finished.
+   */
+  restoreId?: string | undefined;
+  /**
+   * The first leader epoch of each partition.
+   */
+  leaderEpochs?: readonly number[] | undefined;
+}
+
+export interface RestoredTopicSpec {
+  topicId: Uint8Array;
+  name: string;
+  config: Readonly<Record<string, string>>;
+  inherited: Readonly<Record<string, string>>;
+  replicationFactor: number;
+  /**
+   * Stored as the topic's restore.id until it is finished.
+   */
+  restoreId: string;
+  /**
+   * The first leader epoch of each partition.
+   */
+  leaderEpochs: readonly number[];
 }
 
 export interface SetDrainingRequestInput {

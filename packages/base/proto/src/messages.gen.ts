@@ -8769,6 +8769,1770 @@ return d;
 };
 return RestorePartitionResponse;
 })();
+v1.ExportMetadataRequest = (function() {
+function ExportMetadataRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ExportMetadataRequest.prototype.after = "";
+ExportMetadataRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.after != null && Object.hasOwnProperty.call(m, "after"))
+w.uint32(10).string(m.after);
+return w;
+};
+ExportMetadataRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ExportMetadataRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.after = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ExportMetadataRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.after = "";
+}
+if (m.after != null && Object.hasOwnProperty.call(m, "after")) {
+d.after = m.after;
+}
+return d;
+};
+return ExportMetadataRequest;
+})();
+v1.ExportMetadataResponse = (function() {
+function ExportMetadataResponse(p) {
+this.clusterSettings = [];
+this.records = [];
+this.topics = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ExportMetadataResponse.prototype.clusterId = "";
+ExportMetadataResponse.prototype.featureLevel = 0;
+ExportMetadataResponse.prototype.nodeCount = 0;
+ExportMetadataResponse.prototype.nextProducerId = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ExportMetadataResponse.prototype.clusterSettings = $util.emptyArray;
+ExportMetadataResponse.prototype.records = $util.emptyArray;
+ExportMetadataResponse.prototype.topics = $util.emptyArray;
+ExportMetadataResponse.prototype.next = "";
+ExportMetadataResponse.prototype.installationId = "";
+ExportMetadataResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.clusterId != null && Object.hasOwnProperty.call(m, "clusterId"))
+w.uint32(10).string(m.clusterId);
+if (m.featureLevel != null && Object.hasOwnProperty.call(m, "featureLevel"))
+w.uint32(16).int32(m.featureLevel);
+if (m.nodeCount != null && Object.hasOwnProperty.call(m, "nodeCount"))
+w.uint32(24).int32(m.nodeCount);
+if (m.nextProducerId != null && Object.hasOwnProperty.call(m, "nextProducerId"))
+w.uint32(32).int64(m.nextProducerId);
+if (m.clusterSettings != null && m.clusterSettings.length) {
+for (var i = 0; i < m.clusterSettings.length; ++i)
+w.uint32(42).bytes(m.clusterSettings[i]);
+}
+if (m.records != null && m.records.length) {
+for (var i = 0; i < m.records.length; ++i)
+w.uint32(50).bytes(m.records[i]);
+}
+if (m.topics != null && m.topics.length) {
+for (var i = 0; i < m.topics.length; ++i)
+$root.varve.v1.ExportedTopic.encode(m.topics[i], w.uint32(58).fork(), q + 1).ldelim();
+}
+if (m.next != null && Object.hasOwnProperty.call(m, "next"))
+w.uint32(66).string(m.next);
+if (m.installationId != null && Object.hasOwnProperty.call(m, "installationId"))
+w.uint32(74).string(m.installationId);
+return w;
+};
+ExportMetadataResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ExportMetadataResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.clusterId = r.string();
+break;
+}
+case 2: {
+m.featureLevel = r.int32();
+break;
+}
+case 3: {
+m.nodeCount = r.int32();
+break;
+}
+case 4: {
+m.nextProducerId = r.int64();
+break;
+}
+case 5: {
+if (!(m.clusterSettings && m.clusterSettings.length))
+m.clusterSettings = [];
+m.clusterSettings.push(r.bytes());
+break;
+}
+case 6: {
+if (!(m.records && m.records.length))
+m.records = [];
+m.records.push(r.bytes());
+break;
+}
+case 7: {
+if (!(m.topics && m.topics.length))
+m.topics = [];
+m.topics.push($root.varve.v1.ExportedTopic.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 8: {
+m.next = r.string();
+break;
+}
+case 9: {
+m.installationId = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ExportMetadataResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.clusterSettings = [];
+d.records = [];
+d.topics = [];
+}
+if (o.defaults) {
+d.clusterId = "";
+d.featureLevel = 0;
+d.nodeCount = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.nextProducerId = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.nextProducerId = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.next = "";
+d.installationId = "";
+}
+if (m.clusterId != null && Object.hasOwnProperty.call(m, "clusterId")) {
+d.clusterId = m.clusterId;
+}
+if (m.featureLevel != null && Object.hasOwnProperty.call(m, "featureLevel")) {
+d.featureLevel = m.featureLevel;
+}
+if (m.nodeCount != null && Object.hasOwnProperty.call(m, "nodeCount")) {
+d.nodeCount = m.nodeCount;
+}
+if (m.nextProducerId != null && Object.hasOwnProperty.call(m, "nextProducerId")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.nextProducerId = typeof m.nextProducerId === "number" ? BigInt(m.nextProducerId) : $util.Long.fromBits(m.nextProducerId.low >>> 0, m.nextProducerId.high >>> 0, false).toBigInt();
+else if (typeof m.nextProducerId === "number")
+d.nextProducerId = o.longs === String ? String(m.nextProducerId) : m.nextProducerId;
+else
+d.nextProducerId = o.longs === String ? $util.Long.prototype.toString.call(m.nextProducerId) : o.longs === Number ? new $util.LongBits(m.nextProducerId.low >>> 0, m.nextProducerId.high >>> 0).toNumber() : m.nextProducerId;
+}
+if (m.clusterSettings && m.clusterSettings.length) {
+d.clusterSettings = [];
+for (var j = 0; j < m.clusterSettings.length; ++j) {
+d.clusterSettings[j] = o.bytes === String ? $util.base64.encode(m.clusterSettings[j], 0, m.clusterSettings[j].length) : o.bytes === Array ? Array.prototype.slice.call(m.clusterSettings[j]) : m.clusterSettings[j];
+}
+}
+if (m.records && m.records.length) {
+d.records = [];
+for (var j = 0; j < m.records.length; ++j) {
+d.records[j] = o.bytes === String ? $util.base64.encode(m.records[j], 0, m.records[j].length) : o.bytes === Array ? Array.prototype.slice.call(m.records[j]) : m.records[j];
+}
+}
+if (m.topics && m.topics.length) {
+d.topics = [];
+for (var j = 0; j < m.topics.length; ++j) {
+d.topics[j] = $root.varve.v1.ExportedTopic.toObject(m.topics[j], o, q + 1);
+}
+}
+if (m.next != null && Object.hasOwnProperty.call(m, "next")) {
+d.next = m.next;
+}
+if (m.installationId != null && Object.hasOwnProperty.call(m, "installationId")) {
+d.installationId = m.installationId;
+}
+return d;
+};
+return ExportMetadataResponse;
+})();
+v1.ExportedTopic = (function() {
+function ExportedTopic(p) {
+this.config = {};
+this.inherited = {};
+this.leaders = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ExportedTopic.prototype.topicId = $util.newBuffer([]);
+ExportedTopic.prototype.name = "";
+ExportedTopic.prototype.config = $util.emptyObject;
+ExportedTopic.prototype.inherited = $util.emptyObject;
+ExportedTopic.prototype.replicationFactor = 0;
+ExportedTopic.prototype.leaders = $util.emptyArray;
+ExportedTopic.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(18).string(m.name);
+if (m.config != null && Object.hasOwnProperty.call(m, "config")) {
+for (var ks = Object.keys(m.config), i = 0; i < ks.length; ++i) {
+w.uint32(26).fork().uint32(10).string(ks[i]).uint32(18).string(m.config[ks[i]]).ldelim();
+}
+}
+if (m.inherited != null && Object.hasOwnProperty.call(m, "inherited")) {
+for (var ks = Object.keys(m.inherited), i = 0; i < ks.length; ++i) {
+w.uint32(34).fork().uint32(10).string(ks[i]).uint32(18).string(m.inherited[ks[i]]).ldelim();
+}
+}
+if (m.replicationFactor != null && Object.hasOwnProperty.call(m, "replicationFactor"))
+w.uint32(40).int32(m.replicationFactor);
+if (m.leaders != null && m.leaders.length) {
+w.uint32(50).fork();
+for (var i = 0; i < m.leaders.length; ++i)
+w.int32(m.leaders[i]);
+w.ldelim();
+}
+return w;
+};
+ExportedTopic.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ExportedTopic(), k, value;
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.name = r.string();
+break;
+}
+case 3: {
+if (m.config === $util.emptyObject)
+m.config = {};
+var c2 = r.uint32() + r.pos;
+k = "";
+value = "";
+while (r.pos < c2) {
+var tag2 = r.uint32();
+switch (tag2 >>> 3) {
+case 1:
+k = r.string();
+break;
+case 2:
+value = r.string();
+break;
+default:
+r.skipType(tag2 & 7, n);
+break;
+}
+}
+if (k === "__proto__")
+$util.makeProp(m.config, k);
+m.config[k] = value;
+break;
+}
+case 4: {
+if (m.inherited === $util.emptyObject)
+m.inherited = {};
+var c2 = r.uint32() + r.pos;
+k = "";
+value = "";
+while (r.pos < c2) {
+var tag2 = r.uint32();
+switch (tag2 >>> 3) {
+case 1:
+k = r.string();
+break;
+case 2:
+value = r.string();
+break;
+default:
+r.skipType(tag2 & 7, n);
+break;
+}
+}
+if (k === "__proto__")
+$util.makeProp(m.inherited, k);
+m.inherited[k] = value;
+break;
+}
+case 5: {
+m.replicationFactor = r.int32();
+break;
+}
+case 6: {
+if (!(m.leaders && m.leaders.length))
+m.leaders = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.leaders.push(r.int32());
+} else
+m.leaders.push(r.int32());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ExportedTopic.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.leaders = [];
+}
+if (o.objects || o.defaults) {
+d.config = {};
+d.inherited = {};
+}
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.name = "";
+d.replicationFactor = 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+var ks2;
+if (m.config && (ks2 = Object.keys(m.config)).length) {
+d.config = {};
+for (var j = 0; j < ks2.length; ++j) {
+if (ks2[j] === "__proto__")
+$util.makeProp(d.config, ks2[j]);
+d.config[ks2[j]] = m.config[ks2[j]];
+}
+}
+if (m.inherited && (ks2 = Object.keys(m.inherited)).length) {
+d.inherited = {};
+for (var j = 0; j < ks2.length; ++j) {
+if (ks2[j] === "__proto__")
+$util.makeProp(d.inherited, ks2[j]);
+d.inherited[ks2[j]] = m.inherited[ks2[j]];
+}
+}
+if (m.replicationFactor != null && Object.hasOwnProperty.call(m, "replicationFactor")) {
+d.replicationFactor = m.replicationFactor;
+}
+if (m.leaders && m.leaders.length) {
+d.leaders = [];
+for (var j = 0; j < m.leaders.length; ++j) {
+d.leaders[j] = m.leaders[j];
+}
+}
+return d;
+};
+return ExportedTopic;
+})();
+v1.DescribeExtentsRequest = (function() {
+function DescribeExtentsRequest(p) {
+this.partitions = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeExtentsRequest.prototype.partitions = $util.emptyArray;
+DescribeExtentsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.partitions != null && m.partitions.length) {
+for (var i = 0; i < m.partitions.length; ++i)
+$root.varve.v1.ReplicaToDescribe.encode(m.partitions[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+DescribeExtentsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeExtentsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.partitions && m.partitions.length))
+m.partitions = [];
+m.partitions.push($root.varve.v1.ReplicaToDescribe.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeExtentsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.partitions = [];
+}
+if (m.partitions && m.partitions.length) {
+d.partitions = [];
+for (var j = 0; j < m.partitions.length; ++j) {
+d.partitions[j] = $root.varve.v1.ReplicaToDescribe.toObject(m.partitions[j], o, q + 1);
+}
+}
+return d;
+};
+return DescribeExtentsRequest;
+})();
+v1.DescribeExtentsResponse = (function() {
+function DescribeExtentsResponse(p) {
+this.results = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeExtentsResponse.prototype.results = $util.emptyArray;
+DescribeExtentsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.results != null && m.results.length) {
+for (var i = 0; i < m.results.length; ++i)
+$root.varve.v1.LogExtentResult.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+DescribeExtentsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeExtentsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.results && m.results.length))
+m.results = [];
+m.results.push($root.varve.v1.LogExtentResult.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeExtentsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.results = [];
+}
+if (m.results && m.results.length) {
+d.results = [];
+for (var j = 0; j < m.results.length; ++j) {
+d.results[j] = $root.varve.v1.LogExtentResult.toObject(m.results[j], o, q + 1);
+}
+}
+return d;
+};
+return DescribeExtentsResponse;
+})();
+v1.LogExtentResult = (function() {
+function LogExtentResult(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+LogExtentResult.prototype.error = null;
+LogExtentResult.prototype.startOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+LogExtentResult.prototype.endOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+LogExtentResult.prototype.leaderEpoch = 0;
+LogExtentResult.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.error != null && Object.hasOwnProperty.call(m, "error"))
+$root.varve.v1.Error.encode(m.error, w.uint32(10).fork(), q + 1).ldelim();
+if (m.startOffset != null && Object.hasOwnProperty.call(m, "startOffset"))
+w.uint32(16).int64(m.startOffset);
+if (m.endOffset != null && Object.hasOwnProperty.call(m, "endOffset"))
+w.uint32(24).int64(m.endOffset);
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
+w.uint32(32).int32(m.leaderEpoch);
+return w;
+};
+LogExtentResult.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LogExtentResult();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.error = $root.varve.v1.Error.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 2: {
+m.startOffset = r.int64();
+break;
+}
+case 3: {
+m.endOffset = r.int64();
+break;
+}
+case 4: {
+m.leaderEpoch = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+LogExtentResult.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.error = null;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.startOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.startOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.endOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.endOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.leaderEpoch = 0;
+}
+if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
+d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
+}
+if (m.startOffset != null && Object.hasOwnProperty.call(m, "startOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.startOffset = typeof m.startOffset === "number" ? BigInt(m.startOffset) : $util.Long.fromBits(m.startOffset.low >>> 0, m.startOffset.high >>> 0, false).toBigInt();
+else if (typeof m.startOffset === "number")
+d.startOffset = o.longs === String ? String(m.startOffset) : m.startOffset;
+else
+d.startOffset = o.longs === String ? $util.Long.prototype.toString.call(m.startOffset) : o.longs === Number ? new $util.LongBits(m.startOffset.low >>> 0, m.startOffset.high >>> 0).toNumber() : m.startOffset;
+}
+if (m.endOffset != null && Object.hasOwnProperty.call(m, "endOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.endOffset = typeof m.endOffset === "number" ? BigInt(m.endOffset) : $util.Long.fromBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0, false).toBigInt();
+else if (typeof m.endOffset === "number")
+d.endOffset = o.longs === String ? String(m.endOffset) : m.endOffset;
+else
+d.endOffset = o.longs === String ? $util.Long.prototype.toString.call(m.endOffset) : o.longs === Number ? new $util.LongBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0).toNumber() : m.endOffset;
+}
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
+d.leaderEpoch = m.leaderEpoch;
+}
+return d;
+};
+return LogExtentResult;
+})();
+v1.ReadBatchesRequest = (function() {
+function ReadBatchesRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ReadBatchesRequest.prototype.topicId = $util.newBuffer([]);
+ReadBatchesRequest.prototype.partition = 0;
+ReadBatchesRequest.prototype.leaderEpoch = 0;
+ReadBatchesRequest.prototype.fromOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ReadBatchesRequest.prototype.belowOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ReadBatchesRequest.prototype.bytesMax = 0;
+ReadBatchesRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
+w.uint32(24).int32(m.leaderEpoch);
+if (m.fromOffset != null && Object.hasOwnProperty.call(m, "fromOffset"))
+w.uint32(32).int64(m.fromOffset);
+if (m.belowOffset != null && Object.hasOwnProperty.call(m, "belowOffset"))
+w.uint32(40).int64(m.belowOffset);
+if (m.bytesMax != null && Object.hasOwnProperty.call(m, "bytesMax"))
+w.uint32(48).int32(m.bytesMax);
+return w;
+};
+ReadBatchesRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReadBatchesRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.leaderEpoch = r.int32();
+break;
+}
+case 4: {
+m.fromOffset = r.int64();
+break;
+}
+case 5: {
+m.belowOffset = r.int64();
+break;
+}
+case 6: {
+m.bytesMax = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ReadBatchesRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+d.leaderEpoch = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.fromOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.fromOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.belowOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.belowOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.bytesMax = 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
+d.leaderEpoch = m.leaderEpoch;
+}
+if (m.fromOffset != null && Object.hasOwnProperty.call(m, "fromOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.fromOffset = typeof m.fromOffset === "number" ? BigInt(m.fromOffset) : $util.Long.fromBits(m.fromOffset.low >>> 0, m.fromOffset.high >>> 0, false).toBigInt();
+else if (typeof m.fromOffset === "number")
+d.fromOffset = o.longs === String ? String(m.fromOffset) : m.fromOffset;
+else
+d.fromOffset = o.longs === String ? $util.Long.prototype.toString.call(m.fromOffset) : o.longs === Number ? new $util.LongBits(m.fromOffset.low >>> 0, m.fromOffset.high >>> 0).toNumber() : m.fromOffset;
+}
+if (m.belowOffset != null && Object.hasOwnProperty.call(m, "belowOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.belowOffset = typeof m.belowOffset === "number" ? BigInt(m.belowOffset) : $util.Long.fromBits(m.belowOffset.low >>> 0, m.belowOffset.high >>> 0, false).toBigInt();
+else if (typeof m.belowOffset === "number")
+d.belowOffset = o.longs === String ? String(m.belowOffset) : m.belowOffset;
+else
+d.belowOffset = o.longs === String ? $util.Long.prototype.toString.call(m.belowOffset) : o.longs === Number ? new $util.LongBits(m.belowOffset.low >>> 0, m.belowOffset.high >>> 0).toNumber() : m.belowOffset;
+}
+if (m.bytesMax != null && Object.hasOwnProperty.call(m, "bytesMax")) {
+d.bytesMax = m.bytesMax;
+}
+return d;
+};
+return ReadBatchesRequest;
+})();
+v1.ReadBatchesResponse = (function() {
+function ReadBatchesResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ReadBatchesResponse.prototype.batches = $util.newBuffer([]);
+ReadBatchesResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.batches != null && Object.hasOwnProperty.call(m, "batches"))
+w.uint32(10).bytes(m.batches);
+return w;
+};
+ReadBatchesResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReadBatchesResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.batches = r.bytes();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ReadBatchesResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.batches = "";
+else {
+d.batches = [];
+if (o.bytes !== Array)
+d.batches = $util.newBuffer(d.batches);
+}
+}
+if (m.batches != null && Object.hasOwnProperty.call(m, "batches")) {
+d.batches = o.bytes === String ? $util.base64.encode(m.batches, 0, m.batches.length) : o.bytes === Array ? Array.prototype.slice.call(m.batches) : m.batches;
+}
+return d;
+};
+return ReadBatchesResponse;
+})();
+v1.HoldCommitsRequest = (function() {
+function HoldCommitsRequest(p) {
+this.partitions = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+HoldCommitsRequest.prototype.holdId = "";
+HoldCommitsRequest.prototype.partitions = $util.emptyArray;
+HoldCommitsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.holdId != null && Object.hasOwnProperty.call(m, "holdId"))
+w.uint32(10).string(m.holdId);
+if (m.partitions != null && m.partitions.length) {
+for (var i = 0; i < m.partitions.length; ++i)
+$root.varve.v1.ReplicaToDescribe.encode(m.partitions[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+return w;
+};
+HoldCommitsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HoldCommitsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.holdId = r.string();
+break;
+}
+case 2: {
+if (!(m.partitions && m.partitions.length))
+m.partitions = [];
+m.partitions.push($root.varve.v1.ReplicaToDescribe.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+HoldCommitsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.partitions = [];
+}
+if (o.defaults) {
+d.holdId = "";
+}
+if (m.holdId != null && Object.hasOwnProperty.call(m, "holdId")) {
+d.holdId = m.holdId;
+}
+if (m.partitions && m.partitions.length) {
+d.partitions = [];
+for (var j = 0; j < m.partitions.length; ++j) {
+d.partitions[j] = $root.varve.v1.ReplicaToDescribe.toObject(m.partitions[j], o, q + 1);
+}
+}
+return d;
+};
+return HoldCommitsRequest;
+})();
+v1.HoldCommitsResponse = (function() {
+function HoldCommitsResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+HoldCommitsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+HoldCommitsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HoldCommitsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+HoldCommitsResponse.toObject = function toObject() {
+return {};
+};
+return HoldCommitsResponse;
+})();
+v1.ReleaseCommitsRequest = (function() {
+function ReleaseCommitsRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ReleaseCommitsRequest.prototype.holdId = "";
+ReleaseCommitsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.holdId != null && Object.hasOwnProperty.call(m, "holdId"))
+w.uint32(10).string(m.holdId);
+return w;
+};
+ReleaseCommitsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReleaseCommitsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.holdId = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ReleaseCommitsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.holdId = "";
+}
+if (m.holdId != null && Object.hasOwnProperty.call(m, "holdId")) {
+d.holdId = m.holdId;
+}
+return d;
+};
+return ReleaseCommitsRequest;
+})();
+v1.ReleaseCommitsResponse = (function() {
+function ReleaseCommitsResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ReleaseCommitsResponse.prototype.wasHeld = false;
+ReleaseCommitsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.wasHeld != null && Object.hasOwnProperty.call(m, "wasHeld"))
+w.uint32(8).bool(m.wasHeld);
+return w;
+};
+ReleaseCommitsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReleaseCommitsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.wasHeld = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ReleaseCommitsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.wasHeld = false;
+}
+if (m.wasHeld != null && Object.hasOwnProperty.call(m, "wasHeld")) {
+d.wasHeld = m.wasHeld;
+}
+return d;
+};
+return ReleaseCommitsResponse;
+})();
+v1.RestoreMetadataRequest = (function() {
+function RestoreMetadataRequest(p) {
+this.records = [];
+this.topics = [];
+this.topicIds = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RestoreMetadataRequest.prototype.nextProducerId = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+RestoreMetadataRequest.prototype.records = $util.emptyArray;
+RestoreMetadataRequest.prototype.topics = $util.emptyArray;
+RestoreMetadataRequest.prototype.keepsTopicIds = false;
+RestoreMetadataRequest.prototype.topicIds = $util.emptyArray;
+RestoreMetadataRequest.prototype.validateOnly = false;
+RestoreMetadataRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.nextProducerId != null && Object.hasOwnProperty.call(m, "nextProducerId"))
+w.uint32(8).int64(m.nextProducerId);
+if (m.records != null && m.records.length) {
+for (var i = 0; i < m.records.length; ++i)
+w.uint32(18).bytes(m.records[i]);
+}
+if (m.topics != null && m.topics.length) {
+for (var i = 0; i < m.topics.length; ++i)
+$root.varve.v1.RestoredTopicSpec.encode(m.topics[i], w.uint32(26).fork(), q + 1).ldelim();
+}
+if (m.keepsTopicIds != null && Object.hasOwnProperty.call(m, "keepsTopicIds"))
+w.uint32(32).bool(m.keepsTopicIds);
+if (m.topicIds != null && m.topicIds.length) {
+for (var i = 0; i < m.topicIds.length; ++i)
+w.uint32(42).bytes(m.topicIds[i]);
+}
+if (m.validateOnly != null && Object.hasOwnProperty.call(m, "validateOnly"))
+w.uint32(48).bool(m.validateOnly);
+return w;
+};
+RestoreMetadataRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RestoreMetadataRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.nextProducerId = r.int64();
+break;
+}
+case 2: {
+if (!(m.records && m.records.length))
+m.records = [];
+m.records.push(r.bytes());
+break;
+}
+case 3: {
+if (!(m.topics && m.topics.length))
+m.topics = [];
+m.topics.push($root.varve.v1.RestoredTopicSpec.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 4: {
+m.keepsTopicIds = r.bool();
+break;
+}
+case 5: {
+if (!(m.topicIds && m.topicIds.length))
+m.topicIds = [];
+m.topicIds.push(r.bytes());
+break;
+}
+case 6: {
+m.validateOnly = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RestoreMetadataRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.records = [];
+d.topics = [];
+d.topicIds = [];
+}
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.nextProducerId = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.nextProducerId = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.keepsTopicIds = false;
+d.validateOnly = false;
+}
+if (m.nextProducerId != null && Object.hasOwnProperty.call(m, "nextProducerId")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.nextProducerId = typeof m.nextProducerId === "number" ? BigInt(m.nextProducerId) : $util.Long.fromBits(m.nextProducerId.low >>> 0, m.nextProducerId.high >>> 0, false).toBigInt();
+else if (typeof m.nextProducerId === "number")
+d.nextProducerId = o.longs === String ? String(m.nextProducerId) : m.nextProducerId;
+else
+d.nextProducerId = o.longs === String ? $util.Long.prototype.toString.call(m.nextProducerId) : o.longs === Number ? new $util.LongBits(m.nextProducerId.low >>> 0, m.nextProducerId.high >>> 0).toNumber() : m.nextProducerId;
+}
+if (m.records && m.records.length) {
+d.records = [];
+for (var j = 0; j < m.records.length; ++j) {
+d.records[j] = o.bytes === String ? $util.base64.encode(m.records[j], 0, m.records[j].length) : o.bytes === Array ? Array.prototype.slice.call(m.records[j]) : m.records[j];
+}
+}
+if (m.topics && m.topics.length) {
+d.topics = [];
+for (var j = 0; j < m.topics.length; ++j) {
+d.topics[j] = $root.varve.v1.RestoredTopicSpec.toObject(m.topics[j], o, q + 1);
+}
+}
+if (m.keepsTopicIds != null && Object.hasOwnProperty.call(m, "keepsTopicIds")) {
+d.keepsTopicIds = m.keepsTopicIds;
+}
+if (m.topicIds && m.topicIds.length) {
+d.topicIds = [];
+for (var j = 0; j < m.topicIds.length; ++j) {
+d.topicIds[j] = o.bytes === String ? $util.base64.encode(m.topicIds[j], 0, m.topicIds[j].length) : o.bytes === Array ? Array.prototype.slice.call(m.topicIds[j]) : m.topicIds[j];
+}
+}
+if (m.validateOnly != null && Object.hasOwnProperty.call(m, "validateOnly")) {
+d.validateOnly = m.validateOnly;
+}
+return d;
+};
+return RestoreMetadataRequest;
+})();
+v1.RestoreMetadataResponse = (function() {
+function RestoreMetadataResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RestoreMetadataResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+RestoreMetadataResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RestoreMetadataResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RestoreMetadataResponse.toObject = function toObject() {
+return {};
+};
+return RestoreMetadataResponse;
+})();
+v1.RestoredTopicSpec = (function() {
+function RestoredTopicSpec(p) {
+this.config = {};
+this.inherited = {};
+this.leaderEpochs = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RestoredTopicSpec.prototype.topicId = $util.newBuffer([]);
+RestoredTopicSpec.prototype.name = "";
+RestoredTopicSpec.prototype.config = $util.emptyObject;
+RestoredTopicSpec.prototype.inherited = $util.emptyObject;
+RestoredTopicSpec.prototype.replicationFactor = 0;
+RestoredTopicSpec.prototype.restoreId = "";
+RestoredTopicSpec.prototype.leaderEpochs = $util.emptyArray;
+RestoredTopicSpec.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(18).string(m.name);
+if (m.config != null && Object.hasOwnProperty.call(m, "config")) {
+for (var ks = Object.keys(m.config), i = 0; i < ks.length; ++i) {
+w.uint32(26).fork().uint32(10).string(ks[i]).uint32(18).string(m.config[ks[i]]).ldelim();
+}
+}
+if (m.inherited != null && Object.hasOwnProperty.call(m, "inherited")) {
+for (var ks = Object.keys(m.inherited), i = 0; i < ks.length; ++i) {
+w.uint32(34).fork().uint32(10).string(ks[i]).uint32(18).string(m.inherited[ks[i]]).ldelim();
+}
+}
+if (m.replicationFactor != null && Object.hasOwnProperty.call(m, "replicationFactor"))
+w.uint32(40).int32(m.replicationFactor);
+if (m.restoreId != null && Object.hasOwnProperty.call(m, "restoreId"))
+w.uint32(50).string(m.restoreId);
+if (m.leaderEpochs != null && m.leaderEpochs.length) {
+w.uint32(58).fork();
+for (var i = 0; i < m.leaderEpochs.length; ++i)
+w.int32(m.leaderEpochs[i]);
+w.ldelim();
+}
+return w;
+};
+RestoredTopicSpec.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RestoredTopicSpec(), k, value;
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.name = r.string();
+break;
+}
+case 3: {
+if (m.config === $util.emptyObject)
+m.config = {};
+var c2 = r.uint32() + r.pos;
+k = "";
+value = "";
+while (r.pos < c2) {
+var tag2 = r.uint32();
+switch (tag2 >>> 3) {
+case 1:
+k = r.string();
+break;
+case 2:
+value = r.string();
+break;
+default:
+r.skipType(tag2 & 7, n);
+break;
+}
+}
+if (k === "__proto__")
+$util.makeProp(m.config, k);
+m.config[k] = value;
+break;
+}
+case 4: {
+if (m.inherited === $util.emptyObject)
+m.inherited = {};
+var c2 = r.uint32() + r.pos;
+k = "";
+value = "";
+while (r.pos < c2) {
+var tag2 = r.uint32();
+switch (tag2 >>> 3) {
+case 1:
+k = r.string();
+break;
+case 2:
+value = r.string();
+break;
+default:
+r.skipType(tag2 & 7, n);
+break;
+}
+}
+if (k === "__proto__")
+$util.makeProp(m.inherited, k);
+m.inherited[k] = value;
+break;
+}
+case 5: {
+m.replicationFactor = r.int32();
+break;
+}
+case 6: {
+m.restoreId = r.string();
+break;
+}
+case 7: {
+if (!(m.leaderEpochs && m.leaderEpochs.length))
+m.leaderEpochs = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.leaderEpochs.push(r.int32());
+} else
+m.leaderEpochs.push(r.int32());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RestoredTopicSpec.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.leaderEpochs = [];
+}
+if (o.objects || o.defaults) {
+d.config = {};
+d.inherited = {};
+}
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.name = "";
+d.replicationFactor = 0;
+d.restoreId = "";
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+var ks2;
+if (m.config && (ks2 = Object.keys(m.config)).length) {
+d.config = {};
+for (var j = 0; j < ks2.length; ++j) {
+if (ks2[j] === "__proto__")
+$util.makeProp(d.config, ks2[j]);
+d.config[ks2[j]] = m.config[ks2[j]];
+}
+}
+if (m.inherited && (ks2 = Object.keys(m.inherited)).length) {
+d.inherited = {};
+for (var j = 0; j < ks2.length; ++j) {
+if (ks2[j] === "__proto__")
+$util.makeProp(d.inherited, ks2[j]);
+d.inherited[ks2[j]] = m.inherited[ks2[j]];
+}
+}
+if (m.replicationFactor != null && Object.hasOwnProperty.call(m, "replicationFactor")) {
+d.replicationFactor = m.replicationFactor;
+}
+if (m.restoreId != null && Object.hasOwnProperty.call(m, "restoreId")) {
+d.restoreId = m.restoreId;
+}
+if (m.leaderEpochs && m.leaderEpochs.length) {
+d.leaderEpochs = [];
+for (var j = 0; j < m.leaderEpochs.length; ++j) {
+d.leaderEpochs[j] = m.leaderEpochs[j];
+}
+}
+return d;
+};
+return RestoredTopicSpec;
+})();
+v1.RestoreBatchesRequest = (function() {
+function RestoreBatchesRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RestoreBatchesRequest.prototype.topicId = $util.newBuffer([]);
+RestoreBatchesRequest.prototype.partition = 0;
+RestoreBatchesRequest.prototype.restoreId = "";
+RestoreBatchesRequest.prototype.batches = $util.newBuffer([]);
+RestoreBatchesRequest.prototype.startOffset = null;
+RestoreBatchesRequest.prototype.half = 0;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(RestoreBatchesRequest.prototype, "_startOffset", {
+get: $util.oneOfGetter($oneOfFields = ["startOffset"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+RestoreBatchesRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.restoreId != null && Object.hasOwnProperty.call(m, "restoreId"))
+w.uint32(26).string(m.restoreId);
+if (m.batches != null && Object.hasOwnProperty.call(m, "batches"))
+w.uint32(34).bytes(m.batches);
+if (m.startOffset != null && Object.hasOwnProperty.call(m, "startOffset"))
+w.uint32(40).int64(m.startOffset);
+if (m.half != null && Object.hasOwnProperty.call(m, "half"))
+w.uint32(48).int32(m.half);
+return w;
+};
+RestoreBatchesRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RestoreBatchesRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.restoreId = r.string();
+break;
+}
+case 4: {
+m.batches = r.bytes();
+break;
+}
+case 5: {
+m.startOffset = r.int64();
+break;
+}
+case 6: {
+m.half = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RestoreBatchesRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+d.restoreId = "";
+if (o.bytes === String)
+d.batches = "";
+else {
+d.batches = [];
+if (o.bytes !== Array)
+d.batches = $util.newBuffer(d.batches);
+}
+d.half = 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.restoreId != null && Object.hasOwnProperty.call(m, "restoreId")) {
+d.restoreId = m.restoreId;
+}
+if (m.batches != null && Object.hasOwnProperty.call(m, "batches")) {
+d.batches = o.bytes === String ? $util.base64.encode(m.batches, 0, m.batches.length) : o.bytes === Array ? Array.prototype.slice.call(m.batches) : m.batches;
+}
+if (m.startOffset != null && Object.hasOwnProperty.call(m, "startOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.startOffset = typeof m.startOffset === "number" ? BigInt(m.startOffset) : $util.Long.fromBits(m.startOffset.low >>> 0, m.startOffset.high >>> 0, false).toBigInt();
+else if (typeof m.startOffset === "number")
+d.startOffset = o.longs === String ? String(m.startOffset) : m.startOffset;
+else
+d.startOffset = o.longs === String ? $util.Long.prototype.toString.call(m.startOffset) : o.longs === Number ? new $util.LongBits(m.startOffset.low >>> 0, m.startOffset.high >>> 0).toNumber() : m.startOffset;
+if (o.oneofs)
+d._startOffset = "startOffset";
+}
+if (m.half != null && Object.hasOwnProperty.call(m, "half")) {
+d.half = m.half;
+}
+return d;
+};
+return RestoreBatchesRequest;
+})();
+v1.RestoreBatchesResponse = (function() {
+function RestoreBatchesResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RestoreBatchesResponse.prototype.endOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+RestoreBatchesResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.endOffset != null && Object.hasOwnProperty.call(m, "endOffset"))
+w.uint32(8).int64(m.endOffset);
+return w;
+};
+RestoreBatchesResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RestoreBatchesResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.endOffset = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RestoreBatchesResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.endOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.endOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.endOffset != null && Object.hasOwnProperty.call(m, "endOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.endOffset = typeof m.endOffset === "number" ? BigInt(m.endOffset) : $util.Long.fromBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0, false).toBigInt();
+else if (typeof m.endOffset === "number")
+d.endOffset = o.longs === String ? String(m.endOffset) : m.endOffset;
+else
+d.endOffset = o.longs === String ? $util.Long.prototype.toString.call(m.endOffset) : o.longs === Number ? new $util.LongBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0).toNumber() : m.endOffset;
+}
+return d;
+};
+return RestoreBatchesResponse;
+})();
 v1.CatalogOwnership = (function() {
 function CatalogOwnership(p) {
 if (p)

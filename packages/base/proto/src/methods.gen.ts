@@ -33,6 +33,13 @@ export const adminMethods: {
   readonly ListArchivedTopics: MethodCodec<contract.ListArchivedTopicsRequestInput, contract.ListArchivedTopicsRequest, contract.ListArchivedTopicsResponseInput, contract.ListArchivedTopicsResponse>;
   readonly DescribeArchivedTopic: MethodCodec<contract.DescribeArchivedTopicRequestInput, contract.DescribeArchivedTopicRequest, contract.DescribeArchivedTopicResponseInput, contract.DescribeArchivedTopicResponse>;
   readonly RestorePartition: MethodCodec<contract.RestorePartitionRequestInput, contract.RestorePartitionRequest, contract.RestorePartitionResponseInput, contract.RestorePartitionResponse>;
+  readonly ExportMetadata: MethodCodec<contract.ExportMetadataRequestInput, contract.ExportMetadataRequest, contract.ExportMetadataResponseInput, contract.ExportMetadataResponse>;
+  readonly DescribeExtents: MethodCodec<contract.DescribeExtentsRequestInput, contract.DescribeExtentsRequest, contract.DescribeExtentsResponseInput, contract.DescribeExtentsResponse>;
+  readonly ReadBatches: MethodCodec<contract.ReadBatchesRequestInput, contract.ReadBatchesRequest, contract.ReadBatchesResponseInput, contract.ReadBatchesResponse>;
+  readonly HoldCommits: MethodCodec<contract.HoldCommitsRequestInput, contract.HoldCommitsRequest, contract.HoldCommitsResponseInput, contract.HoldCommitsResponse>;
+  readonly ReleaseCommits: MethodCodec<contract.ReleaseCommitsRequestInput, contract.ReleaseCommitsRequest, contract.ReleaseCommitsResponseInput, contract.ReleaseCommitsResponse>;
+  readonly RestoreMetadata: MethodCodec<contract.RestoreMetadataRequestInput, contract.RestoreMetadataRequest, contract.RestoreMetadataResponseInput, contract.RestoreMetadataResponse>;
+  readonly RestoreBatches: MethodCodec<contract.RestoreBatchesRequestInput, contract.RestoreBatchesRequest, contract.RestoreBatchesResponseInput, contract.RestoreBatchesResponse>;
 } = /* @__PURE__ */ methodCodecs("varve.v1.Admin", varveMessages, {
   DescribeCluster: ["DescribeClusterRequest", "DescribeClusterResponse"],
   ListTopics: ["ListTopicsRequest", "ListTopicsResponse"],
@@ -62,6 +69,13 @@ export const adminMethods: {
   ListArchivedTopics: ["ListArchivedTopicsRequest", "ListArchivedTopicsResponse"],
   DescribeArchivedTopic: ["DescribeArchivedTopicRequest", "DescribeArchivedTopicResponse"],
   RestorePartition: ["RestorePartitionRequest", "RestorePartitionResponse"],
+  ExportMetadata: ["ExportMetadataRequest", "ExportMetadataResponse"],
+  DescribeExtents: ["DescribeExtentsRequest", "DescribeExtentsResponse"],
+  ReadBatches: ["ReadBatchesRequest", "ReadBatchesResponse"],
+  HoldCommits: ["HoldCommitsRequest", "HoldCommitsResponse"],
+  ReleaseCommits: ["ReleaseCommitsRequest", "ReleaseCommitsResponse"],
+  RestoreMetadata: ["RestoreMetadataRequest", "RestoreMetadataResponse"],
+  RestoreBatches: ["RestoreBatchesRequest", "RestoreBatchesResponse"],
 });
 
 export const groupMethods: {
@@ -255,6 +269,7 @@ export const clusterMethods: {
   readonly CreatePartitions: MethodCodec<contract.CreatePartitionsRequestInput, contract.CreatePartitionsRequest, contract.CreatePartitionsResponseInput, contract.CreatePartitionsResponse>;
   readonly AlterConfigs: MethodCodec<contract.AlterConfigsRequestInput, contract.AlterConfigsRequest, contract.AlterConfigsResponseInput, contract.AlterConfigsResponse>;
   readonly AlterSettings: MethodCodec<contract.AlterSettingsRequestInput, contract.AlterSettingsRequest, contract.AlterSettingsResponseInput, contract.AlterSettingsResponse>;
+  readonly RestoreMetadata: MethodCodec<contract.RestoreMetadataRequestInput, contract.RestoreMetadataRequest, contract.RestoreMetadataResponseInput, contract.RestoreMetadataResponse>;
   readonly PublishSettings: MethodCodec<contract.PublishSettingsRequestInput, contract.PublishSettingsRequest, contract.PublishSettingsResponseInput, contract.PublishSettingsResponse>;
   readonly ConfirmRemoval: MethodCodec<contract.ConfirmRemovalRequestInput, contract.ConfirmRemovalRequest, contract.ConfirmRemovalResponseInput, contract.ConfirmRemovalResponse>;
   readonly AllocateProducerIds: MethodCodec<contract.AllocateProducerIdsRequestInput, contract.AllocateProducerIdsRequest, contract.AllocateProducerIdsResponseInput, contract.AllocateProducerIdsResponse>;
@@ -294,6 +309,7 @@ export const clusterMethods: {
   CreatePartitions: ["CreatePartitionsRequest", "CreatePartitionsResponse"],
   AlterConfigs: ["AlterConfigsRequest", "AlterConfigsResponse"],
   AlterSettings: ["AlterSettingsRequest", "AlterSettingsResponse"],
+  RestoreMetadata: ["RestoreMetadataRequest", "RestoreMetadataResponse"],
   PublishSettings: ["PublishSettingsRequest", "PublishSettingsResponse"],
   ConfirmRemoval: ["ConfirmRemovalRequest", "ConfirmRemovalResponse"],
   AllocateProducerIds: ["AllocateProducerIdsRequest", "AllocateProducerIdsResponse"],

@@ -78,6 +78,7 @@ export function describeConfigs({ metadata }: BrokerContext, topicName: string):
     key in inertTopicConfigTable ||
     key in throttledReplicasTable ||
     key === "remote.storage.restore" ||
+    key === "restore.id" ||
     (key in tieredTopicConfigTable && !topic.config["remote.storage.enable"]);
   const listed = Object.entries(topicConfigTable).filter(
     ([key]) => !isOmitted(key) || topic.configTexts.has(key as TopicConfigKey),

@@ -72,7 +72,7 @@ async function openInPartitions({ context, guards, markers }: BackstopOptions): 
   const suspects: Suspect[] = [];
   const slicer = new TimeSlicer(context.clock);
   for (const partition of context.partitions.all()) {
-    const led = partition.led(undefined);
+    const led = context.partitions.led(partition.id, undefined);
     if (led.kind === "failed") continue;
     const { id, log } = partition;
     guards.sweep(partition, led.leadership);

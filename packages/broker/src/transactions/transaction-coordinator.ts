@@ -75,6 +75,7 @@ export function transactionCoordinator(
         topicNameOf: (topicId) => metadata.image.topics.get(topicId)?.name,
         writeMarkers: (order, signal) => sender.send(order, coordinatorEpoch, signal),
         onCompleted: (outcome) => completed.add(1, { outcome }),
+        commitHold: () => context.commitHolds.pending,
         onEvicted: () => evictions.add(1),
         onTimeout(transactionalId, timeoutMs) {
           timeouts.add(1);

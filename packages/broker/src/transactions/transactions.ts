@@ -8,6 +8,7 @@ import type { BrokerContext } from "../context.ts";
 import type { GroupCoordinator } from "../groups/group-coordinator.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import { runBackstop } from "./backstop.ts";
+import { CommitHolds } from "./commit-holds.ts";
 import { MarkerSender } from "./marker-sender.ts";
 import { MarkerWriter, type OrphanListener } from "./marker-writer.ts";
 import { transactionPeerApi } from "./peer-api.ts";
@@ -21,6 +22,7 @@ export interface Transactions {
   api(listener: ListenerId): BrokerTransactionApi;
   readonly peerApi: TransactionPeerApi;
   readonly writeGate: WriteGate;
+  readonly commitHolds: CommitHolds;
   start(metadata: AppliedMetadata): void;
   close(): void;
 }
@@ -58,6 +60,7 @@ export function createTransactions(
     api: (listener) => transactionApi({ context, coordinator, groups, peers }, listener),
     peerApi,
     writeGate: new WriteGate(guards, peers, markers),
+    commitHolds: new CommitHolds(context, coordinator),
     start(metadata) {
       coordinator.start(metadata);
       runBackstop({ context, groups, guards, markers, peers, onOrphan }, lifetime.signal).catch(failureOf);

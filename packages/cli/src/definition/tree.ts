@@ -2,6 +2,7 @@
 
 import { accessCommands } from "../access/commands.ts";
 import { amqpCommands } from "../amqp/commands.ts";
+import { backupCommands } from "../backup/commands.ts";
 import { balancingCommands } from "../balancing/commands.ts";
 import { benchCommands } from "../bench/commands.ts";
 import { certCommands } from "../certificates/commands.ts";
@@ -265,6 +266,7 @@ export const tree: readonly Command[] = [
   ...transactionCommands,
   ...connectionCommands,
   ...replayCommands,
+  ...backupCommands,
   ...benchCommands,
   ...certCommands,
   ...accessCommands,
@@ -321,6 +323,7 @@ export const groups: Readonly<Record<string, string>> = {
   controller: "Manage the controller quorum",
   partition: "List partitions, move and compare their replicas, and elect their leaders",
   replay: "Replay a range of a topic, and compare topics",
+  backup: "Back up a running cluster, and restore it",
   bench: "Measure the throughput and latency of a cluster",
   cert: "Create and inspect TLS certificates",
   user: "Create and delete users, and change their passwords",

@@ -40,6 +40,7 @@ import type { CreateTopicOptions, PartitionMove, RecordsBefore, ReplicaOffsets }
 import { type ChangeOptions, type ConfigChanges, configMap, type TopicToCreate } from "./admin-options.ts";
 import { AmqpAdmin } from "./amqp-admin.ts";
 import { ArchiveAdmin } from "./archive-admin.ts";
+import { BackupCalls } from "./backup-calls.ts";
 import { BalancingAdmin } from "./balancing-admin.ts";
 import { deleteRecords } from "./delete-records.ts";
 import { type ConnectionListOptions, type ConnectionPage, listConnections } from "./list-connections.ts";
@@ -66,11 +67,14 @@ export class Admin {
   readonly transactions: TransactionAdmin;
   readonly security: SecurityAdmin;
   readonly settings: SettingsAdmin;
+  /** For `varve backup`. @internal */
+  readonly backupCalls: BackupCalls;
   readonly #context: ClientContext;
 
   constructor(context: ClientContext) {
     this.#context = context;
     this.balancing = new BalancingAdmin(context);
+    this.backupCalls = new BackupCalls(context);
     this.groups = new GroupAdmin(context);
     this.queues = new QueueAdmin(context, this);
     this.schedules = new ScheduleAdmin(context);

@@ -33,17 +33,24 @@ export function encodeRecord(record: MetadataRecord): Uint8Array {
  * @throws {ClusterError} UNSUPPORTED_VERSION for an unknown record kind or feature level.
  */
 export function decodeRecord(bytes: Uint8Array): MetadataRecord {
+  return decodeOr(bytes, (message, cause) => new InvariantError(message, { cause }));
+}
+
+/** As `decodeRecord`, for bytes from a client. @throws {ClusterError} INVALID_REQUEST; UNSUPPORTED_VERSION */
+export function decodeForeignRecord(bytes: Uint8Array): MetadataRecord {
+  return decodeOr(bytes, (message) => new ClusterError("INVALID_REQUEST", message));
+}
+
+function decodeOr(bytes: Uint8Array, malformed: (message: string, cause?: unknown) => Error): MetadataRecord {
   let record: MetadataRecord;
   try {
     record = fromMessage(decodeMetadataRecord(bytes));
   } catch (error) {
     if (error instanceof ClusterError && error.code === "UNSUPPORTED_VERSION") throw error;
-    throw new InvariantError(`metadata record: ${error instanceof Error ? error.message : String(error)}`, {
-      cause: error,
-    });
+    throw malformed(`metadata record: ${error instanceof Error ? error.message : String(error)}`, error);
   }
   const problem = recordProblem(record);
-  if (problem !== undefined) throw new InvariantError(`${record.kind} record: ${problem}`);
+  if (problem !== undefined) throw malformed(`${record.kind} record: ${problem}`);
   return record;
 }
 

@@ -1,7 +1,7 @@
 // Cluster metadata: records, images and deltas. packages/controller decides which records to write.
 
 export type { BalancePlan, RunningMove } from "./balance-records.ts";
-export { decodeRecord, encodeRecord } from "./codec.ts";
+export { decodeForeignRecord, decodeRecord, encodeRecord } from "./codec.ts";
 export type { MetadataDelta, TopicDelta } from "./delta.ts";
 export { deltaBetween } from "./delta.ts";
 export { formerDefaultRecords, settingAcrossUpgrade } from "./former-defaults.ts";

@@ -12,6 +12,13 @@ import {
 import { defaultTopicConfig, type MetadataImage, type TopicImage } from "./image.ts";
 
 const topicConfigKeys = Object.keys(defaultTopicConfig) as readonly TopicConfigKey[];
+/** A log that is being restored loses nothing, and needs no coordinator. */
+const whileRestoring: Partial<TopicConfig> = {
+  durability: "fsync",
+  "retention.ms": -1,
+  "retention.bytes": -1,
+  "remote.storage.enable": false,
+};
 
 /** Whether the cluster's default for `key` applies to the topic, unless it overrides the key. */
 export function inheritsDefault(topic: Heir, key: TopicConfigKey): boolean {
@@ -39,8 +46,9 @@ export function withEffectiveConfig(image: MetadataImage, topic: TopicImage): To
   return withConfig(image, topic, config);
 }
 
-/** Also updates `relaxedUntilEpoch` if `config` tightens the durability. */
-export function withConfig(image: MetadataImage, topic: TopicImage, config: TopicConfig): TopicImage {
+/** Also updates `relaxedUntilEpoch` if the config tightens the durability. */
+export function withConfig(image: MetadataImage, topic: TopicImage, given: TopicConfig): TopicImage {
+  const config = given["restore.id"] === "" ? given : { ...given, ...whileRestoring };
   // A topic gets its first overrides before its partitions, so it has acknowledged nothing by then.
   const isTightened =
     topic.partitions.size > 0 && topic.config.durability === "replicated" && config.durability === "fsync";

@@ -5,6 +5,7 @@ import type { AppendResult, PartitionLog, ReplicaCleaning, WriteClass } from "@v
 import { effectiveMinInSync } from "@varve/metadata";
 import type { Failure, NodeId, Offset, TopicConfig } from "@varve/model";
 import { InvariantError, invariant, offsetZero, partitionKey } from "@varve/model";
+import { baseOffsetOf } from "@varve/record";
 import { type CommitCallback, type CommitWait, CommitWaiters } from "./commit-waiters.ts";
 import { DeletionWaiters } from "./deletion-waiters.ts";
 import type { FollowerEnds, FollowerReport } from "./follower-report.ts";
@@ -175,6 +176,14 @@ export class Leadership {
       listener.appended(batch, result.baseOffset, (result.lastOffset + 1) as Offset);
     if (this.#config.durability === "replicated") this.#advanceHighWatermark();
     return result;
+  }
+
+  /** Appends batches of earlier epochs from a copy of this log, as `PartitionLog.appendAsFollower` does. */
+  appendCopies(batches: Uint8Array): void {
+    invariant(this.#resigned === undefined, "an append of copies after the leadership ended");
+    this.#log.appendAsFollower(batches);
+    const baseOffset = baseOffsetOf(batches, 0) as Offset;
+    for (const listener of this.#listeners) listener.appended(batches, baseOffset, this.#log.logEnd);
   }
 
   /**

@@ -11,6 +11,9 @@ import {
 } from "@varve/model";
 import { listedProblemsMax } from "../limits.ts";
 
+export const restoreIdProblem =
+  "only `varve backup restore` changes restore.id; repeat it to finish, or delete the topic";
+
 /**
  * @returns keys and the text of each value as `printValue` prints it ("64MiB" becomes "67108864").
  * @throws {ClusterError} INVALID_CONFIG with every problem of `texts`, after those in `problems`.
@@ -22,6 +25,7 @@ export function checkTopicConfig(
 ): readonly (readonly [key: string, value: string])[] {
   const parsed = parseTopicConfig(texts);
   const malformed = [...texts].flatMap(([key, text]) => throttledReplicasProblem(key, text) ?? []);
+  if (texts.has("restore.id")) malformed.push(restoreIdProblem);
   const all = [...problems, ...("problems" in parsed ? parsed.problems : malformed)];
   if (all.length > 0) {
     const rest = all.length - listedProblemsMax;

@@ -6,7 +6,7 @@
 // The sender closes the stream after the last part. An incomplete snapshot is discarded.
 
 import type { PeerConnection, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
-import { ClusterError } from "@varve/model";
+import { ClusterError, joinBytes } from "@varve/model";
 import { decodeMessage, encodeMessage, type MessageOf } from "@varve/raft";
 
 /** Size limit of one stream message. */
@@ -104,7 +104,7 @@ export function receiveSnapshot(
       throw new ClusterError("INVALID_REQUEST", `the snapshot exceeds its announced ${length} parts`);
     part.push(chunk.subarray(1));
     if (!isLast) return;
-    parts.push(joined(part));
+    parts.push(joinBytes(part));
     part = [];
   };
   return {
@@ -139,14 +139,4 @@ function headerOf(chunk: Uint8Array, { nodeId }: PeerIdentity): MessageOf<"snaps
     "INVALID_REQUEST",
     `node ${nodeId} begins a snapshot with a ${message.kind} of node ${message.from}`,
   );
-}
-
-function joined(chunks: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(chunks.reduce((sum, chunk) => sum + chunk.length, 0));
-  let at = 0;
-  for (const chunk of chunks) {
-    whole.set(chunk, at);
-    at += chunk.length;
-  }
-  return whole;
 }

@@ -247,6 +247,31 @@ export const grpcRules: Rules<GrpcClient> = {
         signal,
       ),
   },
+  "Admin/ExportMetadata": { needs: ["alter cluster"], call: ({ admin }) => admin.exportMetadata("", signal) },
+  "Admin/DescribeExtents": {
+    needs: ["alter cluster"],
+    call: ({ admin }, { id }) => admin.describeExtents([id], signal),
+  },
+  "Admin/ReadBatches": {
+    needs: ["alter cluster"],
+    call: ({ admin }, { id }) =>
+      admin.readBatches({ id, leaderEpoch: 0, fromOffset: 0, belowOffset: 1, bytesMax: 1 }, signal),
+  },
+  "Admin/HoldCommits": { needs: ["alter cluster"], call: ({ admin }, { id }) => admin.holdCommits("h", [id], signal) },
+  "Admin/ReleaseCommits": { needs: ["alter cluster"], call: ({ admin }) => admin.releaseCommits("h", signal) },
+  "Admin/RestoreMetadata": {
+    needs: ["alter cluster"],
+    call: ({ admin }) =>
+      admin.restoreMetadata(
+        { nextProducerId: 0, records: [], topics: [], keepsTopicIds: false, finishedTopicIds: [], validateOnly: false },
+        signal,
+      ),
+  },
+  "Admin/RestoreBatches": {
+    needs: ["alter cluster"],
+    call: ({ admin }, { id }) =>
+      admin.restoreBatches({ id, restoreId: "r", batches: new Uint8Array(0), startOffset: undefined, half: 0 }, signal),
+  },
   "Admin/DescribeTraffic": { needs: ["describe cluster"], call: ({ admin }) => admin.describeTraffic(1, signal) },
   "Admin/BalanceCluster": {
     needs: ["alter cluster"],

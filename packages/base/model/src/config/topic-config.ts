@@ -202,6 +202,13 @@ const coreTable = {
     restart: false,
     about: "Each segment rolls up to this much earlier than segment.ms, so that partitions do not all roll at once.",
   },
+  "restore.id": {
+    type: "text",
+    default: "",
+    restart: false,
+    about:
+      "Only `varve backup restore` sets it. Until that ends, the topic is closed to clients and keeps all its records on disk.",
+  },
 } as const;
 coreTable satisfies Table;
 

@@ -1,3 +1,4 @@
 export { CatalogShard, type CatalogShardOptions, type HostedService } from "./catalog-shard.ts";
+export { detachCatalog } from "./detach.ts";
 export { catalogShardOf, catalogShardsOf, checkCatalogQuery, checkCatalogWrite } from "./keys.ts";
 export { catalogOwnerOf } from "./owners.ts";

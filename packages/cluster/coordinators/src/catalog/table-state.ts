@@ -24,6 +24,10 @@ export class TableState {
     return this.#entries.size;
   }
 
+  keys(): Iterable<string> {
+    return this.#entries.keys();
+  }
+
   get(key: string): CatalogEntry | undefined {
     return this.#entries.get(key);
   }

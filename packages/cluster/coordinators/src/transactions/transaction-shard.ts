@@ -45,6 +45,8 @@ export interface TransactionShardOptions extends CoordinatorPorts, DriverOptions
   allocateProducerId(): Promise<number>;
   topicNameOf(topicId: TopicId): string | undefined;
   onEvicted(transactionalId: string): void;
+  /** While it returns a promise, no commit is decided. It is asked again once that resolves. */
+  commitHold?(): Promise<void> | undefined;
 }
 
 type Decide<Response> = (entry: TransactionEntry | undefined, context: DecisionContext) => Transition<Response>;
@@ -80,6 +82,14 @@ export class TransactionShard {
   /** For metrics: the ids as a fraction of their limit. */
   get fillRatio(): number {
     return this.idCount / transactionalIdsPerShardMax;
+  }
+
+  /** The transactional ids whose commit is decided, but may lack markers. */
+  committingIds(): string[] {
+    const { active, entries } = this.#store.state;
+    return [...active.values()].filter(
+      (transactionalId) => entries.get(transactionalId)!.phase.state === "PrepareCommit",
+    );
   }
 
   /** For metrics: when each incomplete transaction began. */
@@ -145,7 +155,8 @@ export class TransactionShard {
     const needsId =
       entry !== undefined && mayNeedProducerId(entry) && (request.protocol === 2 || request.outcome === "abort");
     const spareProducerId = needsId ? await this.#options.allocateProducerId() : undefined;
-    const attempt = () =>
+    const attempt = (): Promise<ProducerIdentity> =>
+      (request.outcome === "commit" ? this.#options.commitHold?.()?.then(attempt) : undefined) ??
       this.#execute(transactionalId, (found, context) => end(found, request, context), { spareProducerId });
     try {
       return await attempt();

@@ -24,8 +24,8 @@ import { syncDirectory } from "@varve/runtime/node";
 export interface DirectoryStoreOptions {
   /** An absolute path. It must exist. */
   readonly root: string;
-  /** A local file in which the node notes the root, so that it never writes the marker there again. */
-  readonly usedFile: string;
+  /** A local file in which the node notes the root, so that it never writes the marker there again. A command has none, and adopts a root only by a put. */
+  readonly usedFile: string | undefined;
   readonly pageObjectsMax?: number;
 }
 
@@ -59,7 +59,7 @@ export class DirectoryStore implements ObjectStore {
   async put(key: string, body: ObjectBody, signal?: AbortSignal): Promise<PutReceipt> {
     checkObjectKey(key);
     return this.#operate(key, signal, async (io) => {
-      await io(() => this.#checkRoot());
+      await io(() => this.#checkRoot(true));
       await io(() => this.#prepareUploads());
       const temporary = this.#path(`${uploadsName}/${randomUUID()}`);
       try {
@@ -132,11 +132,13 @@ export class DirectoryStore implements ObjectStore {
     return untilAborted(run(io), signal);
   }
 
-  async #checkRoot(): Promise<void> {
-    this.#adopted ??= this.#adoptRoot().catch((error: unknown) => {
-      this.#adopted = undefined;
-      throw error;
-    });
+  async #checkRoot(isWrite = false): Promise<void> {
+    if (isWrite || this.#options.usedFile !== undefined) {
+      this.#adopted ??= this.#adoptRoot().catch((error: unknown) => {
+        this.#adopted = undefined;
+        throw error;
+      });
+    }
     await this.#adopted;
     if ((await unlessMissing(stat(this.#path(markerName)))) === undefined)
       throw new Error(`it has no ${markerName} file; is it mounted?`);
@@ -145,11 +147,11 @@ export class DirectoryStore implements ObjectStore {
   /** Writes the marker, unless this node has used the root before. */
   async #adoptRoot(): Promise<void> {
     const { root, usedFile } = this.#options;
-    if ((await unlessMissing(readFile(usedFile, "utf8"))) === root) return;
+    if (usedFile !== undefined && (await unlessMissing(readFile(usedFile, "utf8"))) === root) return;
     if ((await unlessMissing(stat(root))) === undefined) throw new Error("the directory does not exist");
     if ((await unlessMissing(stat(this.#path(markerName)))) === undefined)
       await writeDurably(this.#path(markerName), "Varve treats this directory as unmounted without this file.\n");
-    await writeDurably(usedFile, root);
+    if (usedFile !== undefined) await writeDurably(usedFile, root);
   }
 
   async #prepareUploads(): Promise<void> {

@@ -12,7 +12,7 @@ import type { Environment } from "./s3-credentials.ts";
 export async function openObjectStore(config: ServerConfig, environment: Environment): Promise<ObjectStore> {
   const location = parseStoreUrl(config["remote.storage.url"]);
   invariant(location !== undefined, "remote.storage.url was not checked");
-  if (location.kind === "directory")
-    return new DirectoryStore({ root: fileURLToPath(location.url), usedFile: join(config["data.dir"], "remote-root") });
+  const usedFile = config["data.dir"] === "" ? undefined : join(config["data.dir"], "remote-root");
+  if (location.kind === "directory") return new DirectoryStore({ root: fileURLToPath(location.url), usedFile });
   return (await import("./open-s3.ts")).openS3Store(location, config, environment);
 }

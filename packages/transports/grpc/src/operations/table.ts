@@ -45,7 +45,7 @@ interface Behaviour<Args extends readonly unknown[], Result> {
   readonly waitMs?: (...args: Args) => number;
   /** Between nodes: the broker for which the call speaks. Over TLS, it must be the caller. */
   readonly actsAs?: (...args: Args) => NodeId;
-  /** Between nodes: large requests and large responses must not share a connection. */
+  /** A large request may exceed the limit of other calls. Between nodes, the two kinds must not share a connection. */
   readonly large?: "request" | "response";
 }
 

@@ -36,6 +36,13 @@ export interface AdminService {
   readonly listArchivedTopics: Rpc<ValueCodec<ListArchivedTopicsRequestInput, ListArchivedTopicsRequest, never>, ValueCodec<ListArchivedTopicsResponseInput, ListArchivedTopicsResponse, "topics">>;
   readonly describeArchivedTopic: Rpc<ValueCodec<DescribeArchivedTopicRequestInput, DescribeArchivedTopicRequest, never>, ValueCodec<DescribeArchivedTopicResponseInput, DescribeArchivedTopicResponse, "partitions" | "gaps">>;
   readonly restorePartition: Rpc<ValueCodec<RestorePartitionRequestInput, RestorePartitionRequest, never>, ValueCodec<RestorePartitionResponseInput, RestorePartitionResponse, "gaps">>;
+  readonly exportMetadata: Rpc<ValueCodec<ExportMetadataRequestInput, ExportMetadataRequest, never>, ValueCodec<ExportMetadataResponseInput, ExportMetadataResponse, "clusterSettings" | "records" | "topics" | "leaders">>;
+  readonly describeExtents: Rpc<ValueCodec<DescribeExtentsRequestInput, DescribeExtentsRequest, "partitions">, ValueCodec<DescribeExtentsResponseInput, DescribeExtentsResponse, "results">>;
+  readonly readBatches: Rpc<ValueCodec<ReadBatchesRequestInput, ReadBatchesRequest, never>, ValueCodec<ReadBatchesResponseInput, ReadBatchesResponse, never>>;
+  readonly holdCommits: Rpc<ValueCodec<HoldCommitsRequestInput, HoldCommitsRequest, "partitions">, ValueCodec<HoldCommitsResponseInput, HoldCommitsResponse, never>>;
+  readonly releaseCommits: Rpc<ValueCodec<ReleaseCommitsRequestInput, ReleaseCommitsRequest, never>, ValueCodec<ReleaseCommitsResponseInput, ReleaseCommitsResponse, never>>;
+  readonly restoreMetadata: Rpc<ValueCodec<RestoreMetadataRequestInput, RestoreMetadataRequest, "records" | "topics" | "topicIds" | "leaderEpochs">, ValueCodec<RestoreMetadataResponseInput, RestoreMetadataResponse, never>>;
+  readonly restoreBatches: Rpc<ValueCodec<RestoreBatchesRequestInput, RestoreBatchesRequest, never>, ValueCodec<RestoreBatchesResponseInput, RestoreBatchesResponse, never>>;
 }
 export function adminService(): AdminService {
 return {
@@ -67,6 +74,13 @@ return {
   listArchivedTopics: rpc(proto.adminMethods.ListArchivedTopics, toListArchivedTopicsRequest, fromListArchivedTopicsRequest, toListArchivedTopicsResponse, fromListArchivedTopicsResponse),
   describeArchivedTopic: rpc(proto.adminMethods.DescribeArchivedTopic, toDescribeArchivedTopicRequest, fromDescribeArchivedTopicRequest, toDescribeArchivedTopicResponse, fromDescribeArchivedTopicResponse),
   restorePartition: rpc(proto.adminMethods.RestorePartition, toRestorePartitionRequest, fromRestorePartitionRequest, toRestorePartitionResponse, fromRestorePartitionResponse),
+  exportMetadata: rpc(proto.adminMethods.ExportMetadata, toExportMetadataRequest, fromExportMetadataRequest, toExportMetadataResponse, fromExportMetadataResponse),
+  describeExtents: rpc(proto.adminMethods.DescribeExtents, toDescribeExtentsRequest, fromDescribeExtentsRequest, toDescribeExtentsResponse, fromDescribeExtentsResponse),
+  readBatches: rpc(proto.adminMethods.ReadBatches, toReadBatchesRequest, fromReadBatchesRequest, toReadBatchesResponse, fromReadBatchesResponse),
+  holdCommits: rpc(proto.adminMethods.HoldCommits, toHoldCommitsRequest, fromHoldCommitsRequest, toHoldCommitsResponse, fromHoldCommitsResponse),
+  releaseCommits: rpc(proto.adminMethods.ReleaseCommits, toReleaseCommitsRequest, fromReleaseCommitsRequest, toReleaseCommitsResponse, fromReleaseCommitsResponse),
+  restoreMetadata: rpc(proto.adminMethods.RestoreMetadata, toRestoreMetadataRequest, fromRestoreMetadataRequest, toRestoreMetadataResponse, fromRestoreMetadataResponse),
+  restoreBatches: rpc(proto.adminMethods.RestoreBatches, toRestoreBatchesRequest, fromRestoreBatchesRequest, toRestoreBatchesResponse, fromRestoreBatchesResponse),
 };
 }
 
@@ -285,6 +299,7 @@ export interface ClusterService {
   readonly createPartitions: Rpc<ValueCodec<CreatePartitionsRequestInput, CreatePartitionsRequest, "assignments" | "replicas">, ValueCodec<CreatePartitionsResponseInput, CreatePartitionsResponse, never>>;
   readonly alterConfigs: Rpc<ValueCodec<AlterConfigsRequestInput, AlterConfigsRequest, "unset">, ValueCodec<AlterConfigsResponseInput, AlterConfigsResponse, never>>;
   readonly alterSettings: Rpc<ValueCodec<AlterSettingsRequestInput, AlterSettingsRequest, "unset">, ValueCodec<AlterSettingsResponseInput, AlterSettingsResponse, never>>;
+  readonly restoreMetadata: Rpc<ValueCodec<RestoreMetadataRequestInput, RestoreMetadataRequest, "records" | "topics" | "topicIds" | "leaderEpochs">, ValueCodec<RestoreMetadataResponseInput, RestoreMetadataResponse, never>>;
   readonly publishSettings: Rpc<ValueCodec<PublishSettingsRequestInput, PublishSettingsRequest, never>, ValueCodec<PublishSettingsResponseInput, PublishSettingsResponse, never>>;
   readonly confirmRemoval: Rpc<ValueCodec<ConfirmRemovalRequestInput, ConfirmRemovalRequest, "topicIds">, ValueCodec<ConfirmRemovalResponseInput, ConfirmRemovalResponse, never>>;
   readonly allocateProducerIds: Rpc<ValueCodec<AllocateProducerIdsRequestInput, AllocateProducerIdsRequest, never>, ValueCodec<AllocateProducerIdsResponseInput, AllocateProducerIdsResponse, never>>;
@@ -326,6 +341,7 @@ return {
   createPartitions: rpc(proto.clusterMethods.CreatePartitions, toCreatePartitionsRequest, fromCreatePartitionsRequest, toCreatePartitionsResponse, fromCreatePartitionsResponse),
   alterConfigs: rpc(proto.clusterMethods.AlterConfigs, toAlterConfigsRequest, fromAlterConfigsRequest, toAlterConfigsResponse, fromAlterConfigsResponse),
   alterSettings: rpc(proto.clusterMethods.AlterSettings, toAlterSettingsRequest, fromAlterSettingsRequest, toAlterSettingsResponse, fromAlterSettingsResponse),
+  restoreMetadata: rpc(proto.clusterMethods.RestoreMetadata, toRestoreMetadataRequest, fromRestoreMetadataRequest, toRestoreMetadataResponse, fromRestoreMetadataResponse),
   publishSettings: rpc(proto.clusterMethods.PublishSettings, toPublishSettingsRequest, fromPublishSettingsRequest, toPublishSettingsResponse, fromPublishSettingsResponse),
   confirmRemoval: rpc(proto.clusterMethods.ConfirmRemoval, toConfirmRemovalRequest, fromConfirmRemovalRequest, toConfirmRemovalResponse, fromConfirmRemovalResponse),
   allocateProducerIds: rpc(proto.clusterMethods.AllocateProducerIds, toAllocateProducerIdsRequest, fromAllocateProducerIdsRequest, toAllocateProducerIdsResponse, fromAllocateProducerIdsResponse),
@@ -2569,6 +2585,427 @@ return {
   source: value.source === undefined ? undefined : fromArchiveSource(value.source),
   topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
   allowGaps: value.allowGaps,
+};
+}
+
+export type ExportMetadataResponse = {
+  readonly clusterId: string;
+  readonly featureLevel: number;
+  readonly nodeCount: number;
+  readonly nextProducerId: number;
+  readonly clusterSettings: readonly Uint8Array[];
+  readonly records: readonly Uint8Array[];
+  readonly topics: readonly ExportedTopic[];
+  readonly next: string;
+  readonly installationId: string;
+};
+export type ExportMetadataResponseInput = {
+  readonly clusterId?: string | undefined;
+  readonly featureLevel?: number | undefined;
+  readonly nodeCount?: number | undefined;
+  readonly nextProducerId?: number | undefined;
+  readonly clusterSettings?: readonly Uint8Array[] | undefined;
+  readonly records?: readonly Uint8Array[] | undefined;
+  readonly topics?: readonly ExportedTopicInput[] | undefined;
+  readonly next?: string | undefined;
+  readonly installationId?: string | undefined;
+};
+export function toExportMetadataResponse(message: contract.ExportMetadataResponse, bounds: Bounds): ExportMetadataResponse {
+return {
+  clusterId: message.clusterId,
+  featureLevel: message.featureLevel,
+  nodeCount: message.nodeCount,
+  nextProducerId: atLeast(0, message.nextProducerId, "next_producer_id"),
+  clusterSettings: withinBound(message.clusterSettings, "cluster_settings", bounds.clusterSettings).map((item) => toBytes(item)),
+  records: withinBound(message.records, "records", bounds.records).map((item) => toBytes(item)),
+  topics: withinBound(message.topics, "topics", bounds.topics).map((item) => toExportedTopic(item, bounds)),
+  next: message.next,
+  installationId: message.installationId,
+};
+}
+export function fromExportMetadataResponse(value: ExportMetadataResponseInput): contract.ExportMetadataResponseInput {
+return {
+  clusterId: value.clusterId,
+  featureLevel: value.featureLevel,
+  nodeCount: value.nodeCount,
+  nextProducerId: value.nextProducerId,
+  clusterSettings: value.clusterSettings,
+  records: value.records,
+  topics: value.topics === undefined ? undefined : value.topics.map((item) => fromExportedTopic(item)),
+  next: value.next,
+  installationId: value.installationId,
+};
+}
+
+export type ExportedTopic = {
+  readonly topicId: TopicId;
+  readonly name: string;
+  readonly config: ReadonlyMap<string, string>;
+  readonly inherited: ReadonlyMap<string, string>;
+  readonly replicationFactor: number;
+  readonly leaders: readonly number[];
+};
+export type ExportedTopicInput = {
+  readonly topicId?: TopicId | undefined;
+  readonly name?: string | undefined;
+  readonly config?: ReadonlyMap<string, string> | undefined;
+  readonly inherited?: ReadonlyMap<string, string> | undefined;
+  readonly replicationFactor?: number | undefined;
+  readonly leaders?: readonly number[] | undefined;
+};
+export function toExportedTopic(message: contract.ExportedTopic, bounds: Bounds): ExportedTopic {
+return {
+  topicId: toTopicId(message.topicId, "topic_id"),
+  name: message.name,
+  config: toConfig(message.config),
+  inherited: toConfig(message.inherited),
+  replicationFactor: message.replicationFactor,
+  leaders: withinBound(message.leaders, "leaders", bounds.leaders).map((item) => atLeast(-1, item, "leaders")),
+};
+}
+export function fromExportedTopic(value: ExportedTopicInput): contract.ExportedTopicInput {
+return {
+  topicId: value.topicId === undefined ? undefined : uuidFromText(value.topicId),
+  name: value.name,
+  config: value.config === undefined ? undefined : Object.fromEntries(value.config),
+  inherited: value.inherited === undefined ? undefined : Object.fromEntries(value.inherited),
+  replicationFactor: value.replicationFactor,
+  leaders: value.leaders,
+};
+}
+
+export type ExportMetadataRequest = {
+  readonly after: string;
+};
+export type ExportMetadataRequestInput = {
+  readonly after?: string | undefined;
+};
+export function toExportMetadataRequest(message: contract.ExportMetadataRequest, _bounds: Bounds): ExportMetadataRequest {
+return {
+  after: message.after,
+};
+}
+export function fromExportMetadataRequest(value: ExportMetadataRequestInput): contract.ExportMetadataRequestInput {
+return {
+  after: value.after,
+};
+}
+
+export type DescribeExtentsResponse = {
+  readonly results: readonly LogExtentResult[];
+};
+export type DescribeExtentsResponseInput = {
+  readonly results?: readonly LogExtentResultInput[] | undefined;
+};
+export function toDescribeExtentsResponse(message: contract.DescribeExtentsResponse, bounds: Bounds): DescribeExtentsResponse {
+return {
+  results: withinBound(message.results, "results", bounds.results).map((item) => toLogExtentResult(item, bounds)),
+};
+}
+export function fromDescribeExtentsResponse(value: DescribeExtentsResponseInput): contract.DescribeExtentsResponseInput {
+return {
+  results: value.results === undefined ? undefined : value.results.map((item) => fromLogExtentResult(item)),
+};
+}
+
+export type LogExtentResult = api.Outcome<{
+  readonly startOffset: Offset;
+  readonly endOffset: Offset;
+  readonly leaderEpoch: number;
+}>;
+export type LogExtentResultInput = api.Outcome<{
+  readonly startOffset?: number | undefined;
+  readonly endOffset?: number | undefined;
+  readonly leaderEpoch?: number | undefined;
+}>;
+export function toLogExtentResult(message: contract.LogExtentResult, _bounds: Bounds): LogExtentResult {
+return toOutcome(message, () => ({
+  startOffset: toOffset(message.startOffset, "start_offset"),
+  endOffset: toOffset(message.endOffset, "end_offset"),
+  leaderEpoch: message.leaderEpoch,
+}));
+}
+export function fromLogExtentResult(value: LogExtentResultInput): contract.LogExtentResultInput {
+return fromOutcome(value, (value) => ({
+  startOffset: value.startOffset,
+  endOffset: value.endOffset,
+  leaderEpoch: value.leaderEpoch,
+}));
+}
+
+export type DescribeExtentsRequest = {
+  readonly partitions: readonly PartitionId[];
+};
+export type DescribeExtentsRequestInput = {
+  readonly partitions?: readonly PartitionId[] | undefined;
+};
+export function toDescribeExtentsRequest(message: contract.DescribeExtentsRequest, bounds: Bounds): DescribeExtentsRequest {
+return {
+  partitions: withinBound(message.partitions, "partitions", bounds.partitions).map((item) => toPartitionId(item)),
+};
+}
+export function fromDescribeExtentsRequest(value: DescribeExtentsRequestInput): contract.DescribeExtentsRequestInput {
+return {
+  partitions: value.partitions === undefined ? undefined : value.partitions.map((item) => fromPartitionId(item)),
+};
+}
+
+export type ReadBatchesResponse = {
+  readonly batches: Uint8Array;
+};
+export type ReadBatchesResponseInput = {
+  readonly batches?: Uint8Array | undefined;
+};
+export function toReadBatchesResponse(message: contract.ReadBatchesResponse, _bounds: Bounds): ReadBatchesResponse {
+return {
+  batches: toBytes(message.batches),
+};
+}
+export function fromReadBatchesResponse(value: ReadBatchesResponseInput): contract.ReadBatchesResponseInput {
+return {
+  batches: value.batches,
+};
+}
+
+export type ReadBatchesRequest = {
+  readonly id: PartitionId;
+  readonly leaderEpoch: number;
+  readonly fromOffset: Offset;
+  readonly belowOffset: Offset;
+  readonly bytesMax: number;
+};
+export type ReadBatchesRequestInput = {
+  readonly id: PartitionId;
+  readonly leaderEpoch?: number | undefined;
+  readonly fromOffset?: number | undefined;
+  readonly belowOffset?: number | undefined;
+  readonly bytesMax?: number | undefined;
+};
+export function toReadBatchesRequest(message: contract.ReadBatchesRequest, _bounds: Bounds): ReadBatchesRequest {
+return {
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  leaderEpoch: message.leaderEpoch,
+  fromOffset: toOffset(message.fromOffset, "from_offset"),
+  belowOffset: toOffset(message.belowOffset, "below_offset"),
+  bytesMax: message.bytesMax,
+};
+}
+export function fromReadBatchesRequest(value: ReadBatchesRequestInput): contract.ReadBatchesRequestInput {
+return {
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  leaderEpoch: value.leaderEpoch,
+  fromOffset: value.fromOffset,
+  belowOffset: value.belowOffset,
+  bytesMax: value.bytesMax,
+};
+}
+
+export type HoldCommitsResponse = {
+};
+export type HoldCommitsResponseInput = {
+};
+export function toHoldCommitsResponse(_message: contract.HoldCommitsResponse, _bounds: Bounds): HoldCommitsResponse {
+return {
+};
+}
+export function fromHoldCommitsResponse(_value: HoldCommitsResponseInput): contract.HoldCommitsResponseInput {
+return {
+};
+}
+
+export type HoldCommitsRequest = {
+  readonly holdId: string;
+  readonly partitions: readonly PartitionId[];
+};
+export type HoldCommitsRequestInput = {
+  readonly holdId?: string | undefined;
+  readonly partitions?: readonly PartitionId[] | undefined;
+};
+export function toHoldCommitsRequest(message: contract.HoldCommitsRequest, bounds: Bounds): HoldCommitsRequest {
+return {
+  holdId: message.holdId,
+  partitions: withinBound(message.partitions, "partitions", bounds.partitions).map((item) => toPartitionId(item)),
+};
+}
+export function fromHoldCommitsRequest(value: HoldCommitsRequestInput): contract.HoldCommitsRequestInput {
+return {
+  holdId: value.holdId,
+  partitions: value.partitions === undefined ? undefined : value.partitions.map((item) => fromPartitionId(item)),
+};
+}
+
+export type ReleaseCommitsResponse = {
+  readonly wasHeld: boolean;
+};
+export type ReleaseCommitsResponseInput = {
+  readonly wasHeld?: boolean | undefined;
+};
+export function toReleaseCommitsResponse(message: contract.ReleaseCommitsResponse, _bounds: Bounds): ReleaseCommitsResponse {
+return {
+  wasHeld: message.wasHeld,
+};
+}
+export function fromReleaseCommitsResponse(value: ReleaseCommitsResponseInput): contract.ReleaseCommitsResponseInput {
+return {
+  wasHeld: value.wasHeld,
+};
+}
+
+export type ReleaseCommitsRequest = {
+  readonly holdId: string;
+};
+export type ReleaseCommitsRequestInput = {
+  readonly holdId?: string | undefined;
+};
+export function toReleaseCommitsRequest(message: contract.ReleaseCommitsRequest, _bounds: Bounds): ReleaseCommitsRequest {
+return {
+  holdId: message.holdId,
+};
+}
+export function fromReleaseCommitsRequest(value: ReleaseCommitsRequestInput): contract.ReleaseCommitsRequestInput {
+return {
+  holdId: value.holdId,
+};
+}
+
+export type RestoreMetadataResponse = {
+};
+export type RestoreMetadataResponseInput = {
+};
+export function toRestoreMetadataResponse(_message: contract.RestoreMetadataResponse, _bounds: Bounds): RestoreMetadataResponse {
+return {
+};
+}
+export function fromRestoreMetadataResponse(_value: RestoreMetadataResponseInput): contract.RestoreMetadataResponseInput {
+return {
+};
+}
+
+export type RestoreMetadataRequest = {
+  readonly nextProducerId: number;
+  readonly records: readonly Uint8Array[];
+  readonly topics: readonly RestoredTopicSpec[];
+  readonly keepsTopicIds: boolean;
+  readonly finishedTopicIds: readonly TopicId[];
+  readonly validateOnly: boolean;
+};
+export type RestoreMetadataRequestInput = {
+  readonly nextProducerId?: number | undefined;
+  readonly records?: readonly Uint8Array[] | undefined;
+  readonly topics?: readonly RestoredTopicSpecInput[] | undefined;
+  readonly keepsTopicIds?: boolean | undefined;
+  readonly finishedTopicIds?: readonly TopicId[] | undefined;
+  readonly validateOnly?: boolean | undefined;
+};
+export function toRestoreMetadataRequest(message: contract.RestoreMetadataRequest, bounds: Bounds): RestoreMetadataRequest {
+return {
+  nextProducerId: atLeast(0, message.nextProducerId, "next_producer_id"),
+  records: withinBound(message.records, "records", bounds.records).map((item) => toBytes(item)),
+  topics: withinBound(message.topics, "topics", bounds.topics).map((item) => toRestoredTopicSpec(item, bounds)),
+  keepsTopicIds: message.keepsTopicIds,
+  finishedTopicIds: withinBound(message.topicIds, "topic_ids", bounds.topicIds).map((item) => toTopicId(item, "topic_ids")),
+  validateOnly: message.validateOnly,
+};
+}
+export function fromRestoreMetadataRequest(value: RestoreMetadataRequestInput): contract.RestoreMetadataRequestInput {
+return {
+  nextProducerId: value.nextProducerId,
+  records: value.records,
+  topics: value.topics === undefined ? undefined : value.topics.map((item) => fromRestoredTopicSpec(item)),
+  keepsTopicIds: value.keepsTopicIds,
+  topicIds: value.finishedTopicIds === undefined ? undefined : value.finishedTopicIds.map((item) => uuidFromText(item)),
+  validateOnly: value.validateOnly,
+};
+}
+
+export type RestoredTopicSpec = {
+  readonly topicId: TopicId;
+  readonly name: string;
+  readonly config: ReadonlyMap<string, string>;
+  readonly inherited: ReadonlyMap<string, string>;
+  readonly replicationFactor: number;
+  readonly restoreId: string;
+  readonly leaderEpochs: readonly number[];
+};
+export type RestoredTopicSpecInput = {
+  readonly topicId?: TopicId | undefined;
+  readonly name?: string | undefined;
+  readonly config?: ReadonlyMap<string, string> | undefined;
+  readonly inherited?: ReadonlyMap<string, string> | undefined;
+  readonly replicationFactor?: number | undefined;
+  readonly restoreId?: string | undefined;
+  readonly leaderEpochs?: readonly number[] | undefined;
+};
+export function toRestoredTopicSpec(message: contract.RestoredTopicSpec, bounds: Bounds): RestoredTopicSpec {
+return {
+  topicId: toTopicId(message.topicId, "topic_id"),
+  name: message.name,
+  config: toConfig(message.config),
+  inherited: toConfig(message.inherited),
+  replicationFactor: message.replicationFactor,
+  restoreId: message.restoreId,
+  leaderEpochs: withinBound(message.leaderEpochs, "leader_epochs", bounds.leaderEpochs).map((item) => atLeast(1, item, "leader_epochs")),
+};
+}
+export function fromRestoredTopicSpec(value: RestoredTopicSpecInput): contract.RestoredTopicSpecInput {
+return {
+  topicId: value.topicId === undefined ? undefined : uuidFromText(value.topicId),
+  name: value.name,
+  config: value.config === undefined ? undefined : Object.fromEntries(value.config),
+  inherited: value.inherited === undefined ? undefined : Object.fromEntries(value.inherited),
+  replicationFactor: value.replicationFactor,
+  restoreId: value.restoreId,
+  leaderEpochs: value.leaderEpochs,
+};
+}
+
+export type RestoreBatchesResponse = {
+  readonly endOffset: Offset;
+};
+export type RestoreBatchesResponseInput = {
+  readonly endOffset?: number | undefined;
+};
+export function toRestoreBatchesResponse(message: contract.RestoreBatchesResponse, _bounds: Bounds): RestoreBatchesResponse {
+return {
+  endOffset: toOffset(message.endOffset, "end_offset"),
+};
+}
+export function fromRestoreBatchesResponse(value: RestoreBatchesResponseInput): contract.RestoreBatchesResponseInput {
+return {
+  endOffset: value.endOffset,
+};
+}
+
+export type RestoreBatchesRequest = {
+  readonly id: PartitionId;
+  readonly restoreId: string;
+  readonly batches: Uint8Array;
+  readonly startOffset: Offset | undefined;
+  readonly half: number;
+};
+export type RestoreBatchesRequestInput = {
+  readonly id: PartitionId;
+  readonly restoreId?: string | undefined;
+  readonly batches?: Uint8Array | undefined;
+  readonly startOffset?: number | undefined;
+  readonly half?: number | undefined;
+};
+export function toRestoreBatchesRequest(message: contract.RestoreBatchesRequest, _bounds: Bounds): RestoreBatchesRequest {
+return {
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  restoreId: message.restoreId,
+  batches: toBytes(message.batches),
+  startOffset: message.startOffset != null ? toOffset(message.startOffset, "start_offset") : undefined,
+  half: message.half,
+};
+}
+export function fromRestoreBatchesRequest(value: RestoreBatchesRequestInput): contract.RestoreBatchesRequestInput {
+return {
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  restoreId: value.restoreId,
+  batches: value.batches,
+  startOffset: value.startOffset,
+  half: value.half,
 };
 }
 

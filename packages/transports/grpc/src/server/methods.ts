@@ -6,6 +6,7 @@ import { fetchMethod, groupMethods, produceMethod, queueMethods } from "@varve/p
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
 import { FetchStream } from "../fetch/fetch-stream.ts";
 import { HeartbeatStream } from "../groups/heartbeat-stream.ts";
+import { messageBytesMax } from "../limits.ts";
 import { adminOperations } from "../operations/admin.ts";
 import { connectionOperations } from "../operations/connections.ts";
 import { exchangeOperations } from "../operations/exchanges.ts";
@@ -118,7 +119,8 @@ function unaryRoutes<Name extends string>(
     (stream, context, session, onClosed) => {
       const api = apiOf(session, stream);
       if (api === undefined) return undefined;
-      return new UnaryCall(stream, context, onClosed, label, async (bytes, signal) =>
+      const limits = operation.large === "request" ? { ...context, callBytesMax: messageBytesMax } : context;
+      return new UnaryCall(stream, limits, onClosed, label, async (bytes, signal) =>
         operation.encodeResult(await invoke(api, operation, operation.decodeRequest(bytes), signal)),
       );
     },

@@ -35,6 +35,11 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
     caller.require("alter", clusterResource);
     return auditOne(caller, action, target, change());
   };
+  /** For the many calls of one backup or restore. Its calls about the metadata are audited. */
+  const asAdministrator = async <Result>(call: () => Promise<Result>) => {
+    caller.require("alter", clusterResource);
+    return call();
+  };
 
   const operations: Omit<BrokerApi, keyof ReturnType<typeof guardInspection>> = {
     produce(request, signal) {
@@ -166,6 +171,19 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
       alterCluster("restore-partition", `${partitionLabel(request.id)} from ${request.source.topicId}`, () =>
         api.restorePartition(request, signal),
       ),
+    exportMetadata: (after, signal) =>
+      alterCluster("export-metadata", "cluster", () => api.exportMetadata(after, signal)),
+    describeExtents: (ids, signal) => asAdministrator(() => api.describeExtents(ids, signal)),
+    readBatches: (query, signal) => asAdministrator(() => api.readBatches(query, signal)),
+    holdCommits: (holdId, ids, signal) => asAdministrator(() => api.holdCommits(holdId, ids, signal)),
+    releaseCommits: (holdId, signal) => asAdministrator(() => api.releaseCommits(holdId, signal)),
+    restoreMetadata: (request, signal) =>
+      request.validateOnly
+        ? asAdministrator(() => api.restoreMetadata(request, signal))
+        : alterCluster("restore-metadata", request.topics[0]?.name ?? "cluster", () =>
+            api.restoreMetadata(request, signal),
+          ),
+    restoreBatches: (request, signal) => asAdministrator(() => api.restoreBatches(request, signal)),
     async describeTraffic(brokerId, signal) {
       caller.require("describe", clusterResource);
       return api.describeTraffic(brokerId, signal);

@@ -24,7 +24,7 @@ export function topicEntries(
   const overrides = new Map(topic.configTexts);
   const inherited = api.inheritedValues(topic);
   return defaultEntries
-    .filter(({ name }) => overrides.has(name) || !removedFromKafka.has(name))
+    .filter(({ name }) => overrides.has(name) || !(removedFromKafka.has(name) || name === "restore.id"))
     .map((builtIn) => {
       const { name } = builtIn;
       const entry = layered(builtIn, inherited.get(name as TopicConfigKey) ?? [], brokerSynonyms.get(name));

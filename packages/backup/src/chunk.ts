@@ -1,0 +1,56 @@
+// A chunk is an immutable object with consecutive batches of one partition. Its name describes it, so a
+// listing is all that a later backup needs to reuse it. Layout: docs/formats/backup.md.
+
+import type { Offset } from "@varve/model";
+
+export interface Chunk {
+  readonly baseOffset: Offset;
+  readonly endOffset: Offset;
+  readonly bytes: number;
+  /** The CRC-32C of the object. */
+  readonly checksum: number;
+  /** The leader epoch and the CRC of its last batch, by which a later backup checks that the log is the same. */
+  readonly lastEpoch: number;
+  readonly lastCrc: number;
+  /**
+   * The checksum of the chunk before it, or 0. Undefined in a compacted log, whose chunks are valid only
+   * together with those that were read at the same time.
+   */
+  readonly previous: number | undefined;
+}
+
+/** A chunk ends with the batch that reaches this size. */
+export const chunkBytes = 8_388_608;
+/** Each backup of a slow partition adds small chunks. This many are copied again, as one. */
+export const smallChunksMax = 32;
+
+const namePattern = /^(\d{1,16})-(\d{1,16})-(\d{1,9})-(\d{1,10})-(\d{1,10})-(\d{1,10})-(\d{1,10}|x)$/;
+
+export function nameOf({ baseOffset, endOffset, bytes, checksum, lastEpoch, lastCrc, previous }: Chunk): string {
+  return [baseOffset, endOffset, bytes, checksum, lastEpoch, lastCrc, previous ?? "x"].join("-");
+}
+
+export function parseChunk(name: string): Chunk | undefined {
+  const fields = namePattern.exec(name)?.slice(1).map(Number);
+  if (fields === undefined) return undefined;
+  const [baseOffset, endOffset, bytes, checksum, lastEpoch, lastCrc, previous] = fields as [
+    Offset,
+    Offset,
+    ...number[],
+  ];
+  return {
+    baseOffset,
+    endOffset,
+    bytes: bytes!,
+    checksum: checksum!,
+    lastEpoch: lastEpoch!,
+    lastCrc: lastCrc!,
+    previous: Number.isNaN(previous) ? undefined : previous,
+  };
+}
+
+export function bytesOf(chunks: Iterable<Chunk>): number {
+  let sum = 0;
+  for (const { bytes } of chunks) sum += bytes;
+  return sum;
+}

@@ -1,0 +1,131 @@
+// A cluster as a backup or restore reaches it: its metadata, and the leaders that the metadata last named.
+
+import {
+  type BackupApi,
+  type ExportedTopic,
+  exportTopicsCursor,
+  type LogExtent,
+  type MetadataExport,
+} from "@varve/api";
+import type { Varve } from "@varve/client";
+import { ClusterError, type NodeId, type PartitionId, type TopicId } from "@varve/model";
+import { Backoff, type Ports, retry } from "@varve/runtime";
+import type { TransferOptions } from "./transfer.ts";
+
+export type Cluster = Varve["admin"]["backupCalls"];
+type Call<Result> = (api: BackupApi, signal: AbortSignal) => Promise<Result>;
+
+export interface MeasuredTopic extends ExportedTopic {
+  /** By partition. */
+  readonly extents: readonly LogExtent[];
+}
+
+const partitionsPerCallMax = 1_000;
+/** With their backoffs they last about three minutes, which covers a restart. */
+const attemptsMax = 45;
+
+export class ClusterView {
+  readonly ports: Pick<Ports, "clock" | "entropy">;
+  readonly #cluster: Cluster;
+  readonly #options: TransferOptions;
+  #topics = new Map<TopicId, ExportedTopic>();
+
+  constructor(cluster: Cluster, ports: Pick<Ports, "clock" | "entropy">, options: TransferOptions) {
+    this.#cluster = cluster;
+    this.ports = ports;
+    this.#options = options;
+  }
+
+  /** All pages, as one. */
+  async metadata(from = ""): Promise<MetadataExport> {
+    const pages: MetadataExport[] = [];
+    for (let after = from; pages.length === 0 || after !== ""; after = pages.at(-1)!.next)
+      pages.push(await this.onAnyBroker("reading the metadata", (api, signal) => api.exportMetadata(after, signal)));
+    const topics = pages.flatMap((page) => page.topics);
+    this.#topics = new Map(topics.map((topic) => [topic.topicId, topic]));
+    return { ...pages.at(-1)!, records: pages.flatMap((page) => page.records), topics };
+  }
+
+  async topics(): Promise<readonly ExportedTopic[]> {
+    return (await this.metadata(exportTopicsCursor)).topics;
+  }
+
+  /** Asks all their leaders at once. */
+  async measure(topics: readonly ExportedTopic[]): Promise<MeasuredTopic[]> {
+    const extents = new Map(topics.map(({ topicId }) => [topicId, [] as LogExtent[]]));
+    const ask = async ([leader, all]: readonly [NodeId, readonly PartitionId[]]) => {
+      for (let at = 0; at < all.length; at += partitionsPerCallMax) {
+        const ids = all.slice(at, at + partitionsPerCallMax);
+        const outcomes = await this.onBroker(leader, "reading offsets", (api, signal) =>
+          api.describeExtents(ids, signal),
+        );
+        for (const [index, { topicId, partition }] of ids.entries()) {
+          const outcome = outcomes[index]!;
+          if (outcome.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
+          extents.get(topicId)![partition] = outcome.value;
+        }
+      }
+    };
+    await Promise.all(Array.from(this.byLeader(topics), ask));
+    return topics.map((topic) => ({ ...topic, extents: extents.get(topic.topicId)! }));
+  }
+
+  /** @throws {ClusterError} LEADER_NOT_AVAILABLE */
+  byLeader(topics: readonly ExportedTopic[]): ReadonlyMap<NodeId, readonly PartitionId[]> {
+    const ids = topics.flatMap(({ topicId, leaders }) => leaders.map((_, partition) => ({ topicId, partition })));
+    return Map.groupBy(ids, (id) => this.#leaderOf(id));
+  }
+
+  /** The call must be idempotent. */
+  onAnyBroker<Result>(what: string, call: Call<Result>): Promise<Result> {
+    return this.#cluster.onAnyBroker(what, call, this.#options.signal);
+  }
+
+  onBroker<Result>(id: NodeId, what: string, call: Call<Result>): Promise<Result> {
+    return this.#cluster.onBroker(id, what, call, this.#options.signal);
+  }
+
+  async onLeader<Result>(id: PartitionId, what: string, call: Call<Result>): Promise<Result> {
+    return this.onBroker(this.#leaderOf(id), what, call);
+  }
+
+  /**
+   * Repeats `attempt` after the errors of a failover, or of a log that has moved on. It must read the topics again.
+   * @param progress if it has risen during an attempt, the failures so far are forgotten.
+   */
+  persist<Result>(attempt: () => Promise<Result>, progress: () => number = () => 0): Promise<Result> {
+    const { signal, onWait } = this.#options;
+    const backoff = new Backoff(this.ports.entropy, 100, 5_000);
+    let [failures, reached] = [0, progress()];
+    const shouldRetry = (error: unknown) => {
+      failures = progress() > reached ? 1 : failures + 1;
+      reached = progress();
+      if (signal.aborted || !isTransient(error) || failures >= attemptsMax) return false;
+      onWait?.(error.message);
+      return true;
+    };
+    const refreshed = async () => {
+      if (failures > 0) await this.#cluster.refresh(signal);
+      return attempt();
+    };
+    return retry(refreshed, {
+      clock: this.ports.clock,
+      signal,
+      backoff: { delayMs: () => backoff.delayMs(failures) },
+      shouldRetry,
+    });
+  }
+
+  #leaderOf({ topicId, partition }: PartitionId): NodeId {
+    const topic = this.#topics.get(topicId);
+    const leader = topic?.leaders[partition] ?? -1;
+    if (leader < 0)
+      throw new ClusterError("LEADER_NOT_AVAILABLE", `${topic?.name ?? topicId}-${partition} has no leader`);
+    return leader;
+  }
+}
+
+function isTransient(error: unknown): error is ClusterError {
+  if (!(error instanceof ClusterError) || error.code === "CORRUPT_MESSAGE") return false;
+  return error.retriable || error.code === "BROKER_NOT_AVAILABLE" || error.code === "OFFSET_OUT_OF_RANGE";
+}

@@ -1,0 +1,90 @@
+// Takes a backup: copies the bulk of every log, takes the cut, copies what is below it, and writes the manifest.
+// Retention and compaction go on meanwhile. If either reaches records between the bulk and the cut before they
+// are copied, the cut is taken again.
+
+import type { ExportedTopic } from "@varve/api";
+import { ClusterError } from "@varve/model";
+import { type Cluster, ClusterView } from "./cluster-view.ts";
+import { Copies } from "./copies.ts";
+import { isBackedUp, takeCut } from "./cut.ts";
+import { Lock } from "./lock.ts";
+import type { Manifest } from "./manifest.ts";
+import { newBackupId, type Repository } from "./repository.ts";
+import { holdsState, isBeingRestored, isCompacted } from "./topic-kinds.ts";
+import { Transfer, type TransferOptions } from "./transfer.ts";
+import { missingChunks } from "./verify.ts";
+
+export interface CreateOptions extends TransferOptions {
+  /** Reuses no chunk, which replaces corrupt ones. */
+  readonly isFull?: boolean | undefined;
+}
+
+export interface CreatedBackup {
+  readonly manifest: Manifest;
+  readonly uploadedBytes: number;
+  readonly warnings: readonly string[];
+}
+
+/** After a failure, the next call reuses what this one uploaded. @throws {ClusterError}; the signal's reason. */
+export async function createBackup(
+  cluster: Cluster,
+  repository: Repository,
+  options: CreateOptions,
+): Promise<CreatedBackup> {
+  const { signal, isFull = false } = options;
+  const { clock, entropy } = repository.ports;
+  const view = new ClusterView(cluster, repository.ports, options);
+  const { clusterId, installationId, topics } = await view.metadata();
+  if (topics.some((topic) => holdsState(topic) && isBeingRestored(topic)))
+    throw new ClusterError("INVALID_REQUEST", "the cluster is being restored; finish that first");
+  await using lock = await Lock.write(repository, "use", signal);
+  await lock.awaitRemovals(options);
+  const transfer = new Transfer(clock, options, "copying");
+  const context = { view, repository, transfer, clusterId, isFull, signal, uploadedBytes: 0 };
+  const copies = await Copies.load(context);
+  const catchUp = async (isChosen: (topic: ExportedTopic) => boolean) =>
+    copies.copy(await view.measure((await view.topics()).filter(isChosen)));
+  let hasBulk = false;
+  const attempt = async () => {
+    if (!hasBulk) await catchUp(isBackedUp);
+    hasBulk = true;
+    // The less of these logs is left below the cut, the less likely compaction reaches it first.
+    await catchUp((topic) => isBackedUp(topic) && isCompacted(topic));
+    const cut = await takeCut(view);
+    const timeMs = Math.floor(clock.wallMs());
+    const compacted = await copies.copy(cut);
+    if (compacted === undefined) return { cut, timeMs };
+    throw new ClusterError(
+      "OFFSET_NOT_AVAILABLE",
+      `topic ${compacted} was compacted before the backup had its last records`,
+    );
+  };
+  // Bytes would be no measure of progress: retention may delete them as fast as they are copied.
+  const { cut, timeMs } = await view.persist(attempt, () => (hasBulk ? 0 : copies.completedCount));
+  const latest = await view.metadata();
+  if (latest.installationId !== installationId)
+    throw new ClusterError("INCONSISTENT_CLUSTER_ID", "the cluster was replaced during its backup");
+  const { featureLevel, nextProducerId, clusterSettings, records } = latest;
+  const id = newBackupId(timeMs, entropy);
+  const manifest = {
+    id,
+    clusterId,
+    installationId,
+    featureLevel,
+    timeMs,
+    nextProducerId,
+    clusterSettings,
+    records,
+    topics: copies.describe(cut),
+  };
+  // The lock may have lapsed while the store was unreachable.
+  await lock.renew(signal);
+  await lock.awaitRemovals(options);
+  const [missing] = await missingChunks(repository, manifest, signal);
+  if (missing !== undefined) throw new ClusterError("KAFKA_STORAGE_ERROR", `${missing}; repeat the backup`);
+  await repository.putManifest(manifest, signal);
+  const leftOut = latest.topics
+    .filter(isBeingRestored)
+    .map(({ name }) => `topic ${name} is being restored, and was left out`);
+  return { manifest, uploadedBytes: context.uploadedBytes, warnings: [...leftOut, ...copies.warnings(cut)] };
+}

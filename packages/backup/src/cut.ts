@@ -1,0 +1,73 @@
+// Chooses the offset at which each log of a backup ends. State is cut before records, so that no offset or
+// queue is ahead of its records. No transaction commits meanwhile, so each is whole or undecided.
+
+import type { ExportedTopic } from "@varve/api";
+import {
+  ClusterError,
+  catalogTopicName,
+  offsetsTopicName,
+  queueTopicName,
+  transactionTopicName,
+  uuidToText,
+} from "@varve/model";
+import type { ClusterView, MeasuredTopic } from "./cluster-view.ts";
+import { holdsState, isBeingRestored } from "./topic-kinds.ts";
+
+/** The catalog stores its intents before it changes a queue, so it must not be the older of the two. */
+const stateOrder = [offsetsTopicName, queueTopicName, catalogTopicName];
+
+/** The transaction topic is left out: a restore aborts what is open, and its producers get new ids. */
+export function isBackedUp(topic: ExportedTopic): boolean {
+  return !isTransactionTopic(topic) && !isBeingRestored(topic);
+}
+
+/** @returns the topics of the backup. @throws {ClusterError} a retriable one if the cut must be taken again. */
+export async function takeCut(view: ClusterView): Promise<MeasuredTopic[]> {
+  const topics = await view.topics();
+  // A leader that is missing or hangs is found before any commit waits for it.
+  await view.measure(topics.filter((topic) => !isBeingRestored(topic)));
+  const coordinators = [...view.byLeader(topics.filter(isTransactionTopic))];
+  const holdId = uuidToText(view.ports.entropy.bytes(16));
+  const release = () =>
+    Promise.allSettled(
+      coordinators.map(([id]) =>
+        view.onBroker(id, "releasing commits", (api, signal) => api.releaseCommits(holdId, signal)),
+      ),
+    );
+  let cut: MeasuredTopic[];
+  try {
+    const holds = await Promise.allSettled(
+      coordinators.map(([id, ids]) =>
+        view.onBroker(id, "holding commits", (api, signal) => api.holdCommits(holdId, ids, signal)),
+      ),
+    );
+    for (const hold of holds) if (hold.status === "rejected") throw hold.reason;
+    cut = await measureInOrder(view, topics);
+  } catch (error) {
+    await release();
+    throw error;
+  }
+  const wasHeld =
+    coordinators.length === 0
+      ? !(await view.topics()).some(isTransactionTopic)
+      : (await release()).every((outcome) => outcome.status === "fulfilled" && outcome.value);
+  if (!wasHeld) throw new ClusterError("NOT_COORDINATOR", "a transaction may have committed during the cut");
+  return cut;
+}
+
+async function measureInOrder(view: ClusterView, known: readonly ExportedTopic[]): Promise<MeasuredTopic[]> {
+  const state: MeasuredTopic[] = [];
+  for (const name of stateOrder)
+    state.push(...(await view.measure(known.filter((topic) => topic.name === name && holdsState(topic)))));
+  // The state may name topics and partitions that were created a moment ago.
+  const others = (await view.topics()).filter(
+    (topic) => isBackedUp(topic) && !state.some(({ topicId }) => topicId === topic.topicId),
+  );
+  const created = others.find(holdsState);
+  if (created !== undefined) throw new ClusterError("NOT_COORDINATOR", `${created.name} was created during the cut`);
+  return [...state, ...(await view.measure(others))];
+}
+
+function isTransactionTopic(topic: ExportedTopic): boolean {
+  return topic.name === transactionTopicName && holdsState(topic);
+}

@@ -1,0 +1,86 @@
+// Lists the backups in a store, and finds the one that a command means.
+
+import { ClusterError } from "@varve/model";
+import { bytesOf } from "./chunk.ts";
+import { chunksOf, type Manifest } from "./manifest.ts";
+import type { Repository } from "./repository.ts";
+import { holdsState } from "./topic-kinds.ts";
+
+export type BackupSummary = { readonly id: string } & (
+  | {
+      readonly clusterId: string;
+      /** A cluster that is installed again may have the same id, but not this one. */
+      readonly installationId: string;
+      readonly timeMs: number;
+      /** Without the internal topics. */
+      readonly topicCount: number;
+      /** Other backups share most of them. */
+      readonly bytes: number;
+      readonly problem?: undefined;
+    }
+  /** Its manifest cannot be read. */
+  | { readonly problem: string }
+);
+
+export function summaryOf({
+  id,
+  clusterId,
+  installationId,
+  timeMs,
+  topics,
+}: Manifest): Exclude<BackupSummary, { problem: string }> {
+  const bytes = bytesOf(Array.from(chunksOf(topics), ({ chunk }) => chunk));
+  return {
+    id,
+    clusterId,
+    installationId,
+    timeMs,
+    topicCount: topics.filter((topic) => !holdsState(topic)).length,
+    bytes,
+  };
+}
+
+/** Oldest first. */
+export async function listBackups(repository: Repository, signal: AbortSignal): Promise<BackupSummary[]> {
+  const summaries: BackupSummary[] = [];
+  for (const id of await repository.backupIds(signal)) {
+    try {
+      summaries.push(summaryOf(await repository.getManifest(id, signal)));
+    } catch (error) {
+      if (!(error instanceof ClusterError && error.code === "CORRUPT_MESSAGE")) throw error;
+      summaries.push({ id, problem: error.message });
+    }
+  }
+  return summaries;
+}
+
+/**
+ * @param id undefined for the latest, if all are of one cluster. A new cluster's first backup may be the latest, and empty.
+ * @throws {ClusterError} RESOURCE_NOT_FOUND; INVALID_REQUEST; CORRUPT_MESSAGE.
+ */
+export async function findBackup(
+  repository: Repository,
+  id: string | undefined,
+  signal: AbortSignal,
+): Promise<Manifest> {
+  const { url } = repository.store;
+  const ids = await repository.backupIds(signal);
+  const chosen = id ?? ids.at(-1);
+  if (chosen === undefined || !ids.includes(chosen))
+    throw new ClusterError("RESOURCE_NOT_FOUND", `${url} has no backup${id === undefined ? "s" : ` ${id}`}`);
+  if (id === undefined) {
+    const readable = (await listBackups(repository, signal)).filter((backup) => backup.problem === undefined);
+    const latest = new Map(readable.map((backup) => [backup.installationId, backup]));
+    if (latest.size > 1) {
+      const choices = Array.from(
+        latest.values(),
+        (one) => `${one.id} (cluster ${one.clusterId}, topics: ${one.topicCount})`,
+      ).join(", ");
+      throw new ClusterError(
+        "INVALID_REQUEST",
+        `${url} has backups of several clusters, so name one; the latest are ${choices}`,
+      );
+    }
+  }
+  return repository.getManifest(chosen, signal);
+}

@@ -1,0 +1,90 @@
+// Keeps a removal from deleting the chunks that a running backup or restore uses. Not every
+// store has conditional writes, so each side writes its own lock, and then looks for those of the other.
+
+import { ClusterError, failureOf, uuidToText } from "@varve/model";
+import { sleep } from "@varve/runtime";
+import type { Repository } from "./repository.ts";
+import type { TransferOptions } from "./transfer.ts";
+
+type Kind = "use" | "remove";
+
+const prefix = "locks/";
+const keyPattern = /^locks\/(use|remove)-[\w-]{22}$/;
+const pollMs = 2_000;
+const renewalMs = 60_000;
+/** By the store's clock. A holder trusts its lock for half as long. */
+export const lockLapseMs = 600_000;
+const content = new TextEncoder().encode("A varve backup command is running, or was killed.\n");
+const releaseMsMax = 5_000;
+
+export class Lock implements AsyncDisposable {
+  readonly #repository: Repository;
+  readonly #key: string;
+  readonly #released = new AbortController();
+  #renewing: Promise<unknown> | undefined;
+  #renewedMs = Number.NEGATIVE_INFINITY;
+
+  private constructor(repository: Repository, kind: Kind) {
+    this.#repository = repository;
+    this.#key = `${prefix}${kind}-${uuidToText(repository.ports.entropy.bytes(16))}`;
+  }
+
+  /** Locks of one kind do not exclude each other. @throws {ClusterError} if the store rejects the write. */
+  static async write(repository: Repository, kind: Kind, signal: AbortSignal): Promise<Lock> {
+    const lock = new Lock(repository, kind);
+    await lock.renew(signal);
+    lock.#renewing = lock.#renewPeriodically().catch(failureOf);
+    return lock;
+  }
+
+  /** False if the other side may have taken it for lapsed. It uses the wall clock, which counts a suspension. */
+  get isFresh(): boolean {
+    return this.#repository.ports.clock.wallMs() - this.#renewedMs < lockLapseMs / 2;
+  }
+
+  async renew(signal: AbortSignal): Promise<void> {
+    const startMs = this.#repository.ports.clock.wallMs();
+    await this.#repository.store.put(this.#key, content, signal);
+    this.#renewedMs = startMs;
+  }
+
+  /** Whether a live lock of this kind exists. It deletes the lapsed ones that it finds. */
+  async sees(kind: Kind, signal: AbortSignal): Promise<boolean> {
+    const { store } = this.#repository;
+    const locks = (await this.#repository.list(prefix, signal)).filter(({ key }) => keyPattern.test(key));
+    const nowMs = locks.find(({ key }) => key === this.#key)?.modifiedMs;
+    if (nowMs === undefined) throw new ClusterError("KAFKA_STORAGE_ERROR", `${store.url} does not list ${this.#key}`);
+    const isLive = (modifiedMs: number) => nowMs - modifiedMs < lockLapseMs;
+    for (const { key, modifiedMs } of locks) if (!isLive(modifiedMs)) await store.delete(key, signal).catch(failureOf);
+    return locks.some(({ key, modifiedMs }) => key.startsWith(prefix + kind) && isLive(modifiedMs));
+  }
+
+  /** For a lock of the kind "use". */
+  async awaitRemovals({ signal, onWait }: TransferOptions): Promise<void> {
+    while (await this.sees("remove", signal)) {
+      onWait?.("backups are being removed from the store");
+      await sleep(this.#repository.ports.clock, pollMs, signal);
+      await this.renew(signal);
+    }
+  }
+
+  /** Never rejects, since a lock that stays will lapse. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    const { ports, store } = this.#repository;
+    const ended = new ClusterError("REQUEST_TIMED_OUT", "the lock is released");
+    const deadline = new AbortController();
+    const timer = ports.clock.setTimer(releaseMsMax, () => deadline.abort(ended));
+    this.#released.abort(ended);
+    await this.#renewing;
+    await store.delete(this.#key, deadline.signal).catch(failureOf);
+    timer.cancel();
+  }
+
+  async #renewPeriodically(): Promise<never> {
+    const { signal } = this.#released;
+    for (;;) {
+      await sleep(this.#repository.ports.clock, renewalMs, signal);
+      if (this.isFresh) await this.renew(signal).catch(failureOf);
+    }
+  }
+}

@@ -1,0 +1,189 @@
+// Copies one partition into chunks, in several passes that each continue the last. A pass reads from one
+// leader epoch, so an unclean election cannot mix two histories.
+
+import type { LogExtent } from "@varve/api";
+import { ClusterError, joinBytes, type Offset, type PartitionId } from "@varve/model";
+import {
+  baseOffsetOf,
+  batchHeaderBytes,
+  batchSize,
+  buildGapBatch,
+  checkStoredBatch,
+  crc32c,
+  crcOf,
+  lastOffsetDeltaOf,
+  lastOffsetOf,
+  leaderEpochOf,
+  readBatchHeader,
+  recordCountOf,
+} from "@varve/record";
+import { type Chunk, chunkBytes, smallChunksMax } from "./chunk.ts";
+import type { ClusterView } from "./cluster-view.ts";
+import { chunkKey, type Repository } from "./repository.ts";
+import type { StoredChunks } from "./stored-chunks.ts";
+import type { Transfer } from "./transfer.ts";
+
+/** What the partitions of one backup share. */
+export interface CopyContext {
+  readonly view: ClusterView;
+  readonly repository: Repository;
+  readonly transfer: Transfer;
+  readonly clusterId: string;
+  /** Reads and uploads everything again. */
+  readonly isFull: boolean;
+  readonly signal: AbortSignal;
+  uploadedBytes: number;
+}
+
+const readBytes = 4_194_304;
+
+export class PartitionCopy {
+  /** Consecutive, and all in the store. */
+  chunks: Chunk[] = [];
+  /** From its first read to the last one that met compacted records. */
+  compactedSpanMs = 0;
+  readonly #context: CopyContext;
+  readonly #id: PartitionId;
+  readonly #stored: StoredChunks;
+  /** A compacted log is read whole each time, since a tombstone that an earlier backup lacks may be gone. */
+  #isCompacted: boolean;
+  /** Some of `chunks` are from an earlier backup. */
+  #hasUnreadChunks = false;
+  /** In which `chunks` are known to match the log. */
+  #leaderEpoch: number | undefined;
+  #firstReadMs: number | undefined;
+
+  constructor(context: CopyContext, id: PartitionId, stored: StoredChunks, isCompacted: boolean) {
+    this.#context = context;
+    this.#id = id;
+    this.#stored = stored;
+    this.#isCompacted = isCompacted;
+  }
+
+  /**
+   * Makes `chunks` cover the extent. After a failure, it keeps those that it has.
+   * @returns false if compaction had removed any of the records that this pass read.
+   */
+  async copy(extent: LogExtent): Promise<boolean> {
+    await this.#chooseChunks(extent);
+    const { clock } = this.#context.repository.ports;
+    let isWhole = true;
+    let [batches, bytes] = [[] as Uint8Array[], 0];
+    let upload = Promise.resolve();
+    try {
+      for await (const batch of this.#batches(extent)) {
+        this.#firstReadMs ??= clock.monotonicMs();
+        if (recordCountOf(batch, 0) <= lastOffsetDeltaOf(batch, 0)) {
+          this.#metCompaction();
+          isWhole = false;
+          this.compactedSpanMs = clock.monotonicMs() - this.#firstReadMs;
+        }
+        batches.push(batch);
+        bytes += batch.length;
+        const end = lastOffsetOf(batch, 0) + 1;
+        if (end < extent.endOffset && !this.#endsChunk(baseOffsetOf(batches[0]!, 0), end, bytes)) continue;
+        await upload;
+        upload = this.#upload(batches);
+        // The next batches are read before its outcome is awaited.
+        upload.catch(() => {});
+        [batches, bytes] = [[], 0];
+      }
+    } finally {
+      await upload;
+    }
+    return isWhole;
+  }
+
+  async #chooseChunks(extent: LogExtent): Promise<void> {
+    const { startOffset, leaderEpoch } = extent;
+    const isUsable = !(this.#isCompacted && this.#hasUnreadChunks);
+    this.chunks = this.chunks.filter(({ endOffset }) => isUsable && endOffset > startOffset);
+    const [first, last] = [this.chunks[0], this.chunks.at(-1)];
+    if (first !== undefined && last !== undefined && leaderEpoch !== this.#leaderEpoch) {
+      const batch = first.baseOffset > startOffset ? undefined : await this.#lastBatchOf(last, extent);
+      if (batch === undefined || leaderEpochOf(batch, 0) !== last.lastEpoch) this.chunks = [];
+    }
+    this.#leaderEpoch = leaderEpoch;
+    if (this.chunks.length > 0) return;
+    this.#hasUnreadChunks = false;
+    if (this.#isCompacted || this.#context.isFull) return;
+    for (const chain of this.#stored.chains(extent)) {
+      const tip = chain.at(-1);
+      if (tip === undefined) return;
+      const batch = await this.#lastBatchOf(tip, extent);
+      if (batch === undefined || leaderEpochOf(batch, 0) !== tip.lastEpoch || crcOf(batch, 0) >>> 0 !== tip.lastCrc)
+        continue;
+      this.chunks = chain;
+      this.#hasUnreadChunks = true;
+      return;
+    }
+  }
+
+  /** A topic that is no longer compacted may have been since an earlier backup. */
+  #metCompaction(): void {
+    this.#isCompacted = true;
+    if (this.#hasUnreadChunks)
+      throw new ClusterError("OFFSET_NOT_AVAILABLE", "a log was compacted since the last backup, and is copied whole");
+  }
+
+  /** In a compacted log it keeps the boundaries of stored chunks, so that unchanged ranges need no upload. */
+  #endsChunk(base: number, end: number, bytes: number): boolean {
+    if (bytes >= chunkBytes || !this.#isCompacted) return bytes >= chunkBytes;
+    const stored = this.#stored.endingAt(end);
+    if (stored.length === 0 || bytes >= chunkBytes / 2) return stored.length > 0;
+    const isUnchanged = stored.some((chunk) => chunk.baseOffset === base && chunk.bytes === bytes);
+    return isUnchanged && this.chunks.filter((chunk) => chunk.bytes < chunkBytes / 2).length < smallChunksMax;
+  }
+
+  async *#batches(extent: LogExtent): AsyncGenerator<Uint8Array> {
+    const { repository, transfer } = this.#context;
+    const { compression } = repository.ports;
+    let position: number = this.chunks.at(-1)?.endOffset ?? extent.startOffset;
+    while (position < extent.endOffset) {
+      const bytes = await this.#read(position, extent, transfer.stepBytes(readBytes));
+      if (bytes.length === 0) throw new ClusterError("OFFSET_NOT_AVAILABLE", "a log was compacted beyond the cut");
+      for (let at = 0; at < bytes.length; at += batchSize(bytes, at)) {
+        const failure = checkStoredBatch(bytes, at, compression);
+        if (failure !== undefined)
+          throw new ClusterError("NETWORK_EXCEPTION", `offset ${position}: ${failure.message}`);
+        const batch = bytes.subarray(at, at + batchSize(bytes, at));
+        // Compaction may have joined what was read last, and what follows, into one gap.
+        const overlaps = baseOffsetOf(batch, 0) < position && batch.length === batchHeaderBytes;
+        yield overlaps ? buildGapBatch({ ...readBatchHeader(batch), baseOffset: position }, compression) : batch;
+        position = lastOffsetOf(batch, 0) + 1;
+      }
+      await transfer.add(bytes.length);
+    }
+  }
+
+  async #lastBatchOf({ endOffset }: Chunk, extent: LogExtent): Promise<Uint8Array | undefined> {
+    const bytes = endOffset > extent.endOffset ? undefined : await this.#read(endOffset - 1, extent, 1);
+    return bytes?.length ? bytes : undefined;
+  }
+
+  #read(from: number, { endOffset, leaderEpoch }: LogExtent, bytesMax: number): Promise<Uint8Array> {
+    const query = { id: this.#id, leaderEpoch, fromOffset: from as Offset, belowOffset: endOffset, bytesMax };
+    return this.#context.view.onLeader(this.#id, "reading records", (api, signal) => api.readBatches(query, signal));
+  }
+
+  async #upload(batches: readonly Uint8Array[]): Promise<void> {
+    const { repository, clusterId, isFull, signal } = this.#context;
+    const bytes = joinBytes(batches);
+    const last = batches.at(-1)!;
+    const chunk: Chunk = {
+      baseOffset: baseOffsetOf(bytes, 0) as Offset,
+      endOffset: (lastOffsetOf(last, 0) + 1) as Offset,
+      bytes: bytes.length,
+      checksum: crc32c(bytes, 0, bytes.length, repository.ports.compression) >>> 0,
+      lastEpoch: leaderEpochOf(last, 0),
+      lastCrc: crcOf(last, 0) >>> 0,
+      previous: this.#isCompacted ? undefined : (this.chunks.at(-1)?.checksum ?? 0),
+    };
+    if (isFull || !this.#stored.has(chunk)) {
+      await repository.store.put(chunkKey(clusterId, this.#id, chunk), bytes, signal);
+      this.#context.uploadedBytes += bytes.length;
+      this.#stored.add(chunk);
+    }
+    this.chunks.push(chunk);
+  }
+}

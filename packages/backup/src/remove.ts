@@ -1,0 +1,63 @@
+// Deletes backups, and then the chunks that no other backup names.
+
+import { ClusterError } from "@varve/model";
+import { listBackups } from "./listing.ts";
+import { Lock, lockLapseMs } from "./lock.ts";
+import { chunksOf, type Manifest } from "./manifest.ts";
+import { chunkKey, type Repository } from "./repository.ts";
+
+export interface Removal {
+  readonly freedBytes: number;
+}
+
+/** @returns the older backups of `latest`'s cluster, beyond the newest `keep`. Those of other clusters stay, even with the same id. */
+export async function expiredBackups(
+  repository: Repository,
+  latest: Manifest,
+  keep: number,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const own = (await listBackups(repository, signal)).filter(
+    (backup) =>
+      backup.problem === undefined && backup.installationId === latest.installationId && backup.id < latest.id,
+  );
+  return own.slice(0, Math.max(0, own.length - keep + 1)).map(({ id }) => id);
+}
+
+/**
+ * It also deletes what interrupted backups and removals have left.
+ * @throws {ClusterError} before it deletes anything, while a backup or restore is running, or another manifest is corrupt.
+ */
+export async function removeBackups(
+  repository: Repository,
+  ids: readonly string[],
+  signal: AbortSignal,
+): Promise<Removal> {
+  await using lock = await Lock.write(repository, "remove", signal);
+  if (await lock.sees("use", signal)) {
+    const advice = `repeat this when it has ended, or ${lockLapseMs / 60_000} minutes after it was killed`;
+    throw new ClusterError("INVALID_REQUEST", `a backup or restore is running in ${repository.store.url}; ${advice}`);
+  }
+  const needed = new Set<string>();
+  const stored = await repository.backupIds(signal);
+  for (const id of stored.filter((one) => !ids.includes(one))) {
+    const { clusterId, topics } = await repository.getManifest(id, signal).catch(explainCorrupt(id));
+    for (const placed of chunksOf(topics)) needed.add(chunkKey(clusterId, placed.id, placed.chunk));
+  }
+  for (const id of stored.filter((one) => ids.includes(one))) await repository.deleteManifest(id, signal);
+  const unused = [];
+  for await (const object of repository.listChunks(undefined, signal)) if (!needed.has(object.key)) unused.push(object);
+  for (const { key } of unused) {
+    if (!lock.isFresh)
+      throw new ClusterError("REQUEST_TIMED_OUT", "the removal lost its lock; the next one deletes the rest");
+    await repository.store.delete(key, signal);
+  }
+  return { freedBytes: unused.reduce((sum, { size }) => sum + size, 0) };
+}
+
+function explainCorrupt(id: string): (error: unknown) => never {
+  return (error) => {
+    if (!(error instanceof ClusterError && error.code === "CORRUPT_MESSAGE")) throw error;
+    throw new ClusterError(error.code, `${error.message}; the chunks that it needs are unknown, so remove ${id} too`);
+  };
+}

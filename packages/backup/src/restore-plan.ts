@@ -1,0 +1,127 @@
+// Decides which topics a restore creates, with which names, settings and epochs.
+
+import type { ExportedTopic, MetadataExport, RestoredTopicSpec } from "@varve/api";
+import { ClusterError, parseTopicConfig, throttledReplicasTable } from "@varve/model";
+import { murmur2 } from "@varve/record";
+import type { BackedUpTopic, Manifest } from "./manifest.ts";
+import { holdsState, settingOf } from "./topic-kinds.ts";
+
+export interface PlanOptions {
+  /** Restores only this topic, into a cluster that may have others. */
+  readonly topic?: string | undefined;
+  /** Its new name. */
+  readonly name?: string | undefined;
+  /** By default the backup's, as far as the cluster has nodes. */
+  readonly replicationFactor?: number | undefined;
+  /** Overrides the settings of all but the internal topics. */
+  readonly config?: Readonly<Record<string, string>> | undefined;
+}
+
+export interface PlannedTopic {
+  readonly source: BackedUpTopic;
+  readonly spec: RestoredTopicSpec;
+}
+
+export interface RestorePlan {
+  /** Internal topics first. Those that an earlier run has finished are left out. */
+  readonly topics: readonly PlannedTopic[];
+  /** An earlier run has begun this restore. */
+  readonly isResumed: boolean;
+  readonly warnings: readonly string[];
+}
+
+/** The backup from which the cluster, or the topic that the options name, is being restored. */
+export function unfinishedBackupId(
+  { topics }: MetadataExport,
+  { topic, name = topic }: PlanOptions,
+): string | undefined {
+  const begun = topics.find((one) => one.config.has("restore.id") && one.name === (name ?? one.name));
+  return begun?.config.get("restore.id")?.split("/")[0];
+}
+
+/** @throws {ClusterError} */
+export function planRestore(
+  manifest: Manifest,
+  target: MetadataExport,
+  options: PlanOptions,
+  nowMs: number,
+): RestorePlan {
+  if (manifest.featureLevel > target.featureLevel) {
+    const levels = `feature level ${manifest.featureLevel}, but the cluster is at level ${target.featureLevel}`;
+    throw new ClusterError("UNSUPPORTED_VERSION", `backup ${manifest.id} needs ${levels}`);
+  }
+  const isWhole = options.topic === undefined;
+  // It would take the tiered objects and the later backups of the other cluster for its own.
+  if (isWhole && target.clusterId === manifest.clusterId) {
+    const advice = "restore into an empty cluster with another cluster.id";
+    throw new ClusterError(
+      "POLICY_VIOLATION",
+      `the cluster has the id of the backup's, ${manifest.clusterId}; ${advice}`,
+    );
+  }
+  const sources = manifest.topics.filter((topic) => isWhole || (topic.name === options.topic && !holdsState(topic)));
+  if (sources.length === 0 && !isWhole)
+    throw new ClusterError("RESOURCE_NOT_FOUND", `backup ${manifest.id} has no topic ${options.topic}`);
+  const restoreId = `${manifest.id}/${fingerprintOf(options)}`;
+  const planned = sources.map((source) => ({ source, spec: specOf(source, restoreId, target.nodeCount, options) }));
+  const existing = new Map(target.topics.map((topic) => [topic.name, topic]));
+  const begun = planned.flatMap(({ spec }) => existing.get(spec.name)?.config.get("restore.id") ?? []);
+  const other = begun.find((id) => id !== restoreId);
+  if (other !== undefined) {
+    const problem = `a restore of backup ${other.split("/")[0]} is unfinished, and this one has another backup or other options`;
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      `${problem}; repeat that command, or ${isWhole ? "start with an empty cluster" : "delete its topic"}`,
+    );
+  }
+  const isFinished = ({ topicId }: RestoredTopicSpec, found: ExportedTopic | undefined) =>
+    begun.length > 0 && found?.topicId === topicId && !found.config.has("restore.id");
+  const topics = planned.filter(({ spec }) => !isFinished(spec, existing.get(spec.name)));
+  return { topics, isResumed: begun.length > 0, warnings: expiryWarnings(topics, nowMs - manifest.timeMs) };
+}
+
+function specOf(source: BackedUpTopic, restoreId: string, nodeCount: number, options: PlanOptions): RestoredTopicSpec {
+  // Throttle lists name the other cluster's brokers.
+  const own = [...source.config].filter(([key]) => !(key in throttledReplicasTable));
+  const overrides = holdsState(source) ? [] : Object.entries(options.config ?? {});
+  return {
+    topicId: source.topicId,
+    name: options.name ?? source.name,
+    config: new Map([...own, ...overrides]),
+    inherited: holdsState(source) ? new Map() : source.inherited,
+    replicationFactor: options.replicationFactor ?? Math.min(source.replicationFactor, nodeCount),
+    restoreId,
+    leaderEpochs: source.partitions.map(
+      ({ leaderEpoch, chunks }) => Math.max(leaderEpoch, chunks.at(-1)?.lastEpoch ?? 0) + 1,
+    ),
+  };
+}
+
+/** A later run can only continue with the same options, since the topics exist by then. */
+function fingerprintOf({ topic, name, replicationFactor, config = {} }: PlanOptions): string {
+  const text = JSON.stringify([topic, name, replicationFactor, Object.entries(config).sort()]);
+  return (murmur2(new TextEncoder().encode(text)) >>> 0).toString(16);
+}
+
+/** Retention counts from the records' timestamps, and not from the restore. */
+function expiryWarnings(topics: readonly PlannedTopic[], ageMs: number): string[] {
+  const expiring = topics.filter(({ source, spec }) => {
+    const retentionMs = durationOf(settingOf(spec, "retention.ms"));
+    const deletes = settingOf(spec, "cleanup.policy").includes("delete") && retentionMs >= 0;
+    return deletes && ageMs > retentionMs / 2 && source.partitions.some(({ chunks }) => chunks.length > 0);
+  });
+  if (expiring.length === 0) return [];
+  const names =
+    expiring
+      .slice(0, 5)
+      .map(({ spec }) => spec.name)
+      .join(", ") + (expiring.length > 5 ? ` and ${expiring.length - 5} more` : "");
+  return [
+    `retention.ms will soon delete most or all of ${names}, since the backup is old; --config retention.ms=-1 keeps the records`,
+  ];
+}
+
+function durationOf(text: string): number {
+  const parsed = parseTopicConfig(new Map([["retention.ms", text]]));
+  return ("values" in parsed ? parsed.values["retention.ms"] : undefined) ?? -1;
+}

@@ -1,0 +1,201 @@
+// Restores a backup: creates its topics closed to clients, fills them, adds users and ACLs, and opens the topics.
+// Every step can be repeated, so the same call continues after any failure.
+
+import type { MetadataRestore, RestoredTopicSpec } from "@varve/api";
+import { ClusterError, type TopicId } from "@varve/model";
+import { bytesOf } from "./chunk.ts";
+import { type Cluster, ClusterView } from "./cluster-view.ts";
+import { findBackup } from "./listing.ts";
+import { Lock } from "./lock.ts";
+import { chunksOf, type Manifest } from "./manifest.ts";
+import { type PartitionRestore, restorePartition } from "./partition-restore.ts";
+import type { Repository } from "./repository.ts";
+import {
+  type PlannedTopic,
+  type PlanOptions,
+  planRestore,
+  type RestorePlan,
+  unfinishedBackupId,
+} from "./restore-plan.ts";
+import { holdsState } from "./topic-kinds.ts";
+import { Transfer, type TransferOptions } from "./transfer.ts";
+import { missingChunks, verifyBackup } from "./verify.ts";
+
+export interface RestoreOptions extends PlanOptions, TransferOptions {
+  /** Of the backup. Defaults to that of an unfinished restore, or else to the latest. */
+  readonly id?: string | undefined;
+  readonly onWarning?: ((warning: string) => void) | undefined;
+}
+
+/** The source may have issued more ids since the backup, to producers that are still running. */
+const producerIdMargin = 2 ** 24;
+/** Of one request about the metadata. */
+const requestItemsMax = 500;
+const requestBytesMax = 524_288;
+const requestPartitionsMax = 2_000;
+
+export class Restore {
+  readonly manifest: Manifest;
+  readonly plan: RestorePlan;
+  readonly #view: ClusterView;
+  readonly #repository: Repository;
+  readonly #options: RestoreOptions;
+
+  private constructor(
+    view: ClusterView,
+    repository: Repository,
+    manifest: Manifest,
+    plan: RestorePlan,
+    options: RestoreOptions,
+  ) {
+    this.#view = view;
+    this.#repository = repository;
+    this.manifest = manifest;
+    this.plan = plan;
+    this.#options = options;
+  }
+
+  /**
+   * Changes nothing, and reads no chunk.
+   * @throws {ClusterError} if the cluster would reject the backup, or a chunk is missing.
+   */
+  static async prepare(cluster: Cluster, repository: Repository, options: RestoreOptions): Promise<Restore> {
+    const view = new ClusterView(cluster, repository.ports, options);
+    const target = await view.metadata();
+    const manifest = await findBackup(repository, options.id ?? unfinishedBackupId(target, options), options.signal);
+    const plan = planRestore(manifest, target, options, repository.ports.clock.wallMs());
+    const restore = new Restore(view, repository, manifest, plan, options);
+    await restore.#createTopics(true);
+    await restore.#addRecords(true);
+    restore.#requireIntact(await missingChunks(repository, restore.#backup, options.signal));
+    return restore;
+  }
+
+  get bytes(): number {
+    return bytesOf(Array.from(chunksOf(this.#backup.topics), ({ chunk }) => chunk));
+  }
+
+  /** A new restore first verifies all its chunks. @throws {ClusterError}; the signal's reason. */
+  async run(): Promise<void> {
+    const view = this.#view;
+    await using lock = await this.#lock();
+    await lock?.awaitRemovals(this.#options);
+    if (!this.plan.isResumed) this.#requireIntact(await verifyBackup(this.#repository, this.#backup, this.#options));
+    await this.#createTopics(false);
+    const topicIds = new Map((await view.topics()).map(({ name, topicId }) => [name, topicId]));
+    const idOf = ({ spec: { name } }: PlannedTopic) => topicIds.get(name) ?? deleted(name);
+    await this.#fill(idOf);
+    await this.#addRecords(false);
+    // Coordinators first, since retention asks them about unfinished jobs.
+    const [state, others] = [true, false].map((isState) =>
+      this.plan.topics.filter(({ source }) => holdsState(source) === isState),
+    );
+    for (const topics of [state!, ...slices(others!, () => 0)])
+      await this.#send({ finishedTopicIds: topics.map(idOf) });
+  }
+
+  get #isWhole(): boolean {
+    return this.#options.topic === undefined;
+  }
+
+  get #backup(): Pick<Manifest, "clusterId" | "topics"> {
+    return { clusterId: this.manifest.clusterId, topics: this.plan.topics.map(({ source }) => source) };
+  }
+
+  /** Undefined if the store is read-only, as it may well be after a disaster. */
+  #lock(): Promise<Lock | undefined> {
+    const { signal, onWarning } = this.#options;
+    return Lock.write(this.#repository, "use", signal).catch((error: unknown) => {
+      if (!(error instanceof ClusterError) || signal.aborted) throw error;
+      onWarning?.(`the backup cannot be locked, so delete no backups until this ends: ${error.message}`);
+      return undefined;
+    });
+  }
+
+  async #createTopics(validateOnly: boolean): Promise<void> {
+    const [first = [], ...rest] = slices(
+      this.plan.topics.map(({ spec }) => spec),
+      shareOf,
+    );
+    const { nextProducerId, clusterSettings } = this.manifest;
+    const begins = this.#isWhole && !this.plan.isResumed;
+    // The topics inherit from the settings, so these come first.
+    const beginning = begins ? { nextProducerId: nextProducerId + producerIdMargin, records: clusterSettings } : {};
+    await this.#send({ ...beginning, topics: first, validateOnly });
+    for (const topics of rest) await this.#send({ topics, validateOnly });
+  }
+
+  /** They come last, so that the backup's ACLs and quotas do not apply to the restore. */
+  async #addRecords(validateOnly: boolean): Promise<void> {
+    if (!this.#isWhole) return;
+    for (const records of slices(this.manifest.records, ({ length }) => length / requestBytesMax))
+      await this.#send({ records, validateOnly });
+  }
+
+  async #fill(idOf: (topic: PlannedTopic) => TopicId): Promise<void> {
+    const [view, repository] = [this.#view, this.#repository];
+    const { signal } = this.#options;
+    const transfer = new Transfer(repository.ports.clock, this.#options, "restoring", this.bytes);
+    const context = {
+      view,
+      repository,
+      transfer,
+      clusterId: this.manifest.clusterId,
+      retiresProducers: !this.#isWhole,
+      signal,
+    };
+    const pending = new Set<PartitionRestore>();
+    for (const topic of this.plan.topics) {
+      const { source, spec } = topic;
+      for (const [partition, backedUp] of source.partitions.entries()) {
+        const [from, to] = [source.topicId, idOf(topic)].map((topicId) => ({ topicId, partition }));
+        pending.add({ ...backedUp, from: from!, to: to!, restoreId: spec.restoreId });
+      }
+    }
+    const attempt = async () => {
+      const known = new Set((await view.topics()).map(({ topicId }) => topicId));
+      for (const topic of this.plan.topics) if (!known.has(idOf(topic))) deleted(topic.spec.name);
+      await transfer.each(pending, async (partition) => {
+        await restorePartition(context, partition);
+        pending.delete(partition);
+      });
+    };
+    await view.persist(attempt, () => transfer.bytes - pending.size);
+  }
+
+  #send(parts: Partial<MetadataRestore>): Promise<void> {
+    const nothing = { nextProducerId: 0, records: [], topics: [], finishedTopicIds: [], validateOnly: false };
+    const request = { ...nothing, keepsTopicIds: this.#isWhole, ...parts };
+    return this.#view.onAnyBroker("restoring the metadata", (api, signal) => api.restoreMetadata(request, signal));
+  }
+
+  #requireIntact([first, ...others]: readonly string[]): void {
+    if (first === undefined) return;
+    const more = others.length === 0 ? "" : `, and so are ${others.length} more`;
+    throw new ClusterError("CORRUPT_MESSAGE", `backup ${this.manifest.id} cannot be restored: ${first}${more}`);
+  }
+}
+
+function deleted(name: string): never {
+  throw new ClusterError("INVALID_REQUEST", `topic ${name} was deleted during its restore`);
+}
+
+/** Of what one request may carry. */
+function shareOf({ name, config, leaderEpochs }: RestoredTopicSpec): number {
+  const bytes = 256 + name.length + [...config].join().length;
+  return Math.max(bytes / requestBytesMax, leaderEpochs.length / requestPartitionsMax);
+}
+
+function slices<Item>(items: readonly Item[], share: (item: Item) => number): Item[][] {
+  const all: Item[][] = [];
+  let used = Number.POSITIVE_INFINITY;
+  for (const item of items) {
+    used += share(item);
+    if (used > 1 || all.at(-1)!.length === requestItemsMax) {
+      all.push([]);
+      used = share(item);
+    }
+    all.at(-1)!.push(item);
+  }
+  return all;
+}

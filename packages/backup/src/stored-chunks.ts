@@ -1,0 +1,60 @@
+// The chunks that earlier backups, finished or not, have left of one partition, and which of them a new one can use.
+
+import type { LogExtent } from "@varve/api";
+import { bytesOf, type Chunk, chunkBytes, nameOf, smallChunksMax } from "./chunk.ts";
+
+/** How many different ends are compared with the log. */
+const tipsMax = 3;
+
+export class StoredChunks {
+  readonly #names = new Set<string>();
+  readonly #byEnd = new Map<number, Chunk[]>();
+
+  add(chunk: Chunk): void {
+    this.#names.add(nameOf(chunk));
+    this.#byEnd.set(chunk.endOffset, [...this.endingAt(chunk.endOffset), chunk]);
+  }
+
+  has(chunk: Chunk): boolean {
+    return this.#names.has(nameOf(chunk));
+  }
+
+  endingAt(offset: number): readonly Chunk[] {
+    return this.#byEnd.get(offset) ?? [];
+  }
+
+  /** Sequences that cover the extent from its start, the longest first. Each is valid if the log has its last batch. */
+  *chains({ startOffset, endOffset }: LogExtent): Generator<Chunk[]> {
+    const ends = [...this.#byEnd.keys()].filter((end) => end > startOffset && end <= endOffset).sort((a, b) => b - a);
+    let found = 0;
+    for (const end of ends) {
+      for (const tip of this.#linked(end)) {
+        const chain = this.#chainTo(tip, startOffset);
+        if (chain !== undefined) yield withoutSmallTail(chain);
+        if (++found === tipsMax) return;
+      }
+    }
+  }
+
+  #chainTo(tip: Chunk, startOffset: number): Chunk[] | undefined {
+    const chain = [tip];
+    for (let first = tip; first.baseOffset > startOffset; chain.push(first)) {
+      const before = this.#linked(first.baseOffset).find(({ checksum }) => checksum === first.previous);
+      if (before === undefined || before.baseOffset >= first.baseOffset) return undefined;
+      first = before;
+    }
+    return chain.reverse();
+  }
+
+  /** The largest first. */
+  #linked(end: number): Chunk[] {
+    return this.endingAt(end)
+      .filter(({ previous }) => previous !== undefined)
+      .sort((one, other) => one.baseOffset - other.baseOffset);
+  }
+}
+
+function withoutSmallTail(chain: Chunk[]): Chunk[] {
+  const isSmall = chain.length >= smallChunksMax && bytesOf(chain.slice(-smallChunksMax)) < chunkBytes;
+  return isSmall ? chain.slice(0, -smallChunksMax) : chain;
+}

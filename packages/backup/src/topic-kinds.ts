@@ -1,0 +1,24 @@
+// Tells a backup's topics apart by their names and settings.
+
+import type { ExportedTopic } from "@varve/api";
+import { internalTopicNames } from "@varve/model";
+
+type Topic = Pick<ExportedTopic, "name" | "config" | "inherited">;
+
+export function settingOf({ config, inherited }: Topic, key: string): string {
+  return config.get(key) ?? inherited.get(key) ?? "";
+}
+
+export function isCompacted(topic: Topic): boolean {
+  return settingOf(topic, "cleanup.policy").includes("compact");
+}
+
+/** False for a user's topic of such a name from an older release. */
+export function holdsState(topic: Topic): boolean {
+  return internalTopicNames.includes(topic.name) && isCompacted(topic);
+}
+
+/** It cannot be read yet, and its records are still where they come from. */
+export function isBeingRestored({ config }: Topic): boolean {
+  return config.has("restore.id") || config.get("remote.storage.restore") === "true";
+}

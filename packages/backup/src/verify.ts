@@ -1,0 +1,50 @@
+// Checks that the store has every chunk of a backup, and that each matches its checksum.
+
+import { ClusterError } from "@varve/model";
+import { release } from "@varve/runtime";
+import { bytesOf } from "./chunk.ts";
+import { chunksOf, type Manifest, type PlacedChunk } from "./manifest.ts";
+import { chunkKey, type Repository } from "./repository.ts";
+import { Transfer, type TransferOptions } from "./transfer.ts";
+
+type Backup = Pick<Manifest, "clusterId" | "topics">;
+
+/** Reads only the store's listing. @returns a line for each chunk that is missing, or has another size. */
+export async function missingChunks(repository: Repository, backup: Backup, signal: AbortSignal): Promise<string[]> {
+  const missing = new Map(
+    Array.from(chunksOf(backup.topics), (one) => [chunkKey(backup.clusterId, one.id, one.chunk), one]),
+  );
+  for await (const { key, size, chunk } of repository.listChunks(backup.clusterId, signal))
+    if (size === chunk.bytes) missing.delete(key);
+  return Array.from(missing, ([key, placed]) => `${rangeOf(placed)}: object ${key} is missing or incomplete`);
+}
+
+/** Reads every chunk. @returns a line for each that is missing or corrupt. @throws {ClusterError} if the store fails. */
+export async function verifyBackup(
+  repository: Repository,
+  backup: Backup,
+  options: TransferOptions,
+): Promise<string[]> {
+  const chunks = [...chunksOf(backup.topics)];
+  const transfer = new Transfer(
+    repository.ports.clock,
+    options,
+    "verifying",
+    bytesOf(chunks.map(({ chunk }) => chunk)),
+  );
+  const problems: string[] = [];
+  await transfer.each(chunks, async (placed) => {
+    try {
+      release(await repository.getChunk(backup.clusterId, placed.id, placed.chunk, options.signal));
+    } catch (error) {
+      if (!(error instanceof ClusterError && error.code === "CORRUPT_MESSAGE")) throw error;
+      problems.push(`${rangeOf(placed)}: ${error.message}`);
+    }
+    await transfer.add(placed.chunk.bytes);
+  });
+  return problems.sort();
+}
+
+function rangeOf({ topicName, id, chunk }: PlacedChunk): string {
+  return `${topicName}-${id.partition}, offsets ${chunk.baseOffset} to ${chunk.endOffset - 1}`;
+}

@@ -1,0 +1,121 @@
+// What a backup reads from a cluster, and what a restore writes to one. packages/backup drives these
+// calls. See docs/decisions/0054-backups.md.
+
+import type { NodeId, Offset, PartitionId, TopicId } from "@varve/model";
+import type { Outcome } from "./outcome.ts";
+
+export interface ExportedTopic {
+  readonly topicId: TopicId;
+  readonly name: string;
+  /** Its overrides. */
+  readonly config: ReadonlyMap<string, string>;
+  /** The defaults in force that decide which records it keeps and accepts. */
+  readonly inherited: ReadonlyMap<string, string>;
+  readonly replicationFactor: number;
+  /** By partition; -1 if it has none. */
+  readonly leaders: readonly NodeId[];
+}
+
+/** A page of the metadata. Records are in their stored form, and include credentials. */
+export interface MetadataExport {
+  readonly clusterId: string;
+  /** Tells apart two clusters that were given the same id. */
+  readonly installationId: string;
+  readonly featureLevel: number;
+  readonly nodeCount: number;
+  readonly nextProducerId: number;
+  /** The records of the cluster's settings. Every page has all of them. */
+  readonly clusterSettings: readonly Uint8Array[];
+  /** Of the groups' settings, users, ACLs and quotas. */
+  readonly records: readonly Uint8Array[];
+  readonly topics: readonly ExportedTopic[];
+  /** Empty on the last page. */
+  readonly next: string;
+}
+
+/** The cursor that skips the `records` of an export. */
+export const exportTopicsCursor = "t";
+
+export interface LogExtent {
+  readonly startOffset: Offset;
+  /** The high watermark. It covers every write that all replicas acked before the call. */
+  readonly endOffset: Offset;
+  readonly leaderEpoch: number;
+}
+
+export interface BatchQuery {
+  readonly id: PartitionId;
+  readonly leaderEpoch: number;
+  readonly fromOffset: Offset;
+  /** No batch extends past it. */
+  readonly belowOffset: Offset;
+  /** Only the first batch may exceed it. */
+  readonly bytesMax: number;
+}
+
+export interface RestoredTopicSpec extends Omit<ExportedTopic, "leaders"> {
+  /** Stored as `restore.id` until the topic is finished. */
+  readonly restoreId: string;
+  /** By partition. Each is above the epochs of its batches, and of any state that names one. */
+  readonly leaderEpochs: readonly number[];
+}
+
+export interface MetadataRestore {
+  /** Above 0 in the first request for a whole cluster, which must then be empty. */
+  readonly nextProducerId: number;
+  /** As exported. A setting, password or quota that the cluster has already is kept. */
+  readonly records: readonly Uint8Array[];
+  /** Those that exist with their `restoreId` are skipped. */
+  readonly topics: readonly RestoredTopicSpec[];
+  readonly keepsTopicIds: boolean;
+  /** These topics are complete, and open to clients from now on. */
+  readonly finishedTopicIds: readonly TopicId[];
+  readonly validateOnly: boolean;
+}
+
+export interface BatchRestore {
+  readonly id: PartitionId;
+  readonly restoreId: string;
+  /** Whole batches that continue the log. Those that it has already are skipped. */
+  readonly batches: Uint8Array;
+  /**
+   * Set once the log has all its batches. The leader then aborts the transactions that are open in it,
+   * and deletes the records below this offset.
+   */
+  readonly startOffset: Offset | undefined;
+  /** 1 and then 2 for the halves of a batch that is too large for one message; otherwise 0. */
+  readonly half: number;
+}
+
+/** The longest that one hold delays the commits of transactions. */
+export const commitHoldMsMax = 3_000;
+
+export interface MetadataRestores {
+  /**
+   * Applies all of the request or nothing. Idempotent.
+   * @throws {ClusterError} POLICY_VIOLATION if the cluster is not empty; as `createTopics` for a topic.
+   */
+  restoreMetadata(request: MetadataRestore, signal: AbortSignal): Promise<void>;
+}
+
+/** Every call needs feature level 6. Those about partitions go to their leader. */
+export interface BackupApi extends MetadataRestores {
+  /** Has every change that was committed before the call. @param after "", or the previous page's `next`. */
+  exportMetadata(after: string, signal: AbortSignal): Promise<MetadataExport>;
+  describeExtents(partitions: readonly PartitionId[], signal: AbortSignal): Promise<readonly Outcome<LogExtent>[]>;
+  /**
+   * Committed batches as they are stored, also of internal topics. Empty if the first one would extend past the bound.
+   * @throws {ClusterError} OFFSET_OUT_OF_RANGE; CORRUPT_MESSAGE; FENCED_LEADER_EPOCH.
+   */
+  readBatches(query: BatchQuery, signal: AbortSignal): Promise<Uint8Array>;
+  /**
+   * Makes the broker's transaction coordinators decide no commit, until `releaseCommits` or for
+   * `commitHoldMsMax`. Resolves once all earlier commits have their markers.
+   * @param partitions of the transaction topic.
+   */
+  holdCommits(holdId: string, partitions: readonly PartitionId[], signal: AbortSignal): Promise<void>;
+  /** @returns whether no broker can have decided a commit in the hold's partitions since `holdCommits` resolved. */
+  releaseCommits(holdId: string, signal: AbortSignal): Promise<boolean>;
+  /** Appends batches with their offsets and epochs. @returns the log's end, once all below it is committed. */
+  restoreBatches(request: BatchRestore, signal: AbortSignal): Promise<Offset>;
+}

@@ -1,0 +1,72 @@
+// Turns the parts of the metadata that a backup holds into pages. Brokers, and their own settings, are no part of it.
+
+import { type ExportedTopic, exportTopicsCursor, type MetadataExport } from "@varve/api";
+import { encodeRecord, type MetadataImage, type MetadataRecord, settingsOf, type TopicImage } from "@varve/metadata";
+import { countNodes, printValue, quotaEntityOf, type TopicConfigKey } from "@varve/model";
+import { murmur2 } from "@varve/record";
+
+/** Bounds the time that a page takes to encode, and its size. */
+const pageBytes = 262_144;
+/** With other values, a restored topic would delete its records sooner, or reject its producers' batches. */
+const inheritedKeys: readonly TopicConfigKey[] = [
+  "cleanup.policy",
+  "retention.ms",
+  "retention.bytes",
+  "delete.retention.ms",
+  "max.message.bytes",
+];
+
+export function exportMetadata(image: MetadataImage, after: string): MetadataExport {
+  const records: Uint8Array[] = [];
+  const topics: ExportedTopic[] = [];
+  let bytes = 0;
+  let next = "";
+  for (const [cursor, item] of itemsOf(image)) {
+    if (cursor <= after) continue;
+    if ("kind" in item) records.push(encodeRecord(item));
+    else topics.push(exportTopic(item));
+    bytes += "kind" in item ? records.at(-1)!.length : sizeOf(item);
+    if (bytes < pageBytes) continue;
+    next = cursor;
+    break;
+  }
+  const clusterSettings = Array.from(settingsOf(image, "cluster"), ([key, value]) =>
+    encodeRecord({ kind: "setting", resourceType: "cluster", resourceName: "", key, value }),
+  );
+  const { clusterId = "", featureLevel, nextProducerId } = image;
+  // The quorum id is a secret.
+  const installationId = (murmur2(new TextEncoder().encode(image.quorumId ?? "")) >>> 0).toString(16);
+  const nodeCount = countNodes(image.brokers.keys());
+  return { clusterId, installationId, featureLevel, nodeCount, nextProducerId, clusterSettings, records, topics, next };
+}
+
+/** With ascending cursors. */
+function* itemsOf(image: MetadataImage): Generator<readonly [cursor: string, item: MetadataRecord | TopicImage]> {
+  for (const [key, acl] of image.acls) yield [`a${key}`, { kind: "acl", acl }];
+  for (const [resourceName, texts] of image.settings.group) {
+    for (const [key, value] of texts)
+      yield [`g${resourceName}\0${key}`, { kind: "setting", resourceType: "group", resourceName, key, value }];
+  }
+  for (const [key, values] of image.quotas) yield [`q${key}`, { kind: "quota", ...quotaEntityOf(key), values }];
+  for (const [name, user] of image.users) yield [`s${name}`, { kind: "user", user }];
+  for (const [name, topicId] of image.topicIds) yield [exportTopicsCursor + name, image.topics.get(topicId)!];
+}
+
+function exportTopic({ topicId, name, config, configTexts, partitions }: TopicImage): ExportedTopic {
+  const { replicas, targetReplicas } = partitions.get(0)!;
+  const inherited = inheritedKeys.filter((key) => !configTexts.has(key));
+  return {
+    topicId,
+    name,
+    config: new Map(configTexts),
+    inherited: new Map(inherited.map((key) => [key, printValue(config[key])])),
+    replicationFactor: targetReplicas.length || replicas.length,
+    leaders: Array.from(partitions.values(), ({ leader }) => leader ?? -1),
+  };
+}
+
+function sizeOf({ name, configTexts, partitions }: TopicImage): number {
+  let bytes = 128 + name.length + 2 * partitions.size;
+  for (const [key, text] of configTexts) bytes += key.length + text.length;
+  return bytes;
+}

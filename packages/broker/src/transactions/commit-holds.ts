@@ -1,0 +1,93 @@
+// Delays this broker's decisions to commit while a backup takes its cut. A transaction then has its commit
+// markers in all partitions of the cut, or in none.
+
+import { commitHoldMsMax } from "@varve/api";
+import type { TransactionShard } from "@varve/coordinators";
+import { ClusterError, type PartitionId } from "@varve/model";
+import { sleep } from "@varve/runtime";
+import type { BrokerContext } from "../context.ts";
+import type { ShardHost } from "../coordinators/shard-host.ts";
+import { readBarrier } from "../metadata/read-barrier.ts";
+
+interface Hold {
+  readonly ended: Promise<void>;
+  end(): void;
+  /** The shards that it covers, once their earlier commits are complete. */
+  shards: ReadonlyMap<number, TransactionShard> | undefined;
+}
+
+const holdsMax = 16;
+const drainCheckMs = 2;
+
+export class CommitHolds {
+  readonly #context: BrokerContext;
+  readonly #coordinator: ShardHost<TransactionShard>;
+  readonly #holds = new Map<string, Hold>();
+
+  constructor(context: BrokerContext, coordinator: ShardHost<TransactionShard>) {
+    this.#context = context;
+    this.#coordinator = coordinator;
+  }
+
+  /** As `TransactionShardOptions.commitHold`. */
+  get pending(): Promise<void> | undefined {
+    return this.#holds.size === 0 ? undefined : this.#holds.values().next().value?.ended;
+  }
+
+  /** As `BackupApi.holdCommits`. */
+  async hold(holdId: string, ids: readonly PartitionId[], signal: AbortSignal): Promise<void> {
+    const coordinator = this.#coordinator;
+    if (ids.some(({ topicId }) => topicId !== coordinator.topic?.topicId))
+      throw new ClusterError("NOT_COORDINATOR", "this broker knows another transaction topic");
+    const shards = new Map(ids.map(({ partition }) => [partition, coordinator.shard(partition)]));
+    // A commit that is stuck is found before any other waits for it.
+    await this.#awaitCommits(shards.values(), signal);
+    const hold = this.#holds.get(holdId) ?? this.#begin(holdId);
+    await this.#awaitCommits(shards.values(), signal);
+    hold.shards = shards;
+  }
+
+  /** As `BackupApi.releaseCommits`. */
+  async release(holdId: string, signal: AbortSignal): Promise<boolean> {
+    const hold = this.#holds.get(holdId);
+    hold?.end();
+    if (hold?.shards === undefined) return false;
+    // A successor on another broker would not have been held.
+    await readBarrier(this.#context, signal);
+    return [...hold.shards].every(([partition, shard]) => this.#coordinator.loadedShard(partition) === shard);
+  }
+
+  /** Waits for the commits that are decided now. */
+  async #awaitCommits(shards: Iterable<TransactionShard>, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#context;
+    const untilMs = clock.monotonicMs() + commitHoldMsMax;
+    for (const [shard, decided] of Array.from(shards, (one) => [one, one.committingIds()] as const)) {
+      for (let left = decided; ; await sleep(clock, drainCheckMs, signal)) {
+        const committing = new Set(shard.committingIds());
+        left = left.filter((id) => committing.has(id));
+        const [transactionalId] = left;
+        if (transactionalId === undefined) break;
+        if (clock.monotonicMs() > untilMs)
+          throw new ClusterError(
+            "REQUEST_TIMED_OUT",
+            `the commit of ${transactionalId} has not reached all its partitions`,
+          );
+      }
+    }
+  }
+
+  #begin(holdId: string): Hold {
+    if (this.#holds.size >= holdsMax)
+      throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", `${holdsMax} backups are taking their cuts`);
+    const { promise: ended, resolve } = Promise.withResolvers<void>();
+    const end = () => {
+      timer.cancel();
+      this.#holds.delete(holdId);
+      resolve();
+    };
+    const timer = this.#context.clock.setTimer(commitHoldMsMax, end);
+    const hold: Hold = { ended, end, shards: undefined };
+    this.#holds.set(holdId, hold);
+    return hold;
+  }
+}

@@ -1,0 +1,25 @@
+// `varve backup ls`: lists the backups in a store.
+
+import { listBackups } from "@varve/backup";
+import type { sourceFlags, storeFlags } from "../backup/flags.ts";
+import { openRepository } from "../backup/open-repository.ts";
+import { withStoreAdvice } from "../backup/reporting.ts";
+import type { Invocation } from "../definition/command.ts";
+import type { formatFlags } from "../definition/flag-tables.ts";
+import { sized, table } from "../terminal/table.ts";
+
+export async function run(
+  invocation: Invocation<typeof formatFlags & typeof sourceFlags & typeof storeFlags>,
+): Promise<number> {
+  const { flags, output, signal } = invocation;
+  const repository = await openRepository("--from", flags.from, invocation);
+  const backups = await listBackups(repository, signal).catch(withStoreAdvice);
+  const rows = backups.map((backup) =>
+    backup.problem === undefined
+      ? [backup.id, new Date(backup.timeMs).toISOString(), backup.clusterId, backup.topicCount, sized(backup.bytes)]
+      : [backup.id, "?", "?", "?", backup.problem],
+  );
+  if (flags.format === "json") output.json(backups);
+  else output.print(rows.length === 0 ? "no backups" : table(["BACKUP", "TIME", "CLUSTER", "TOPICS", "SIZE"], rows));
+  return 0;
+}

@@ -1,0 +1,67 @@
+// `varve backup restore`: fills an empty cluster, or one new topic. Without --yes it prints the plan and exits with 7.
+
+import { Restore } from "@varve/backup";
+import type { restoreFlags, sourceFlags, storeFlags, throttleFlags } from "../backup/flags.ts";
+import { openRepository } from "../backup/open-repository.ts";
+import { transferOptions, withStoreAdvice } from "../backup/reporting.ts";
+import { withCluster } from "../cluster/connection.ts";
+import { type Invocation, UsageError } from "../definition/command.ts";
+import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { changeFlags } from "../group/flags.ts";
+import { parseTopicSettings } from "../parsing/topic-settings.ts";
+import { exitOfPlan, isApproved } from "../terminal/plan.ts";
+import { printable, sized, table } from "../terminal/table.ts";
+
+type Flags = typeof formatFlags &
+  typeof connectionFlags &
+  typeof timeoutFlags &
+  typeof sourceFlags &
+  typeof storeFlags &
+  typeof restoreFlags &
+  typeof throttleFlags &
+  typeof changeFlags;
+
+export async function run(invocation: Invocation<Flags>): Promise<number> {
+  const { args, flags, output, say } = invocation;
+  const { topic, as: name, "replication-factor": replicationFactor } = flags;
+  if (name !== undefined && topic === undefined) throw new UsageError(["--as needs --topic"]);
+  const warnings: string[] = [];
+  const onWarning = (warning: string) => {
+    warnings.push(warning);
+    if (flags.format !== "json") say(`varve: warning: ${printable(warning)}`);
+  };
+  const options = {
+    ...transferOptions(invocation),
+    id: args[0],
+    onWarning,
+    topic,
+    name,
+    replicationFactor,
+    config: parseTopicSettings("--config", flags.config),
+  };
+  const repository = await openRepository("--from", flags.from, invocation);
+  const restored = isApproved(flags);
+  const { manifest, plan, bytes } = await withCluster(invocation, async ({ admin }) => {
+    const restore = await Restore.prepare(admin.backupCalls, repository, options);
+    for (const warning of restore.plan.warnings) onWarning(warning);
+    if (restored) await restore.run();
+    return restore;
+  }).catch(withStoreAdvice);
+  const topics = plan.topics.map(({ source: { partitions }, spec }) => ({
+    name: spec.name,
+    partitions: partitions.length,
+    replicationFactor: spec.replicationFactor,
+    offsets: partitions.reduce((sum, { startOffset, endOffset }) => sum + endOffset - startOffset, 0),
+  }));
+  const { id, clusterId, timeMs } = manifest;
+  if (flags.format === "json")
+    output.json({ id, clusterId, timeMs, restored, resumed: plan.isResumed, bytes, topics, warnings });
+  else {
+    const what = `backup ${id} of ${new Date(timeMs).toISOString()} (${sized(bytes)})`;
+    const rows = topics.map((one) => [one.name, one.partitions, one.replicationFactor, one.offsets]);
+    output.print(
+      `${table(["TOPIC", "PARTITIONS", "REPLICAS", "OFFSETS"], rows)}\n\n${restored ? "restored" : "would restore"} ${what}`,
+    );
+  }
+  return exitOfPlan(invocation, "nothing was changed; add --yes to restore");
+}

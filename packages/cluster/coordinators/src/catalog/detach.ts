@@ -1,0 +1,52 @@
+// Removes from a restored catalog shard what only holds in the cluster of its backup. Broker epochs start
+// again in a new cluster, so its brokers must not be taken for the owners and writers of the old one.
+
+import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "../shard/index.ts";
+import type { CatalogRecord } from "./records.ts";
+import { type CatalogState, catalogMachine } from "./state.ts";
+
+/** No broker has it, so the shard's next leader deletes or releases the entry. */
+const noOwnerEpoch = 0;
+/** Stays below what a shard may have uncommitted. */
+const stepBytes = 4_194_304;
+const stepRecords = 1_000;
+
+/** Idempotent. No shard may be loaded from `log` meanwhile. @throws {ClusterError} */
+export async function detachCatalog(
+  ports: CoordinatorPorts,
+  log: CoordinatorLog,
+  droppedTables: readonly string[],
+): Promise<void> {
+  const store = await ReplicatedState.load(ports, log, catalogMachine);
+  try {
+    let [bytes, count] = [0, 0];
+    for (const record of [...changesOf(store.state, droppedTables)]) {
+      store.accept([record]);
+      bytes += record.kind === "entry" ? (record.value?.value.length ?? 0) : 0;
+      if (++count < stepRecords && bytes < stepBytes) continue;
+      await store.committed();
+      [bytes, count] = [0, 0];
+    }
+    await store.committed();
+  } finally {
+    store.close("the catalog is restored");
+  }
+}
+
+function* changesOf({ tables, receipts }: CatalogState, droppedTables: readonly string[]): Iterable<CatalogRecord> {
+  for (const key of receipts.keys()) {
+    const [nodeId, slot] = key.split(":").map(Number) as [number, number];
+    yield { kind: "receipt", key: { nodeId, slot }, value: null };
+  }
+  for (const [table, state] of tables) {
+    if (droppedTables.includes(table)) {
+      if (state.size > 0) yield { kind: "revision", key: { table }, value: { version: state.revision } };
+      for (const key of state.keys()) yield { kind: "entry", key: { table, key }, value: null };
+      continue;
+    }
+    for (const entry of state.ownedBy(({ epoch }) => epoch !== noOwnerEpoch)) {
+      const value = { ...entry, owner: { ...entry.owner!, epoch: noOwnerEpoch } };
+      yield { kind: "entry", key: { table, key: entry.key }, value };
+    }
+  }
+}

@@ -1,0 +1,147 @@
+// Adds a backup's topics, settings, users, ACLs and quotas. Its topics stay closed to clients until they are finished.
+
+import type { MetadataRestore, RestoredTopicSpec } from "@varve/api";
+import {
+  decodeForeignRecord,
+  type MetadataImage,
+  type MetadataRecord,
+  recordProblem,
+  replayAll,
+  type SettingRecord,
+  settingsOf,
+  topicByName,
+} from "@varve/metadata";
+import {
+  aclKey,
+  allocatedProducerIdsMax,
+  ClusterError,
+  featureLevels,
+  printValue,
+  quotaEntityKey,
+  requireFeature,
+  type TopicConfigKey,
+  type TopicId,
+} from "@varve/model";
+import { alterSettings } from "./alter-settings.ts";
+import { createTopics } from "./create-topics.ts";
+import type { Decision } from "./decision.ts";
+
+const restoreKey = "restore.id";
+/** Leaves half of the epochs to later elections. */
+const firstEpochMax = 2 ** 30;
+
+/** @param freshIds one for each topic. @throws {ClusterError} as `MetadataRestores.restoreMetadata`. */
+export function restoreMetadata(
+  before: MetadataImage,
+  request: MetadataRestore,
+  freshIds: readonly TopicId[],
+): Decision<void> {
+  requireFeature("a restore", featureLevels.backups, before.featureLevel);
+  const records: MetadataRecord[] = [];
+  let image = before;
+  const add = (added: readonly MetadataRecord[]) => {
+    for (const record of added) {
+      const problem = recordProblem(record);
+      if (problem !== undefined) throw new ClusterError("INVALID_REQUEST", `a ${record.kind} record: ${problem}`);
+      records.push(record);
+    }
+    image = replayAll(image, added);
+  };
+  add(beginning(image, request));
+  const given = request.records.map(decodeForeignRecord);
+  const settings = given.filter((record) => record.kind === "setting");
+  for (const ofOne of Map.groupBy(settings, (record) => `${record.resourceType} ${record.resourceName}`).values())
+    add(missingSettings(image, ofOne));
+  for (const record of given) if (record.kind !== "setting") add(securityRecords(image, record));
+  add(newTopics(image, request, freshIds));
+  for (const topicId of request.finishedTopicIds) {
+    if (image.topics.get(topicId)?.configTexts.has(restoreKey))
+      add([{ kind: "topic-config", topicId, key: restoreKey, value: undefined }]);
+  }
+  return { records: request.validateOnly ? [] : records, response: undefined };
+}
+
+function beginning(image: MetadataImage, { nextProducerId, topics: [first] }: MetadataRestore): MetadataRecord[] {
+  const isRepeat =
+    first === undefined ? image.topics.size === 0 && image.nextProducerId === nextProducerId : isBegun(image, first);
+  if (nextProducerId === 0 || isRepeat) return [];
+  if (nextProducerId >= allocatedProducerIdsMax)
+    throw new ClusterError("INVALID_REQUEST", `${nextProducerId} producer ids are more than a cluster has`);
+  const [name] = image.topicIds.keys();
+  if (name === undefined && image.nextProducerId === 0) return [{ kind: "producer-ids", nextProducerId }];
+  // The backup's batches have the same ids, so a producer's new batch could be taken for a repeat.
+  const problem = name === undefined ? "producers have used it" : `it has the topic ${name}`;
+  const advice = "start it with empty data directories, and keep clients away until the restore has begun";
+  throw new ClusterError("POLICY_VIOLATION", `the cluster is not empty: ${problem}; ${advice}`);
+}
+
+function isBegun(image: MetadataImage, { name, restoreId }: RestoredTopicSpec): boolean {
+  return topicByName(image, name)?.config[restoreKey] === restoreId;
+}
+
+/** @param settings of one resource. */
+function missingSettings(image: MetadataImage, settings: readonly SettingRecord[]): readonly MetadataRecord[] {
+  const { resourceType: type, resourceName: name } = settings[0]!;
+  if (type !== "cluster" && type !== "group") throw notInBackups(`the settings of a ${type}`);
+  const missing = settings.filter(({ key }) => !settingsOf(image, type, name).has(key));
+  const set = new Map(missing.map(({ key, value = "" }) => [key, value]));
+  return alterSettings(image, { resource: { type, name }, set, unset: [], validateOnly: false }).records;
+}
+
+function securityRecords({ users, acls, quotas }: MetadataImage, record: MetadataRecord): MetadataRecord[] {
+  if (record.kind === "acl") return acls.has(aclKey(record.acl)) ? [] : [record];
+  if (record.kind === "quota") return quotas.has(quotaEntityKey(record)) ? [] : [record];
+  if (record.kind !== "user") throw notInBackups(`a ${record.kind} record`);
+  const { name, userId } = record.user;
+  const existing = users.get(name);
+  if (existing === undefined || existing.userId === userId) return existing === undefined ? [record] : [];
+  // Schedules and subscriptions name their owner by its id. The password stays the one that the operator knows.
+  return [
+    { kind: "remove-user", name },
+    { kind: "user", user: { ...record.user, credentials: existing.credentials } },
+  ];
+}
+
+function newTopics(image: MetadataImage, request: MetadataRestore, freshIds: readonly TopicId[]): MetadataRecord[] {
+  if (request.topics.some(({ restoreId }) => restoreId === ""))
+    throw new ClusterError("INVALID_REQUEST", "a topic has no restore id");
+  if (request.topics.some(({ leaderEpochs }) => leaderEpochs.some((epoch) => epoch > firstEpochMax)))
+    throw new ClusterError("INVALID_REQUEST", `a partition starts above leader epoch ${firstEpochMax}`);
+  const specs = request.topics.filter((spec) => !isBegun(image, spec));
+  const topicIds = specs.map(({ topicId }, at) => (request.keepsTopicIds ? topicId : freshIds[at]!));
+  const byId = new Map(topicIds.map((topicId, at) => [topicId, specs[at]!]));
+  const taken = topicIds.find((topicId) => image.topics.has(topicId) || image.removedTopics.has(topicId));
+  if (taken !== undefined || byId.size < specs.length)
+    throw new ClusterError(
+      "TOPIC_ALREADY_EXISTS",
+      `the id of topic ${byId.get(taken!)?.name ?? "in the request"} is in use`,
+    );
+  const topics = specs.map((spec) => ({
+    name: spec.name,
+    partitionCount: spec.leaderEpochs.length,
+    replicationFactor: spec.replicationFactor,
+    config: configOf(image, spec),
+  }));
+  const defaults = { partitionCount: 1, replicationFactor: 1 };
+  const { records, response } = createTopics(image, { topics, topicIds, defaults, validateOnly: false });
+  for (const outcome of response)
+    if (outcome.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
+  return records.flatMap((record): MetadataRecord[] => {
+    if (record.kind === "partition")
+      return [{ ...record, leaderEpoch: byId.get(record.topicId)!.leaderEpochs[record.partition]! }];
+    if (record.kind !== "topic") return [record];
+    const { topicId } = record;
+    return [record, { kind: "topic-config", topicId, key: restoreKey, value: byId.get(topicId)!.restoreId }];
+  });
+}
+
+/** A default that this cluster does not share becomes an override. */
+function configOf({ topicDefaults }: MetadataImage, { config, inherited }: RestoredTopicSpec): Map<string, string> {
+  const isShared = (key: string, text: string) =>
+    Object.hasOwn(topicDefaults, key) && printValue(topicDefaults[key as TopicConfigKey]) === text;
+  return new Map([...[...inherited].filter(([key, text]) => !isShared(key, text)), ...config]);
+}
+
+function notInBackups(what: string): ClusterError {
+  return new ClusterError("INVALID_REQUEST", `a backup does not hold ${what}`);
+}
