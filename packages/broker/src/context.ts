@@ -1,6 +1,6 @@
 // The components and metrics passed to every request handler.
 
-import type { RestoreApi } from "@varve/api";
+import type { BackupApi, RestoreApi } from "@varve/api";
 import type { LogStore } from "@varve/log";
 import type { Compression, Failure, NodeId, ServerConfig } from "@varve/model";
 import type { Partition } from "@varve/partition";
@@ -17,7 +17,6 @@ import type { Repairs } from "./repair/repairs.ts";
 import type { RequestDeadlines } from "./request-deadlines.ts";
 import type { Tiering } from "./tiering/tiering.ts";
 import { TopicTraffic } from "./topic-traffic.ts";
-import type { CommitHolds } from "./transactions/commit-holds.ts";
 
 /** A counter that DescribeTraffic reports too. */
 class ReadableCounter implements Counter {
@@ -69,7 +68,7 @@ export interface BrokerContext {
   /** Why the partition rejects writes for the sake of a queue's backlog, if it does. */
   backlogRejection(partition: Partition): Failure | undefined;
   readonly restores: RestoreApi;
-  readonly commitHolds: CommitHolds;
+  readonly commitHolds: Pick<BackupApi, "holdCommits" | "releaseCommits">;
   readonly health: HealthSources;
   readonly metrics: BrokerMetrics;
 }

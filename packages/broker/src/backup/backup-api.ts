@@ -26,8 +26,8 @@ export function backupApi(context: BrokerContext): BackupApi {
     }),
     describeExtents: gated((ids, signal) => describeExtents(context, ids, signal)),
     readBatches: gated((query) => readBatches(context, query)),
-    holdCommits: gated((holdId, ids, signal) => context.commitHolds.hold(holdId, ids, signal)),
-    releaseCommits: gated((holdId, signal) => context.commitHolds.release(holdId, signal)),
+    holdCommits: gated((holdId, ids, signal) => context.commitHolds.holdCommits(holdId, ids, signal)),
+    releaseCommits: gated((holdId, signal) => context.commitHolds.releaseCommits(holdId, signal)),
     restoreMetadata: gated(async (request, signal) => {
       for (const { name, config } of request.topics) {
         if (!request.keepsTopicIds) rejectInternal(metadata.image, name);

@@ -1,7 +1,7 @@
 // Delays this broker's decisions to commit while a backup takes its cut. A transaction then has its commit
 // markers in all partitions of the cut, or in none.
 
-import { commitHoldMsMax } from "@varve/api";
+import { type BackupApi, commitHoldMsMax } from "@varve/api";
 import type { TransactionShard } from "@varve/coordinators";
 import { ClusterError, type PartitionId } from "@varve/model";
 import { sleep } from "@varve/runtime";
@@ -19,7 +19,7 @@ interface Hold {
 const holdsMax = 16;
 const drainCheckMs = 2;
 
-export class CommitHolds {
+export class CommitHolds implements Pick<BackupApi, "holdCommits" | "releaseCommits"> {
   readonly #context: BrokerContext;
   readonly #coordinator: ShardHost<TransactionShard>;
   readonly #holds = new Map<string, Hold>();
@@ -34,8 +34,7 @@ export class CommitHolds {
     return this.#holds.size === 0 ? undefined : this.#holds.values().next().value?.ended;
   }
 
-  /** As `BackupApi.holdCommits`. */
-  async hold(holdId: string, ids: readonly PartitionId[], signal: AbortSignal): Promise<void> {
+  async holdCommits(holdId: string, ids: readonly PartitionId[], signal: AbortSignal): Promise<void> {
     const coordinator = this.#coordinator;
     if (ids.some(({ topicId }) => topicId !== coordinator.topic?.topicId))
       throw new ClusterError("NOT_COORDINATOR", "this broker knows another transaction topic");
@@ -47,8 +46,7 @@ export class CommitHolds {
     hold.shards = shards;
   }
 
-  /** As `BackupApi.releaseCommits`. */
-  async release(holdId: string, signal: AbortSignal): Promise<boolean> {
+  async releaseCommits(holdId: string, signal: AbortSignal): Promise<boolean> {
     const hold = this.#holds.get(holdId);
     hold?.end();
     if (hold?.shards === undefined) return false;

@@ -27,6 +27,7 @@ export function transactionCoordinator(
   logger: Logger,
   metrics: Metrics,
   closeSignal: AbortSignal,
+  commitHold: () => Promise<void> | undefined,
 ): TransactionCoordinator {
   const { clock, compression, metadata, settings, producerIds } = context;
   const completed = metrics.counter({
@@ -75,7 +76,7 @@ export function transactionCoordinator(
         topicNameOf: (topicId) => metadata.image.topics.get(topicId)?.name,
         writeMarkers: (order, signal) => sender.send(order, coordinatorEpoch, signal),
         onCompleted: (outcome) => completed.add(1, { outcome }),
-        commitHold: () => context.commitHolds.pending,
+        commitHold,
         onEvicted: () => evictions.add(1),
         onTimeout(transactionalId, timeoutMs) {
           timeouts.add(1);

@@ -54,13 +54,15 @@ export function createTransactions(
     logger,
     metrics,
     lifetime.signal,
+    () => commitHolds.pending,
   );
+  const commitHolds: CommitHolds = new CommitHolds(context, coordinator);
   const peerApi = transactionPeerApi(context, coordinator, markers);
   return {
     api: (listener) => transactionApi({ context, coordinator, groups, peers }, listener),
     peerApi,
     writeGate: new WriteGate(guards, peers, markers),
-    commitHolds: new CommitHolds(context, coordinator),
+    commitHolds,
     start(metadata) {
       coordinator.start(metadata);
       runBackstop({ context, groups, guards, markers, peers, onOrphan }, lifetime.signal).catch(failureOf);
