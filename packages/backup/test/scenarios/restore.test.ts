@@ -214,3 +214,43 @@ test("a backup is rejected below its feature level", async () => {
   await using source = await site(new MemoryStore(), { config: { "feature.level.max": 5 } });
   await expect(source.backUp()).rejects.toThrow("needs feature level 6");
 });
+
+test("a log that starts beyond 2^32 continues there, also after a restart and in its next backup", async () => {
+  const store = new MemoryStore();
+  await backedUpOrders(store);
+  await using target = await site(store, { seed: 2, brokers: 3 });
+  const manifest = await target.run(target.repository.getManifest(store.keys("backups/")[0]!.slice(8), signal));
+  const partitions = [{ startOffset: 9e9, endOffset: 9e9, leaderEpoch: 40, chunks: [] }];
+  await target.run(
+    target.repository.putManifest({ ...manifest, topics: [{ ...manifest.topics[0], partitions }] }, signal),
+  );
+  await target.restore({ replicationFactor: 3 });
+  await target.run(target.varve.send("orders", { value: "first" }));
+  for (const node of [1, 2, 3]) target.cluster.kill(node, "power");
+  await Promise.all([1, 2, 3].map((node) => target.cluster.restart(node)));
+  const { manifest: next } = await target.backUp();
+  await using third = await site(store, { seed: 3 });
+  await third.restore({ id: next.id });
+  expect(await third.read("orders")).toMatchObject([{ offset: 9e9, value: "first" }]);
+});
+
+test("metadata of several pages and requests is restored whole", async () => {
+  const store = new MemoryStore();
+  const superUser = { username: "admin", password: "the first password" };
+  await using source = await site(store, { superUser });
+  const names = Array.from({ length: 800 }, (_, at) => `${at}`.padStart(240, "t"));
+  await source.run(source.admin.createTopics(names.map((name) => ({ name, partitions: 1 }))));
+  const acls = names.map((resourceName) => ({
+    principal: "User:a",
+    operation: "read",
+    resourceType: "topic",
+    resourceName,
+  }));
+  await source.run(source.admin.security.createAcls(acls));
+  await source.backUp();
+  await using target = await site(store, { seed: 2, superUser });
+  await target.restore();
+  expect(await target.run(target.admin.listTopics())).toEqual(await source.run(source.admin.listTopics()));
+  expect(await target.run(target.admin.security.listAcls())).toHaveLength(800);
+  expect((await target.run(target.admin.describeHealth())).findings).toEqual([]);
+});
