@@ -65,6 +65,20 @@ const combinations = [
     },
     config: { insecure: true, "node.id": 1, roles: ["broker", "controller"] },
   },
+  // Before those that get random node ports, which could be the ones that it names.
+  {
+    namespace: "several-brokers",
+    values: {
+      ...open,
+      replicas: 3,
+      brokers: 3,
+      external: { enabled: true, type: "NodePort", nodePortBase: { grpc: 31700, kafka: 31730 } },
+    },
+    config: {
+      brokers: "3",
+      "advertised.listener": ["varve-3.varve-nodes.several-brokers.svc.cluster.local:7070", "10.1.0.5:31703"],
+    },
+  },
   {
     namespace: "node-ports",
     ip: "fd00::5",
@@ -86,19 +100,6 @@ const combinations = [
       "kafka.listener": ["[::]:9092", "[::]:9094"],
       "advertised.kafka.listener": ["varve-4.varve-nodes.node-ports.svc.cluster.local:9092", "[fd00::5]:30904"],
       "log.retention.bytes": 10_000_000_000,
-    },
-  },
-  {
-    namespace: "several-brokers",
-    values: {
-      ...open,
-      replicas: 3,
-      brokers: 3,
-      external: { enabled: true, type: "NodePort", nodePortBase: { grpc: 31700, kafka: 31730 } },
-    },
-    config: {
-      brokers: "3",
-      "advertised.listener": ["varve-3.varve-nodes.several-brokers.svc.cluster.local:7070", "10.1.0.5:31703"],
     },
   },
   {
