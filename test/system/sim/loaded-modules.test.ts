@@ -57,9 +57,18 @@ function hasCode(path: string): boolean {
 }
 
 /** Simulated code may not import dynamically, so loading the runner loads everything that a seed can run. */
+function modulesLoadedBy(runner: string): readonly string[] {
+  const args = ["--import", join(import.meta.dirname, "note-loaded-modules.ts"), join(root, runner)];
+  return execFileSync(process.execPath, args, { encoding: "utf8" }).split("\n");
+}
+
+/** Backup seeds simulate two clusters, so they have their own runner. It counts only for their package. */
 function modulesThatSeedsLoad(): ReadonlySet<string> {
-  const args = ["--import", join(import.meta.dirname, "note-loaded-modules.ts"), join(root, "test/sim/run-seed.ts")];
-  return new Set(execFileSync(process.execPath, args, { encoding: "utf8" }).split("\n"));
+  const ofBackups = modulesLoadedBy("packages/backup/test/scenarios/world.ts");
+  return new Set([
+    ...modulesLoadedBy("test/sim/run-seed.ts"),
+    ...ofBackups.filter((path) => path.startsWith("packages/backup/")),
+  ]);
 }
 
 test("a simulation loads every module of the packages but those that touch the outside world", () => {
