@@ -74,8 +74,9 @@ export async function passThrough(store: TestStore, signal: AbortSignal): Promis
     .poll(async () => (await partition())?.tier?.remoteEndOffset, patiently)
     .toBeGreaterThanOrEqual(writer.count);
   await expect.poll(async () => (await partition())?.diskBytes, patiently).toBeLessThan(3 * 2 * localBytes);
-  const described = await runCommand(["topic", "desc", topic, "--bootstrap", cluster.bootstrap]);
-  expect(described.out).toMatch(/B remote\n[\s\S]*LOCAL +REMOTE/);
+  // Only the leader reports these figures, and leadership may be returning to the first replica.
+  const described = async () => (await runCommand(["topic", "desc", topic, "--bootstrap", cluster.bootstrap])).out;
+  await expect.poll(described, patiently).toMatch(/B remote\n[\s\S]*LOCAL +REMOTE/);
   expect(await digestBySdk(varve, writer.count)).toBe(written);
   expect(await digestByKcat(cluster.kafkaBootstrap!, writer.count)).toBe(written);
 
