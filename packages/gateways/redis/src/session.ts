@@ -1,14 +1,8 @@
-// One Redis connection: its login, its protocol version, and the dispatch of its commands.
+// One Redis connection: the dispatch of its commands, in order.
 
 import { CommandSequence, type PublishFailure, runBytesMax, type SequenceOwner } from "@varve/gateway";
-import {
-  type CloseReason,
-  type Connection,
-  type ConnectionHandler,
-  type Credentials,
-  FrameError,
-} from "@varve/listener";
-import { failureOf, type Subject } from "@varve/model";
+import { type CloseReason, type Connection, type ConnectionHandler, FrameError } from "@varve/listener";
+import type { Subject } from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
 import {
   type Command,
@@ -22,10 +16,10 @@ import {
   type RespVersion,
 } from "./codec.ts";
 import { acceptsCount, type CommandSpec, commandTable } from "./command-table.ts";
-import { credentialsOf } from "./credentials.ts";
 import { EarlySubscriptions } from "./early-subscriptions.ts";
 import { arityError, errorTexts, failureText, ReplyError, subscribedError, unknownCommand } from "./errors.ts";
 import { commandBytesMax, transactionBytesMax } from "./limits.ts";
+import { Login, type LoginClient } from "./login.ts";
 import { checkChannelSize, type Publication, shardHeaders } from "./mapping.ts";
 import type { RedisNode } from "./node.ts";
 import * as queries from "./queries.ts";
@@ -37,7 +31,7 @@ const okReply = encodeReply(queries.ok, 2);
 const pongReply = encodeReply({ status: "PONG" }, 2);
 const queuedReply = encodeReply({ status: "QUEUED" }, 2);
 
-export class RedisSession implements ConnectionHandler, SequenceOwner<Publication>, queries.ClientState {
+export class RedisSession implements ConnectionHandler, SequenceOwner<Publication>, LoginClient {
   readonly connection: Connection;
   version: RespVersion = 2;
   libraryName = "";
@@ -45,6 +39,7 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
   readonly #node: RedisNode;
   readonly #parser = new CommandParser();
   readonly #sequence: CommandSequence<Publication>;
+  readonly #login: Login;
   #subscriber: Subscriber | undefined;
   #transaction: Transaction | undefined;
   /** The replies of a running EXEC. They leave together, so that no message comes between them. */
@@ -62,11 +57,12 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
     this.#node = node;
     this.connection = connection;
     this.#sequence = new CommandSequence(node.gateway, connection, this);
+    this.#login = new Login(node, this, this.#sequence);
     this.#early = new EarlySubscriptions(node.starting);
     this.#isPreparing = !connection.needsCredentials;
     node.connectionCount += 1;
     connection.limitFrames(commandBytesMax);
-    if (!connection.needsCredentials) this.#sequence.exclusive(() => this.#loginImplicitly());
+    if (!connection.needsCredentials) this.#sequence.exclusive(() => this.#login.implicitly());
   }
 
   receive(bytes: Uint8Array): number {
@@ -140,6 +136,12 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
 
   published({ receivers }: Publication, failure: PublishFailure | undefined): void {
     this.send(failure === undefined ? encodeInteger(receivers) : encodeError(failureText(failure)));
+  }
+
+  /** The subscriptions have the former user's permissions. */
+  userChanged(): void {
+    if (this.#subscriber?.count) this.connection.close("another user logged in on a subscribed connection");
+    this.#dropSubscriber();
   }
 
   /** @returns false if the command must be passed again, after a run or other subscriptions have started. */
@@ -230,9 +232,9 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
         if (queries.integerAt(command, 1) < 0) throw new ReplyError("ERR DB index is out of range");
         return sequence.reply(okReply);
       case "auth":
-        return this.#auth(command);
+        return this.#login.auth(command);
       case "hello":
-        return this.#hello(command);
+        return this.#login.hello(command);
       case "reset":
         return sequence.exclusive(() => this.#reset());
       case "quit":
@@ -347,37 +349,6 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
     for (const reply of replies) this.connection.send(reply);
   }
 
-  #auth(command: Command): void {
-    if (command.length > 3) throw new ReplyError(errorTexts.syntax);
-    const credentials = credentialsOf(command, command.length - 1, command.length === 3);
-    this.#sequence.exclusive(async () => {
-      const error = await this.#login(credentials);
-      this.send(error === undefined ? okReply : encodeError(error));
-    });
-  }
-
-  #hello(command: Command): void {
-    const version = command.length > 1 ? queries.integerAt(command, 1, errorTexts.versionNotInteger) : this.version;
-    if (version !== 2 && version !== 3) throw new ReplyError(errorTexts.protocolVersion);
-    let credentials: Credentials | undefined;
-    let name: string | undefined;
-    for (let at = 2; at < command.length; at += 2) {
-      const option = queries.keyword(command, at);
-      if (option === "setname" && at + 1 < command.length) name = queries.labelAt(command, at + 1, "Client names");
-      else if (option === "auth" && at + 2 < command.length) credentials = credentialsOf(command, ++at + 1, true);
-      else throw new ReplyError(`ERR Syntax error in HELLO option '${option}'`);
-    }
-    if (credentials === undefined && this.#sequence.caller === undefined)
-      throw new ReplyError(errorTexts.helloWithoutLogin);
-    this.#sequence.exclusive(async () => {
-      const error = credentials && (await this.#login(credentials));
-      if (error !== undefined) return this.send(encodeError(error));
-      this.version = version;
-      if (name !== undefined) this.connection.labels.clientId = name;
-      this.#reply(queries.hello(this));
-    });
-  }
-
   async #reset(): Promise<void> {
     this.#endTransaction()?.discard();
     if (this.#subscriber !== undefined) {
@@ -388,34 +359,8 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
     this.version = 2;
     this.connection.labels.clientId = "";
     this.#sequence.caller = undefined;
-    if (!this.connection.needsCredentials) await this.#loginImplicitly();
+    if (!this.connection.needsCredentials) await this.#login.implicitly();
     this.#reply({ status: "RESET" });
-  }
-
-  async #loginImplicitly(): Promise<void> {
-    const error = await this.#login({ kind: "none" });
-    if (error === undefined) return;
-    this.send(encodeError(error));
-    this.connection.close(error, error.startsWith(errorTexts.wrongPassword) ? "denied" : "unavailable");
-  }
-
-  /** @returns the error reply, if it failed. */
-  async #login(credentials: Credentials): Promise<string | undefined> {
-    const previous = this.#sequence.caller?.session.principal;
-    try {
-      const session = await this.connection.login(credentials);
-      await this.#node.counts.table.ready;
-      this.#sequence.caller = { protocol: "redis", session, clientId: "" };
-      if (session.principal.user === previous?.user) return undefined;
-      // The subscriptions have the former user's permissions.
-      if (this.#subscriber?.count) this.connection.close("another user logged in on a subscribed connection");
-      this.#dropSubscriber();
-      return undefined;
-    } catch (error) {
-      const failure = failureOf(error);
-      if (failure.code !== "SASL_AUTHENTICATION_FAILED") return failureText(failure);
-      return `${errorTexts.wrongPassword} (${failure.message})`;
-    }
   }
 
   #dropSubscriber(): void {
