@@ -21,6 +21,7 @@ export * from "./job-reports.ts";
 export * from "./job-subscription.ts";
 export * from "./jobs.ts";
 export * from "./link-peers.ts";
+export * from "./mirror-source.ts";
 export * from "./outcome.ts";
 export * from "./peers.ts";
 export * from "./queue-peers.ts";
