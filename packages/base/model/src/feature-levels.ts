@@ -1,6 +1,7 @@
 // Feature levels: what a cluster may write once every node understands it. See docs/upgrading.md.
 
 import { inertTopicConfigTable } from "./config/inert-topic-config.ts";
+import { managedTopicConfigTable } from "./config/managed-topic-config.ts";
 import { pulsarTopicConfigTable } from "./config/pulsar-topic-config.ts";
 import { configValueLengthMax, throttledReplicasTable } from "./config/throttled-replicas.ts";
 import { baseBatchBytesMax, parseTopicConfig } from "./config/topic-config.ts";
@@ -94,6 +95,8 @@ export const featureLevels = {
   jobRules: 6,
   /** The calls of backups and restores, and the topic setting `restore.id`. */
   backups: 6,
+  /** Mirrors, and their topic settings. */
+  mirrors: 6,
 } as const;
 
 /** Both bounds are inclusive. */
@@ -150,7 +153,7 @@ const configGates: readonly ConfigGate[] = [
     { level: featureLevels.moveThrottles, key, longerThan: configValueLengthMax },
     { level: featureLevels.kafkaAdmin, key },
   ]),
-  { level: featureLevels.backups, key: "restore.id" },
+  ...Object.keys(managedTopicConfigTable).map((key) => ({ level: featureLevels.mirrors, key })),
   { level: featureLevels.defaultSizeLimits, key: "retention.bytes.default" },
   ...Object.keys(pulsarTopicConfigTable).map((key) => ({ level: featureLevels.pulsarSettings, key })),
   ...Object.keys(inertTopicConfigTable).map((key) => ({ level: featureLevels.kafkaAdmin, key })),

@@ -11,6 +11,7 @@ export * from "./config/default-risks.ts";
 export * from "./config/dynamic-config.ts";
 export * from "./config/group-config.ts";
 export { inertTopicConfigTable } from "./config/inert-topic-config.ts";
+export * from "./config/managed-topic-config.ts";
 export * from "./config/property.ts";
 export { enabledProtocols } from "./config/protocol-config.ts";
 export { loopbackPushHosts } from "./config/pubsub-config.ts";

@@ -14,6 +14,7 @@ import {
   ClusterError,
   type Failure,
   inertTopicConfigTable,
+  isManagedTopicKey,
   type ListenerId,
   printValue,
   type TopicConfigKey,
@@ -78,7 +79,7 @@ export function describeConfigs({ metadata }: BrokerContext, topicName: string):
     key in inertTopicConfigTable ||
     key in throttledReplicasTable ||
     key === "remote.storage.restore" ||
-    key === "restore.id" ||
+    isManagedTopicKey(key) ||
     (key in tieredTopicConfigTable && !topic.config["remote.storage.enable"]);
   const listed = Object.entries(topicConfigTable).filter(
     ([key]) => !isOmitted(key) || topic.configTexts.has(key as TopicConfigKey),

@@ -3,12 +3,12 @@
 import type { ConfigChange } from "@varve/api";
 import { type MetadataImage, type MetadataRecord, replayAll } from "@varve/metadata";
 import type { TopicConfigKey } from "@varve/model";
-import { topicConfigTable } from "@varve/model";
+import { isManagedTopicKey, managedKeyProblem, topicConfigTable } from "@varve/model";
 import type { Decision } from "./decision.ts";
 import { findTopic } from "./find-topic.ts";
 import { changedPartition, rulesFor } from "./partition-change.ts";
 import { checkTieredConfig } from "./tiered-config.ts";
-import { checkConfigGates, checkTopicConfig, restoreIdProblem } from "./topic-config.ts";
+import { checkConfigGates, checkTopicConfig } from "./topic-config.ts";
 
 /**
  * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION; INVALID_CONFIG with all problems: unknown keys, bad values, keys both set and unset;
@@ -19,7 +19,7 @@ export function alterConfigs(image: MetadataImage, change: ConfigChange, levelBl
   const problems: string[] = [];
   for (const key of change.unset) {
     if (change.set.has(key)) problems.push(`${JSON.stringify(key)} is both set and unset`);
-    else if (key === "restore.id" && configTexts.has(key)) problems.push(restoreIdProblem);
+    else if (isManagedTopicKey(key) && configTexts.has(key as TopicConfigKey)) problems.push(managedKeyProblem(key));
     else if (!Object.hasOwn(topicConfigTable, key))
       problems.push(`${JSON.stringify(key)} is not a topic configuration`);
   }

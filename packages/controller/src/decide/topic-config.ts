@@ -5,14 +5,13 @@ import {
   ClusterError,
   closedGate,
   gateError,
+  isManagedTopicKey,
+  managedKeyProblem,
   parseTopicConfig,
   printValue,
   throttledReplicasProblem,
 } from "@varve/model";
 import { listedProblemsMax } from "../limits.ts";
-
-export const restoreIdProblem =
-  "only `varve backup restore` changes restore.id; repeat it to finish, or delete the topic";
 
 /**
  * @returns keys and the text of each value as `printValue` prints it ("64MiB" becomes "67108864").
@@ -25,7 +24,7 @@ export function checkTopicConfig(
 ): readonly (readonly [key: string, value: string])[] {
   const parsed = parseTopicConfig(texts);
   const malformed = [...texts].flatMap(([key, text]) => throttledReplicasProblem(key, text) ?? []);
-  if (texts.has("restore.id")) malformed.push(restoreIdProblem);
+  malformed.push(...[...texts.keys()].filter(isManagedTopicKey).map(managedKeyProblem));
   const all = [...problems, ...("problems" in parsed ? parsed.problems : malformed)];
   if (all.length > 0) {
     const rest = all.length - listedProblemsMax;

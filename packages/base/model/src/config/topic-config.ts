@@ -1,6 +1,7 @@
 // Topic settings: Kafka's keys and defaults, plus Varve's `durability` and `retention.strict`.
 
 import { inertTopicConfigTable, inertValueProblem } from "./inert-topic-config.ts";
+import { managedTopicConfigTable } from "./managed-topic-config.ts";
 import type { Table, Values } from "./property.ts";
 import { parseValue } from "./property.ts";
 import { pulsarTopicConfigTable } from "./pulsar-topic-config.ts";
@@ -202,22 +203,17 @@ const coreTable = {
     restart: false,
     about: "Each segment rolls up to this much earlier than segment.ms, so that partitions do not all roll at once.",
   },
-  "restore.id": {
-    type: "text",
-    default: "",
-    restart: false,
-    about:
-      "Only `varve backup restore` sets it. Until that ends, the topic is closed to clients and keeps all its records on disk.",
-  },
 } as const;
 coreTable satisfies Table;
 
 export const topicConfigTable: typeof coreTable &
+  typeof managedTopicConfigTable &
   typeof tieredTopicConfigTable &
   typeof pulsarTopicConfigTable &
   typeof throttledReplicasTable &
   typeof inertTopicConfigTable = {
   ...coreTable,
+  ...managedTopicConfigTable,
   ...tieredTopicConfigTable,
   ...pulsarTopicConfigTable,
   ...throttledReplicasTable,

@@ -1,7 +1,7 @@
 // Describes the settings of a topic.
 
 import type { InspectionApi, TopicView } from "@varve/api";
-import { type TopicConfigKey, topicConfigTable } from "@varve/model";
+import { isManagedTopicKey, type TopicConfigKey, topicConfigTable } from "@varve/model";
 import { type ConfigEntry, configSources, defaultEntry, layered, overridden } from "./entries.ts";
 import { brokerSynonyms } from "./synonyms.ts";
 
@@ -24,7 +24,7 @@ export function topicEntries(
   const overrides = new Map(topic.configTexts);
   const inherited = api.inheritedValues(topic);
   return defaultEntries
-    .filter(({ name }) => overrides.has(name) || !(removedFromKafka.has(name) || name === "restore.id"))
+    .filter(({ name }) => overrides.has(name) || !(removedFromKafka.has(name) || isManagedTopicKey(name)))
     .map((builtIn) => {
       const { name } = builtIn;
       const entry = layered(builtIn, inherited.get(name as TopicConfigKey) ?? [], brokerSynonyms.get(name));
