@@ -22,7 +22,7 @@ export function transactionalProducerId(allocatedId: number, coordinatorPartitio
   return rangeStart + allocatedId * transactionPartitionsMax + coordinatorPartition;
 }
 
-/** Transactional batches of other producers never open a transaction; they count as committed. */
+/** Transactional batches of other producers count as committed, unless `holdsKafkaTransactions`. */
 export function isTransactionalProducerId(producerId: number): boolean {
   return producerId >= rangeStart && producerId < rangeStart + rangeLength;
 }

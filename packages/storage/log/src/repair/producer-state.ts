@@ -66,7 +66,7 @@ async function replay(
 ): Promise<{ readonly producers: ProducerTable; readonly isComplete: boolean }> {
   const { clock, compression } = state.context.ports;
   const snapshot = await newestSnapshot(state, repaired.base);
-  const producers = new ProducerTable(compression);
+  const producers = new ProducerTable(compression, state.holdsKafkaTransactions);
   loadSnapshot(state, producers, snapshot);
   const before = state.closed.filter(({ base, end }) => base < repaired.base && end > snapshot.offset);
   const after = state.segments.filter(({ base }) => base >= repaired.end && base < below);
@@ -91,7 +91,8 @@ async function replay(
 
 function snapshotOf(state: LogState, producers: ProducerTable): ProducerSnapshot {
   const { clock, compression } = state.context.ports;
-  return decodeProducerSnapshot(encodeSnapshot(state, producers, undefined), compression, clock.monotonicMs())!;
+  const bytes = encodeSnapshot(state, producers, undefined);
+  return decodeProducerSnapshot(bytes, compression, clock.monotonicMs(), state.holdsKafkaTransactions)!;
 }
 
 /** A producer without an open transaction may be absent from `stored`, since it can expire. */

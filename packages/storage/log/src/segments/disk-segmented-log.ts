@@ -123,8 +123,11 @@ class DiskSegmentedLog implements SegmentedLog {
   }
 
   checkProducer(batch: Uint8Array, nowMs: number): ProducerCheck {
-    const { producers, context, config } = this.#state;
-    return producers.check(batch, nowMs, context.producerExpiryMs, config["message.timestamp.type"] === "CreateTime");
+    const { producers, context, config, epochs, isPromoted } = this.#state;
+    const keepsTimestamps = config["message.timestamp.type"] === "CreateTime";
+    const epoch = config["mirror.promoted.epoch"];
+    const promotion = isPromoted ? { epoch, startOffset: epochs.startOf(epoch) } : undefined;
+    return producers.check(batch, nowMs, context.producerExpiryMs, keepsTimestamps, promotion);
   }
 
   appendStamped(batches: Uint8Array): void {

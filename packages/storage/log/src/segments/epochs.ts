@@ -49,6 +49,11 @@ export class EpochCache {
     return this.#entries[this.#find((entry) => entry.startOffset <= offset)]?.epoch;
   }
 
+  /** Where the first epoch at or above `epoch` starts; infinity if there is none yet. */
+  startOf(epoch: number): number {
+    return this.#entries[this.#find((entry) => entry.epoch < epoch) + 1]?.startOffset ?? Number.POSITIVE_INFINITY;
+  }
+
   /** See `PartitionLog.endOfEpoch`. */
   endOf(epoch: number, logEnd: Offset): EpochEnd | undefined {
     const index = this.#find((entry) => entry.epoch <= epoch);

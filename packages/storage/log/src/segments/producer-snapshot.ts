@@ -61,17 +61,23 @@ const restartBytes = 64;
 const epochBytes = 12;
 const batchBytes = 24;
 const evictedBytes = 18;
+const restartFlag = 1;
+const markerEpochsFlag = 2;
 const none = -1;
 /** Fills the place of the eviction bounds when only the section after them is needed. */
 const nothingEvicted: EvictedBounds = { id: none, epoch: none, timestampMs: none };
 
-/** @param restart undefined at a segment's base, where only producer state carries over. */
+/**
+ * @param restart undefined at a segment's base, where only producer state carries over.
+ * @param isPromoted adds the leader epochs of markers, which releases without mirrors cannot read.
+ */
 export function encodeProducerSnapshot(
   producers: Iterable<Producer>,
   restart: RestartPoint | undefined,
   compression: Compression,
   bounds?: EvictedBounds,
   ended?: EndedTransactions,
+  isPromoted = false,
 ): Uint8Array {
   const evicted = ended === undefined ? bounds : (bounds ?? nothingEvicted);
   const section = ended === undefined ? new Uint8Array() : encodeEndedTransactions(ended);
@@ -85,18 +91,26 @@ export function encodeProducerSnapshot(
     sorted.length +
     older * batchBytes +
     (evicted === undefined ? 0 : evictedBytes);
-  const bytes = new Uint8Array(extensionAt + (hasExtension ? extensionBytes : 0) + section.length);
+  const sectionAt = extensionAt + (hasExtension ? extensionBytes : 0);
+  const markerEpochsAt = sectionAt + section.length;
+  const hasMarkerEpochs = isPromoted && ended !== undefined;
+  const bytes = new Uint8Array(markerEpochsAt + (hasMarkerEpochs ? 4 * sorted.length : 0));
   writeInt16(bytes, 0, kafkaVersion);
   writeInt32(bytes, countAt, sorted.length);
   for (const [index, producer] of sorted.entries()) writeEntry(bytes, entriesAt + index * entryBytes, producer);
   if (hasExtension) writeExtension(bytes, extensionAt, sorted, restart);
   if (evicted !== undefined) {
-    const at = bytes.length - section.length - evictedBytes;
+    const at = sectionAt - evictedBytes;
     writeInt64(bytes, at, evicted.id);
     writeInt16(bytes, at + 8, evicted.epoch);
     writeInt64(bytes, at + 10, evicted.timestampMs);
   }
-  bytes.set(section, bytes.length - section.length);
+  bytes.set(section, sectionAt);
+  if (hasMarkerEpochs) {
+    bytes[extensionAt + 2]! |= markerEpochsFlag;
+    for (const [index, producer] of sorted.entries())
+      writeInt32(bytes, markerEpochsAt + 4 * index, producer.markerLeaderEpoch);
+  }
   writeInt32(bytes, crcAt, compression.crc32c(bytes.subarray(countAt)));
   return bytes;
 }
@@ -109,6 +123,7 @@ export function decodeProducerSnapshot(
   bytes: Uint8Array,
   compression: Compression,
   nowMs: number,
+  holdsKafkaTransactions = false,
 ): ProducerSnapshot | undefined {
   if (bytes.length < entriesAt || readInt16(bytes, 0) !== kafkaVersion) return undefined;
   if (readInt32(bytes, crcAt) >>> 0 !== compression.crc32c(bytes.subarray(countAt))) return undefined;
@@ -116,7 +131,8 @@ export function decodeProducerSnapshot(
   const extensionAt = entriesAt + count * entryBytes;
   if (count < 0 || extensionAt > bytes.length) return undefined;
   const producers: Producer[] = [];
-  for (let index = 0; index < count; index++) producers.push(readEntry(bytes, entriesAt + index * entryBytes, nowMs));
+  for (let index = 0; index < count; index++)
+    producers.push(readEntry(bytes, entriesAt + index * entryBytes, nowMs, holdsKafkaTransactions));
   if (extensionAt === bytes.length) return { producers, restart: undefined };
   return readExtension(bytes, extensionAt, producers);
 }
@@ -132,13 +148,14 @@ function writeEntry(bytes: Uint8Array, at: number, producer: Producer): void {
   writeInt64(bytes, at + 38, producer.transactionStart);
 }
 
-function readEntry(bytes: Uint8Array, at: number, nowMs: number): Producer {
+function readEntry(bytes: Uint8Array, at: number, nowMs: number, holdsKafkaTransactions: boolean): Producer {
   const producer = emptyProducer(readInt64(bytes, at), readInt16(bytes, at + 8));
   producer.lastTimestampMs = readInt64(bytes, at + 26);
   producer.lastSeenMs = nowMs;
   producer.coordinatorEpoch = readInt32(bytes, at + 34);
   // Release 0.1 recorded transactions that no coordinator can end.
-  if (isTransactionalProducerId(producer.id)) producer.transactionStart = readInt64(bytes, at + 38);
+  if (holdsKafkaTransactions || isTransactionalProducerId(producer.id))
+    producer.transactionStart = readInt64(bytes, at + 38);
   const lastOffset = readInt64(bytes, at + 14);
   if (lastOffset >= 0)
     addBatch(producer, readInt32(bytes, at + 10), lastOffset, readInt32(bytes, at + 22), producer.lastTimestampMs);
@@ -153,7 +170,7 @@ function writeExtension(
 ): void {
   let at = extensionAt;
   writeInt16(bytes, at, extensionVersion);
-  bytes[at + 2] = restart === undefined ? 0 : 1;
+  bytes[at + 2] = restart === undefined ? 0 : restartFlag;
   at += extensionHeaderBytes;
   if (restart !== undefined) {
     writeRestart(bytes, at, restart);
@@ -180,7 +197,8 @@ function readExtension(bytes: Uint8Array, extensionAt: number, producers: readon
   const withoutExtension = { producers, restart: undefined };
   let at = extensionAt + extensionHeaderBytes;
   if (at > bytes.length || readInt16(bytes, extensionAt) !== extensionVersion) return withoutExtension;
-  const hasRestart = bytes[extensionAt + 2] === 1;
+  const flags = bytes[extensionAt + 2]!;
+  const hasRestart = (flags & restartFlag) !== 0;
   const restart = hasRestart ? readRestart(bytes, at) : undefined;
   if (hasRestart && restart === undefined) return withoutExtension;
   at += bytesOfRestart(restart);
@@ -202,7 +220,11 @@ function readExtension(bytes: Uint8Array, extensionAt: number, producers: readon
   }
   if (at + evictedBytes > bytes.length) return { producers, restart };
   const evicted = { id: readInt64(bytes, at), epoch: readInt16(bytes, at + 8), timestampMs: readInt64(bytes, at + 10) };
-  const ended = decodeEndedTransactions(bytes.subarray(at + evictedBytes));
+  const marked = (flags & markerEpochsFlag) === 0 ? [] : producers;
+  const markerEpochsAt = bytes.length - 4 * marked.length;
+  for (const [index, producer] of marked.entries())
+    producer.markerLeaderEpoch = readInt32(bytes, markerEpochsAt + 4 * index);
+  const ended = decodeEndedTransactions(bytes.subarray(at + evictedBytes, markerEpochsAt));
   return { producers, restart, evicted: evicted.id === none ? undefined : evicted, ended };
 }
 

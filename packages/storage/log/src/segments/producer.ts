@@ -19,6 +19,8 @@ export interface Producer {
   lastSeenMs: number;
   /** -1 until the first transaction marker. */
   coordinatorEpoch: number;
+  /** The leader epoch of its last marker, or -1. Only a promoted mirror keeps it in snapshots. */
+  markerLeaderEpoch: number;
   /** The first offset of its open transaction, or -1. */
   transactionStart: number;
 }
@@ -35,6 +37,7 @@ export function emptyProducer(id: number, epoch: number): Producer {
     lastTimestampMs: none,
     lastSeenMs: none,
     coordinatorEpoch: none,
+    markerLeaderEpoch: none,
     transactionStart: none,
   };
 }

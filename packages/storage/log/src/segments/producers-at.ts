@@ -19,7 +19,7 @@ export async function producersAt(state: LogState, offset: Offset): Promise<Uint
   if (segment === undefined) return undefined;
   const snapshot = segment.base === 0 ? noProducers : await readSnapshot(state, segment.base);
   if (snapshot === undefined) return undefined;
-  const producers = new ProducerTable(compression);
+  const producers = new ProducerTable(compression, state.holdsKafkaTransactions);
   const nowMs = clock.monotonicMs();
   producers.load(snapshot, nowMs);
   let next: number = segment.base;

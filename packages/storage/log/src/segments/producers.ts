@@ -9,6 +9,7 @@ import {
   isControl,
   isTransactional,
   lastOffsetDeltaOf,
+  leaderEpochOf,
   maxTimestampOf,
   producerEpochOf,
   producerIdOf,
@@ -18,6 +19,7 @@ import {
 } from "@varve/record";
 import { checkMarker, checkTransactionalBatch, readMarker } from "../transactions/append-rules.ts";
 import { noEndedTransactions, TransactionTracker } from "../transactions/transaction-tracker.ts";
+import { isOnlyInherited, isSameBatch, type Promotion } from "./inherited-producers.ts";
 import { emptyProducer, none, type Producer, producerBatchesMax } from "./producer.ts";
 import { EvictionGuard, ProducerBudget } from "./producer-eviction.ts";
 import type { ProducerSnapshot } from "./producer-snapshot.ts";
@@ -44,11 +46,13 @@ export class ProducerTable {
   /** Least recent writer first. */
   #producers = new Map<number, Producer>();
   readonly #compression: Compression;
+  readonly #holdsKafkaTransactions: boolean;
   readonly #budget: ProducerBudget;
   readonly evicted: EvictionGuard = new EvictionGuard();
   readonly transactions: TransactionTracker = new TransactionTracker();
 
-  constructor(compression: Compression, budget: ProducerBudget = new ProducerBudget()) {
+  constructor(compression: Compression, holdsKafkaTransactions = false, budget: ProducerBudget = new ProducerBudget()) {
+    this.#holdsKafkaTransactions = holdsKafkaTransactions;
     this.#budget = budget;
     this.#compression = compression;
   }
@@ -100,14 +104,21 @@ export class ProducerTable {
   }
 
   /** Validates a batch's epoch and sequence. Does not allocate for a new batch. */
-  check(batch: Uint8Array, nowMs: number, expiryMs: number, keepsTimestamps = true): ProducerCheck {
+  check(
+    batch: Uint8Array,
+    nowMs: number,
+    expiryMs: number,
+    keepsTimestamps = true,
+    promotion?: Promotion,
+  ): ProducerCheck {
     const id = producerIdOf(batch, 0);
     if (id < 0) return isNew;
     const producer = this.#producers.get(id);
-    if (isTransactionalProducerId(id)) {
-      const isMarker = isControl(attributesOf(batch, 0));
+    const attributes = attributesOf(batch, 0);
+    if (isTransactionalProducerId(id) || (this.#holdsKafkaTransactions && isTransactional(attributes))) {
+      const isMarker = isControl(attributes);
       const failure = isMarker
-        ? checkMarker(batch, producer, this.#compression)
+        ? checkMarker(batch, producer, this.#compression, promotion)
         : checkTransactionalBatch(batch, producer, this.transactions.openCount, this.#budget);
       if (failure !== undefined) return { kind: "refused", failure };
       if (isMarker) return isNew;
@@ -122,6 +133,8 @@ export class ProducerTable {
     if (producer === undefined || isExpired(producer, nowMs, expiryMs)) return isNew;
     const epoch = producerEpochOf(batch, 0);
     const sequence = baseSequenceOf(batch, 0);
+    const takesOver = sequence === 0 && promotion !== undefined && isOnlyInherited(producer, promotion);
+    if (takesOver && epoch !== producer.epoch) return isNew;
     if (epoch < producer.epoch) {
       return rejected(
         "INVALID_PRODUCER_EPOCH",
@@ -139,6 +152,8 @@ export class ProducerTable {
     for (let at = producer.lastSequences.length - 1; at >= 0; at--) {
       if (producer.lastSequences[at] !== lastSequence) continue;
       if (sequenceMinus(lastSequence, producer.offsetDeltas[at]!) !== sequence) continue;
+      const timestampMs = keepsTimestamps ? maxTimestampOf(batch, 0) : undefined;
+      if (promotion !== undefined && !isSameBatch(producer, at, timestampMs, promotion)) continue;
       const lastOffset = producer.lastOffsets[at]!;
       const baseOffset = lastOffset - producer.offsetDeltas[at]!;
       return {
@@ -150,7 +165,7 @@ export class ProducerTable {
     }
     const last = producer.lastSequences.at(-1);
     const expected = last === undefined ? 0 : sequencePlus(last, 1);
-    if (sequence === expected) return isNew;
+    if (sequence === expected || takesOver) return isNew;
     return rejected(
       "OUT_OF_ORDER_SEQUENCE_NUMBER",
       `producer ${id} sends sequence ${sequence}, the log expects ${expected} of epoch ${epoch}`,
@@ -175,7 +190,7 @@ export class ProducerTable {
     producer.timestampsMs.push(producer.lastTimestampMs);
     if (!isTransactional(attributes) || producer.transactionStart !== none) return;
     // A batch that compaction has emptied may outlive its marker on another replica.
-    if (!isTransactionalProducerId(id) || recordCountOf(bytes, at) === 0) return;
+    if (!this.#tracksTransactionsOf(id) || recordCountOf(bytes, at) === 0) return;
     producer.transactionStart = baseOffset;
     this.#budget.openTransactions += 1;
     this.transactions.begin(id, baseOffset);
@@ -190,6 +205,10 @@ export class ProducerTable {
       expired += 1;
     }
     return expired;
+  }
+
+  #tracksTransactionsOf(id: number): boolean {
+    return this.#holdsKafkaTransactions || isTransactionalProducerId(id);
   }
 
   #add(producer: Producer): void {
@@ -225,7 +244,8 @@ export class ProducerTable {
   #noteMarker(producer: Producer, bytes: Uint8Array, at: number): void {
     const marker = readMarker(bytes, at, this.#compression);
     producer.coordinatorEpoch = marker?.coordinatorEpoch ?? producer.coordinatorEpoch;
-    if (isTransactionalProducerId(producer.id)) this.transactions.noteMarker(baseOffsetOf(bytes, at));
+    producer.markerLeaderEpoch = leaderEpochOf(bytes, at);
+    if (this.#tracksTransactionsOf(producer.id)) this.transactions.noteMarker(baseOffsetOf(bytes, at));
     if (producer.transactionStart === none) return;
     producer.transactionStart = none;
     this.#budget.openTransactions -= 1;

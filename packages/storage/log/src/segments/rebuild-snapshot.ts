@@ -33,7 +33,7 @@ async function rebuild(state: LogState, last: SegmentView): Promise<ProducerSnap
   logger.warn("rebuilding a producer snapshot from its segment", { segment: last.path });
   const { generation } = state;
   const snapshot = await newestSnapshot(state, last.base);
-  const producers = new ProducerTable(compression);
+  const producers = new ProducerTable(compression, state.holdsKafkaTransactions);
   loadSnapshot(state, producers, snapshot);
   for (const segment of state.closed.filter(({ base, end }) => end > snapshot.offset && base <= last.base)) {
     await replay(state, segment, snapshot.offset, producers);
@@ -45,7 +45,7 @@ async function rebuild(state: LogState, last: SegmentView): Promise<ProducerSnap
       logger.warn("could not save a rebuilt producer snapshot", { segment: last.path, error });
     });
   }
-  return decodeProducerSnapshot(bytes, compression, clock.monotonicMs())!;
+  return decodeProducerSnapshot(bytes, compression, clock.monotonicMs(), state.holdsKafkaTransactions)!;
 }
 
 async function replay(state: LogState, segment: SegmentView, from: Offset, producers: ProducerTable): Promise<void> {

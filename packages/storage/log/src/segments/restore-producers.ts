@@ -37,7 +37,9 @@ export async function newestSnapshot(
 export async function readSnapshot(state: LogState, offset: number): Promise<ProducerSnapshot | undefined> {
   const { disk, compression, clock } = state.context.ports;
   const bytes = await readSideFile(disk, segmentPath(state.directory, offset, "snapshot"), snapshotBytesMax);
-  return bytes === undefined ? undefined : decodeProducerSnapshot(bytes, compression, clock.monotonicMs());
+  return bytes === undefined
+    ? undefined
+    : decodeProducerSnapshot(bytes, compression, clock.monotonicMs(), state.holdsKafkaTransactions);
 }
 
 /** Replaces the contents of `producers`, in order to replay the batches after the snapshot. */

@@ -80,13 +80,20 @@ export async function saveRebuiltSnapshot(state: LogState, offset: Offset, bytes
 }
 
 export function encodeSnapshot(
-  { context }: LogState,
+  { context, isPromoted }: LogState,
   producers: ProducerTable,
   restart: RestartPoint | undefined,
 ): Uint8Array {
   const { compression, clock } = context.ports;
   const evicted = producers.evicted.bounds(clock.monotonicMs());
-  return encodeProducerSnapshot(producers.all(), restart, compression, evicted, producers.transactions.ended);
+  return encodeProducerSnapshot(
+    producers.all(),
+    restart,
+    compression,
+    evicted,
+    producers.transactions.ended,
+    isPromoted,
+  );
 }
 
 async function writeSnapshot(state: LogState, offset: Offset, bytes: Uint8Array): Promise<void> {

@@ -1,8 +1,9 @@
 // The mutable state of one segmented log, shared by the operations in this directory.
 
-import type { Offset, TopicConfig } from "@varve/model";
+import { holdsKafkaTransactions, type Offset, type TopicConfig } from "@varve/model";
 import { CleanerState } from "../compaction/cleaner-state.ts";
 import { SwapLock } from "../compaction/swap-lock.ts";
+import { parseDirectoryName } from "../directory/partition-directory.ts";
 import type { SegmentContext } from "./context.ts";
 import { CorruptRanges } from "./corrupt-ranges.ts";
 import { EpochCache } from "./epochs.ts";
@@ -50,6 +51,7 @@ export type LogSide = "start" | "end";
 export class LogState {
   readonly context: SegmentContext;
   readonly directory: string;
+  readonly holdsKafkaTransactions: boolean;
   config: TopicConfig;
   logStart: Offset;
   /** In offset order. */
@@ -119,13 +121,15 @@ export class LogState {
   ) {
     this.context = context;
     this.directory = directory;
+    const id = parseDirectoryName(directory);
+    this.holdsKafkaTransactions = id !== undefined && holdsKafkaTransactions(id.topicId);
     this.config = config;
     this.logStart = logStart;
     this.active = active;
     this.file = file;
     this.cleaner = new CleanerState(context, directory);
     this.scrubFrom = logStart;
-    this.producers = new ProducerTable(context.ports.compression, context.producerBudget);
+    this.producers = new ProducerTable(context.ports.compression, this.holdsKafkaTransactions, context.producerBudget);
     this.tail = new LogTail(context.tail);
   }
 
@@ -139,6 +143,11 @@ export class LogState {
     const { base, bytes, offsets, times } = active;
     const hasEvicted = producers.evicted.bounds(this.context.ports.clock.monotonicMs()) !== undefined;
     return [generation, logStart, base, bytes, offsets.count, times.count, producers.size, hasEvicted].join();
+  }
+
+  /** Whether the log was a mirror, and so may hold the state of another cluster's producers. */
+  get isPromoted(): boolean {
+    return this.config["mirror.promoted.epoch"] > 0;
   }
 
   get isDirty(): boolean {

@@ -40,13 +40,13 @@ export async function exportSegment(
 
 /** Encodes a snapshot for a log that has no earlier segment, and so needs none of its aborted ranges. */
 export function encodeExported(
-  { context }: LogState,
+  { context, isPromoted }: LogState,
   producers: ProducerSnapshot["producers"],
   evicted: ProducerSnapshot["evicted"],
   ended: ProducerSnapshot["ended"],
 ): Uint8Array {
   const carried = ended && { ...ended, aborts: new Uint8Array() };
-  return encodeProducerSnapshot(producers, undefined, context.ports.compression, evicted, carried);
+  return encodeProducerSnapshot(producers, undefined, context.ports.compression, evicted, carried, isPromoted);
 }
 
 /** See `LogTiering.epochsBetween`. */
@@ -83,7 +83,7 @@ export function lacksProducerState({ active, closed, snapshots }: LogState): boo
 export async function seedProducers(state: LogState, bytes: Uint8Array | undefined): Promise<void> {
   const { compression, clock } = state.context.ports;
   if (bytes !== undefined) {
-    const snapshot = decodeProducerSnapshot(bytes, compression, clock.monotonicMs());
+    const snapshot = decodeProducerSnapshot(bytes, compression, clock.monotonicMs(), state.holdsKafkaTransactions);
     if (snapshot === undefined)
       throw new ClusterError("CORRUPT_MESSAGE", `${state.directory}: the remote producer snapshot is invalid`);
     state.producers.load(snapshot, clock.monotonicMs());

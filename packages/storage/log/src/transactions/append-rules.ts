@@ -3,24 +3,28 @@
 import { ClusterError, type Compression, type Failure } from "@varve/model";
 import { producerEpochOf, readControlBatch, type TransactionOutcome } from "@varve/record";
 import type { ProducerState } from "../log.ts";
+import { hasLocalMarker, isOnlyInherited, type Promotion } from "../segments/inherited-producers.ts";
+import type { Producer } from "../segments/producer.ts";
 import type { ProducerBudget } from "../segments/producer-eviction.ts";
 
 /** Open transactions per partition: half of `producersMax`, since their producers cannot be evicted. */
 export const openTransactionsMax = 5000;
 
-/** Rejects a marker from an older producer or coordinator. */
+/** Rejects a marker from an older producer or coordinator of this cluster. */
 export function checkMarker(
   batch: Uint8Array,
-  producer: ProducerState | undefined,
+  producer: Producer | undefined,
   compression: Compression,
+  promotion: Promotion | undefined,
 ): Failure | undefined {
-  if (producer === undefined) return undefined;
+  if (producer === undefined || (promotion !== undefined && isOnlyInherited(producer, promotion))) return undefined;
   const { id } = producer;
   const epoch = producerEpochOf(batch, 0);
   if (epoch < producer.epoch) {
     const message = `a marker for producer ${id} has epoch ${epoch}, but its current epoch is ${producer.epoch}`;
     return { code: "INVALID_PRODUCER_EPOCH", message };
   }
+  if (promotion !== undefined && !hasLocalMarker(producer, promotion)) return undefined;
   const coordinatorEpoch = readMarker(batch, 0, compression)?.coordinatorEpoch ?? -1;
   if (coordinatorEpoch >= producer.coordinatorEpoch) return undefined;
   const message = `a marker for producer ${id} has coordinator epoch ${coordinatorEpoch}, but epoch ${producer.coordinatorEpoch} has written here`;

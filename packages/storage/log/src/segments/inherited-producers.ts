@@ -1,0 +1,44 @@
+// Tells apart the producer state that a promoted mirror inherited from its source, whose producer ids
+// may equal those of unrelated local producers. See docs/formats/segment.md, "Inherited producers".
+
+import { isTransactionalProducerId } from "@varve/model";
+import { none, type Producer } from "./producer.ts";
+
+/** Batches below this leader epoch, and so below this offset, came from the source. */
+export interface Promotion {
+  readonly epoch: number;
+  readonly startOffset: number;
+}
+
+/** The markers with which a promotion aborts the source's transactions come from no coordinator. */
+export function hasLocalMarker(producer: Producer, promotion: Promotion): boolean {
+  return (
+    isTransactionalProducerId(producer.id) &&
+    producer.coordinatorEpoch !== none &&
+    producer.markerLeaderEpoch >= promotion.epoch
+  );
+}
+
+/** Whether a local producer may take over the id. */
+export function isOnlyInherited(producer: Producer, promotion: Promotion): boolean {
+  return (
+    (producer.lastOffsets.at(-1) ?? none) < promotion.startOffset &&
+    producer.transactionStart === none &&
+    !hasLocalMarker(producer, promotion)
+  );
+}
+
+/**
+ * Whether a batch with the sequences of the producer's batch at `index` is a retry of it.
+ * @param timestampMs its max timestamp; undefined if the log stores its own timestamps.
+ */
+export function isSameBatch(
+  { lastOffsets, lastSequences, offsetDeltas, timestampsMs }: Producer,
+  index: number,
+  timestampMs: number | undefined,
+  { startOffset }: Promotion,
+): boolean {
+  if (lastOffsets[index]! >= startOffset) return true;
+  const isTakenOver = lastOffsets.some((offset, at) => offset >= startOffset && lastSequences[at] === offsetDeltas[at]);
+  return !isTakenOver && timestampsMs[index] === timestampMs;
+}
