@@ -1,6 +1,6 @@
 // The TCP port: ordered byte streams, for protocols that do their own framing.
 
-import type { ConnectionSecurity, ServerTls } from "./tls.ts";
+import type { ClientTls, ConnectionSecurity, ServerTls } from "./tls.ts";
 
 export interface TcpEvents {
   /**
@@ -82,6 +82,14 @@ export interface TcpNetwork {
     rejectPlaintext?: (socket: TcpSocket) => TcpEvents,
     options?: { readonly reusePort: boolean },
   ): Promise<TcpListener>;
-  /** No event precedes the result. The signal cancels only the attempt. */
-  connect(address: string, events: TcpEvents, signal: AbortSignal): Promise<TcpSocket>;
+  /**
+   * No event precedes the result. The signal cancels only the attempt.
+   * @param tls resolves after the handshake, once the server's certificate has been verified.
+   */
+  connect(
+    address: string,
+    events: TcpEvents,
+    signal: AbortSignal,
+    tls?: Omit<ClientTls, "allowPlaintext">,
+  ): Promise<TcpSocket>;
 }

@@ -1,4 +1,4 @@
-// The TCP port over node:net, with optional TLS on listeners.
+// The TCP port over node:net, with optional TLS.
 
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
@@ -8,6 +8,7 @@ import { type ConnectionSecurity, plaintextConnection, type ServerTls } from "..
 import { SocketReader } from "./socket-reader.ts";
 import { SocketWriter } from "./socket-writer.ts";
 import { type TlsAcceptor, tlsAcceptor } from "./tls/acceptor.ts";
+import { startTls } from "./tls/client.ts";
 import { tcpSocketOf } from "./tls/context.ts";
 
 /** Absorbs a reconnect storm. The kernel caps it at net.core.somaxconn. */
@@ -48,11 +49,13 @@ export const nodeTcp: TcpNetwork = {
     return { address: formatAddress(splitAddress(address).host, port), close };
   },
 
-  async connect(address, events, signal) {
+  async connect(address, events, signal, tls) {
     signal.throwIfAborted();
-    const raw = connect({ ...splitAddress(address), ...socketOptions });
-    const socket = await once(raw, "connect", { signal }).then(
-      () => new NodeSocket(raw, plaintextConnection),
+    const { host, port } = splitAddress(address);
+    const raw = connect({ host, port, ...socketOptions });
+    const connected = tls ? startTls(raw, tls, { host, signal }) : once(raw, "connect", { signal }).then(() => raw);
+    const socket = await connected.then(
+      (stream) => new NodeSocket(stream, { isTls: tls !== undefined, certificate: undefined }),
       (cause: NodeJS.ErrnoException) => {
         raw.on("error", ignoreError).destroy();
         signal.throwIfAborted();

@@ -86,7 +86,10 @@ export class SimNetwork {
           accept,
           close,
         })),
-      connect: (address, events, signal) => this.#connectTcp(host, incarnation, address, events, signal),
+      connect: (address, events, signal, tls) =>
+        tls === undefined
+          ? this.#connectTcp(host, incarnation, address, events, signal)
+          : Promise.reject(new Error(`cannot connect to ${address}: ${noTls}`)),
     };
   }
 

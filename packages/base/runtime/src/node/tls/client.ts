@@ -21,8 +21,8 @@ export class TlsHandshakeError extends Error {
 export interface StartTlsOptions {
   /** The host that was dialled. */
   readonly host: string;
-  /** The ALPN protocol that the server must select. */
-  readonly protocol: string;
+  /** The ALPN protocol that the server must select, if any. */
+  readonly protocol?: string;
   readonly signal: AbortSignal;
 }
 
@@ -60,7 +60,7 @@ async function handshake(raw: Socket, tls: ClientTls, { host, protocol, signal }
     secureContext: contextOf(tls),
     // SNI carries only host names (RFC 6066, 3).
     servername: isIP(name) === 0 ? name : undefined,
-    ALPNProtocols: [protocol],
+    ALPNProtocols: protocol === undefined ? undefined : [protocol],
     // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED cannot turn it off.
     rejectUnauthorized: true,
     checkServerIdentity: (_, certificate) => {
@@ -78,7 +78,7 @@ async function handshake(raw: Socket, tls: ClientTls, { host, protocol, signal }
     const cause = wrongIdentity ?? describeFailure(socket, error as Error);
     throw cause === undefined ? error : new TlsHandshakeError(cause);
   }
-  if (socket.alpnProtocol === protocol) return socket;
+  if (protocol === undefined || socket.alpnProtocol === protocol) return socket;
   socket.destroy();
   throw new TlsHandshakeError(`the server did not select the protocol ${protocol}; is this the right port?`);
 }
