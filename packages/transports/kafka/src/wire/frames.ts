@@ -71,8 +71,10 @@ export function decodeResponse<Api extends ApiSchema>(
   api: Api,
   version: number,
   bytes: Uint8Array,
+  elementsMax?: number,
 ): { readonly correlationId: number; readonly response: Decoded<Api["response"]> } {
   const reader = new Reader(bytes);
+  if (elementsMax !== undefined) reader.elementsMax = elementsMax;
   const correlationId = reader.int32();
   if (hasFlexibleResponseHeader(api, version)) skipTaggedFields(reader);
   return { correlationId, response: messageCodec(api, "response", version).read(reader) as Decoded<Api["response"]> };

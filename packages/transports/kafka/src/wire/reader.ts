@@ -6,6 +6,7 @@ import { ProtocolError } from "./protocol-error.ts";
 
 /** Every method throws `ProtocolError` on malformed input. */
 export class Reader extends ByteReader {
+  elementsMax: number = elementsPerMessageMax;
   #elements = 0;
 
   /** The elements that have been charged so far. */
@@ -17,8 +18,7 @@ export class Reader extends ByteReader {
   charge(count: number): void {
     if (count > this.remaining) throw this.error(`${count} elements cannot fit in ${this.remaining} bytes`);
     this.#elements += count;
-    if (this.#elements > elementsPerMessageMax)
-      throw this.error(`the message has more than ${elementsPerMessageMax} elements`);
+    if (this.#elements > this.elementsMax) throw this.error(`the message has more than ${this.elementsMax} elements`);
   }
 
   error(problem: string): ProtocolError {

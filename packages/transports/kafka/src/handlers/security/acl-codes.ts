@@ -33,11 +33,15 @@ export const operationCodes: Codes<AclOperation> = {
 const resourceTypeCodes: Codes<AclResourceType> = { topic: 2, group: 3, cluster: 4, "transactional-id": 5 };
 const patternTypeCodes: Codes<Acl["patternType"]> = { literal: 3, prefixed: 4 };
 const filterPatternCodes: Codes<Acl["patternType"] | "match"> = { match: 2, ...patternTypeCodes };
-const permissionCodes: Codes<Acl["permission"]> = { deny: 2, allow: 3 };
-const anyCode = 1;
+export const permissionCodes: Codes<Acl["permission"]> = { deny: 2, allow: 3 };
+export const anyCode = 1;
 /** Kafka has these for delegation tokens and two-phase commit. No stored ACL does. */
 const unsupportedResourceTypes: readonly number[] = [6, 7];
 const unsupportedOperations: readonly number[] = [13, 14, 15];
+
+export function isKafkaOnly(resourceType: number, operation: number): boolean {
+  return unsupportedResourceTypes.includes(resourceType) || unsupportedOperations.includes(operation);
+}
 
 export function toWireAcl({
   principal,
@@ -90,8 +94,7 @@ export function toAclFilter(filter: Request<typeof DescribeAcls>): AclFilter | u
     operation,
     permissionType,
   } = filter;
-  if (unsupportedResourceTypes.includes(resourceTypeFilter) || unsupportedOperations.includes(operation))
-    return undefined;
+  if (isKafkaOnly(resourceTypeFilter, operation)) return undefined;
   const selected = <Name extends string>(what: string, codes: Codes<Name>, code: number) =>
     code === anyCode ? undefined : nameOf(what, codes, code);
   const converted = {

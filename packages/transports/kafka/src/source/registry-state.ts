@@ -1,0 +1,97 @@
+// Replays the records of Confluent Schema Registry's topic, whose keys and values are JSON.
+
+import { type SchemaReference, type SubjectVersion, schemaFormats, type VersionedSchema } from "@varve/api";
+import { ClusterError } from "@varve/model";
+
+/** The total size of the records whose schemas are held. */
+const bytesMax = 268_435_456;
+const decoder = new TextDecoder();
+
+type Json = Readonly<Record<string, unknown>>;
+
+export class RegistryState {
+  readonly #versions = new Map<string, { schema: VersionedSchema; readonly bytes: number }>();
+  #bytes = 0;
+
+  /** Like the registry, it skips a record that it cannot parse. */
+  apply(keyBytes: Uint8Array | null, valueBytes: Uint8Array | null): void {
+    const { keytype, subject, version } = parseObject(keyBytes);
+    if (typeof subject !== "string") return;
+    const value = parseObject(valueBytes);
+    if (keytype === "SCHEMA" && typeof version === "number") {
+      if (valueBytes === null) this.#remove(keyOf({ subject, version }));
+      else this.#put(toSchema({ subject, version }, value), valueBytes.length + subject.length);
+    } else if (valueBytes !== null && (keytype === "DELETE_SUBJECT" || keytype === "CLEAR_SUBJECT")) {
+      for (const [key, entry] of this.#versions) {
+        const { schema } = entry;
+        if (schema.subject !== subject) continue;
+        if (keytype === "CLEAR_SUBJECT" && schema.isDeleted) this.#remove(key);
+        if (keytype === "DELETE_SUBJECT" && schema.version <= Number(value.version))
+          entry.schema = { ...schema, isDeleted: true };
+      }
+    }
+  }
+
+  /** By version, but each schema after those that it references. */
+  list(): VersionedSchema[] {
+    const listed = new Set<VersionedSchema>();
+    const entered = new Set<VersionedSchema>();
+    const stack = [...this.#versions.values()]
+      .map(({ schema }) => schema)
+      .sort((one, other) => other.version - one.version);
+    for (let schema = stack.pop(); schema !== undefined; schema = stack.pop()) {
+      if (entered.has(schema)) {
+        listed.add(schema);
+        continue;
+      }
+      entered.add(schema);
+      stack.push(schema);
+      for (const reference of schema.references) {
+        const referenced = this.#versions.get(keyOf(reference))?.schema;
+        if (referenced !== undefined && !entered.has(referenced)) stack.push(referenced);
+      }
+    }
+    return [...listed];
+  }
+
+  #put(schema: VersionedSchema | undefined, bytes: number): void {
+    if (schema === undefined) return;
+    if (this.#bytes + bytes > bytesMax)
+      throw new ClusterError("POLICY_VIOLATION", `the source's schemas exceed ${bytesMax} bytes`);
+    this.#remove(keyOf(schema));
+    this.#versions.set(keyOf(schema), { schema, bytes });
+    this.#bytes += bytes;
+  }
+
+  #remove(key: string): void {
+    this.#bytes -= this.#versions.get(key)?.bytes ?? 0;
+    this.#versions.delete(key);
+  }
+}
+
+function toSchema(key: SubjectVersion, value: Json): VersionedSchema | undefined {
+  const { id, schema: text, schemaType, deleted, metadata, ruleSet } = value;
+  const format = schemaFormats.find((known) => known === (schemaType ?? "AVRO"));
+  const references = value.references ?? [];
+  if (typeof id !== "number" || typeof text !== "string" || format === undefined) return undefined;
+  if (!Array.isArray(references) || !references.every(isReference)) return undefined;
+  const contract = JSON.stringify({ metadata: metadata ?? undefined, ruleSet: ruleSet ?? undefined });
+  const contractJson = contract === "{}" ? undefined : contract;
+  return { ...key, id, format, text, references, contractJson, isDeleted: deleted === true };
+}
+
+function isReference(value: Partial<SchemaReference> | null): value is SchemaReference {
+  return typeof value?.name === "string" && typeof value.subject === "string" && typeof value.version === "number";
+}
+
+function keyOf({ subject, version }: SubjectVersion): string {
+  return `${version} ${subject}`;
+}
+
+function parseObject(bytes: Uint8Array | null): Json {
+  try {
+    return Object(JSON.parse(bytes === null ? "null" : decoder.decode(bytes))) as Json;
+  } catch {
+    return {};
+  }
+}
