@@ -1291,6 +1291,46 @@ importers:
         specifier: 'catalog:'
         version: 4.8.4(supports-color@7.2.0)
 
+  packages/mirror:
+    dependencies:
+      '@varve/api':
+        specifier: workspace:*
+        version: link:../base/api
+      '@varve/broker':
+        specifier: workspace:*
+        version: link:../broker
+      '@varve/metadata':
+        specifier: workspace:*
+        version: link:../cluster/metadata
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../base/model
+      '@varve/partition':
+        specifier: workspace:*
+        version: link:../cluster/partition
+      '@varve/record':
+        specifier: workspace:*
+        version: link:../base/record
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../base/runtime
+      '@varve/transport-grpc':
+        specifier: workspace:*
+        version: link:../transports/grpc
+      '@varve/transport-kafka':
+        specifier: workspace:*
+        version: link:../transports/kafka
+    devDependencies:
+      '@varve/client':
+        specifier: workspace:*
+        version: link:../client
+      '@varve/server':
+        specifier: workspace:*
+        version: link:../server
+      '@varve/sim':
+        specifier: workspace:*
+        version: link:../base/sim
+
   packages/replay:
     dependencies:
       '@marcbachmann/cel-js':
@@ -1390,6 +1430,9 @@ importers:
       '@varve/metadata':
         specifier: workspace:*
         version: link:../cluster/metadata
+      '@varve/mirror':
+        specifier: workspace:*
+        version: link:../mirror
       '@varve/model':
         specifier: workspace:*
         version: link:../base/model
@@ -1476,6 +1519,9 @@ importers:
       '@varve/gateway-http':
         specifier: workspace:*
         version: link:../../gateways/http
+      '@varve/mirror':
+        specifier: workspace:*
+        version: link:../../mirror
       '@varve/model':
         specifier: workspace:*
         version: link:../../base/model

@@ -18,7 +18,7 @@ const levelBinding = { specifier: "./binding", from: `${sep}classic-level${sep}`
 
 /** Modules that few commands use. Some import the server, YAML or the replay library. */
 const occasionalModules =
-  /\/cli\/src\/(?:(?:access|backup|certificates|replay)\/(?!commands|flags)|index\.ts|load\/|up\/|files\/write-|parsing\/settings-file)/;
+  /\/cli\/src\/(?:(?:access|backup|certificates|mirror|replay)\/(?!commands|flags)|index\.ts|load\/|up\/|files\/write-|parsing\/settings-file)/;
 
 /** Each file costs half a millisecond at startup, so modules that load together share one. */
 const chunks = [

@@ -16,7 +16,7 @@ export const inlinedLibraries = ["@marcbachmann/cel-js", "commander"];
 
 /** Modules that few commands use. Some import the server, YAML or the replay library. */
 const occasionalModules =
-  /\/cli\/src\/(?:(?:access|backup|certificates|replay|schema)\/(?!commands|flags)|index\.ts|load\/|up\/|files\/write-|parsing\/settings-file)/;
+  /\/cli\/src\/(?:(?:access|backup|certificates|mirror|replay|schema)\/(?!commands|flags)|index\.ts|load\/|up\/|files\/write-|parsing\/settings-file)/;
 
 /** Each file costs half a millisecond at startup, so modules that load together share one. */
 const commandChunks = [

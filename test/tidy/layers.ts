@@ -18,7 +18,7 @@ const layers: readonly (readonly string[])[] = [
   ["cluster"],
   ["broker", "controller"],
   ["transports"],
-  ["client", "backup", "replay", "integrations"],
+  ["client", "backup", "mirror", "replay", "integrations"],
   ["gateways"],
   ["server"],
   ["tools"],
@@ -130,6 +130,21 @@ export const packageRules: Readonly<Record<string, PackageRule>> = {
     job: "copies a running cluster to an object store, and restores it",
     mayImport: ["model", "runtime", "record", "api", "tiered", "client"],
   },
+  mirror: {
+    directory: "mirror",
+    job: "copies another cluster's topics at the same offsets, inside the brokers",
+    mayImport: [
+      "model",
+      "runtime",
+      "record",
+      "api",
+      "metadata",
+      "partition",
+      "broker",
+      "transport-grpc",
+      "transport-kafka",
+    ],
+  },
   replay: {
     directory: "replay",
     job: "plan, run, diff, verify",
@@ -202,7 +217,7 @@ export const packageRules: Readonly<Record<string, PackageRule>> = {
   server: {
     directory: "server",
     job: "composes one process from configuration",
-    mayImport: [...belowClient, "gateway", "gateway-grpc", "gateway-http", ...protocolGateways],
+    mayImport: [...belowClient, "mirror", "gateway", "gateway-grpc", "gateway-http", ...protocolGateways],
   },
   "local-cluster": {
     directory: "tools/local-cluster",
@@ -212,7 +227,7 @@ export const packageRules: Readonly<Record<string, PackageRule>> = {
   testing: {
     directory: "tools/testing",
     job: "a whole cluster inside a test",
-    mayImport: [...belowClient, "sim", "client", "gateway", "gateway-http", ...protocolGateways, "server"],
+    mayImport: [...belowClient, "sim", "client", "mirror", "gateway", "gateway-http", ...protocolGateways, "server"],
   },
   cli: {
     directory: "cli",

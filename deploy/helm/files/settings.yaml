@@ -85,6 +85,7 @@ log.segment.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMG
 memory.pool.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"16777216","max":"68719476736"}
 message.max.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"61","max":"12582912"}
 min.insync.replicas: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"1","max":"32767"}
+mirror.allowed.hosts: {}
 mqtt.copy.per.identifier: {"pattern":"^(true|false|1|0)$","form":"true or false"}
 mqtt.inflight.messages: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"1","max":"4096"}
 mqtt.listener: {}

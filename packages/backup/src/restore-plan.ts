@@ -1,7 +1,7 @@
 // Decides which topics a restore creates, with which names, settings and epochs.
 
 import type { ExportedTopic, MetadataExport, RestoredTopicSpec } from "@varve/api";
-import { ClusterError, parseTopicConfig, throttledReplicasTable } from "@varve/model";
+import { ClusterError, isManagedTopicKey, parseTopicConfig, throttledReplicasTable } from "@varve/model";
 import { murmur2 } from "@varve/record";
 import type { BackedUpTopic, Manifest } from "./manifest.ts";
 import { holdsState, settingOf } from "./topic-kinds.ts";
@@ -81,8 +81,10 @@ export function planRestore(
 }
 
 function specOf(source: BackedUpTopic, restoreId: string, nodeCount: number, options: PlanOptions): RestoredTopicSpec {
-  // Throttle lists name the other cluster's brokers.
-  const own = [...source.config].filter(([key]) => !(key in throttledReplicasTable));
+  // Throttle lists name the other cluster's brokers, and a backup holds no mirror.
+  const isDropped = (key: string) =>
+    key in throttledReplicasTable || (isManagedTopicKey(key) && key !== "mirror.promoted.epoch");
+  const own = [...source.config].filter(([key]) => !isDropped(key));
   const overrides = holdsState(source) ? [] : Object.entries(options.config ?? {});
   return {
     topicId: source.topicId,

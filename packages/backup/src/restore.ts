@@ -2,7 +2,7 @@
 // Every step can be repeated, so the same call continues after any failure.
 
 import type { MetadataRestore, RestoredTopicSpec } from "@varve/api";
-import { ClusterError, type TopicId } from "@varve/model";
+import { ClusterError, producerIdMargin, type TopicId } from "@varve/model";
 import { bytesOf } from "./chunk.ts";
 import { type Cluster, ClusterView } from "./cluster-view.ts";
 import { findBackup } from "./listing.ts";
@@ -27,8 +27,6 @@ export interface RestoreOptions extends PlanOptions, TransferOptions {
   readonly onWarning?: ((warning: string) => void) | undefined;
 }
 
-/** The source may have issued more ids since the backup, to producers that are still running. */
-const producerIdMargin = 2 ** 24;
 /** Of one request about the metadata. */
 const requestItemsMax = 500;
 const requestBytesMax = 524_288;

@@ -17,6 +17,7 @@ export interface FieldRule {
 export const fieldRules: Readonly<Record<string, FieldRule>> = {
   "Acknowledgement.delay_ms": { range: "unchecked" },
   "AllocateProducerIdsResponse.first": { range: "offset" },
+  "AlterMirrorRequest.promotion": { displayedAs: 'api.MirrorChange["promotion"]' },
   "AlterQueueConfigRequest.worker_id": { isOptional: true },
   "AwaitJobsRequest.until_read": { isOptional: true },
   "BalanceStatus.goal": { displayedAs: 'api.BalanceStatus["goal"]' },
@@ -95,6 +96,8 @@ export const fieldRules: Readonly<Record<string, FieldRule>> = {
   "RegisterBrokerRequest.feature_levels": { isOptional: true },
   "RegisterBrokerRequest.generations": { isOptional: true },
   "RegisterBrokerRequest.listeners": { isOptional: true },
+  "MirroredTopicSpec.leader_epochs": { range: 0 },
+  "MirroredTopicStatus.state": { displayedAs: 'api.MirroredTopicStatus["state"]' },
   "RegistrySettingsReport.compatibility": { displayedAs: "api.CompatibilityLevel" },
   "RegistrySettingsReport.mode": { displayedAs: "api.RegistryMode" },
   "RestoreMetadataRequest.next_producer_id": { range: 0 },

@@ -40,6 +40,7 @@ import { StallMonitor } from "./membership/stall-monitor.ts";
 import { AppliedMetadata } from "./metadata/applied-metadata.ts";
 import { followMetadata } from "./metadata/metadata-follower.ts";
 import { QuorumWatch } from "./metadata/quorum-watch.ts";
+import { type BrokerMirrors, hostMirrors } from "./mirror/mirror-host.ts";
 import { observed } from "./observed-stream.ts";
 import { onceAppender } from "./once-appender.ts";
 import { Partitions } from "./partitions.ts";
@@ -184,12 +185,15 @@ export function createBroker(
     deadlines,
     fetchBudget: new FetchBudget(clock),
     rackReaders: { lastFetchMs: Number.NEGATIVE_INFINITY },
-    producerIds: new ProducerIds(link, lifetime.signal),
+    producerIds: new ProducerIds(link, lifetime.signal, () => metadata.image.nextProducerId),
     get tiering() {
       return tiering;
     },
     get commitHolds() {
       return transactions.commitHolds;
+    },
+    get mirrors() {
+      return mirrors.api;
     },
     backlogRejection: (partition) => queues.backlogs.rejectionOf(partition),
     restores: restoreApi({ nodeId, metadata, archive, clock, logger, closed: lifetime.signal }),
@@ -223,6 +227,7 @@ export function createBroker(
     expiryGateOf: queues.expiryGateOf,
     refreshRole: (id) => topics.refreshRole(id),
   });
+  const mirrors: BrokerMirrors = hostMirrors(context, groups, options.startMirrors, lifetime.signal);
   const coordinators = [groups, catalog, transactions, queues];
   const draining: DrainingOptions = {
     clock,
@@ -278,6 +283,7 @@ export function createBroker(
     catalogPeerApi: catalog.peerApi,
     transactionPeerApi: transactions.peerApi,
     queuePeerApi: queues.peerApi,
+    mirrorPeerApi: mirrors.peerApi,
     security: securityStore(context),
     get orphaned() {
       return link.orphaned;
@@ -330,6 +336,7 @@ export function createBroker(
       await publisher.whenOffered(signal);
       repairs?.start();
       for (const coordinator of coordinators) coordinator.start(metadata);
+      mirrors.start();
       void exportGroupLag(
         {
           ...bounds,

@@ -35,6 +35,7 @@ export function clientApi(context: BrokerContext, gate: WriteGate, listener: Lis
     ...inspectionApi(context, listener),
     ...context.restores,
     ...backupApi(context),
+    ...context.mirrors,
     produce: (request) => produce(context, request, gate),
     fetch: (request, signal) => fetch(context, request, signal, listener),
     describeCluster: async () => describeCluster(context, listener),

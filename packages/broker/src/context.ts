@@ -1,6 +1,6 @@
 // The components and metrics passed to every request handler.
 
-import type { BackupApi, RestoreApi } from "@varve/api";
+import type { BackupApi, MirrorApi, RestoreApi } from "@varve/api";
 import type { LogStore } from "@varve/log";
 import type { Compression, Failure, NodeId, ServerConfig } from "@varve/model";
 import type { Partition } from "@varve/partition";
@@ -69,6 +69,7 @@ export interface BrokerContext {
   backlogRejection(partition: Partition): Failure | undefined;
   readonly restores: RestoreApi;
   readonly commitHolds: Pick<BackupApi, "holdCommits" | "releaseCommits">;
+  readonly mirrors: MirrorApi;
   readonly health: HealthSources;
   readonly metrics: BrokerMetrics;
 }

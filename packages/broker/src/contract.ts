@@ -18,6 +18,7 @@ import type {
   LogPosition,
   LogPositionQuery,
   LogSizes,
+  MirrorPeerApi,
   OnceAppender,
   PeerIdentity,
   PeerStream,
@@ -36,6 +37,7 @@ import type { MetadataImage } from "@varve/metadata";
 import type { Failure, ListenerId, NodeId, PartitionId, ServerConfig, TopicId } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { GroupOptions } from "./groups/group-coordinator.ts";
+import type { StartMirrors } from "./mirror/mirror-host.ts";
 import type { ScheduleOptions } from "./schedules/context.ts";
 
 export interface BrokerOptions {
@@ -51,6 +53,8 @@ export interface BrokerOptions {
   readonly groups: GroupOptions;
   readonly schedules: ScheduleOptions;
   readonly settings: ServerConfig;
+  /** Without it, the broker runs no mirrors. */
+  readonly startMirrors?: StartMirrors | undefined;
   /** Absent on a single node, where the whole log is committed. */
   readonly checkpoint?: Pick<HighWatermarkCheckpoint, "restore"> | undefined;
   /** Called with each committed image, in order, before it is applied. */
@@ -75,6 +79,7 @@ export interface Broker {
   readonly catalogPeerApi: CatalogPeerApi;
   readonly transactionPeerApi: TransactionPeerApi;
   readonly queuePeerApi: QueuePeerApi;
+  readonly mirrorPeerApi: MirrorPeerApi;
   /** Users, ACLs and quotas. It checks no permissions. */
   readonly security: SecurityStore;
   /**

@@ -5,4 +5,7 @@ export { createBroker } from "./broker.ts";
 export type { BrokerCluster, KnownController, MetadataListener } from "./cluster.ts";
 export type { AdvertisedAddresses, Broker, BrokerOptions } from "./contract.ts";
 export { addedReplicas } from "./coordinators/state-topic.ts";
+export type { LocalFinding } from "./health/health-sources.ts";
+export type { LogCopy } from "./log-copy.ts";
+export type { MirrorHost, MirrorService } from "./mirror/mirror-host.ts";
 export type { NextTick } from "./schedules/ticks.ts";

@@ -1,13 +1,17 @@
 // The registry of this broker's partitions.
 
 import { emptyImage, type MetadataImage } from "@varve/metadata";
-import type { Failure, PartitionId, TopicId } from "@varve/model";
+import { type Failure, isStateTopic, type PartitionId, type TopicId } from "@varve/model";
 import type { LeaderLookup, Partition } from "@varve/partition";
 
-/** Until its restore ends, a partition serves no client and no coordinator. They retry. */
-export function restoringFailure({ config, topicName }: Partition): Failure | undefined {
-  if (config["restore.id"] === "") return undefined;
-  return { code: "LEADER_NOT_AVAILABLE", message: `topic ${topicName} is being restored from a backup` };
+/** A partition that is being restored, or holds a standby's state, serves no client and no coordinator. They retry. */
+export function closedFailure({ config, topicName }: Partition): Failure | undefined {
+  if (config["restore.id"] !== "")
+    return { code: "LEADER_NOT_AVAILABLE", message: `topic ${topicName} is being restored from a backup` };
+  const mirror = config["mirror.name"];
+  if (mirror === "" || !isStateTopic(topicName, config)) return undefined;
+  const message = `this cluster is a standby, and ${topicName} is closed until \`varve mirror promote ${mirror}\``;
+  return { code: "LEADER_NOT_AVAILABLE", message };
 }
 
 export class Partitions {
@@ -86,8 +90,8 @@ export class Partitions {
     | Extract<LeaderLookup, { kind: "failed" }> {
     const partition = this.get(id);
     if (partition === undefined) return { kind: "failed", failure: this.missing(id) };
-    const restoring = restoringFailure(partition);
-    if (restoring !== undefined) return { kind: "failed", failure: restoring };
+    const closed = closedFailure(partition);
+    if (closed !== undefined) return { kind: "failed", failure: closed };
     const led = partition.led(leaderEpoch);
     return led.kind === "leader" ? { kind: "leader", leadership: led.leadership, partition } : led;
   }

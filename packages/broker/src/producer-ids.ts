@@ -2,10 +2,12 @@
 // block.
 
 import type { ControllerApi, ProducerIdBlock } from "@varve/api";
+import { producerIdMargin } from "@varve/model";
 
 export class ProducerIds {
   readonly #controller: Pick<ControllerApi, "allocateProducerIds">;
   readonly #closeSignal: AbortSignal;
+  readonly #unallocated: () => number;
   #block: ProducerIdBlock = { first: 0, count: 0 };
   #used = 0;
   #refilling: Promise<void> | undefined;
@@ -13,13 +15,21 @@ export class ProducerIds {
   /**
    * @param closeSignal the broker's signal, so that one caller cannot abort a refill that others
    * share.
+   * @param unallocated the cluster's next producer id.
    */
-  constructor(controller: Pick<ControllerApi, "allocateProducerIds">, closeSignal: AbortSignal) {
+  constructor(
+    controller: Pick<ControllerApi, "allocateProducerIds">,
+    closeSignal: AbortSignal,
+    unallocated: () => number = () => 0,
+  ) {
+    this.#unallocated = unallocated;
     this.#controller = controller;
     this.#closeSignal = closeSignal;
   }
 
   async next(): Promise<number> {
+    // A mirror has moved the ids past those of its source.
+    if (this.#unallocated() - this.#block.first > producerIdMargin) this.#used = this.#block.count;
     while (this.#used === this.#block.count) {
       this.#refilling ??= this.#refill().finally(() => (this.#refilling = undefined));
       await this.#refilling;

@@ -75,6 +75,8 @@ describe.each(each)("varve %s", (words, command) => {
         "reset",
         "backup remove",
         "backup restore",
+        "mirror create",
+        "mirror promote",
         "cluster balance",
         "cluster config",
         "cluster decommission",

@@ -72,6 +72,7 @@ export type {
   ListedConnection,
   UnreachableNode,
 } from "./admin/list-connections.ts";
+export type * from "./admin/mirror-admin.ts";
 export type { SettingsAdmin, SettingsScope } from "./admin/settings-admin.ts";
 export type { SizedTopic } from "./admin/topic-sizes.ts";
 export type { TransactionAdmin } from "./admin/transaction-admin.ts";

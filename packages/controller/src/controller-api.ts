@@ -9,6 +9,7 @@ import { allocateProducerIds } from "./decide/allocate-producer-ids.ts";
 import { createAcls, deleteAcls } from "./decide/alter-acls.ts";
 import { alterConfigs } from "./decide/alter-configs.ts";
 import { alterInSync } from "./decide/alter-in-sync.ts";
+import { alterMirror } from "./decide/alter-mirror.ts";
 import { alterQuotas } from "./decide/alter-quotas.ts";
 import { alterSettings } from "./decide/alter-settings.ts";
 import { alterUsers } from "./decide/alter-users.ts";
@@ -114,6 +115,10 @@ export function controllerApi(
     restoreMetadata(request, signal) {
       const topicIds = freshTopicIds(entropy, request.topics.length);
       return loop.submit((image) => restoreMetadata(image, request, topicIds), signal);
+    },
+    alterMirror(change, signal) {
+      const topicIds = freshTopicIds(entropy, change.topics.length);
+      return loop.submit((image) => alterMirror(image, change, topicIds, defaults), signal);
     },
     publishSettings: (brokerId, brokerEpoch, file, signal) =>
       loop.submit((image) => publishSettings(image, brokerId, brokerEpoch, file), signal),

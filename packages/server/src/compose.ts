@@ -35,6 +35,7 @@ import type { ServerPorts } from "./server-ports.ts";
 import type { ServerView } from "./server-view.ts";
 import { brokerOptions, controllerOptions, logStoreOptions, quorumOptions } from "./settings.ts";
 import type { Siblings } from "./siblings.ts";
+import { startMirrors } from "./start-mirrors.ts";
 import { createSuperUser } from "./super-user.ts";
 import { verifyOldBroker } from "./verify-old-broker.ts";
 import { viewOf } from "./view-of.ts";
@@ -223,6 +224,7 @@ async function start(
           ...brokerOptions(config, identity),
           checkpoint,
           onImage,
+          startMirrors: (host) => startMirrors(host, ports, () => gateways!.protocolContext()),
           schedules: { parseCron, mayWrite: (owner, topicName) => access.mayWrite(owner, topicName) },
         }),
         closeComponent,

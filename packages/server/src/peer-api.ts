@@ -19,6 +19,7 @@ export function peerApi(
   { quorum, controller, broker, figures, links }: NodeRoles,
   describe: () => NodeDescription,
 ): PeerApi {
+  const mirrors = () => requireRole(broker, "broker").mirrorPeerApi;
   return {
     controller: controller?.api ?? noController,
     node: {
@@ -33,6 +34,10 @@ export function peerApi(
       locateNode: async (nodeId) => addressesOf((controller ?? broker!).image, nodeId),
       reportDuplicate: async (report) => requireRole(broker, "broker").reportDuplicate(report),
       logPositions: async (queries) => requireRole(broker, "broker").logPositions(queries),
+      describeMirrors: async (...call) => mirrors().describeMirrors(...call),
+      promoteMirror: async (...call) => mirrors().promoteMirror(...call),
+      pollMirror: async (...call) => mirrors().pollMirror(...call),
+      storeMirroredOffsets: async (...call) => mirrors().storeMirroredOffsets(...call),
       get catalog() {
         return requireRole(broker, "broker").catalogPeerApi;
       },
@@ -75,6 +80,7 @@ const noController: ControllerApi = {
   alterConfigs: reject,
   alterSettings: reject,
   restoreMetadata: reject,
+  alterMirror: reject,
   publishSettings: reject,
   confirmRemoval: reject,
   allocateProducerIds: reject,

@@ -62,12 +62,13 @@ function modulesLoadedBy(runner: string): readonly string[] {
   return execFileSync(process.execPath, args, { encoding: "utf8" }).split("\n");
 }
 
-/** Backup seeds simulate two clusters, so they have their own runner. It counts only for their package. */
+/** Backup and mirror seeds simulate two clusters, so each kind has its own runner. It counts only for its package. */
 function modulesThatSeedsLoad(): ReadonlySet<string> {
-  const ofBackups = modulesLoadedBy("packages/backup/test/scenarios/world.ts");
+  const ownModules = (directory: string) =>
+    modulesLoadedBy(`${directory}/test/scenarios/world.ts`).filter((path) => path.startsWith(`${directory}/`));
   return new Set([
     ...modulesLoadedBy("test/sim/run-seed.ts"),
-    ...ofBackups.filter((path) => path.startsWith("packages/backup/")),
+    ...["packages/backup", "packages/mirror"].flatMap(ownModules),
   ]);
 }
 

@@ -1,6 +1,5 @@
 // What a broker offers to the transports in its own process, beyond the calls that gRPC carries.
 
-import type { Offset, PartitionId } from "@varve/model";
 import type {
   BrokerDescription,
   ClusterDescription,
@@ -11,26 +10,13 @@ import type {
   TopicSummary,
 } from "./admin.ts";
 import type { ClusterApi } from "./cluster-api.ts";
+import type { EpochEndOffset, EpochLookup } from "./data.ts";
 import type { InspectionApi } from "./inspection-api.ts";
 import type { Outcome } from "./outcome.ts";
 
 export interface OffsetLookup extends Omit<ListOffsetsEntry, "position"> {
   /** "max-timestamp" finds the first record with the highest timestamp. "earliest-local" skips the remote tier. */
   readonly position: OffsetPosition | { readonly kind: "max-timestamp" | "earliest-local" };
-}
-
-export interface EpochLookup {
-  readonly id: PartitionId;
-  /** The epoch whose end is wanted. */
-  readonly epoch: number;
-  /** The current leader epoch as the client knows it; undefined skips the check. */
-  readonly leaderEpoch: number | undefined;
-}
-
-export interface EpochEndOffset {
-  /** The requested epoch, or the highest one below it that has records. */
-  readonly epoch: number;
-  readonly endOffset: Offset;
 }
 
 export interface ClusterLayout extends ClusterDescription {

@@ -25,6 +25,7 @@ import type { BackupApi } from "./backup.ts";
 import type { BalancingApi } from "./balancing.ts";
 import type { ElectionKind, Reassignment } from "./controller-api.ts";
 import type { FetchRequest, FetchResult, ProduceRequest, ProduceResult } from "./data.ts";
+import type { MirrorApi } from "./mirrors.ts";
 import type { Outcome } from "./outcome.ts";
 import type { RestoreApi } from "./restore.ts";
 import type { SettingsApi } from "./settings.ts";
@@ -35,7 +36,7 @@ import type { ProducerIdentity } from "./transactions.ts";
  * item, in request order. The signal aborts when the client stops waiting; work already started may
  * still take effect.
  */
-export interface ClusterApi extends BackupApi, BalancingApi, RestoreApi, SettingsApi {
+export interface ClusterApi extends BackupApi, BalancingApi, MirrorApi, RestoreApi, SettingsApi {
   /**
    * Appends in call order, synchronously unless the log applies backpressure. Resolves when every
    * entry has a result. For acks "none", the transport sends no response. Leased batches are borrowed

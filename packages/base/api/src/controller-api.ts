@@ -12,6 +12,7 @@ import type {
 } from "./admin.ts";
 import type { MetadataRestores } from "./backup.ts";
 import type { BalancingApi } from "./balancing.ts";
+import type { MirrorChanges } from "./mirrors.ts";
 import type { Outcome } from "./outcome.ts";
 import type { SecurityChanges } from "./security.ts";
 import type { SettingsChanges } from "./settings.ts";
@@ -119,7 +120,7 @@ export interface ProducerIdBlock {
  * @throws {ClusterError} NOT_CONTROLLER if this node is not the quorum leader (nothing was
  * written); REQUEST_TIMED_OUT if it lost leadership during the call (the outcome is unknown).
  */
-export interface ControllerApi extends BalancingApi, MetadataRestores, SecurityChanges, SettingsChanges {
+export interface ControllerApi extends BalancingApi, MetadataRestores, MirrorChanges, SecurityChanges, SettingsChanges {
   /**
    * Bumps the broker epoch, and the leader epoch of every partition the broker leads. Idempotent.
    * @throws {ClusterError} INCONSISTENT_CLUSTER_ID; DUPLICATE_BROKER_REGISTRATION while another

@@ -105,3 +105,17 @@ export type FetchResult =
       /** With `FetchRequest.rack`: the leader, if that is another broker. Not sent over the network. */
       readonly leader?: NodeId;
     };
+
+export interface EpochLookup {
+  readonly id: PartitionId;
+  /** The epoch whose end is wanted. */
+  readonly epoch: number;
+  /** The current leader epoch as the client knows it; undefined skips the check. */
+  readonly leaderEpoch: number | undefined;
+}
+
+export interface EpochEndOffset {
+  /** The requested epoch, or the highest one below it that has records. */
+  readonly epoch: number;
+  readonly endOffset: Offset;
+}

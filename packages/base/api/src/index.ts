@@ -22,6 +22,7 @@ export * from "./job-subscription.ts";
 export * from "./jobs.ts";
 export * from "./link-peers.ts";
 export * from "./mirror-source.ts";
+export * from "./mirrors.ts";
 export * from "./outcome.ts";
 export * from "./peers.ts";
 export * from "./queue-peers.ts";

@@ -1,7 +1,7 @@
 // The cluster that a mirror copies, in no protocol. See docs/decisions/0055-mirrors.md.
 
 import type { Acl, NodeId, Offset, PartitionId, SaslMechanism, TopicId } from "@varve/model";
-import type { EpochEndOffset } from "./broker-api.ts";
+import type { EpochEndOffset } from "./data.ts";
 import type { Outcome } from "./outcome.ts";
 import type { VersionedSchema } from "./schemas.ts";
 
@@ -47,7 +47,7 @@ export interface SourcePartition {
 
 export interface SourceRead extends SourcePartition {
   readonly from: Offset;
-  /** Set for an internal topic. No batch extends past it, and the call does not wait. */
+  /** Set for an internal topic, and then for all reads of the call, which does not wait. Later batches are unused. */
   readonly below?: Offset | undefined;
 }
 

@@ -7,6 +7,7 @@ import type { LogSizes } from "./balancing.ts";
 import type { CatalogPeerApi } from "./catalog-peers.ts";
 import type { ControllerApi } from "./controller-api.ts";
 import type { LinkPeerApi } from "./link-peers.ts";
+import type { MirrorPeerApi } from "./mirrors.ts";
 import type { QueuePeerApi } from "./queue-peers.ts";
 import type { FollowerMessage, LeaderMessage } from "./replication.ts";
 import type { TransactionPeerApi } from "./transactions.ts";
@@ -179,7 +180,7 @@ export interface BrokerSample {
 }
 
 /** Calls that any node serves. A node that predates feature levels rejects them with UNSUPPORTED_VERSION. */
-export interface NodeApi {
+export interface NodeApi extends MirrorPeerApi {
   describeNode(signal: AbortSignal): Promise<NodeDescription>;
   /** Omits partitions that the node does not lead. For monitoring only: a deposed leader may respond. */
   logBounds(partitions: readonly PartitionId[], signal: AbortSignal): Promise<readonly LogBounds[]>;

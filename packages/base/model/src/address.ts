@@ -21,3 +21,11 @@ export function replaceWildcard(address: string, reachable: string): string {
   if (!isWildcard(hostOf(address) ?? "")) return address;
   return reachable.slice(0, reachable.lastIndexOf(":")) + address.slice(address.lastIndexOf(":"));
 }
+
+/** @param entries each HOST, HOST:PORT or *.DOMAIN. @param host an IPv6 address is in brackets. */
+export function isListedHost(entries: readonly string[], host: string, port: number): boolean {
+  const texts = [host.toLowerCase(), `${host.toLowerCase()}:${port}`];
+  return entries
+    .map((entry) => entry.toLowerCase())
+    .some((entry) => texts.some((text) => (entry.startsWith("*.") ? text.endsWith(entry.slice(1)) : text === entry)));
+}

@@ -14,6 +14,8 @@ const rangeLength = 2 ** 44;
 
 /** A transactional producer id has room for this many ids from the controller. */
 export const allocatedProducerIdsMax: number = rangeLength / transactionPartitionsMax;
+/** Lies between the producer ids of a cluster and those of its restore or mirror, since the cluster issues more meanwhile. */
+export const producerIdMargin: number = 2 ** 24;
 /** Far more ids than a controller ever allocates, times `transactionPartitionsMax`. */
 const generationLength = 2 ** 40;
 

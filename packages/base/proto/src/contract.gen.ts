@@ -812,6 +812,28 @@ export interface DescribeConfigsResponse {
   entries: readonly ConfigEntry[];
 }
 
+export interface DescribeEpochEndsRequestInput {
+  /**
+   * At most 1,000.
+   */
+  lookups?: readonly EpochLookupInput[] | undefined;
+}
+
+export interface DescribeEpochEndsRequest {
+  /**
+   * At most 1,000.
+   */
+  lookups: readonly EpochLookup[];
+}
+
+export interface DescribeEpochEndsResponseInput {
+  results?: readonly EpochEndResultInput[] | undefined;
+}
+
+export interface DescribeEpochEndsResponse {
+  results: readonly EpochEndResult[];
+}
+
 export interface DescribeExtentsRequestInput {
   /**
    * At most 1,000.
@@ -910,6 +932,34 @@ export interface DescribeHealthResponse {
   findings: readonly HealthFinding[];
   _controllerId?: "controllerId" | undefined;
   _featureLevel?: "featureLevel" | undefined;
+}
+
+export interface DescribeMetadataIndexRequestInput {
+}
+
+export interface DescribeMetadataIndexRequest {
+}
+
+export interface DescribeMetadataIndexResponseInput {
+  index?: number | undefined;
+}
+
+export interface DescribeMetadataIndexResponse {
+  index: number;
+}
+
+export interface DescribeMirrorsRequestInput {
+}
+
+export interface DescribeMirrorsRequest {
+}
+
+export interface DescribeMirrorsResponseInput {
+  mirrors?: readonly MirrorStatusInput[] | undefined;
+}
+
+export interface DescribeMirrorsResponse {
+  mirrors: readonly MirrorStatus[];
 }
 
 export interface DescribeReplicasRequestInput {
@@ -1066,6 +1116,52 @@ export interface ElectedLeader {
   topicId: Uint8Array;
   partition: number;
   leaderId: number;
+}
+
+export interface EpochEndResultInput {
+  error?: ErrorInput | null | undefined;
+  /**
+   * The requested epoch or the highest below it that has records; -1 for a future one.
+   */
+  epoch?: number | undefined;
+  endOffset?: number | undefined;
+}
+
+export interface EpochEndResult {
+  error: Error | null;
+  /**
+   * The requested epoch or the highest below it that has records; -1 for a future one.
+   */
+  epoch: number;
+  endOffset: number;
+}
+
+export interface EpochLookupInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  /**
+   * The epoch whose end is wanted.
+   */
+  epoch?: number | undefined;
+  /**
+   * The current one.
+   */
+  leaderEpoch?: number | undefined;
+  _leaderEpoch?: "leaderEpoch" | undefined;
+}
+
+export interface EpochLookup {
+  topicId: Uint8Array;
+  partition: number;
+  /**
+   * The epoch whose end is wanted.
+   */
+  epoch: number;
+  /**
+   * The current one.
+   */
+  leaderEpoch?: number | undefined;
+  _leaderEpoch?: "leaderEpoch" | undefined;
 }
 
 export interface ErrorInput {
@@ -1464,6 +1560,70 @@ export interface LogExtentResult {
   leaderEpoch: number;
 }
 
+export interface MirrorStatusInput {
+  name?: string | undefined;
+  from?: string | undefined;
+  topicPattern?: string | undefined;
+  isStandby?: boolean | undefined;
+  isPromoting?: boolean | undefined;
+  lag?: number | undefined;
+  /**
+   * All that the source had this long ago is here, apart from paused topics.
+   */
+  behindMs?: number | undefined;
+  topicCount?: number | undefined;
+  groupCount?: number | undefined;
+  /**
+   * At most 200: those with a problem first, and then by lag.
+   */
+  topics?: readonly MirroredTopicStatusInput[] | undefined;
+  problems?: readonly string[] | undefined;
+  _behindMs?: "behindMs" | undefined;
+}
+
+export interface MirrorStatus {
+  name: string;
+  from: string;
+  topicPattern: string;
+  isStandby: boolean;
+  isPromoting: boolean;
+  lag: number;
+  /**
+   * All that the source had this long ago is here, apart from paused topics.
+   */
+  behindMs?: number | undefined;
+  topicCount: number;
+  groupCount: number;
+  /**
+   * At most 200: those with a problem first, and then by lag.
+   */
+  topics: readonly MirroredTopicStatus[];
+  problems: readonly string[];
+  _behindMs?: "behindMs" | undefined;
+}
+
+export interface MirroredTopicStatusInput {
+  name?: string | undefined;
+  partitionCount?: number | undefined;
+  lag?: number | undefined;
+  /**
+   * "copying", "failing", "paused" or "ended".
+   */
+  state?: string | undefined;
+  problem?: string | undefined;
+}
+
+export interface MirroredTopicStatus {
+  name: string;
+  partitionCount: number;
+  lag: number;
+  /**
+   * "copying", "failing", "paused" or "ended".
+   */
+  state: string;
+  problem: string;
+}
+
 export interface NewTopicInput {
   name?: string | undefined;
   /**
@@ -1578,6 +1738,30 @@ export interface PlannedChange {
    * Of one replica.
    */
   bytes: number;
+}
+
+/**
+ * Repeat it every second, until it fails with RESOURCE_NOT_FOUND.
+ */
+export interface PromoteMirrorRequestInput {
+  name?: string | undefined;
+  isForced?: boolean | undefined;
+}
+
+/**
+ * Repeat it every second, until it fails with RESOURCE_NOT_FOUND.
+ */
+export interface PromoteMirrorRequest {
+  name: string;
+  isForced: boolean;
+}
+
+export interface PromoteMirrorResponseInput {
+  waitsFor?: string | undefined;
+}
+
+export interface PromoteMirrorResponse {
+  waitsFor: string;
 }
 
 export interface ReadBatchesRequestInput {
@@ -1926,6 +2110,50 @@ export interface RestoredTopicSpec {
    * The first leader epoch of each partition.
    */
   leaderEpochs: readonly number[];
+}
+
+export interface SaveMirrorRequestInput {
+  name?: string | undefined;
+  /**
+   * docs/formats/mirror.md lists the keys.
+   */
+  config?: Readonly<Record<string, string>> | undefined;
+  validateOnly?: boolean | undefined;
+}
+
+export interface SaveMirrorRequest {
+  name: string;
+  /**
+   * docs/formats/mirror.md lists the keys.
+   */
+  config: Readonly<Record<string, string>>;
+  validateOnly: boolean;
+}
+
+export interface SaveMirrorResponseInput {
+  isStandby?: boolean | undefined;
+  /**
+   * Of the source's topics that match.
+   */
+  topicCount?: number | undefined;
+  /**
+   * How many of them exist here, and become read-only.
+   */
+  returningTopicCount?: number | undefined;
+  warnings?: readonly string[] | undefined;
+}
+
+export interface SaveMirrorResponse {
+  isStandby: boolean;
+  /**
+   * Of the source's topics that match.
+   */
+  topicCount: number;
+  /**
+   * How many of them exist here, and become read-only.
+   */
+  returningTopicCount: number;
+  warnings: readonly string[];
 }
 
 export interface SetDrainingRequestInput {
@@ -2418,6 +2646,68 @@ export interface AlterInSyncResponse {
   results: readonly InSyncResult[];
 }
 
+/**
+ * Its parts apply in this order.
+ */
+export interface AlterMirrorRequestInput {
+  name?: string | undefined;
+  mirrorId?: string | undefined;
+  revision?: number | undefined;
+  /**
+   * Not empty to define the mirror.
+   */
+  config?: Readonly<Record<string, string>> | undefined;
+  sourceProducerId?: number | undefined;
+  copied?: readonly CopiedChangeInput[] | undefined;
+  topics?: readonly MirroredTopicSpecInput[] | undefined;
+  pauses?: readonly MirrorPauseInput[] | undefined;
+  /**
+   * These get a new leader epoch.
+   */
+  renewals?: readonly LogBoundsPartitionInput[] | undefined;
+  movedGroups?: readonly string[] | undefined;
+  /**
+   * Empty, "begin" or "finish".
+   */
+  promotion?: string | undefined;
+  validateOnly?: boolean | undefined;
+}
+
+/**
+ * Its parts apply in this order.
+ */
+export interface AlterMirrorRequest {
+  name: string;
+  mirrorId: string;
+  revision: number;
+  /**
+   * Not empty to define the mirror.
+   */
+  config: Readonly<Record<string, string>>;
+  sourceProducerId: number;
+  copied: readonly CopiedChange[];
+  topics: readonly MirroredTopicSpec[];
+  pauses: readonly MirrorPause[];
+  /**
+   * These get a new leader epoch.
+   */
+  renewals: readonly LogBoundsPartition[];
+  movedGroups: readonly string[];
+  /**
+   * Empty, "begin" or "finish".
+   */
+  promotion: string;
+  validateOnly: boolean;
+}
+
+export interface AlterMirrorResponseInput {
+  topics?: readonly MirroredTopicResultInput[] | undefined;
+}
+
+export interface AlterMirrorResponse {
+  topics: readonly MirroredTopicResult[];
+}
+
 export interface BacklogInput {
   groupId?: string | undefined;
   topicName?: string | undefined;
@@ -2520,6 +2810,54 @@ export interface ConfirmRemovalResponseInput {
 }
 
 export interface ConfirmRemovalResponse {
+}
+
+export interface CopiedChangeInput {
+  /**
+   * A MetadataRecord.
+   */
+  record?: Uint8Array | undefined;
+  isRemoval?: boolean | undefined;
+}
+
+export interface CopiedChange {
+  /**
+   * A MetadataRecord.
+   */
+  record: Uint8Array;
+  isRemoval: boolean;
+}
+
+export interface CopyLimitInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  endOffset?: number | undefined;
+}
+
+export interface CopyLimit {
+  topicId: Uint8Array;
+  partition: number;
+  endOffset: number;
+}
+
+export interface CopyReportInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  endOffset?: number | undefined;
+  stableOffset?: number | undefined;
+  isVerified?: boolean | undefined;
+  isSealed?: boolean | undefined;
+  problem?: string | undefined;
+}
+
+export interface CopyReport {
+  topicId: Uint8Array;
+  partition: number;
+  endOffset: number;
+  stableOffset: number;
+  isVerified: boolean;
+  isSealed: boolean;
+  problem: string;
 }
 
 export interface DamageResultInput {
@@ -3134,6 +3472,68 @@ export interface MetadataUpdate {
   kind?: "snapshot"|"entry" | undefined;
 }
 
+export interface MirrorPauseInput {
+  topicId?: Uint8Array | undefined;
+  cause?: string | undefined;
+}
+
+export interface MirrorPause {
+  topicId: Uint8Array;
+  cause: string;
+}
+
+export interface MirroredGroupInput {
+  groupId?: string | undefined;
+  offsets?: readonly MirroredOffsetInput[] | undefined;
+}
+
+export interface MirroredGroup {
+  groupId: string;
+  offsets: readonly MirroredOffset[];
+}
+
+export interface MirroredOffsetInput {
+  topicName?: string | undefined;
+  partition?: number | undefined;
+  offset?: number | undefined;
+  metadata?: string | undefined;
+}
+
+export interface MirroredOffset {
+  topicName: string;
+  partition: number;
+  offset: number;
+  metadata: string;
+}
+
+export interface MirroredTopicResultInput {
+  error?: ErrorInput | null | undefined;
+}
+
+export interface MirroredTopicResult {
+  error: Error | null;
+}
+
+export interface MirroredTopicSpecInput {
+  /**
+   * In the source.
+   */
+  topicId?: Uint8Array | undefined;
+  name?: string | undefined;
+  config?: Readonly<Record<string, string>> | undefined;
+  leaderEpochs?: readonly number[] | undefined;
+}
+
+export interface MirroredTopicSpec {
+  /**
+   * In the source.
+   */
+  topicId: Uint8Array;
+  name: string;
+  config: Readonly<Record<string, string>>;
+  leaderEpochs: readonly number[];
+}
+
 export interface NodeDetailsRequestInput {
 }
 
@@ -3203,6 +3603,32 @@ export interface NothingInput {
 }
 
 export interface Nothing {
+}
+
+export interface PollMirrorRequestInput {
+  name?: string | undefined;
+  mirrorId?: string | undefined;
+  /**
+   * How far the internal topics may be copied.
+   */
+  limits?: readonly CopyLimitInput[] | undefined;
+}
+
+export interface PollMirrorRequest {
+  name: string;
+  mirrorId: string;
+  /**
+   * How far the internal topics may be copied.
+   */
+  limits: readonly CopyLimit[];
+}
+
+export interface PollMirrorResponseInput {
+  reports?: readonly CopyReportInput[] | undefined;
+}
+
+export interface PollMirrorResponse {
+  reports: readonly CopyReport[];
 }
 
 /**
@@ -3707,6 +4133,28 @@ export interface ReportDuplicateResponseInput {
 }
 
 export interface ReportDuplicateResponse {
+}
+
+export interface StoreMirroredOffsetsRequestInput {
+  name?: string | undefined;
+  supervisor?: number | undefined;
+  sequence?: number | undefined;
+  groups?: readonly MirroredGroupInput[] | undefined;
+}
+
+export interface StoreMirroredOffsetsRequest {
+  name: string;
+  supervisor: number;
+  sequence: number;
+  groups: readonly MirroredGroup[];
+}
+
+export interface StoreMirroredOffsetsResponseInput {
+  activeGroups?: readonly string[] | undefined;
+}
+
+export interface StoreMirroredOffsetsResponse {
+  activeGroups: readonly string[];
 }
 
 /**
@@ -7269,10 +7717,11 @@ export interface SettingRecordInput {
   /**
    * "cluster", "broker" or "group" for a value that an administrator set. "broker-file" for a topic
    * default in a broker's settings file, and "cluster-file" for the one of these that is in force.
+   * "mirror" for a mirror's definition, and "mirror-notes" for what it has copied.
    */
   resourceType?: string | undefined;
   /**
-   * A broker id in decimal, or a group id. Empty for the cluster.
+   * A broker id in decimal, a group id or a mirror's name. Empty for the cluster.
    */
   resourceName?: string | undefined;
   key?: string | undefined;
@@ -7287,10 +7736,11 @@ export interface SettingRecord {
   /**
    * "cluster", "broker" or "group" for a value that an administrator set. "broker-file" for a topic
    * default in a broker's settings file, and "cluster-file" for the one of these that is in force.
+   * "mirror" for a mirror's definition, and "mirror-notes" for what it has copied.
    */
   resourceType: string;
   /**
-   * A broker id in decimal, or a group id. Empty for the cluster.
+   * A broker id in decimal, a group id or a mirror's name. Empty for the cluster.
    */
   resourceName: string;
   key: string;

@@ -10533,6 +10533,1241 @@ return d;
 };
 return RestoreBatchesResponse;
 })();
+v1.SaveMirrorRequest = (function() {
+function SaveMirrorRequest(p) {
+this.config = {};
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+SaveMirrorRequest.prototype.name = "";
+SaveMirrorRequest.prototype.config = $util.emptyObject;
+SaveMirrorRequest.prototype.validateOnly = false;
+SaveMirrorRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(10).string(m.name);
+if (m.config != null && Object.hasOwnProperty.call(m, "config")) {
+for (var ks = Object.keys(m.config), i = 0; i < ks.length; ++i) {
+w.uint32(18).fork().uint32(10).string(ks[i]).uint32(18).string(m.config[ks[i]]).ldelim();
+}
+}
+if (m.validateOnly != null && Object.hasOwnProperty.call(m, "validateOnly"))
+w.uint32(24).bool(m.validateOnly);
+return w;
+};
+SaveMirrorRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SaveMirrorRequest(), k, value;
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.name = r.string();
+break;
+}
+case 2: {
+if (m.config === $util.emptyObject)
+m.config = {};
+var c2 = r.uint32() + r.pos;
+k = "";
+value = "";
+while (r.pos < c2) {
+var tag2 = r.uint32();
+switch (tag2 >>> 3) {
+case 1:
+k = r.string();
+break;
+case 2:
+value = r.string();
+break;
+default:
+r.skipType(tag2 & 7, n);
+break;
+}
+}
+if (k === "__proto__")
+$util.makeProp(m.config, k);
+m.config[k] = value;
+break;
+}
+case 3: {
+m.validateOnly = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+SaveMirrorRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.objects || o.defaults) {
+d.config = {};
+}
+if (o.defaults) {
+d.name = "";
+d.validateOnly = false;
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+var ks2;
+if (m.config && (ks2 = Object.keys(m.config)).length) {
+d.config = {};
+for (var j = 0; j < ks2.length; ++j) {
+if (ks2[j] === "__proto__")
+$util.makeProp(d.config, ks2[j]);
+d.config[ks2[j]] = m.config[ks2[j]];
+}
+}
+if (m.validateOnly != null && Object.hasOwnProperty.call(m, "validateOnly")) {
+d.validateOnly = m.validateOnly;
+}
+return d;
+};
+return SaveMirrorRequest;
+})();
+v1.SaveMirrorResponse = (function() {
+function SaveMirrorResponse(p) {
+this.warnings = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+SaveMirrorResponse.prototype.isStandby = false;
+SaveMirrorResponse.prototype.topicCount = 0;
+SaveMirrorResponse.prototype.returningTopicCount = 0;
+SaveMirrorResponse.prototype.warnings = $util.emptyArray;
+SaveMirrorResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.isStandby != null && Object.hasOwnProperty.call(m, "isStandby"))
+w.uint32(8).bool(m.isStandby);
+if (m.topicCount != null && Object.hasOwnProperty.call(m, "topicCount"))
+w.uint32(16).int32(m.topicCount);
+if (m.returningTopicCount != null && Object.hasOwnProperty.call(m, "returningTopicCount"))
+w.uint32(24).int32(m.returningTopicCount);
+if (m.warnings != null && m.warnings.length) {
+for (var i = 0; i < m.warnings.length; ++i)
+w.uint32(34).string(m.warnings[i]);
+}
+return w;
+};
+SaveMirrorResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SaveMirrorResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.isStandby = r.bool();
+break;
+}
+case 2: {
+m.topicCount = r.int32();
+break;
+}
+case 3: {
+m.returningTopicCount = r.int32();
+break;
+}
+case 4: {
+if (!(m.warnings && m.warnings.length))
+m.warnings = [];
+m.warnings.push(r.string());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+SaveMirrorResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.warnings = [];
+}
+if (o.defaults) {
+d.isStandby = false;
+d.topicCount = 0;
+d.returningTopicCount = 0;
+}
+if (m.isStandby != null && Object.hasOwnProperty.call(m, "isStandby")) {
+d.isStandby = m.isStandby;
+}
+if (m.topicCount != null && Object.hasOwnProperty.call(m, "topicCount")) {
+d.topicCount = m.topicCount;
+}
+if (m.returningTopicCount != null && Object.hasOwnProperty.call(m, "returningTopicCount")) {
+d.returningTopicCount = m.returningTopicCount;
+}
+if (m.warnings && m.warnings.length) {
+d.warnings = [];
+for (var j = 0; j < m.warnings.length; ++j) {
+d.warnings[j] = m.warnings[j];
+}
+}
+return d;
+};
+return SaveMirrorResponse;
+})();
+v1.DescribeMirrorsRequest = (function() {
+function DescribeMirrorsRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeMirrorsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+DescribeMirrorsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeMirrorsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeMirrorsRequest.toObject = function toObject() {
+return {};
+};
+return DescribeMirrorsRequest;
+})();
+v1.DescribeMirrorsResponse = (function() {
+function DescribeMirrorsResponse(p) {
+this.mirrors = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeMirrorsResponse.prototype.mirrors = $util.emptyArray;
+DescribeMirrorsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.mirrors != null && m.mirrors.length) {
+for (var i = 0; i < m.mirrors.length; ++i)
+$root.varve.v1.MirrorStatus.encode(m.mirrors[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+DescribeMirrorsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeMirrorsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.mirrors && m.mirrors.length))
+m.mirrors = [];
+m.mirrors.push($root.varve.v1.MirrorStatus.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeMirrorsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.mirrors = [];
+}
+if (m.mirrors && m.mirrors.length) {
+d.mirrors = [];
+for (var j = 0; j < m.mirrors.length; ++j) {
+d.mirrors[j] = $root.varve.v1.MirrorStatus.toObject(m.mirrors[j], o, q + 1);
+}
+}
+return d;
+};
+return DescribeMirrorsResponse;
+})();
+v1.MirrorStatus = (function() {
+function MirrorStatus(p) {
+this.topics = [];
+this.problems = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+MirrorStatus.prototype.name = "";
+MirrorStatus.prototype.from = "";
+MirrorStatus.prototype.topicPattern = "";
+MirrorStatus.prototype.isStandby = false;
+MirrorStatus.prototype.isPromoting = false;
+MirrorStatus.prototype.lag = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+MirrorStatus.prototype.behindMs = null;
+MirrorStatus.prototype.topicCount = 0;
+MirrorStatus.prototype.groupCount = 0;
+MirrorStatus.prototype.topics = $util.emptyArray;
+MirrorStatus.prototype.problems = $util.emptyArray;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(MirrorStatus.prototype, "_behindMs", {
+get: $util.oneOfGetter($oneOfFields = ["behindMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+MirrorStatus.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(10).string(m.name);
+if (m.from != null && Object.hasOwnProperty.call(m, "from"))
+w.uint32(18).string(m.from);
+if (m.topicPattern != null && Object.hasOwnProperty.call(m, "topicPattern"))
+w.uint32(26).string(m.topicPattern);
+if (m.isStandby != null && Object.hasOwnProperty.call(m, "isStandby"))
+w.uint32(32).bool(m.isStandby);
+if (m.isPromoting != null && Object.hasOwnProperty.call(m, "isPromoting"))
+w.uint32(40).bool(m.isPromoting);
+if (m.lag != null && Object.hasOwnProperty.call(m, "lag"))
+w.uint32(48).int64(m.lag);
+if (m.behindMs != null && Object.hasOwnProperty.call(m, "behindMs"))
+w.uint32(56).int64(m.behindMs);
+if (m.topicCount != null && Object.hasOwnProperty.call(m, "topicCount"))
+w.uint32(64).int32(m.topicCount);
+if (m.groupCount != null && Object.hasOwnProperty.call(m, "groupCount"))
+w.uint32(72).int32(m.groupCount);
+if (m.topics != null && m.topics.length) {
+for (var i = 0; i < m.topics.length; ++i)
+$root.varve.v1.MirroredTopicStatus.encode(m.topics[i], w.uint32(82).fork(), q + 1).ldelim();
+}
+if (m.problems != null && m.problems.length) {
+for (var i = 0; i < m.problems.length; ++i)
+w.uint32(90).string(m.problems[i]);
+}
+return w;
+};
+MirrorStatus.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MirrorStatus();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.name = r.string();
+break;
+}
+case 2: {
+m.from = r.string();
+break;
+}
+case 3: {
+m.topicPattern = r.string();
+break;
+}
+case 4: {
+m.isStandby = r.bool();
+break;
+}
+case 5: {
+m.isPromoting = r.bool();
+break;
+}
+case 6: {
+m.lag = r.int64();
+break;
+}
+case 7: {
+m.behindMs = r.int64();
+break;
+}
+case 8: {
+m.topicCount = r.int32();
+break;
+}
+case 9: {
+m.groupCount = r.int32();
+break;
+}
+case 10: {
+if (!(m.topics && m.topics.length))
+m.topics = [];
+m.topics.push($root.varve.v1.MirroredTopicStatus.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 11: {
+if (!(m.problems && m.problems.length))
+m.problems = [];
+m.problems.push(r.string());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+MirrorStatus.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.topics = [];
+d.problems = [];
+}
+if (o.defaults) {
+d.name = "";
+d.from = "";
+d.topicPattern = "";
+d.isStandby = false;
+d.isPromoting = false;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.lag = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.lag = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.topicCount = 0;
+d.groupCount = 0;
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+if (m.from != null && Object.hasOwnProperty.call(m, "from")) {
+d.from = m.from;
+}
+if (m.topicPattern != null && Object.hasOwnProperty.call(m, "topicPattern")) {
+d.topicPattern = m.topicPattern;
+}
+if (m.isStandby != null && Object.hasOwnProperty.call(m, "isStandby")) {
+d.isStandby = m.isStandby;
+}
+if (m.isPromoting != null && Object.hasOwnProperty.call(m, "isPromoting")) {
+d.isPromoting = m.isPromoting;
+}
+if (m.lag != null && Object.hasOwnProperty.call(m, "lag")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.lag = typeof m.lag === "number" ? BigInt(m.lag) : $util.Long.fromBits(m.lag.low >>> 0, m.lag.high >>> 0, false).toBigInt();
+else if (typeof m.lag === "number")
+d.lag = o.longs === String ? String(m.lag) : m.lag;
+else
+d.lag = o.longs === String ? $util.Long.prototype.toString.call(m.lag) : o.longs === Number ? new $util.LongBits(m.lag.low >>> 0, m.lag.high >>> 0).toNumber() : m.lag;
+}
+if (m.behindMs != null && Object.hasOwnProperty.call(m, "behindMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.behindMs = typeof m.behindMs === "number" ? BigInt(m.behindMs) : $util.Long.fromBits(m.behindMs.low >>> 0, m.behindMs.high >>> 0, false).toBigInt();
+else if (typeof m.behindMs === "number")
+d.behindMs = o.longs === String ? String(m.behindMs) : m.behindMs;
+else
+d.behindMs = o.longs === String ? $util.Long.prototype.toString.call(m.behindMs) : o.longs === Number ? new $util.LongBits(m.behindMs.low >>> 0, m.behindMs.high >>> 0).toNumber() : m.behindMs;
+if (o.oneofs)
+d._behindMs = "behindMs";
+}
+if (m.topicCount != null && Object.hasOwnProperty.call(m, "topicCount")) {
+d.topicCount = m.topicCount;
+}
+if (m.groupCount != null && Object.hasOwnProperty.call(m, "groupCount")) {
+d.groupCount = m.groupCount;
+}
+if (m.topics && m.topics.length) {
+d.topics = [];
+for (var j = 0; j < m.topics.length; ++j) {
+d.topics[j] = $root.varve.v1.MirroredTopicStatus.toObject(m.topics[j], o, q + 1);
+}
+}
+if (m.problems && m.problems.length) {
+d.problems = [];
+for (var j = 0; j < m.problems.length; ++j) {
+d.problems[j] = m.problems[j];
+}
+}
+return d;
+};
+return MirrorStatus;
+})();
+v1.MirroredTopicStatus = (function() {
+function MirroredTopicStatus(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+MirroredTopicStatus.prototype.name = "";
+MirroredTopicStatus.prototype.partitionCount = 0;
+MirroredTopicStatus.prototype.lag = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+MirroredTopicStatus.prototype.state = "";
+MirroredTopicStatus.prototype.problem = "";
+MirroredTopicStatus.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(10).string(m.name);
+if (m.partitionCount != null && Object.hasOwnProperty.call(m, "partitionCount"))
+w.uint32(16).int32(m.partitionCount);
+if (m.lag != null && Object.hasOwnProperty.call(m, "lag"))
+w.uint32(24).int64(m.lag);
+if (m.state != null && Object.hasOwnProperty.call(m, "state"))
+w.uint32(34).string(m.state);
+if (m.problem != null && Object.hasOwnProperty.call(m, "problem"))
+w.uint32(42).string(m.problem);
+return w;
+};
+MirroredTopicStatus.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MirroredTopicStatus();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.name = r.string();
+break;
+}
+case 2: {
+m.partitionCount = r.int32();
+break;
+}
+case 3: {
+m.lag = r.int64();
+break;
+}
+case 4: {
+m.state = r.string();
+break;
+}
+case 5: {
+m.problem = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+MirroredTopicStatus.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.name = "";
+d.partitionCount = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.lag = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.lag = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.state = "";
+d.problem = "";
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+if (m.partitionCount != null && Object.hasOwnProperty.call(m, "partitionCount")) {
+d.partitionCount = m.partitionCount;
+}
+if (m.lag != null && Object.hasOwnProperty.call(m, "lag")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.lag = typeof m.lag === "number" ? BigInt(m.lag) : $util.Long.fromBits(m.lag.low >>> 0, m.lag.high >>> 0, false).toBigInt();
+else if (typeof m.lag === "number")
+d.lag = o.longs === String ? String(m.lag) : m.lag;
+else
+d.lag = o.longs === String ? $util.Long.prototype.toString.call(m.lag) : o.longs === Number ? new $util.LongBits(m.lag.low >>> 0, m.lag.high >>> 0).toNumber() : m.lag;
+}
+if (m.state != null && Object.hasOwnProperty.call(m, "state")) {
+d.state = m.state;
+}
+if (m.problem != null && Object.hasOwnProperty.call(m, "problem")) {
+d.problem = m.problem;
+}
+return d;
+};
+return MirroredTopicStatus;
+})();
+v1.PromoteMirrorRequest = (function() {
+function PromoteMirrorRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PromoteMirrorRequest.prototype.name = "";
+PromoteMirrorRequest.prototype.isForced = false;
+PromoteMirrorRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(10).string(m.name);
+if (m.isForced != null && Object.hasOwnProperty.call(m, "isForced"))
+w.uint32(16).bool(m.isForced);
+return w;
+};
+PromoteMirrorRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PromoteMirrorRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.name = r.string();
+break;
+}
+case 2: {
+m.isForced = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PromoteMirrorRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.name = "";
+d.isForced = false;
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+if (m.isForced != null && Object.hasOwnProperty.call(m, "isForced")) {
+d.isForced = m.isForced;
+}
+return d;
+};
+return PromoteMirrorRequest;
+})();
+v1.PromoteMirrorResponse = (function() {
+function PromoteMirrorResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PromoteMirrorResponse.prototype.waitsFor = "";
+PromoteMirrorResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.waitsFor != null && Object.hasOwnProperty.call(m, "waitsFor"))
+w.uint32(10).string(m.waitsFor);
+return w;
+};
+PromoteMirrorResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PromoteMirrorResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.waitsFor = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PromoteMirrorResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.waitsFor = "";
+}
+if (m.waitsFor != null && Object.hasOwnProperty.call(m, "waitsFor")) {
+d.waitsFor = m.waitsFor;
+}
+return d;
+};
+return PromoteMirrorResponse;
+})();
+v1.DescribeMetadataIndexRequest = (function() {
+function DescribeMetadataIndexRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeMetadataIndexRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+DescribeMetadataIndexRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeMetadataIndexRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeMetadataIndexRequest.toObject = function toObject() {
+return {};
+};
+return DescribeMetadataIndexRequest;
+})();
+v1.DescribeMetadataIndexResponse = (function() {
+function DescribeMetadataIndexResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeMetadataIndexResponse.prototype.index = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+DescribeMetadataIndexResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.index != null && Object.hasOwnProperty.call(m, "index"))
+w.uint32(8).int64(m.index);
+return w;
+};
+DescribeMetadataIndexResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeMetadataIndexResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.index = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeMetadataIndexResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.index = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.index = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.index != null && Object.hasOwnProperty.call(m, "index")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.index = typeof m.index === "number" ? BigInt(m.index) : $util.Long.fromBits(m.index.low >>> 0, m.index.high >>> 0, false).toBigInt();
+else if (typeof m.index === "number")
+d.index = o.longs === String ? String(m.index) : m.index;
+else
+d.index = o.longs === String ? $util.Long.prototype.toString.call(m.index) : o.longs === Number ? new $util.LongBits(m.index.low >>> 0, m.index.high >>> 0).toNumber() : m.index;
+}
+return d;
+};
+return DescribeMetadataIndexResponse;
+})();
+v1.DescribeEpochEndsRequest = (function() {
+function DescribeEpochEndsRequest(p) {
+this.lookups = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeEpochEndsRequest.prototype.lookups = $util.emptyArray;
+DescribeEpochEndsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.lookups != null && m.lookups.length) {
+for (var i = 0; i < m.lookups.length; ++i)
+$root.varve.v1.EpochLookup.encode(m.lookups[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+DescribeEpochEndsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeEpochEndsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.lookups && m.lookups.length))
+m.lookups = [];
+m.lookups.push($root.varve.v1.EpochLookup.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeEpochEndsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.lookups = [];
+}
+if (m.lookups && m.lookups.length) {
+d.lookups = [];
+for (var j = 0; j < m.lookups.length; ++j) {
+d.lookups[j] = $root.varve.v1.EpochLookup.toObject(m.lookups[j], o, q + 1);
+}
+}
+return d;
+};
+return DescribeEpochEndsRequest;
+})();
+v1.EpochLookup = (function() {
+function EpochLookup(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+EpochLookup.prototype.topicId = $util.newBuffer([]);
+EpochLookup.prototype.partition = 0;
+EpochLookup.prototype.epoch = 0;
+EpochLookup.prototype.leaderEpoch = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(EpochLookup.prototype, "_leaderEpoch", {
+get: $util.oneOfGetter($oneOfFields = ["leaderEpoch"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+EpochLookup.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.epoch != null && Object.hasOwnProperty.call(m, "epoch"))
+w.uint32(24).int32(m.epoch);
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
+w.uint32(32).int32(m.leaderEpoch);
+return w;
+};
+EpochLookup.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.EpochLookup();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.epoch = r.int32();
+break;
+}
+case 4: {
+m.leaderEpoch = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+EpochLookup.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+d.epoch = 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.epoch != null && Object.hasOwnProperty.call(m, "epoch")) {
+d.epoch = m.epoch;
+}
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
+d.leaderEpoch = m.leaderEpoch;
+if (o.oneofs)
+d._leaderEpoch = "leaderEpoch";
+}
+return d;
+};
+return EpochLookup;
+})();
+v1.DescribeEpochEndsResponse = (function() {
+function DescribeEpochEndsResponse(p) {
+this.results = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeEpochEndsResponse.prototype.results = $util.emptyArray;
+DescribeEpochEndsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.results != null && m.results.length) {
+for (var i = 0; i < m.results.length; ++i)
+$root.varve.v1.EpochEndResult.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+DescribeEpochEndsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeEpochEndsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.results && m.results.length))
+m.results = [];
+m.results.push($root.varve.v1.EpochEndResult.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeEpochEndsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.results = [];
+}
+if (m.results && m.results.length) {
+d.results = [];
+for (var j = 0; j < m.results.length; ++j) {
+d.results[j] = $root.varve.v1.EpochEndResult.toObject(m.results[j], o, q + 1);
+}
+}
+return d;
+};
+return DescribeEpochEndsResponse;
+})();
+v1.EpochEndResult = (function() {
+function EpochEndResult(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+EpochEndResult.prototype.error = null;
+EpochEndResult.prototype.epoch = 0;
+EpochEndResult.prototype.endOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+EpochEndResult.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.error != null && Object.hasOwnProperty.call(m, "error"))
+$root.varve.v1.Error.encode(m.error, w.uint32(10).fork(), q + 1).ldelim();
+if (m.epoch != null && Object.hasOwnProperty.call(m, "epoch"))
+w.uint32(16).int32(m.epoch);
+if (m.endOffset != null && Object.hasOwnProperty.call(m, "endOffset"))
+w.uint32(24).int64(m.endOffset);
+return w;
+};
+EpochEndResult.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.EpochEndResult();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.error = $root.varve.v1.Error.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 2: {
+m.epoch = r.int32();
+break;
+}
+case 3: {
+m.endOffset = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+EpochEndResult.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.error = null;
+d.epoch = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.endOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.endOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
+d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
+}
+if (m.epoch != null && Object.hasOwnProperty.call(m, "epoch")) {
+d.epoch = m.epoch;
+}
+if (m.endOffset != null && Object.hasOwnProperty.call(m, "endOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.endOffset = typeof m.endOffset === "number" ? BigInt(m.endOffset) : $util.Long.fromBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0, false).toBigInt();
+else if (typeof m.endOffset === "number")
+d.endOffset = o.longs === String ? String(m.endOffset) : m.endOffset;
+else
+d.endOffset = o.longs === String ? $util.Long.prototype.toString.call(m.endOffset) : o.longs === Number ? new $util.LongBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0).toNumber() : m.endOffset;
+}
+return d;
+};
+return EpochEndResult;
+})();
 v1.CatalogOwnership = (function() {
 function CatalogOwnership(p) {
 if (p)
@@ -18695,6 +19930,1486 @@ d.logStartOffset = o.longs === String ? $util.Long.prototype.toString.call(m.log
 return d;
 };
 return ReplicaOutOfRange;
+})();
+v1.AlterMirrorRequest = (function() {
+function AlterMirrorRequest(p) {
+this.config = {};
+this.copied = [];
+this.topics = [];
+this.pauses = [];
+this.renewals = [];
+this.movedGroups = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AlterMirrorRequest.prototype.name = "";
+AlterMirrorRequest.prototype.mirrorId = "";
+AlterMirrorRequest.prototype.revision = 0;
+AlterMirrorRequest.prototype.config = $util.emptyObject;
+AlterMirrorRequest.prototype.sourceProducerId = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+AlterMirrorRequest.prototype.copied = $util.emptyArray;
+AlterMirrorRequest.prototype.topics = $util.emptyArray;
+AlterMirrorRequest.prototype.pauses = $util.emptyArray;
+AlterMirrorRequest.prototype.renewals = $util.emptyArray;
+AlterMirrorRequest.prototype.movedGroups = $util.emptyArray;
+AlterMirrorRequest.prototype.promotion = "";
+AlterMirrorRequest.prototype.validateOnly = false;
+AlterMirrorRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(10).string(m.name);
+if (m.mirrorId != null && Object.hasOwnProperty.call(m, "mirrorId"))
+w.uint32(18).string(m.mirrorId);
+if (m.revision != null && Object.hasOwnProperty.call(m, "revision"))
+w.uint32(24).int32(m.revision);
+if (m.config != null && Object.hasOwnProperty.call(m, "config")) {
+for (var ks = Object.keys(m.config), i = 0; i < ks.length; ++i) {
+w.uint32(34).fork().uint32(10).string(ks[i]).uint32(18).string(m.config[ks[i]]).ldelim();
+}
+}
+if (m.sourceProducerId != null && Object.hasOwnProperty.call(m, "sourceProducerId"))
+w.uint32(40).int64(m.sourceProducerId);
+if (m.copied != null && m.copied.length) {
+for (var i = 0; i < m.copied.length; ++i)
+$root.varve.v1.CopiedChange.encode(m.copied[i], w.uint32(50).fork(), q + 1).ldelim();
+}
+if (m.topics != null && m.topics.length) {
+for (var i = 0; i < m.topics.length; ++i)
+$root.varve.v1.MirroredTopicSpec.encode(m.topics[i], w.uint32(58).fork(), q + 1).ldelim();
+}
+if (m.pauses != null && m.pauses.length) {
+for (var i = 0; i < m.pauses.length; ++i)
+$root.varve.v1.MirrorPause.encode(m.pauses[i], w.uint32(66).fork(), q + 1).ldelim();
+}
+if (m.renewals != null && m.renewals.length) {
+for (var i = 0; i < m.renewals.length; ++i)
+$root.varve.v1.LogBoundsPartition.encode(m.renewals[i], w.uint32(74).fork(), q + 1).ldelim();
+}
+if (m.movedGroups != null && m.movedGroups.length) {
+for (var i = 0; i < m.movedGroups.length; ++i)
+w.uint32(82).string(m.movedGroups[i]);
+}
+if (m.promotion != null && Object.hasOwnProperty.call(m, "promotion"))
+w.uint32(90).string(m.promotion);
+if (m.validateOnly != null && Object.hasOwnProperty.call(m, "validateOnly"))
+w.uint32(96).bool(m.validateOnly);
+return w;
+};
+AlterMirrorRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterMirrorRequest(), k, value;
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.name = r.string();
+break;
+}
+case 2: {
+m.mirrorId = r.string();
+break;
+}
+case 3: {
+m.revision = r.int32();
+break;
+}
+case 4: {
+if (m.config === $util.emptyObject)
+m.config = {};
+var c2 = r.uint32() + r.pos;
+k = "";
+value = "";
+while (r.pos < c2) {
+var tag2 = r.uint32();
+switch (tag2 >>> 3) {
+case 1:
+k = r.string();
+break;
+case 2:
+value = r.string();
+break;
+default:
+r.skipType(tag2 & 7, n);
+break;
+}
+}
+if (k === "__proto__")
+$util.makeProp(m.config, k);
+m.config[k] = value;
+break;
+}
+case 5: {
+m.sourceProducerId = r.int64();
+break;
+}
+case 6: {
+if (!(m.copied && m.copied.length))
+m.copied = [];
+m.copied.push($root.varve.v1.CopiedChange.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 7: {
+if (!(m.topics && m.topics.length))
+m.topics = [];
+m.topics.push($root.varve.v1.MirroredTopicSpec.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 8: {
+if (!(m.pauses && m.pauses.length))
+m.pauses = [];
+m.pauses.push($root.varve.v1.MirrorPause.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 9: {
+if (!(m.renewals && m.renewals.length))
+m.renewals = [];
+m.renewals.push($root.varve.v1.LogBoundsPartition.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 10: {
+if (!(m.movedGroups && m.movedGroups.length))
+m.movedGroups = [];
+m.movedGroups.push(r.string());
+break;
+}
+case 11: {
+m.promotion = r.string();
+break;
+}
+case 12: {
+m.validateOnly = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AlterMirrorRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.copied = [];
+d.topics = [];
+d.pauses = [];
+d.renewals = [];
+d.movedGroups = [];
+}
+if (o.objects || o.defaults) {
+d.config = {};
+}
+if (o.defaults) {
+d.name = "";
+d.mirrorId = "";
+d.revision = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.sourceProducerId = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.sourceProducerId = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.promotion = "";
+d.validateOnly = false;
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+if (m.mirrorId != null && Object.hasOwnProperty.call(m, "mirrorId")) {
+d.mirrorId = m.mirrorId;
+}
+if (m.revision != null && Object.hasOwnProperty.call(m, "revision")) {
+d.revision = m.revision;
+}
+var ks2;
+if (m.config && (ks2 = Object.keys(m.config)).length) {
+d.config = {};
+for (var j = 0; j < ks2.length; ++j) {
+if (ks2[j] === "__proto__")
+$util.makeProp(d.config, ks2[j]);
+d.config[ks2[j]] = m.config[ks2[j]];
+}
+}
+if (m.sourceProducerId != null && Object.hasOwnProperty.call(m, "sourceProducerId")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.sourceProducerId = typeof m.sourceProducerId === "number" ? BigInt(m.sourceProducerId) : $util.Long.fromBits(m.sourceProducerId.low >>> 0, m.sourceProducerId.high >>> 0, false).toBigInt();
+else if (typeof m.sourceProducerId === "number")
+d.sourceProducerId = o.longs === String ? String(m.sourceProducerId) : m.sourceProducerId;
+else
+d.sourceProducerId = o.longs === String ? $util.Long.prototype.toString.call(m.sourceProducerId) : o.longs === Number ? new $util.LongBits(m.sourceProducerId.low >>> 0, m.sourceProducerId.high >>> 0).toNumber() : m.sourceProducerId;
+}
+if (m.copied && m.copied.length) {
+d.copied = [];
+for (var j = 0; j < m.copied.length; ++j) {
+d.copied[j] = $root.varve.v1.CopiedChange.toObject(m.copied[j], o, q + 1);
+}
+}
+if (m.topics && m.topics.length) {
+d.topics = [];
+for (var j = 0; j < m.topics.length; ++j) {
+d.topics[j] = $root.varve.v1.MirroredTopicSpec.toObject(m.topics[j], o, q + 1);
+}
+}
+if (m.pauses && m.pauses.length) {
+d.pauses = [];
+for (var j = 0; j < m.pauses.length; ++j) {
+d.pauses[j] = $root.varve.v1.MirrorPause.toObject(m.pauses[j], o, q + 1);
+}
+}
+if (m.renewals && m.renewals.length) {
+d.renewals = [];
+for (var j = 0; j < m.renewals.length; ++j) {
+d.renewals[j] = $root.varve.v1.LogBoundsPartition.toObject(m.renewals[j], o, q + 1);
+}
+}
+if (m.movedGroups && m.movedGroups.length) {
+d.movedGroups = [];
+for (var j = 0; j < m.movedGroups.length; ++j) {
+d.movedGroups[j] = m.movedGroups[j];
+}
+}
+if (m.promotion != null && Object.hasOwnProperty.call(m, "promotion")) {
+d.promotion = m.promotion;
+}
+if (m.validateOnly != null && Object.hasOwnProperty.call(m, "validateOnly")) {
+d.validateOnly = m.validateOnly;
+}
+return d;
+};
+return AlterMirrorRequest;
+})();
+v1.CopiedChange = (function() {
+function CopiedChange(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CopiedChange.prototype.record = $util.newBuffer([]);
+CopiedChange.prototype.isRemoval = false;
+CopiedChange.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.record != null && Object.hasOwnProperty.call(m, "record"))
+w.uint32(10).bytes(m.record);
+if (m.isRemoval != null && Object.hasOwnProperty.call(m, "isRemoval"))
+w.uint32(16).bool(m.isRemoval);
+return w;
+};
+CopiedChange.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CopiedChange();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.record = r.bytes();
+break;
+}
+case 2: {
+m.isRemoval = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CopiedChange.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.record = "";
+else {
+d.record = [];
+if (o.bytes !== Array)
+d.record = $util.newBuffer(d.record);
+}
+d.isRemoval = false;
+}
+if (m.record != null && Object.hasOwnProperty.call(m, "record")) {
+d.record = o.bytes === String ? $util.base64.encode(m.record, 0, m.record.length) : o.bytes === Array ? Array.prototype.slice.call(m.record) : m.record;
+}
+if (m.isRemoval != null && Object.hasOwnProperty.call(m, "isRemoval")) {
+d.isRemoval = m.isRemoval;
+}
+return d;
+};
+return CopiedChange;
+})();
+v1.MirroredTopicSpec = (function() {
+function MirroredTopicSpec(p) {
+this.config = {};
+this.leaderEpochs = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+MirroredTopicSpec.prototype.topicId = $util.newBuffer([]);
+MirroredTopicSpec.prototype.name = "";
+MirroredTopicSpec.prototype.config = $util.emptyObject;
+MirroredTopicSpec.prototype.leaderEpochs = $util.emptyArray;
+MirroredTopicSpec.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(18).string(m.name);
+if (m.config != null && Object.hasOwnProperty.call(m, "config")) {
+for (var ks = Object.keys(m.config), i = 0; i < ks.length; ++i) {
+w.uint32(26).fork().uint32(10).string(ks[i]).uint32(18).string(m.config[ks[i]]).ldelim();
+}
+}
+if (m.leaderEpochs != null && m.leaderEpochs.length) {
+w.uint32(34).fork();
+for (var i = 0; i < m.leaderEpochs.length; ++i)
+w.int32(m.leaderEpochs[i]);
+w.ldelim();
+}
+return w;
+};
+MirroredTopicSpec.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MirroredTopicSpec(), k, value;
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.name = r.string();
+break;
+}
+case 3: {
+if (m.config === $util.emptyObject)
+m.config = {};
+var c2 = r.uint32() + r.pos;
+k = "";
+value = "";
+while (r.pos < c2) {
+var tag2 = r.uint32();
+switch (tag2 >>> 3) {
+case 1:
+k = r.string();
+break;
+case 2:
+value = r.string();
+break;
+default:
+r.skipType(tag2 & 7, n);
+break;
+}
+}
+if (k === "__proto__")
+$util.makeProp(m.config, k);
+m.config[k] = value;
+break;
+}
+case 4: {
+if (!(m.leaderEpochs && m.leaderEpochs.length))
+m.leaderEpochs = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.leaderEpochs.push(r.int32());
+} else
+m.leaderEpochs.push(r.int32());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+MirroredTopicSpec.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.leaderEpochs = [];
+}
+if (o.objects || o.defaults) {
+d.config = {};
+}
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.name = "";
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+var ks2;
+if (m.config && (ks2 = Object.keys(m.config)).length) {
+d.config = {};
+for (var j = 0; j < ks2.length; ++j) {
+if (ks2[j] === "__proto__")
+$util.makeProp(d.config, ks2[j]);
+d.config[ks2[j]] = m.config[ks2[j]];
+}
+}
+if (m.leaderEpochs && m.leaderEpochs.length) {
+d.leaderEpochs = [];
+for (var j = 0; j < m.leaderEpochs.length; ++j) {
+d.leaderEpochs[j] = m.leaderEpochs[j];
+}
+}
+return d;
+};
+return MirroredTopicSpec;
+})();
+v1.MirrorPause = (function() {
+function MirrorPause(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+MirrorPause.prototype.topicId = $util.newBuffer([]);
+MirrorPause.prototype.cause = "";
+MirrorPause.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.cause != null && Object.hasOwnProperty.call(m, "cause"))
+w.uint32(18).string(m.cause);
+return w;
+};
+MirrorPause.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MirrorPause();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.cause = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+MirrorPause.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.cause = "";
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.cause != null && Object.hasOwnProperty.call(m, "cause")) {
+d.cause = m.cause;
+}
+return d;
+};
+return MirrorPause;
+})();
+v1.AlterMirrorResponse = (function() {
+function AlterMirrorResponse(p) {
+this.topics = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AlterMirrorResponse.prototype.topics = $util.emptyArray;
+AlterMirrorResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topics != null && m.topics.length) {
+for (var i = 0; i < m.topics.length; ++i)
+$root.varve.v1.MirroredTopicResult.encode(m.topics[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+AlterMirrorResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterMirrorResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.topics && m.topics.length))
+m.topics = [];
+m.topics.push($root.varve.v1.MirroredTopicResult.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AlterMirrorResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.topics = [];
+}
+if (m.topics && m.topics.length) {
+d.topics = [];
+for (var j = 0; j < m.topics.length; ++j) {
+d.topics[j] = $root.varve.v1.MirroredTopicResult.toObject(m.topics[j], o, q + 1);
+}
+}
+return d;
+};
+return AlterMirrorResponse;
+})();
+v1.MirroredTopicResult = (function() {
+function MirroredTopicResult(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+MirroredTopicResult.prototype.error = null;
+MirroredTopicResult.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.error != null && Object.hasOwnProperty.call(m, "error"))
+$root.varve.v1.Error.encode(m.error, w.uint32(10).fork(), q + 1).ldelim();
+return w;
+};
+MirroredTopicResult.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MirroredTopicResult();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.error = $root.varve.v1.Error.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+MirroredTopicResult.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.error = null;
+}
+if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
+d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
+}
+return d;
+};
+return MirroredTopicResult;
+})();
+v1.PollMirrorRequest = (function() {
+function PollMirrorRequest(p) {
+this.limits = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PollMirrorRequest.prototype.name = "";
+PollMirrorRequest.prototype.mirrorId = "";
+PollMirrorRequest.prototype.limits = $util.emptyArray;
+PollMirrorRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(10).string(m.name);
+if (m.mirrorId != null && Object.hasOwnProperty.call(m, "mirrorId"))
+w.uint32(18).string(m.mirrorId);
+if (m.limits != null && m.limits.length) {
+for (var i = 0; i < m.limits.length; ++i)
+$root.varve.v1.CopyLimit.encode(m.limits[i], w.uint32(26).fork(), q + 1).ldelim();
+}
+return w;
+};
+PollMirrorRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PollMirrorRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.name = r.string();
+break;
+}
+case 2: {
+m.mirrorId = r.string();
+break;
+}
+case 3: {
+if (!(m.limits && m.limits.length))
+m.limits = [];
+m.limits.push($root.varve.v1.CopyLimit.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PollMirrorRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.limits = [];
+}
+if (o.defaults) {
+d.name = "";
+d.mirrorId = "";
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+if (m.mirrorId != null && Object.hasOwnProperty.call(m, "mirrorId")) {
+d.mirrorId = m.mirrorId;
+}
+if (m.limits && m.limits.length) {
+d.limits = [];
+for (var j = 0; j < m.limits.length; ++j) {
+d.limits[j] = $root.varve.v1.CopyLimit.toObject(m.limits[j], o, q + 1);
+}
+}
+return d;
+};
+return PollMirrorRequest;
+})();
+v1.CopyLimit = (function() {
+function CopyLimit(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CopyLimit.prototype.topicId = $util.newBuffer([]);
+CopyLimit.prototype.partition = 0;
+CopyLimit.prototype.endOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+CopyLimit.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.endOffset != null && Object.hasOwnProperty.call(m, "endOffset"))
+w.uint32(24).int64(m.endOffset);
+return w;
+};
+CopyLimit.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CopyLimit();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.endOffset = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CopyLimit.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.endOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.endOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.endOffset != null && Object.hasOwnProperty.call(m, "endOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.endOffset = typeof m.endOffset === "number" ? BigInt(m.endOffset) : $util.Long.fromBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0, false).toBigInt();
+else if (typeof m.endOffset === "number")
+d.endOffset = o.longs === String ? String(m.endOffset) : m.endOffset;
+else
+d.endOffset = o.longs === String ? $util.Long.prototype.toString.call(m.endOffset) : o.longs === Number ? new $util.LongBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0).toNumber() : m.endOffset;
+}
+return d;
+};
+return CopyLimit;
+})();
+v1.PollMirrorResponse = (function() {
+function PollMirrorResponse(p) {
+this.reports = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PollMirrorResponse.prototype.reports = $util.emptyArray;
+PollMirrorResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.reports != null && m.reports.length) {
+for (var i = 0; i < m.reports.length; ++i)
+$root.varve.v1.CopyReport.encode(m.reports[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+PollMirrorResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PollMirrorResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.reports && m.reports.length))
+m.reports = [];
+m.reports.push($root.varve.v1.CopyReport.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PollMirrorResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.reports = [];
+}
+if (m.reports && m.reports.length) {
+d.reports = [];
+for (var j = 0; j < m.reports.length; ++j) {
+d.reports[j] = $root.varve.v1.CopyReport.toObject(m.reports[j], o, q + 1);
+}
+}
+return d;
+};
+return PollMirrorResponse;
+})();
+v1.CopyReport = (function() {
+function CopyReport(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CopyReport.prototype.topicId = $util.newBuffer([]);
+CopyReport.prototype.partition = 0;
+CopyReport.prototype.endOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+CopyReport.prototype.stableOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+CopyReport.prototype.isVerified = false;
+CopyReport.prototype.isSealed = false;
+CopyReport.prototype.problem = "";
+CopyReport.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.endOffset != null && Object.hasOwnProperty.call(m, "endOffset"))
+w.uint32(24).int64(m.endOffset);
+if (m.stableOffset != null && Object.hasOwnProperty.call(m, "stableOffset"))
+w.uint32(32).int64(m.stableOffset);
+if (m.isVerified != null && Object.hasOwnProperty.call(m, "isVerified"))
+w.uint32(40).bool(m.isVerified);
+if (m.isSealed != null && Object.hasOwnProperty.call(m, "isSealed"))
+w.uint32(48).bool(m.isSealed);
+if (m.problem != null && Object.hasOwnProperty.call(m, "problem"))
+w.uint32(58).string(m.problem);
+return w;
+};
+CopyReport.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CopyReport();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.endOffset = r.int64();
+break;
+}
+case 4: {
+m.stableOffset = r.int64();
+break;
+}
+case 5: {
+m.isVerified = r.bool();
+break;
+}
+case 6: {
+m.isSealed = r.bool();
+break;
+}
+case 7: {
+m.problem = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CopyReport.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.endOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.endOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.stableOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.stableOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.isVerified = false;
+d.isSealed = false;
+d.problem = "";
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.endOffset != null && Object.hasOwnProperty.call(m, "endOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.endOffset = typeof m.endOffset === "number" ? BigInt(m.endOffset) : $util.Long.fromBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0, false).toBigInt();
+else if (typeof m.endOffset === "number")
+d.endOffset = o.longs === String ? String(m.endOffset) : m.endOffset;
+else
+d.endOffset = o.longs === String ? $util.Long.prototype.toString.call(m.endOffset) : o.longs === Number ? new $util.LongBits(m.endOffset.low >>> 0, m.endOffset.high >>> 0).toNumber() : m.endOffset;
+}
+if (m.stableOffset != null && Object.hasOwnProperty.call(m, "stableOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.stableOffset = typeof m.stableOffset === "number" ? BigInt(m.stableOffset) : $util.Long.fromBits(m.stableOffset.low >>> 0, m.stableOffset.high >>> 0, false).toBigInt();
+else if (typeof m.stableOffset === "number")
+d.stableOffset = o.longs === String ? String(m.stableOffset) : m.stableOffset;
+else
+d.stableOffset = o.longs === String ? $util.Long.prototype.toString.call(m.stableOffset) : o.longs === Number ? new $util.LongBits(m.stableOffset.low >>> 0, m.stableOffset.high >>> 0).toNumber() : m.stableOffset;
+}
+if (m.isVerified != null && Object.hasOwnProperty.call(m, "isVerified")) {
+d.isVerified = m.isVerified;
+}
+if (m.isSealed != null && Object.hasOwnProperty.call(m, "isSealed")) {
+d.isSealed = m.isSealed;
+}
+if (m.problem != null && Object.hasOwnProperty.call(m, "problem")) {
+d.problem = m.problem;
+}
+return d;
+};
+return CopyReport;
+})();
+v1.StoreMirroredOffsetsRequest = (function() {
+function StoreMirroredOffsetsRequest(p) {
+this.groups = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+StoreMirroredOffsetsRequest.prototype.name = "";
+StoreMirroredOffsetsRequest.prototype.supervisor = 0;
+StoreMirroredOffsetsRequest.prototype.sequence = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+StoreMirroredOffsetsRequest.prototype.groups = $util.emptyArray;
+StoreMirroredOffsetsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(10).string(m.name);
+if (m.supervisor != null && Object.hasOwnProperty.call(m, "supervisor"))
+w.uint32(16).int32(m.supervisor);
+if (m.sequence != null && Object.hasOwnProperty.call(m, "sequence"))
+w.uint32(24).int64(m.sequence);
+if (m.groups != null && m.groups.length) {
+for (var i = 0; i < m.groups.length; ++i)
+$root.varve.v1.MirroredGroup.encode(m.groups[i], w.uint32(34).fork(), q + 1).ldelim();
+}
+return w;
+};
+StoreMirroredOffsetsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.StoreMirroredOffsetsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.name = r.string();
+break;
+}
+case 2: {
+m.supervisor = r.int32();
+break;
+}
+case 3: {
+m.sequence = r.int64();
+break;
+}
+case 4: {
+if (!(m.groups && m.groups.length))
+m.groups = [];
+m.groups.push($root.varve.v1.MirroredGroup.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+StoreMirroredOffsetsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.groups = [];
+}
+if (o.defaults) {
+d.name = "";
+d.supervisor = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.sequence = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.sequence = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+if (m.supervisor != null && Object.hasOwnProperty.call(m, "supervisor")) {
+d.supervisor = m.supervisor;
+}
+if (m.sequence != null && Object.hasOwnProperty.call(m, "sequence")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.sequence = typeof m.sequence === "number" ? BigInt(m.sequence) : $util.Long.fromBits(m.sequence.low >>> 0, m.sequence.high >>> 0, false).toBigInt();
+else if (typeof m.sequence === "number")
+d.sequence = o.longs === String ? String(m.sequence) : m.sequence;
+else
+d.sequence = o.longs === String ? $util.Long.prototype.toString.call(m.sequence) : o.longs === Number ? new $util.LongBits(m.sequence.low >>> 0, m.sequence.high >>> 0).toNumber() : m.sequence;
+}
+if (m.groups && m.groups.length) {
+d.groups = [];
+for (var j = 0; j < m.groups.length; ++j) {
+d.groups[j] = $root.varve.v1.MirroredGroup.toObject(m.groups[j], o, q + 1);
+}
+}
+return d;
+};
+return StoreMirroredOffsetsRequest;
+})();
+v1.MirroredGroup = (function() {
+function MirroredGroup(p) {
+this.offsets = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+MirroredGroup.prototype.groupId = "";
+MirroredGroup.prototype.offsets = $util.emptyArray;
+MirroredGroup.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.offsets != null && m.offsets.length) {
+for (var i = 0; i < m.offsets.length; ++i)
+$root.varve.v1.MirroredOffset.encode(m.offsets[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+return w;
+};
+MirroredGroup.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MirroredGroup();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+if (!(m.offsets && m.offsets.length))
+m.offsets = [];
+m.offsets.push($root.varve.v1.MirroredOffset.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+MirroredGroup.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.offsets = [];
+}
+if (o.defaults) {
+d.groupId = "";
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.offsets && m.offsets.length) {
+d.offsets = [];
+for (var j = 0; j < m.offsets.length; ++j) {
+d.offsets[j] = $root.varve.v1.MirroredOffset.toObject(m.offsets[j], o, q + 1);
+}
+}
+return d;
+};
+return MirroredGroup;
+})();
+v1.MirroredOffset = (function() {
+function MirroredOffset(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+MirroredOffset.prototype.topicName = "";
+MirroredOffset.prototype.partition = 0;
+MirroredOffset.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+MirroredOffset.prototype.metadata = "";
+MirroredOffset.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName"))
+w.uint32(10).string(m.topicName);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset"))
+w.uint32(24).int64(m.offset);
+if (m.metadata != null && Object.hasOwnProperty.call(m, "metadata"))
+w.uint32(34).string(m.metadata);
+return w;
+};
+MirroredOffset.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MirroredOffset();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicName = r.string();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.offset = r.int64();
+break;
+}
+case 4: {
+m.metadata = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+MirroredOffset.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.topicName = "";
+d.partition = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.offset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.offset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.metadata = "";
+}
+if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName")) {
+d.topicName = m.topicName;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.offset = typeof m.offset === "number" ? BigInt(m.offset) : $util.Long.fromBits(m.offset.low >>> 0, m.offset.high >>> 0, false).toBigInt();
+else if (typeof m.offset === "number")
+d.offset = o.longs === String ? String(m.offset) : m.offset;
+else
+d.offset = o.longs === String ? $util.Long.prototype.toString.call(m.offset) : o.longs === Number ? new $util.LongBits(m.offset.low >>> 0, m.offset.high >>> 0).toNumber() : m.offset;
+}
+if (m.metadata != null && Object.hasOwnProperty.call(m, "metadata")) {
+d.metadata = m.metadata;
+}
+return d;
+};
+return MirroredOffset;
+})();
+v1.StoreMirroredOffsetsResponse = (function() {
+function StoreMirroredOffsetsResponse(p) {
+this.activeGroups = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+StoreMirroredOffsetsResponse.prototype.activeGroups = $util.emptyArray;
+StoreMirroredOffsetsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.activeGroups != null && m.activeGroups.length) {
+for (var i = 0; i < m.activeGroups.length; ++i)
+w.uint32(10).string(m.activeGroups[i]);
+}
+return w;
+};
+StoreMirroredOffsetsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.StoreMirroredOffsetsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.activeGroups && m.activeGroups.length))
+m.activeGroups = [];
+m.activeGroups.push(r.string());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+StoreMirroredOffsetsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.activeGroups = [];
+}
+if (m.activeGroups && m.activeGroups.length) {
+d.activeGroups = [];
+for (var j = 0; j < m.activeGroups.length; ++j) {
+d.activeGroups[j] = m.activeGroups[j];
+}
+}
+return d;
+};
+return StoreMirroredOffsetsResponse;
 })();
 v1.MetadataRecord = (function() {
 function MetadataRecord(p) {

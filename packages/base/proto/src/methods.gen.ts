@@ -40,6 +40,11 @@ export const adminMethods: {
   readonly ReleaseCommits: MethodCodec<contract.ReleaseCommitsRequestInput, contract.ReleaseCommitsRequest, contract.ReleaseCommitsResponseInput, contract.ReleaseCommitsResponse>;
   readonly RestoreMetadata: MethodCodec<contract.RestoreMetadataRequestInput, contract.RestoreMetadataRequest, contract.RestoreMetadataResponseInput, contract.RestoreMetadataResponse>;
   readonly RestoreBatches: MethodCodec<contract.RestoreBatchesRequestInput, contract.RestoreBatchesRequest, contract.RestoreBatchesResponseInput, contract.RestoreBatchesResponse>;
+  readonly SaveMirror: MethodCodec<contract.SaveMirrorRequestInput, contract.SaveMirrorRequest, contract.SaveMirrorResponseInput, contract.SaveMirrorResponse>;
+  readonly DescribeMirrors: MethodCodec<contract.DescribeMirrorsRequestInput, contract.DescribeMirrorsRequest, contract.DescribeMirrorsResponseInput, contract.DescribeMirrorsResponse>;
+  readonly PromoteMirror: MethodCodec<contract.PromoteMirrorRequestInput, contract.PromoteMirrorRequest, contract.PromoteMirrorResponseInput, contract.PromoteMirrorResponse>;
+  readonly DescribeMetadataIndex: MethodCodec<contract.DescribeMetadataIndexRequestInput, contract.DescribeMetadataIndexRequest, contract.DescribeMetadataIndexResponseInput, contract.DescribeMetadataIndexResponse>;
+  readonly DescribeEpochEnds: MethodCodec<contract.DescribeEpochEndsRequestInput, contract.DescribeEpochEndsRequest, contract.DescribeEpochEndsResponseInput, contract.DescribeEpochEndsResponse>;
 } = /* @__PURE__ */ methodCodecs("varve.v1.Admin", varveMessages, {
   DescribeCluster: ["DescribeClusterRequest", "DescribeClusterResponse"],
   ListTopics: ["ListTopicsRequest", "ListTopicsResponse"],
@@ -76,6 +81,11 @@ export const adminMethods: {
   ReleaseCommits: ["ReleaseCommitsRequest", "ReleaseCommitsResponse"],
   RestoreMetadata: ["RestoreMetadataRequest", "RestoreMetadataResponse"],
   RestoreBatches: ["RestoreBatchesRequest", "RestoreBatchesResponse"],
+  SaveMirror: ["SaveMirrorRequest", "SaveMirrorResponse"],
+  DescribeMirrors: ["DescribeMirrorsRequest", "DescribeMirrorsResponse"],
+  PromoteMirror: ["PromoteMirrorRequest", "PromoteMirrorResponse"],
+  DescribeMetadataIndex: ["DescribeMetadataIndexRequest", "DescribeMetadataIndexResponse"],
+  DescribeEpochEnds: ["DescribeEpochEndsRequest", "DescribeEpochEndsResponse"],
 });
 
 export const groupMethods: {
@@ -270,6 +280,7 @@ export const clusterMethods: {
   readonly AlterConfigs: MethodCodec<contract.AlterConfigsRequestInput, contract.AlterConfigsRequest, contract.AlterConfigsResponseInput, contract.AlterConfigsResponse>;
   readonly AlterSettings: MethodCodec<contract.AlterSettingsRequestInput, contract.AlterSettingsRequest, contract.AlterSettingsResponseInput, contract.AlterSettingsResponse>;
   readonly RestoreMetadata: MethodCodec<contract.RestoreMetadataRequestInput, contract.RestoreMetadataRequest, contract.RestoreMetadataResponseInput, contract.RestoreMetadataResponse>;
+  readonly AlterMirror: MethodCodec<contract.AlterMirrorRequestInput, contract.AlterMirrorRequest, contract.AlterMirrorResponseInput, contract.AlterMirrorResponse>;
   readonly PublishSettings: MethodCodec<contract.PublishSettingsRequestInput, contract.PublishSettingsRequest, contract.PublishSettingsResponseInput, contract.PublishSettingsResponse>;
   readonly ConfirmRemoval: MethodCodec<contract.ConfirmRemovalRequestInput, contract.ConfirmRemovalRequest, contract.ConfirmRemovalResponseInput, contract.ConfirmRemovalResponse>;
   readonly AllocateProducerIds: MethodCodec<contract.AllocateProducerIdsRequestInput, contract.AllocateProducerIdsRequest, contract.AllocateProducerIdsResponseInput, contract.AllocateProducerIdsResponse>;
@@ -298,6 +309,10 @@ export const clusterMethods: {
   readonly HealthFindings: MethodCodec<contract.HealthFindingsRequestInput, contract.HealthFindingsRequest, contract.HealthFindingsResponseInput, contract.HealthFindingsResponse>;
   readonly NodeDetails: MethodCodec<contract.NodeDetailsRequestInput, contract.NodeDetailsRequest, contract.NodeDetailsResponseInput, contract.NodeDetailsResponse>;
   readonly BrokerSample: MethodCodec<contract.BrokerSampleRequestInput, contract.BrokerSampleRequest, contract.BrokerSampleResponseInput, contract.BrokerSampleResponse>;
+  readonly DescribeMirrors: MethodCodec<contract.DescribeMirrorsRequestInput, contract.DescribeMirrorsRequest, contract.DescribeMirrorsResponseInput, contract.DescribeMirrorsResponse>;
+  readonly PromoteMirror: MethodCodec<contract.PromoteMirrorRequestInput, contract.PromoteMirrorRequest, contract.PromoteMirrorResponseInput, contract.PromoteMirrorResponse>;
+  readonly PollMirror: MethodCodec<contract.PollMirrorRequestInput, contract.PollMirrorRequest, contract.PollMirrorResponseInput, contract.PollMirrorResponse>;
+  readonly StoreMirroredOffsets: MethodCodec<contract.StoreMirroredOffsetsRequestInput, contract.StoreMirroredOffsetsRequest, contract.StoreMirroredOffsetsResponseInput, contract.StoreMirroredOffsetsResponse>;
 } = /* @__PURE__ */ methodCodecs("varve.v1.Cluster", varveMessages, {
   RegisterBroker: ["RegisterBrokerRequest", "RegisterBrokerResponse"],
   Heartbeat: ["HeartbeatRequest", "HeartbeatResponse"],
@@ -310,6 +325,7 @@ export const clusterMethods: {
   AlterConfigs: ["AlterConfigsRequest", "AlterConfigsResponse"],
   AlterSettings: ["AlterSettingsRequest", "AlterSettingsResponse"],
   RestoreMetadata: ["RestoreMetadataRequest", "RestoreMetadataResponse"],
+  AlterMirror: ["AlterMirrorRequest", "AlterMirrorResponse"],
   PublishSettings: ["PublishSettingsRequest", "PublishSettingsResponse"],
   ConfirmRemoval: ["ConfirmRemovalRequest", "ConfirmRemovalResponse"],
   AllocateProducerIds: ["AllocateProducerIdsRequest", "AllocateProducerIdsResponse"],
@@ -338,6 +354,10 @@ export const clusterMethods: {
   HealthFindings: ["HealthFindingsRequest", "HealthFindingsResponse"],
   NodeDetails: ["NodeDetailsRequest", "NodeDetailsResponse"],
   BrokerSample: ["BrokerSampleRequest", "BrokerSampleResponse"],
+  DescribeMirrors: ["DescribeMirrorsRequest", "DescribeMirrorsResponse"],
+  PromoteMirror: ["PromoteMirrorRequest", "PromoteMirrorResponse"],
+  PollMirror: ["PollMirrorRequest", "PollMirrorResponse"],
+  StoreMirroredOffsets: ["StoreMirroredOffsetsRequest", "StoreMirroredOffsetsResponse"],
 });
 
 export const coordinationMethods: {

@@ -179,6 +179,7 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
     alterConfigs: (configChange, signal) => sendChange(alterConfigs(configChange, metadata.image.featureLevel), signal),
     alterSettings: (change, signal) => sendChange(alterSettings(change, metadata.image.featureLevel), signal),
     restoreMetadata: (request, signal) => sendChange((api, within) => api.restoreMetadata(request, within), signal),
+    alterMirror: (change, signal) => sendChange((api, within) => api.alterMirror(change, within), signal),
     async publishSettings(brokerId, brokerEpoch, file, signal) {
       throwIfOrphaned();
       const call: ControllerCall<void> = (api, within) => api.publishSettings(brokerId, brokerEpoch, file, within);

@@ -11,6 +11,7 @@ import type { BrokerContext } from "../context.ts";
 import type { LocalFinding } from "../health/health-sources.ts";
 import { unloadableFinding } from "../health/state-findings.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
+import { closedFailure } from "../partitions.ts";
 import { belowMinInSync, coordinatorLog } from "./coordinator-log.ts";
 import { createStateTopic, missingReplicas, type StateTopic } from "./state-topic.ts";
 
@@ -95,8 +96,12 @@ export class ShardHost<Shard extends HostedShard> {
     const slot = this.#ensureSlot(partition);
     if (slot?.kind === "loaded") return slot.shard;
     const name = `${this.#source.topic.name}-${partition}`;
-    if (slot === undefined)
-      throw new ClusterError("NOT_COORDINATOR", `broker ${this.#context.nodeId} does not lead ${name}`);
+    if (slot === undefined) {
+      const local = this.topic && this.#context.partitions.get({ topicId: this.topic.topicId, partition });
+      const problem =
+        (local && closedFailure(local)?.message) ?? `broker ${this.#context.nodeId} does not lead ${name}`;
+      throw new ClusterError("NOT_COORDINATOR", problem);
+    }
     const reason = slot.kind === "failed" ? slot.reason : belowMinInSync(slot.partition, slot.leadership)?.message;
     if (reason === undefined) throw new ClusterError("COORDINATOR_LOAD_IN_PROGRESS", `${name} is loading`);
     throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${name} cannot be loaded: ${reason}`);

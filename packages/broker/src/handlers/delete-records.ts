@@ -6,6 +6,7 @@ import { type Failure, failureOf, type Offset } from "@varve/model";
 import { attempt } from "../attempt.ts";
 import type { BrokerContext } from "../context.ts";
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
+import { readOnlyFailure } from "../mirror/read-only.ts";
 
 /** How long to wait for followers. A slower one leaves the ISR or applies the deletion later. */
 export const deletionMsMax = 30_000;
@@ -28,6 +29,8 @@ async function deleteBelow(
   const { leadership, partition } = led;
   if (isInternal(context.metadata.image, partition.topicName))
     return { kind: "failed", failure: internalTopicFailure(partition.topicName) };
+  const readOnly = readOnlyFailure(context.metadata.image, partition);
+  if (readOnly !== undefined) return { kind: "failed", failure: readOnly };
   const before = entry.before ?? leadership.highWatermark;
   const unknown = leadership.endUnknown;
   if (

@@ -18,6 +18,7 @@ import {
 import { finishInSteps, release, releaseAll, retain, retainAll, TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
+import { readOnlyFailure } from "../mirror/read-only.ts";
 import type { PendingRequest } from "../request-deadlines.ts";
 import type { GatedBatch, WriteGate } from "../transactions/write-gate.ts";
 import { classOfBatch } from "../write-class.ts";
@@ -285,7 +286,7 @@ function findTarget(context: BrokerContext, acks: Acks, entry: ProduceEntry): Fa
   if (led.kind === "failed") return led.failure;
   if (isInternal(context.metadata.image, led.partition.topicName)) return internalTopicFailure(led.partition.topicName);
   const tooFew = acks === "all" ? led.leadership.tooFewInSync : undefined;
-  return context.link.orphaned ?? tooFew ?? led;
+  return readOnlyFailure(context.metadata.image, led.partition) ?? context.link.orphaned ?? tooFew ?? led;
 }
 
 /** Opens the batch only while the disk is nearly full. */
@@ -305,7 +306,10 @@ function append(
   const led = context.partitions.led(entry.id, entry.leaderEpoch);
   if (led.kind === "failed") return pending.fail(index, led.failure);
   const { leadership, partition } = led;
-  const failure = (acks === "all" ? leadership.tooFewInSync : undefined) ?? check?.(partition, leadership);
+  const failure =
+    readOnlyFailure(context.metadata.image, partition) ??
+    (acks === "all" ? leadership.tooFewInSync : undefined) ??
+    check?.(partition, leadership);
   if (failure !== undefined) return pending.fail(index, failure);
   if (entry.awaitsFirstBatch && !knowsProducer(partition, entry.batch)) return pending.fail(index, beforeFirstBatch);
   const result = leadership.append(entry.batch, context.clock.wallMs(), writeClassOf(context, entry));

@@ -15,7 +15,7 @@ import {
 import type { Leadership, Partition } from "@varve/partition";
 import type { BrokerContext } from "../context.ts";
 import { readDenial } from "../coordinators/internal-topic.ts";
-import { restoringFailure } from "../partitions.ts";
+import { closedFailure } from "../partitions.ts";
 
 export interface ClientLocation {
   /** Undefined if the client reads only from leaders. */
@@ -42,7 +42,7 @@ export function readSource(
 ): ReadSource | { readonly kind: "failed"; readonly failure: Failure } {
   const partition = context.partitions.get(id);
   if (partition === undefined) return { kind: "failed", failure: context.partitions.missing(id) };
-  const denial = readDenial(context, partition.topicName) ?? restoringFailure(partition);
+  const denial = readDenial(context, partition.topicName) ?? closedFailure(partition);
   if (denial !== undefined) return { kind: "failed", failure: denial };
   const followership = client.rack === undefined || isLeaderOnly ? undefined : partition.readableFollowership;
   if (

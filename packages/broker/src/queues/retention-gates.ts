@@ -79,6 +79,8 @@ export class RetentionGates {
     const partition = partitions.get(id);
     // A partition exists before its image is published, and that image may hold the queue topic.
     if (partition === undefined || !metadata.image.topics.has(id.topicId)) return async () => offsetZero;
+    // A mirror deletes only what its source has deleted.
+    if (partition.config["mirror.name"] !== "") return Object.assign(async () => offsetZero, { limitsSize: true });
     if (
       (this.#mayHaveQueues(partition) || this.delays.mayExist) &&
       (this.protects(partition) || hasDefaultLimit(partition)) &&

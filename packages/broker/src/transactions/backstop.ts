@@ -73,7 +73,7 @@ async function openInPartitions({ context, guards, markers }: BackstopOptions): 
   const slicer = new TimeSlicer(context.clock);
   for (const partition of context.partitions.all()) {
     const led = context.partitions.led(partition.id, undefined);
-    if (led.kind === "failed") continue;
+    if (led.kind === "failed" || partition.config["mirror.name"] !== "") continue;
     const { id, log } = partition;
     guards.sweep(partition, led.leadership);
     for (const {

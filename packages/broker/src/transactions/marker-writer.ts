@@ -104,6 +104,8 @@ export class MarkerWriter {
     const admission = partition.whenWritable(markerBytes, () => {
       const current = partition.led(marker.leaderEpoch);
       if (current.kind === "failed") return done(current.failure);
+      // The transaction began before this cluster returned as a mirror. The source's marker ends it.
+      if (partition.config["mirror.name"] !== "") return done(undefined);
       const failure =
         this.#appendOnce(partition, current.leadership, marker) ??
         this.#unsyncedAbort(partition, current.leadership, marker);

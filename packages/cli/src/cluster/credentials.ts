@@ -48,11 +48,13 @@ async function loadAuth(settings: Settings, signal: AbortSignal): Promise<Creden
 }
 
 /** @throws {UsageError} without a terminal. */
-export async function askPassword(user: string, signal: AbortSignal): Promise<string> {
+export async function askPassword(
+  user: string,
+  signal: AbortSignal,
+  advice = "give --password-file or set VARVE_PASSWORD",
+): Promise<string> {
   const [password] = (await promptPasswords([`Password for ${printable(user)}: `], signal)) ?? [];
   if (password) return password;
   if (password === "") throw new UsageError(["the password is empty"]);
-  throw new UsageError([
-    `user ${printable(user)} needs a password, and there is no terminal to ask on; give --password-file or set VARVE_PASSWORD`,
-  ]);
+  throw new UsageError([`user ${printable(user)} needs a password, and there is no terminal to ask on; ${advice}`]);
 }

@@ -8,6 +8,7 @@ import { benchCommands } from "../bench/commands.ts";
 import { certCommands } from "../certificates/commands.ts";
 import { connectionCommands } from "../connection/commands.ts";
 import { groupCommands } from "../group/commands.ts";
+import { mirrorCommands } from "../mirror/commands.ts";
 import { profileCommands } from "../profiles/commands.ts";
 import { queueCommands } from "../queue/commands.ts";
 import { jobCommands } from "../queue/job-commands.ts";
@@ -267,6 +268,7 @@ export const tree: readonly Command[] = [
   ...connectionCommands,
   ...replayCommands,
   ...backupCommands,
+  ...mirrorCommands,
   ...benchCommands,
   ...certCommands,
   ...accessCommands,
@@ -324,6 +326,7 @@ export const groups: Readonly<Record<string, string>> = {
   partition: "List partitions, move and compare their replicas, and elect their leaders",
   replay: "Replay a range of a topic, and compare topics",
   backup: "Back up a running cluster, and restore it",
+  mirror: "Copy a Kafka or Varve cluster at the same offsets, and take over from it",
   bench: "Measure the throughput and latency of a cluster",
   cert: "Create and inspect TLS certificates",
   user: "Create and delete users, and change their passwords",

@@ -44,6 +44,7 @@ import { BackupCalls } from "./backup-calls.ts";
 import { BalancingAdmin } from "./balancing-admin.ts";
 import { deleteRecords } from "./delete-records.ts";
 import { type ConnectionListOptions, type ConnectionPage, listConnections } from "./list-connections.ts";
+import { MirrorAdmin } from "./mirror-admin.ts";
 import { SettingsAdmin } from "./settings-admin.ts";
 import { createTopics } from "./topic-creation.ts";
 import { type SizedTopic, withSizes } from "./topic-sizes.ts";
@@ -67,6 +68,7 @@ export class Admin {
   readonly transactions: TransactionAdmin;
   readonly security: SecurityAdmin;
   readonly settings: SettingsAdmin;
+  readonly mirrors: MirrorAdmin;
   /** For `varve backup`. @internal */
   readonly backupCalls: BackupCalls;
   readonly #context: ClientContext;
@@ -74,6 +76,7 @@ export class Admin {
   constructor(context: ClientContext) {
     this.#context = context;
     this.balancing = new BalancingAdmin(context);
+    this.mirrors = new MirrorAdmin(context);
     this.backupCalls = new BackupCalls(context);
     this.groups = new GroupAdmin(context);
     this.queues = new QueueAdmin(context, this);

@@ -144,6 +144,8 @@ export const emptyImage: MetadataImage = {
     group: SortedMap.empty(),
     "cluster-file": SortedMap.empty(),
     "broker-file": SortedMap.empty(),
+    mirror: SortedMap.empty(),
+    "mirror-notes": SortedMap.empty(),
   },
   topicDefaults: defaultTopicConfig,
 };

@@ -18,6 +18,7 @@ export {
   topicConfigOf,
   unifiedName,
 } from "./image.ts";
+export * from "./mirrors.ts";
 export type * from "./record.ts";
 export { decodeRecords, encodeRecords, RecordListWriter } from "./record-list.ts";
 export {

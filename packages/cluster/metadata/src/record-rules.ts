@@ -6,6 +6,7 @@ import {
   aclProblem,
   configValueLengthMax,
   hostOf,
+  mirrorValueLengthMax,
   type NamedListener,
   type NodeId,
   namedListenersMax,
@@ -81,7 +82,11 @@ export function recordProblem(record: MetadataRecord): string | undefined {
       return (
         settingResourceProblem(record) ??
         text("key", record.key, configValueLengthMax) ??
-        text("value", record.value ?? "", configValueLengthMax)
+        text(
+          "value",
+          record.value ?? "",
+          record.resourceType === "mirror" ? mirrorValueLengthMax : configValueLengthMax,
+        )
       );
     case "balance-plan":
     case "retired-broker":
@@ -175,6 +180,8 @@ function settingResourceProblem({ resourceType, resourceName }: SettingRecord): 
     case "broker-file":
       return int32("resource_name", /^(0|[1-9]\d*)$/.test(resourceName) ? Number(resourceName) : Number.NaN);
     case "group":
+    case "mirror":
+    case "mirror-notes":
       return resourceName === "" ? "resource_name is empty" : text("resource_name", resourceName, configValueLengthMax);
     default:
       return `resource_type ${JSON.stringify(resourceType)} is unknown`;

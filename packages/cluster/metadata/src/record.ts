@@ -200,15 +200,16 @@ export type SecurityRecord = UserRecord | RemoveUserRecord | AclRecord | QuotaRe
 
 /**
  * Besides the resources of administrators: `broker-file` has the topic defaults in one broker's
- * settings file, and `cluster-file` those of them that are in force.
+ * settings file, and `cluster-file` those of them that are in force. `mirror` has a mirror's definition,
+ * and `mirror-notes` what it has copied; both need `featureLevels.mirrors`.
  */
-export type SettingResourceType = SettingResource["type"] | "broker-file" | "cluster-file";
+export type SettingResourceType = SettingResource["type"] | "broker-file" | "cluster-file" | "mirror" | "mirror-notes";
 
 /** One setting of a resource other than a topic. Written only from `featureLevels.settings`. */
 export interface SettingRecord {
   readonly kind: "setting";
   readonly resourceType: SettingResourceType;
-  /** A broker id in decimal, or a group id. Empty for the cluster. */
+  /** A broker id in decimal, a group id or a mirror's name. Empty for the cluster. */
   readonly resourceName: string;
   readonly key: string;
   /** In `printValue` form; undefined removes the setting. */

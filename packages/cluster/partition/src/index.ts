@@ -2,6 +2,7 @@
 // Storage, transport and leader election belong to other packages.
 
 export type { CommitCallback } from "./commit-waiters.ts";
+export { type Truncation, truncationFor } from "./divergence.ts";
 export { type FollowerState, Followership } from "./followership.ts";
 export { leastSecuredEnd } from "./high-watermark.ts";
 export type { LogHistory } from "./history.ts";

@@ -4,6 +4,7 @@ import type { CommittedReadResult, PartitionLog, ReadResult } from "@varve/log";
 import type { Failure, Offset, PartitionId, ReadMemory, TopicConfig } from "@varve/model";
 import { internalTopicNames, invariant, partitionKey } from "@varve/model";
 import type { ProduceBounds } from "@varve/record";
+import type { Truncation } from "./divergence.ts";
 import { type FollowerState, Followership } from "./followership.ts";
 import type { LogHistory } from "./history.ts";
 import { type LeaderState, Leadership } from "./leadership.ts";
@@ -64,6 +65,7 @@ export class Partition {
   /** The highest epoch seen. */
   #leaderEpoch = -1;
   #closed: Failure | undefined;
+  #plannedTruncation: ((leaderEpoch: number) => void) | undefined;
   readonly #readers = new Set<() => void>();
   readonly #queue: QueuedAppend[] = [];
   #isDrainingQueue = false;
@@ -118,7 +120,9 @@ export class Partition {
     const isSameEpoch = state.leaderEpoch === this.#leaderEpoch;
     if (isSameEpoch && this.#role.kind === "leader") return this.#role.leadership.update(state);
     const role: Role = { kind: "designated", state };
+    const truncate = this.#plannedTruncation;
     this.#transitionTo(role, state.leaderEpoch);
+    truncate?.(state.leaderEpoch);
     this.#becomeLeader(role);
   }
 
@@ -162,6 +166,15 @@ export class Partition {
   resetLog(start: Offset, leaderEpoch: number, backoff: RetryBackoff): Promise<void> {
     invariant(this.#role.kind === "idle", `${this.topicName}-${this.id.partition}: a reset of a log that is in use`);
     return this.#replica.truncate({ kind: "reset", start }, leaderEpoch, backoff);
+  }
+
+  /**
+   * Truncates a leader's log if it also leads the next epoch, before that starts: within an epoch the log must
+   * only grow. The followers then truncate as after an unclean election.
+   */
+  truncateInNextEpoch(truncation: Truncation, backoff: RetryBackoff): void {
+    invariant(this.#role.kind === "leader", "only a leader plans a truncation");
+    this.#plannedTruncation = (leaderEpoch) => void this.#replica.truncate(truncation, leaderEpoch, backoff);
   }
 
   /** Goes idle, because no leader is known. */
@@ -267,6 +280,7 @@ export class Partition {
     );
     this.#endRole(this.#failure("NOT_LEADER_OR_FOLLOWER", `epoch ${this.#leaderEpoch} has ended here`));
     this.#leaderEpoch = leaderEpoch;
+    this.#plannedTruncation = undefined;
     this.#role = role;
     this.#runQueued();
     this.#wakeReaders();

@@ -1,11 +1,11 @@
 // Alters a topic's config incrementally: keys absent from the request are unchanged.
 
 import type { ConfigChange } from "@varve/api";
-import { type MetadataImage, type MetadataRecord, replayAll } from "@varve/metadata";
+import { type MetadataImage, type MetadataRecord, replayAll, type TopicImage } from "@varve/metadata";
 import type { TopicConfigKey } from "@varve/model";
-import { isManagedTopicKey, managedKeyProblem, topicConfigTable } from "@varve/model";
+import { isManagedTopicKey, managedKeyProblem, throttledReplicasTable, topicConfigTable } from "@varve/model";
 import type { Decision } from "./decision.ts";
-import { findTopic } from "./find-topic.ts";
+import { findTopic, rejectMirrored } from "./find-topic.ts";
 import { changedPartition, rulesFor } from "./partition-change.ts";
 import { checkTieredConfig } from "./tiered-config.ts";
 import { checkConfigGates, checkTopicConfig } from "./topic-config.ts";
@@ -15,7 +15,10 @@ import { checkConfigGates, checkTopicConfig } from "./topic-config.ts";
  *   as `checkConfigGates`.
  */
 export function alterConfigs(image: MetadataImage, change: ConfigChange, levelBlockers?: string): Decision<void> {
-  const { topicId, name, configTexts } = findTopic(image, { name: change.topicName });
+  const topic = findTopic(image, { name: change.topicName });
+  const { name, configTexts } = topic;
+  // Throttles name this cluster's brokers.
+  if (![...change.set.keys(), ...change.unset].every((key) => key in throttledReplicasTable)) rejectMirrored(topic);
   const problems: string[] = [];
   for (const key of change.unset) {
     if (change.set.has(key)) problems.push(`${JSON.stringify(key)} is both set and unset`);
@@ -25,17 +28,27 @@ export function alterConfigs(image: MetadataImage, change: ConfigChange, levelBl
   }
   const texts = checkTopicConfig(name, change.set, problems);
   checkConfigGates(image, name, change.set, levelBlockers);
+  const records = configChanges(image, topic, texts, change.unset);
+  return { records: change.validateOnly ? [] : records, response: undefined };
+}
+
+/** @param texts from `checkTopicConfig`. @throws {ClusterError} INVALID_CONFIG */
+export function configChanges(
+  image: MetadataImage,
+  { topicId, name, configTexts }: TopicImage,
+  texts: Iterable<readonly [key: string, value: string]>,
+  unset: readonly string[],
+): MetadataRecord[] {
   const records: MetadataRecord[] = [];
   for (const [key, value] of texts) {
     if (configTexts.get(key as TopicConfigKey) !== value) records.push({ kind: "topic-config", topicId, key, value });
   }
-  for (const key of new Set(change.unset)) {
+  for (const key of new Set(unset)) {
     if (configTexts.has(key as TopicConfigKey)) records.push({ kind: "topic-config", topicId, key, value: undefined });
   }
-  if (records.length === 0) return { records, response: undefined };
+  if (records.length === 0) return records;
   const after = replayAll(image, records).topics.get(topicId)!;
   checkTieredConfig(image, name, configTexts, after.configTexts);
-  if (change.validateOnly) return { records: [], response: undefined };
   // A lower min ISR can clear the ELR, and an unclean election may now be allowed. Update
   // partitions in the same entry: under the new config a leader can commit records that the ELR
   // lacks.
@@ -44,5 +57,5 @@ export function alterConfigs(image: MetadataImage, change: ConfigChange, levelBl
     const next = changedPartition(state, {}, rules);
     if (next !== undefined) records.push({ kind: "partition-change", topicId, partition, ...next });
   }
-  return { records, response: undefined };
+  return records;
 }

@@ -4,7 +4,7 @@ import type { ReplicaAssignments } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
 import { ClusterError } from "@varve/model";
 import type { Decision } from "./decision.ts";
-import { findTopic } from "./find-topic.ts";
+import { findTopic, rejectMirrored } from "./find-topic.ts";
 import { checkAssignments } from "./manual-assignments.ts";
 import { checkPartitionCount, checkPartitionLimits, checkReplicationFactor, newPartitions } from "./new-partitions.ts";
 import { place, placementOrder, upCount } from "./placement.ts";
@@ -23,6 +23,12 @@ export interface CreatePartitionsRequest {
  * replicas; INVALID_REPLICA_ASSIGNMENT; POLICY_VIOLATION.
  */
 export function createPartitions(image: MetadataImage, request: CreatePartitionsRequest): Decision<void> {
+  rejectMirrored(findTopic(image, { name: request.topicName }));
+  return addPartitions(image, request);
+}
+
+/** As `createPartitions`, also for a mirrored topic. */
+export function addPartitions(image: MetadataImage, request: CreatePartitionsRequest): Decision<void> {
   const { partitionCount, validateOnly, assignments } = request;
   const topic = findTopic(image, { name: request.topicName });
   const { name, partitions } = topic;

@@ -2,9 +2,16 @@
 
 import type { NewTopic, Outcome, TopicSummary } from "@varve/api";
 import type { MetadataImage, MetadataRecord } from "@varve/metadata";
-import { canCollide, effectiveSetting, replayAll, unifiedName } from "@varve/metadata";
+import { canCollide, effectiveSetting, mirrorsOf, replayAll, unifiedName } from "@varve/metadata";
 import type { TopicId } from "@varve/model";
-import { ClusterError, invariant, toTopicId, validateTopicName } from "@varve/model";
+import {
+  ClusterError,
+  invariant,
+  offsetsTopicName,
+  toTopicId,
+  transactionTopicName,
+  validateTopicName,
+} from "@varve/model";
 import { removedTopicsMax, requestTopicsMax, topicsMax } from "../limits.ts";
 import { type Decision, outcomeOf } from "./decision.ts";
 import { checkAssignments } from "./manual-assignments.ts";
@@ -29,6 +36,8 @@ export interface CreateTopicsRequest {
   readonly defaults: TopicDefaults;
   /** See `checkConfigGates`. */
   readonly levelBlockers?: string;
+  /** A mirror creates them, as it may on a standby. */
+  readonly isMirrored?: boolean;
 }
 
 /** Kafka's zero UUID: the id of a topic that was only validated. */
@@ -77,10 +86,11 @@ function createTopic(
   topic: NewTopic,
   topicId: TopicId,
   up: number,
-  { defaults, validateOnly, levelBlockers }: CreateTopicsRequest,
+  { defaults, validateOnly, levelBlockers, isMirrored }: CreateTopicsRequest,
 ): Decision<TopicSummary> {
   const { name, assignments } = topic;
   checkName(image, taken, name);
+  if (!isMirrored) rejectOnStandby(image, name);
   checkConfigGates(image, name, topic.config, levelBlockers);
   const file = { "num.partitions": defaults.partitionCount, "default.replication.factor": defaults.replicationFactor };
   const partitionCount = topic.partitionCount ?? assignments?.length ?? effectiveSetting(image, file, "num.partitions");
@@ -136,6 +146,14 @@ function checkName(image: MetadataImage, taken: Taken, name: string): void {
     "INVALID_TOPIC_EXCEPTION",
     `topic name ${name} collides with topic ${other}: they differ in '.' and '_' only`,
   );
+}
+
+/** The source may create a topic of the same name. Groups and transactions have their own state here. */
+function rejectOnStandby(image: MetadataImage, name: string): void {
+  const standby = mirrorsOf(image).find(({ isStandby }) => isStandby);
+  if (standby === undefined || name === offsetsTopicName || name === transactionTopicName) return;
+  const problem = `this cluster is a standby, which has only its source's topics until \`varve mirror promote ${standby.name}\``;
+  throw new ClusterError("POLICY_VIOLATION", `${name}: ${problem}`);
 }
 
 function duplicateNames(topics: readonly NewTopic[]): ReadonlySet<string> {

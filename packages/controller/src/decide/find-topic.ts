@@ -16,3 +16,11 @@ export function findTopic(image: MetadataImage, reference: TopicReference): Topi
     `no topic ${JSON.stringify(name.length > 64 ? `${name.slice(0, 64)}…` : name)}`,
   );
 }
+
+/** @throws {ClusterError} POLICY_VIOLATION for a topic whose settings and partitions follow those of a source. */
+export function rejectMirrored({ name, config }: TopicImage): void {
+  const mirror = config["mirror.name"];
+  if (mirror === "") return;
+  const advice = `change it in the source, or after \`varve mirror promote ${mirror}\``;
+  throw new ClusterError("POLICY_VIOLATION", `topic ${name} follows mirror ${mirror}; ${advice}`);
+}

@@ -1,4 +1,4 @@
-// Validates and creates partitions. They start in epoch 0, with all unfenced replicas in the ISR.
+// Validates and creates partitions. They start with all unfenced replicas in the ISR.
 
 import type { MetadataImage, PartitionRecord, TopicImage } from "@varve/metadata";
 import type { NodeId } from "@varve/model";
@@ -18,7 +18,9 @@ export function newPartitions(
   placed: readonly (readonly NodeId[])[],
 ): readonly PartitionRecord[] {
   const rules = rulesFor(image, topic);
-  const initial = { eligibleReplicas: [], targetReplicas: [], leader: undefined, leaderEpoch: -1, partitionEpoch: -1 };
+  // In a promoted topic, lower epochs mark the source's batches.
+  const leaderEpoch = topic.config["mirror.promoted.epoch"] - 1;
+  const initial = { eligibleReplicas: [], targetReplicas: [], leader: undefined, leaderEpoch, partitionEpoch: -1 };
   return placed.map((replicas, at) => {
     // The log is empty, so every replica starts in sync.
     const state = changedPartition({ ...initial, replicas, inSyncReplicas: replicas }, { isNewEpoch: true }, rules)!;

@@ -16,6 +16,9 @@ import {
   allocatedProducerIdsMax,
   ClusterError,
   featureLevels,
+  holdsKafkaTransactions,
+  kafkaCopyTopicId,
+  parseTopicConfig,
   printValue,
   quotaEntityKey,
   requireFeature,
@@ -27,6 +30,7 @@ import { createTopics } from "./create-topics.ts";
 import type { Decision } from "./decision.ts";
 
 const restoreKey = "restore.id";
+const promotedKey = "mirror.promoted.epoch";
 /** Leaves half of the epochs to later elections. */
 const firstEpochMax = 2 ** 30;
 
@@ -108,7 +112,10 @@ function newTopics(image: MetadataImage, request: MetadataRestore, freshIds: rea
   if (request.topics.some(({ leaderEpochs }) => leaderEpochs.some((epoch) => epoch > firstEpochMax)))
     throw new ClusterError("INVALID_REQUEST", `a partition starts above leader epoch ${firstEpochMax}`);
   const specs = request.topics.filter((spec) => !isBegun(image, spec));
-  const topicIds = specs.map(({ topicId }, at) => (request.keepsTopicIds ? topicId : freshIds[at]!));
+  const topicIds = specs.map(({ topicId }, at) => {
+    if (request.keepsTopicIds) return topicId;
+    return holdsKafkaTransactions(topicId) ? kafkaCopyTopicId(freshIds[at]!) : freshIds[at]!;
+  });
   const byId = new Map(topicIds.map((topicId, at) => [topicId, specs[at]!]));
   const taken = topicIds.find((topicId) => image.topics.has(topicId) || image.removedTopics.has(topicId));
   if (taken !== undefined || byId.size < specs.length)
@@ -131,7 +138,9 @@ function newTopics(image: MetadataImage, request: MetadataRestore, freshIds: rea
       return [{ ...record, leaderEpoch: byId.get(record.topicId)!.leaderEpochs[record.partition]! }];
     if (record.kind !== "topic") return [record];
     const { topicId } = record;
-    return [record, { kind: "topic-config", topicId, key: restoreKey, value: byId.get(topicId)!.restoreId }];
+    const { restoreId, config } = byId.get(topicId)!;
+    const managed = [[restoreKey, restoreId], ...[...config].filter(([key]) => key === promotedKey)] as const;
+    return [record, ...managed.map(([key, value]) => ({ kind: "topic-config", topicId, key, value }) as const)];
   });
 }
 
@@ -139,7 +148,11 @@ function newTopics(image: MetadataImage, request: MetadataRestore, freshIds: rea
 function configOf({ topicDefaults }: MetadataImage, { config, inherited }: RestoredTopicSpec): Map<string, string> {
   const isShared = (key: string, text: string) =>
     Object.hasOwn(topicDefaults, key) && printValue(topicDefaults[key as TopicConfigKey]) === text;
-  return new Map([...[...inherited].filter(([key, text]) => !isShared(key, text)), ...config]);
+  const all = new Map([...[...inherited].filter(([key, text]) => !isShared(key, text)), ...config]);
+  const promoted = parseTopicConfig(new Map([[promotedKey, all.get(promotedKey) ?? "0"]]));
+  if ("problems" in promoted) throw new ClusterError("INVALID_CONFIG", promoted.problems.join("; "));
+  all.delete(promotedKey);
+  return all;
 }
 
 function notInBackups(what: string): ClusterError {

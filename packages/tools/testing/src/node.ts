@@ -3,6 +3,7 @@
 
 import { join } from "node:path";
 import { Gateway as ClientGateway } from "@varve/gateway";
+import { Mirrors } from "@varve/mirror";
 import { enabledProtocols, type ProtocolName, protocols, type ServerConfig } from "@varve/model";
 import type { Clock, Disk, MessageNetwork, OpenKeyValueStore } from "@varve/runtime";
 import { nodeHttpPost } from "@varve/runtime/node";
@@ -130,6 +131,7 @@ export class TestNode {
       post: nodeHttpPost,
       kafkaTransport: { serveKafka },
       gateway: { Gateway: ClientGateway },
+      mirror: { Mirrors },
       objectStore: config["remote.storage.url"] === "" ? undefined : this.machine.objectStore,
       security: this.#options.security,
       protocols: this.#options.protocols,

@@ -272,6 +272,17 @@ export const grpcRules: Rules<GrpcClient> = {
     call: ({ admin }, { id }) =>
       admin.restoreBatches({ id, restoreId: "r", batches: new Uint8Array(0), startOffset: undefined, half: 0 }, signal),
   },
+  "Admin/SaveMirror": {
+    needs: ["alter cluster"],
+    call: ({ admin }) => admin.saveMirror({ name: "m", config: new Map(), validateOnly: false }, signal),
+  },
+  "Admin/DescribeMirrors": { needs: ["describe cluster"], call: ({ admin }) => admin.describeMirrors(signal) },
+  "Admin/PromoteMirror": { needs: ["alter cluster"], call: ({ admin }) => admin.promoteMirror("m", false, signal) },
+  "Admin/DescribeMetadataIndex": { needs: ["alter cluster"], call: ({ admin }) => admin.describeMetadataIndex(signal) },
+  "Admin/DescribeEpochEnds": {
+    needs: ["alter cluster"],
+    call: ({ admin }, { id }) => admin.describeEpochEnds([{ id, epoch: 0, leaderEpoch: undefined }], signal),
+  },
   "Admin/DescribeTraffic": { needs: ["describe cluster"], call: ({ admin }) => admin.describeTraffic(1, signal) },
   "Admin/BalanceCluster": {
     needs: ["alter cluster"],

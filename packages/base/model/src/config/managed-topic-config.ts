@@ -22,6 +22,12 @@ export const managedTopicConfigTable = {
     restart: false,
     about: "The id that a mirrored topic has in its source.",
   },
+  "mirror.paused": {
+    type: "text",
+    default: "",
+    restart: false,
+    about: "Why the mirror has stopped copying the topic.",
+  },
   "mirror.promoted.epoch": {
     type: "count",
     default: 0,

@@ -2,6 +2,7 @@
 
 import { balanceConfigTable } from "./balance-config.ts";
 import { coordinatorConfigTable } from "./coordinator-config.ts";
+import { mirrorHostsTable } from "./mirror-config.ts";
 import { objectStoreConfigTable } from "./object-store-config.ts";
 import type { Table, Values } from "./property.ts";
 import { protocolConfigTable } from "./protocol-config.ts";
@@ -408,6 +409,7 @@ export const serverConfigTable: typeof generalConfigTable &
   typeof coordinatorConfigTable &
   typeof securityConfigTable &
   typeof objectStoreConfigTable &
+  typeof mirrorHostsTable &
   typeof balanceConfigTable &
   typeof topicDefaultsTable &
   typeof coarseDurationsTable &
@@ -417,6 +419,7 @@ export const serverConfigTable: typeof generalConfigTable &
   ...coordinatorConfigTable,
   ...securityConfigTable,
   ...objectStoreConfigTable,
+  ...mirrorHostsTable,
   ...balanceConfigTable,
   ...topicDefaultsTable,
   ...coarseDurationsTable,

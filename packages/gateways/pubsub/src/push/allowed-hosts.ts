@@ -1,5 +1,6 @@
 // Decides which endpoints push subscriptions may post to.
 
+import { isListedHost } from "@varve/model";
 import { quoted } from "../errors.ts";
 import { pushEndpointLengthMax } from "../limits.ts";
 
@@ -11,7 +12,7 @@ export class AllowedHosts {
 
   /** @param entries the setting `pubsub.push.allowed.hosts`. */
   constructor(entries: readonly string[]) {
-    this.#entries = entries.map((entry) => entry.toLowerCase());
+    this.#entries = entries;
   }
 
   /** @returns undefined if the endpoint is allowed. */
@@ -23,10 +24,7 @@ export class AllowedHosts {
       return `the push endpoint ${quoted(endpoint)} is not ${rule}`;
     }
     const host = name.toLowerCase();
-    const matches = (entry: string, text: string) =>
-      entry.startsWith("*.") ? text.endsWith(entry.slice(1)) : text === entry;
-    if (this.#entries.some((entry) => matches(entry, host) || matches(entry, `${host}:${Number(port)}`)))
-      return undefined;
+    if (isListedHost(this.#entries, host, Number(port))) return undefined;
     return `the push endpoint's host ${host}:${port} is not in the setting pubsub.push.allowed.hosts`;
   }
 }

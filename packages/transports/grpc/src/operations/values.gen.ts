@@ -43,6 +43,11 @@ export interface AdminService {
   readonly releaseCommits: Rpc<ValueCodec<ReleaseCommitsRequestInput, ReleaseCommitsRequest, never>, ValueCodec<ReleaseCommitsResponseInput, ReleaseCommitsResponse, never>>;
   readonly restoreMetadata: Rpc<ValueCodec<RestoreMetadataRequestInput, RestoreMetadataRequest, "records" | "topics" | "topicIds" | "leaderEpochs">, ValueCodec<RestoreMetadataResponseInput, RestoreMetadataResponse, never>>;
   readonly restoreBatches: Rpc<ValueCodec<RestoreBatchesRequestInput, RestoreBatchesRequest, never>, ValueCodec<RestoreBatchesResponseInput, RestoreBatchesResponse, never>>;
+  readonly saveMirror: Rpc<ValueCodec<SaveMirrorRequestInput, SaveMirrorRequest, never>, ValueCodec<SaveMirrorResponseInput, SaveMirrorResponse, "warnings">>;
+  readonly describeMirrors: Rpc<ValueCodec<DescribeMirrorsRequestInput, DescribeMirrorsRequest, never>, ValueCodec<DescribeMirrorsResponseInput, DescribeMirrorsResponse, "mirrors" | "topics" | "problems">>;
+  readonly promoteMirror: Rpc<ValueCodec<PromoteMirrorRequestInput, PromoteMirrorRequest, never>, ValueCodec<PromoteMirrorResponseInput, PromoteMirrorResponse, never>>;
+  readonly describeMetadataIndex: Rpc<ValueCodec<DescribeMetadataIndexRequestInput, DescribeMetadataIndexRequest, never>, ValueCodec<DescribeMetadataIndexResponseInput, DescribeMetadataIndexResponse, never>>;
+  readonly describeEpochEnds: Rpc<ValueCodec<DescribeEpochEndsRequestInput, DescribeEpochEndsRequest, "lookups">, ValueCodec<DescribeEpochEndsResponseInput, DescribeEpochEndsResponse, "results">>;
 }
 export function adminService(): AdminService {
 return {
@@ -81,6 +86,11 @@ return {
   releaseCommits: rpc(proto.adminMethods.ReleaseCommits, toReleaseCommitsRequest, fromReleaseCommitsRequest, toReleaseCommitsResponse, fromReleaseCommitsResponse),
   restoreMetadata: rpc(proto.adminMethods.RestoreMetadata, toRestoreMetadataRequest, fromRestoreMetadataRequest, toRestoreMetadataResponse, fromRestoreMetadataResponse),
   restoreBatches: rpc(proto.adminMethods.RestoreBatches, toRestoreBatchesRequest, fromRestoreBatchesRequest, toRestoreBatchesResponse, fromRestoreBatchesResponse),
+  saveMirror: rpc(proto.adminMethods.SaveMirror, toSaveMirrorRequest, fromSaveMirrorRequest, toSaveMirrorResponse, fromSaveMirrorResponse),
+  describeMirrors: rpc(proto.adminMethods.DescribeMirrors, toDescribeMirrorsRequest, fromDescribeMirrorsRequest, toDescribeMirrorsResponse, fromDescribeMirrorsResponse),
+  promoteMirror: rpc(proto.adminMethods.PromoteMirror, toPromoteMirrorRequest, fromPromoteMirrorRequest, toPromoteMirrorResponse, fromPromoteMirrorResponse),
+  describeMetadataIndex: rpc(proto.adminMethods.DescribeMetadataIndex, toDescribeMetadataIndexRequest, fromDescribeMetadataIndexRequest, toDescribeMetadataIndexResponse, fromDescribeMetadataIndexResponse),
+  describeEpochEnds: rpc(proto.adminMethods.DescribeEpochEnds, toDescribeEpochEndsRequest, fromDescribeEpochEndsRequest, toDescribeEpochEndsResponse, fromDescribeEpochEndsResponse),
 };
 }
 
@@ -300,6 +310,7 @@ export interface ClusterService {
   readonly alterConfigs: Rpc<ValueCodec<AlterConfigsRequestInput, AlterConfigsRequest, "unset">, ValueCodec<AlterConfigsResponseInput, AlterConfigsResponse, never>>;
   readonly alterSettings: Rpc<ValueCodec<AlterSettingsRequestInput, AlterSettingsRequest, "unset">, ValueCodec<AlterSettingsResponseInput, AlterSettingsResponse, never>>;
   readonly restoreMetadata: Rpc<ValueCodec<RestoreMetadataRequestInput, RestoreMetadataRequest, "records" | "topics" | "topicIds" | "leaderEpochs">, ValueCodec<RestoreMetadataResponseInput, RestoreMetadataResponse, never>>;
+  readonly alterMirror: Rpc<ValueCodec<AlterMirrorRequestInput, AlterMirrorRequest, "copied" | "topics" | "pauses" | "renewals" | "movedGroups" | "leaderEpochs">, ValueCodec<AlterMirrorResponseInput, AlterMirrorResponse, "topics">>;
   readonly publishSettings: Rpc<ValueCodec<PublishSettingsRequestInput, PublishSettingsRequest, never>, ValueCodec<PublishSettingsResponseInput, PublishSettingsResponse, never>>;
   readonly confirmRemoval: Rpc<ValueCodec<ConfirmRemovalRequestInput, ConfirmRemovalRequest, "topicIds">, ValueCodec<ConfirmRemovalResponseInput, ConfirmRemovalResponse, never>>;
   readonly allocateProducerIds: Rpc<ValueCodec<AllocateProducerIdsRequestInput, AllocateProducerIdsRequest, never>, ValueCodec<AllocateProducerIdsResponseInput, AllocateProducerIdsResponse, never>>;
@@ -328,6 +339,10 @@ export interface ClusterService {
   readonly healthFindings: Rpc<ValueCodec<HealthFindingsRequestInput, HealthFindingsRequest, never>, ValueCodec<HealthFindingsResponseInput, HealthFindingsResponse, "findings" | "topicNames" | "groupIds" | "transactionalIds">>;
   readonly nodeDetails: Rpc<ValueCodec<NodeDetailsRequestInput, NodeDetailsRequest, never>, ValueCodec<NodeDetailsResponseInput, NodeDetailsResponse, "protocolListeners">>;
   readonly brokerSample: Rpc<ValueCodec<BrokerSampleRequestInput, BrokerSampleRequest, never>, ValueCodec<BrokerSampleResponseInput, BrokerSampleResponse, "groupLags" | "queueDepths">>;
+  readonly describeMirrors: Rpc<ValueCodec<DescribeMirrorsRequestInput, DescribeMirrorsRequest, never>, ValueCodec<DescribeMirrorsResponseInput, DescribeMirrorsResponse, "mirrors" | "topics" | "problems">>;
+  readonly promoteMirror: Rpc<ValueCodec<PromoteMirrorRequestInput, PromoteMirrorRequest, never>, ValueCodec<PromoteMirrorResponseInput, PromoteMirrorResponse, never>>;
+  readonly pollMirror: Rpc<ValueCodec<PollMirrorRequestInput, PollMirrorRequest, "limits">, ValueCodec<PollMirrorResponseInput, PollMirrorResponse, "reports">>;
+  readonly storeMirroredOffsets: Rpc<ValueCodec<StoreMirroredOffsetsRequestInput, StoreMirroredOffsetsRequest, "groups" | "offsets">, ValueCodec<StoreMirroredOffsetsResponseInput, StoreMirroredOffsetsResponse, "activeGroups">>;
 }
 export function clusterService(): ClusterService {
 return {
@@ -342,6 +357,7 @@ return {
   alterConfigs: rpc(proto.clusterMethods.AlterConfigs, toAlterConfigsRequest, fromAlterConfigsRequest, toAlterConfigsResponse, fromAlterConfigsResponse),
   alterSettings: rpc(proto.clusterMethods.AlterSettings, toAlterSettingsRequest, fromAlterSettingsRequest, toAlterSettingsResponse, fromAlterSettingsResponse),
   restoreMetadata: rpc(proto.clusterMethods.RestoreMetadata, toRestoreMetadataRequest, fromRestoreMetadataRequest, toRestoreMetadataResponse, fromRestoreMetadataResponse),
+  alterMirror: rpc(proto.clusterMethods.AlterMirror, toAlterMirrorRequest, fromAlterMirrorRequest, toAlterMirrorResponse, fromAlterMirrorResponse),
   publishSettings: rpc(proto.clusterMethods.PublishSettings, toPublishSettingsRequest, fromPublishSettingsRequest, toPublishSettingsResponse, fromPublishSettingsResponse),
   confirmRemoval: rpc(proto.clusterMethods.ConfirmRemoval, toConfirmRemovalRequest, fromConfirmRemovalRequest, toConfirmRemovalResponse, fromConfirmRemovalResponse),
   allocateProducerIds: rpc(proto.clusterMethods.AllocateProducerIds, toAllocateProducerIdsRequest, fromAllocateProducerIdsRequest, toAllocateProducerIdsResponse, fromAllocateProducerIdsResponse),
@@ -370,6 +386,10 @@ return {
   healthFindings: rpc(proto.clusterMethods.HealthFindings, toHealthFindingsRequest, fromHealthFindingsRequest, toHealthFindingsResponse, fromHealthFindingsResponse),
   nodeDetails: rpc(proto.clusterMethods.NodeDetails, toNodeDetailsRequest, fromNodeDetailsRequest, toNodeDetailsResponse, fromNodeDetailsResponse),
   brokerSample: rpc(proto.clusterMethods.BrokerSample, toBrokerSampleRequest, fromBrokerSampleRequest, toBrokerSampleResponse, fromBrokerSampleResponse),
+  describeMirrors: rpc(proto.clusterMethods.DescribeMirrors, toDescribeMirrorsRequest, fromDescribeMirrorsRequest, toDescribeMirrorsResponse, fromDescribeMirrorsResponse),
+  promoteMirror: rpc(proto.clusterMethods.PromoteMirror, toPromoteMirrorRequest, fromPromoteMirrorRequest, toPromoteMirrorResponse, fromPromoteMirrorResponse),
+  pollMirror: rpc(proto.clusterMethods.PollMirror, toPollMirrorRequest, fromPollMirrorRequest, toPollMirrorResponse, fromPollMirrorResponse),
+  storeMirroredOffsets: rpc(proto.clusterMethods.StoreMirroredOffsets, toStoreMirroredOffsetsRequest, fromStoreMirroredOffsetsRequest, toStoreMirroredOffsetsResponse, fromStoreMirroredOffsetsResponse),
 };
 }
 
@@ -3006,6 +3026,328 @@ return {
   batches: value.batches,
   startOffset: value.startOffset,
   half: value.half,
+};
+}
+
+export type SaveMirrorResponse = {
+  readonly isStandby: boolean;
+  readonly topicCount: number;
+  readonly returningTopicCount: number;
+  readonly warnings: readonly string[];
+};
+export type SaveMirrorResponseInput = {
+  readonly isStandby?: boolean | undefined;
+  readonly topicCount?: number | undefined;
+  readonly returningTopicCount?: number | undefined;
+  readonly warnings?: readonly string[] | undefined;
+};
+export function toSaveMirrorResponse(message: contract.SaveMirrorResponse, bounds: Bounds): SaveMirrorResponse {
+return {
+  isStandby: message.isStandby,
+  topicCount: message.topicCount,
+  returningTopicCount: message.returningTopicCount,
+  warnings: withinBound(message.warnings, "warnings", bounds.warnings),
+};
+}
+export function fromSaveMirrorResponse(value: SaveMirrorResponseInput): contract.SaveMirrorResponseInput {
+return {
+  isStandby: value.isStandby,
+  topicCount: value.topicCount,
+  returningTopicCount: value.returningTopicCount,
+  warnings: value.warnings,
+};
+}
+
+export type SaveMirrorRequest = {
+  readonly name: string;
+  readonly config: ReadonlyMap<string, string>;
+  readonly validateOnly: boolean;
+};
+export type SaveMirrorRequestInput = {
+  readonly name?: string | undefined;
+  readonly config?: ReadonlyMap<string, string> | undefined;
+  readonly validateOnly?: boolean | undefined;
+};
+export function toSaveMirrorRequest(message: contract.SaveMirrorRequest, _bounds: Bounds): SaveMirrorRequest {
+return {
+  name: message.name,
+  config: toConfig(message.config),
+  validateOnly: message.validateOnly,
+};
+}
+export function fromSaveMirrorRequest(value: SaveMirrorRequestInput): contract.SaveMirrorRequestInput {
+return {
+  name: value.name,
+  config: value.config === undefined ? undefined : Object.fromEntries(value.config),
+  validateOnly: value.validateOnly,
+};
+}
+
+export type DescribeMirrorsResponse = {
+  readonly mirrors: readonly MirrorStatus[];
+};
+export type DescribeMirrorsResponseInput = {
+  readonly mirrors?: readonly MirrorStatusInput[] | undefined;
+};
+export function toDescribeMirrorsResponse(message: contract.DescribeMirrorsResponse, bounds: Bounds): DescribeMirrorsResponse {
+return {
+  mirrors: withinBound(message.mirrors, "mirrors", bounds.mirrors).map((item) => toMirrorStatus(item, bounds)),
+};
+}
+export function fromDescribeMirrorsResponse(value: DescribeMirrorsResponseInput): contract.DescribeMirrorsResponseInput {
+return {
+  mirrors: value.mirrors === undefined ? undefined : value.mirrors.map((item) => fromMirrorStatus(item)),
+};
+}
+
+export type MirrorStatus = {
+  readonly name: string;
+  readonly from: string;
+  readonly topicPattern: string;
+  readonly isStandby: boolean;
+  readonly isPromoting: boolean;
+  readonly lag: number;
+  readonly behindMs: number | undefined;
+  readonly topicCount: number;
+  readonly groupCount: number;
+  readonly topics: readonly MirroredTopicStatus[];
+  readonly problems: readonly string[];
+};
+export type MirrorStatusInput = {
+  readonly name?: string | undefined;
+  readonly from?: string | undefined;
+  readonly topicPattern?: string | undefined;
+  readonly isStandby?: boolean | undefined;
+  readonly isPromoting?: boolean | undefined;
+  readonly lag?: number | undefined;
+  readonly behindMs?: number | undefined;
+  readonly topicCount?: number | undefined;
+  readonly groupCount?: number | undefined;
+  readonly topics?: readonly MirroredTopicStatusInput[] | undefined;
+  readonly problems?: readonly string[] | undefined;
+};
+export function toMirrorStatus(message: contract.MirrorStatus, bounds: Bounds): MirrorStatus {
+return {
+  name: message.name,
+  from: message.from,
+  topicPattern: message.topicPattern,
+  isStandby: message.isStandby,
+  isPromoting: message.isPromoting,
+  lag: toSafeInteger(message.lag, "lag"),
+  behindMs: message.behindMs != null ? toSafeInteger(message.behindMs, "behind_ms") : undefined,
+  topicCount: message.topicCount,
+  groupCount: message.groupCount,
+  topics: withinBound(message.topics, "topics", bounds.topics).map((item) => toMirroredTopicStatus(item, bounds)),
+  problems: withinBound(message.problems, "problems", bounds.problems),
+};
+}
+export function fromMirrorStatus(value: MirrorStatusInput): contract.MirrorStatusInput {
+return {
+  name: value.name,
+  from: value.from,
+  topicPattern: value.topicPattern,
+  isStandby: value.isStandby,
+  isPromoting: value.isPromoting,
+  lag: value.lag,
+  behindMs: value.behindMs,
+  topicCount: value.topicCount,
+  groupCount: value.groupCount,
+  topics: value.topics === undefined ? undefined : value.topics.map((item) => fromMirroredTopicStatus(item)),
+  problems: value.problems,
+};
+}
+
+export type MirroredTopicStatus = {
+  readonly name: string;
+  readonly partitionCount: number;
+  readonly lag: number;
+  readonly state: api.MirroredTopicStatus["state"];
+  readonly problem: string;
+};
+export type MirroredTopicStatusInput = {
+  readonly name?: string | undefined;
+  readonly partitionCount?: number | undefined;
+  readonly lag?: number | undefined;
+  readonly state?: api.MirroredTopicStatus["state"] | undefined;
+  readonly problem?: string | undefined;
+};
+export function toMirroredTopicStatus(message: contract.MirroredTopicStatus, _bounds: Bounds): MirroredTopicStatus {
+return {
+  name: message.name,
+  partitionCount: message.partitionCount,
+  lag: toSafeInteger(message.lag, "lag"),
+  state: message.state as api.MirroredTopicStatus["state"],
+  problem: message.problem,
+};
+}
+export function fromMirroredTopicStatus(value: MirroredTopicStatusInput): contract.MirroredTopicStatusInput {
+return {
+  name: value.name,
+  partitionCount: value.partitionCount,
+  lag: value.lag,
+  state: value.state,
+  problem: value.problem,
+};
+}
+
+export type DescribeMirrorsRequest = {
+};
+export type DescribeMirrorsRequestInput = {
+};
+export function toDescribeMirrorsRequest(_message: contract.DescribeMirrorsRequest, _bounds: Bounds): DescribeMirrorsRequest {
+return {
+};
+}
+export function fromDescribeMirrorsRequest(_value: DescribeMirrorsRequestInput): contract.DescribeMirrorsRequestInput {
+return {
+};
+}
+
+export type PromoteMirrorResponse = {
+  readonly waitsFor: string;
+};
+export type PromoteMirrorResponseInput = {
+  readonly waitsFor?: string | undefined;
+};
+export function toPromoteMirrorResponse(message: contract.PromoteMirrorResponse, _bounds: Bounds): PromoteMirrorResponse {
+return {
+  waitsFor: message.waitsFor,
+};
+}
+export function fromPromoteMirrorResponse(value: PromoteMirrorResponseInput): contract.PromoteMirrorResponseInput {
+return {
+  waitsFor: value.waitsFor,
+};
+}
+
+export type PromoteMirrorRequest = {
+  readonly name: string;
+  readonly isForced: boolean;
+};
+export type PromoteMirrorRequestInput = {
+  readonly name?: string | undefined;
+  readonly isForced?: boolean | undefined;
+};
+export function toPromoteMirrorRequest(message: contract.PromoteMirrorRequest, _bounds: Bounds): PromoteMirrorRequest {
+return {
+  name: message.name,
+  isForced: message.isForced,
+};
+}
+export function fromPromoteMirrorRequest(value: PromoteMirrorRequestInput): contract.PromoteMirrorRequestInput {
+return {
+  name: value.name,
+  isForced: value.isForced,
+};
+}
+
+export type DescribeMetadataIndexResponse = {
+  readonly index: number;
+};
+export type DescribeMetadataIndexResponseInput = {
+  readonly index?: number | undefined;
+};
+export function toDescribeMetadataIndexResponse(message: contract.DescribeMetadataIndexResponse, _bounds: Bounds): DescribeMetadataIndexResponse {
+return {
+  index: toSafeInteger(message.index, "index"),
+};
+}
+export function fromDescribeMetadataIndexResponse(value: DescribeMetadataIndexResponseInput): contract.DescribeMetadataIndexResponseInput {
+return {
+  index: value.index,
+};
+}
+
+export type DescribeMetadataIndexRequest = {
+};
+export type DescribeMetadataIndexRequestInput = {
+};
+export function toDescribeMetadataIndexRequest(_message: contract.DescribeMetadataIndexRequest, _bounds: Bounds): DescribeMetadataIndexRequest {
+return {
+};
+}
+export function fromDescribeMetadataIndexRequest(_value: DescribeMetadataIndexRequestInput): contract.DescribeMetadataIndexRequestInput {
+return {
+};
+}
+
+export type DescribeEpochEndsResponse = {
+  readonly results: readonly EpochEndResult[];
+};
+export type DescribeEpochEndsResponseInput = {
+  readonly results?: readonly EpochEndResultInput[] | undefined;
+};
+export function toDescribeEpochEndsResponse(message: contract.DescribeEpochEndsResponse, bounds: Bounds): DescribeEpochEndsResponse {
+return {
+  results: withinBound(message.results, "results", bounds.results).map((item) => toEpochEndResult(item, bounds)),
+};
+}
+export function fromDescribeEpochEndsResponse(value: DescribeEpochEndsResponseInput): contract.DescribeEpochEndsResponseInput {
+return {
+  results: value.results === undefined ? undefined : value.results.map((item) => fromEpochEndResult(item)),
+};
+}
+
+export type EpochEndResult = api.Outcome<{
+  readonly epoch: number;
+  readonly endOffset: Offset;
+}>;
+export type EpochEndResultInput = api.Outcome<{
+  readonly epoch?: number | undefined;
+  readonly endOffset?: number | undefined;
+}>;
+export function toEpochEndResult(message: contract.EpochEndResult, _bounds: Bounds): EpochEndResult {
+return toOutcome(message, () => ({
+  epoch: message.epoch,
+  endOffset: toOffset(message.endOffset, "end_offset"),
+}));
+}
+export function fromEpochEndResult(value: EpochEndResultInput): contract.EpochEndResultInput {
+return fromOutcome(value, (value) => ({
+  epoch: value.epoch,
+  endOffset: value.endOffset,
+}));
+}
+
+export type DescribeEpochEndsRequest = {
+  readonly lookups: readonly EpochLookup[];
+};
+export type DescribeEpochEndsRequestInput = {
+  readonly lookups?: readonly EpochLookupInput[] | undefined;
+};
+export function toDescribeEpochEndsRequest(message: contract.DescribeEpochEndsRequest, bounds: Bounds): DescribeEpochEndsRequest {
+return {
+  lookups: withinBound(message.lookups, "lookups", bounds.lookups).map((item) => toEpochLookup(item, bounds)),
+};
+}
+export function fromDescribeEpochEndsRequest(value: DescribeEpochEndsRequestInput): contract.DescribeEpochEndsRequestInput {
+return {
+  lookups: value.lookups === undefined ? undefined : value.lookups.map((item) => fromEpochLookup(item)),
+};
+}
+
+export type EpochLookup = {
+  readonly id: PartitionId;
+  readonly epoch: number;
+  readonly leaderEpoch: number | undefined;
+};
+export type EpochLookupInput = {
+  readonly id: PartitionId;
+  readonly epoch?: number | undefined;
+  readonly leaderEpoch?: number | undefined;
+};
+export function toEpochLookup(message: contract.EpochLookup, _bounds: Bounds): EpochLookup {
+return {
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  epoch: message.epoch,
+  leaderEpoch: message.leaderEpoch != null ? message.leaderEpoch : undefined,
+};
+}
+export function fromEpochLookup(value: EpochLookupInput): contract.EpochLookupInput {
+return {
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  epoch: value.epoch,
+  leaderEpoch: value.leaderEpoch,
 };
 }
 
@@ -8422,6 +8764,164 @@ return {
 };
 }
 
+export type AlterMirrorResponse = {
+  readonly topics: readonly MirroredTopicResult[];
+};
+export type AlterMirrorResponseInput = {
+  readonly topics?: readonly MirroredTopicResultInput[] | undefined;
+};
+export function toAlterMirrorResponse(message: contract.AlterMirrorResponse, bounds: Bounds): AlterMirrorResponse {
+return {
+  topics: withinBound(message.topics, "topics", bounds.topics).map((item) => toMirroredTopicResult(item, bounds)),
+};
+}
+export function fromAlterMirrorResponse(value: AlterMirrorResponseInput): contract.AlterMirrorResponseInput {
+return {
+  topics: value.topics === undefined ? undefined : value.topics.map((item) => fromMirroredTopicResult(item)),
+};
+}
+
+export type MirroredTopicResult = api.Outcome<void>;
+export type MirroredTopicResultInput = api.Outcome<void>;
+export function toMirroredTopicResult(message: contract.MirroredTopicResult, _bounds: Bounds): MirroredTopicResult {
+return toOutcome(message, () => undefined);
+}
+export function fromMirroredTopicResult(value: MirroredTopicResultInput): contract.MirroredTopicResultInput {
+return fromOutcome(value, () => ({}));
+}
+
+export type AlterMirrorRequest = {
+  readonly name: string;
+  readonly mirrorId: string;
+  readonly revision: number;
+  readonly config: ReadonlyMap<string, string>;
+  readonly sourceProducerId: number;
+  readonly copied: readonly CopiedChange[];
+  readonly topics: readonly MirroredTopicSpec[];
+  readonly pauses: readonly MirrorPause[];
+  readonly renewals: readonly PartitionId[];
+  readonly movedGroups: readonly string[];
+  readonly promotion: api.MirrorChange["promotion"];
+  readonly validateOnly: boolean;
+};
+export type AlterMirrorRequestInput = {
+  readonly name?: string | undefined;
+  readonly mirrorId?: string | undefined;
+  readonly revision?: number | undefined;
+  readonly config?: ReadonlyMap<string, string> | undefined;
+  readonly sourceProducerId?: number | undefined;
+  readonly copied?: readonly CopiedChangeInput[] | undefined;
+  readonly topics?: readonly MirroredTopicSpecInput[] | undefined;
+  readonly pauses?: readonly MirrorPauseInput[] | undefined;
+  readonly renewals?: readonly PartitionId[] | undefined;
+  readonly movedGroups?: readonly string[] | undefined;
+  readonly promotion?: api.MirrorChange["promotion"] | undefined;
+  readonly validateOnly?: boolean | undefined;
+};
+export function toAlterMirrorRequest(message: contract.AlterMirrorRequest, bounds: Bounds): AlterMirrorRequest {
+return {
+  name: message.name,
+  mirrorId: message.mirrorId,
+  revision: message.revision,
+  config: toConfig(message.config),
+  sourceProducerId: toSafeInteger(message.sourceProducerId, "source_producer_id"),
+  copied: withinBound(message.copied, "copied", bounds.copied).map((item) => toCopiedChange(item, bounds)),
+  topics: withinBound(message.topics, "topics", bounds.topics).map((item) => toMirroredTopicSpec(item, bounds)),
+  pauses: withinBound(message.pauses, "pauses", bounds.pauses).map((item) => toMirrorPause(item, bounds)),
+  renewals: withinBound(message.renewals, "renewals", bounds.renewals).map((item) => toPartitionId(item)),
+  movedGroups: withinBound(message.movedGroups, "moved_groups", bounds.movedGroups),
+  promotion: message.promotion as api.MirrorChange["promotion"],
+  validateOnly: message.validateOnly,
+};
+}
+export function fromAlterMirrorRequest(value: AlterMirrorRequestInput): contract.AlterMirrorRequestInput {
+return {
+  name: value.name,
+  mirrorId: value.mirrorId,
+  revision: value.revision,
+  config: value.config === undefined ? undefined : Object.fromEntries(value.config),
+  sourceProducerId: value.sourceProducerId,
+  copied: value.copied === undefined ? undefined : value.copied.map((item) => fromCopiedChange(item)),
+  topics: value.topics === undefined ? undefined : value.topics.map((item) => fromMirroredTopicSpec(item)),
+  pauses: value.pauses === undefined ? undefined : value.pauses.map((item) => fromMirrorPause(item)),
+  renewals: value.renewals === undefined ? undefined : value.renewals.map((item) => fromPartitionId(item)),
+  movedGroups: value.movedGroups,
+  promotion: value.promotion,
+  validateOnly: value.validateOnly,
+};
+}
+
+export type CopiedChange = {
+  readonly record: Uint8Array;
+  readonly isRemoval: boolean;
+};
+export type CopiedChangeInput = {
+  readonly record?: Uint8Array | undefined;
+  readonly isRemoval?: boolean | undefined;
+};
+export function toCopiedChange(message: contract.CopiedChange, _bounds: Bounds): CopiedChange {
+return {
+  record: toBytes(message.record),
+  isRemoval: message.isRemoval,
+};
+}
+export function fromCopiedChange(value: CopiedChangeInput): contract.CopiedChangeInput {
+return {
+  record: value.record,
+  isRemoval: value.isRemoval,
+};
+}
+
+export type MirroredTopicSpec = {
+  readonly topicId: TopicId;
+  readonly name: string;
+  readonly config: ReadonlyMap<string, string>;
+  readonly leaderEpochs: readonly number[];
+};
+export type MirroredTopicSpecInput = {
+  readonly topicId?: TopicId | undefined;
+  readonly name?: string | undefined;
+  readonly config?: ReadonlyMap<string, string> | undefined;
+  readonly leaderEpochs?: readonly number[] | undefined;
+};
+export function toMirroredTopicSpec(message: contract.MirroredTopicSpec, bounds: Bounds): MirroredTopicSpec {
+return {
+  topicId: toTopicId(message.topicId, "topic_id"),
+  name: message.name,
+  config: toConfig(message.config),
+  leaderEpochs: withinBound(message.leaderEpochs, "leader_epochs", bounds.leaderEpochs).map((item) => atLeast(0, item, "leader_epochs")),
+};
+}
+export function fromMirroredTopicSpec(value: MirroredTopicSpecInput): contract.MirroredTopicSpecInput {
+return {
+  topicId: value.topicId === undefined ? undefined : uuidFromText(value.topicId),
+  name: value.name,
+  config: value.config === undefined ? undefined : Object.fromEntries(value.config),
+  leaderEpochs: value.leaderEpochs,
+};
+}
+
+export type MirrorPause = {
+  readonly topicId: TopicId;
+  readonly cause: string;
+};
+export type MirrorPauseInput = {
+  readonly topicId?: TopicId | undefined;
+  readonly cause?: string | undefined;
+};
+export function toMirrorPause(message: contract.MirrorPause, _bounds: Bounds): MirrorPause {
+return {
+  topicId: toTopicId(message.topicId, "topic_id"),
+  cause: message.cause,
+};
+}
+export function fromMirrorPause(value: MirrorPauseInput): contract.MirrorPauseInput {
+return {
+  topicId: value.topicId === undefined ? undefined : uuidFromText(value.topicId),
+  cause: value.cause,
+};
+}
+
 export type PublishSettingsResponse = {
 };
 export type PublishSettingsResponseInput = {
@@ -9452,6 +9952,202 @@ return {
 }
 export function fromBrokerSampleRequest(_value: BrokerSampleRequestInput): contract.BrokerSampleRequestInput {
 return {
+};
+}
+
+export type PollMirrorResponse = {
+  readonly reports: readonly CopyReport[];
+};
+export type PollMirrorResponseInput = {
+  readonly reports?: readonly CopyReportInput[] | undefined;
+};
+export function toPollMirrorResponse(message: contract.PollMirrorResponse, bounds: Bounds): PollMirrorResponse {
+return {
+  reports: withinBound(message.reports, "reports", bounds.reports).map((item) => toCopyReport(item, bounds)),
+};
+}
+export function fromPollMirrorResponse(value: PollMirrorResponseInput): contract.PollMirrorResponseInput {
+return {
+  reports: value.reports === undefined ? undefined : value.reports.map((item) => fromCopyReport(item)),
+};
+}
+
+export type CopyReport = {
+  readonly id: PartitionId;
+  readonly endOffset: Offset;
+  readonly stableOffset: Offset;
+  readonly isVerified: boolean;
+  readonly isSealed: boolean;
+  readonly problem: string;
+};
+export type CopyReportInput = {
+  readonly id: PartitionId;
+  readonly endOffset?: number | undefined;
+  readonly stableOffset?: number | undefined;
+  readonly isVerified?: boolean | undefined;
+  readonly isSealed?: boolean | undefined;
+  readonly problem?: string | undefined;
+};
+export function toCopyReport(message: contract.CopyReport, _bounds: Bounds): CopyReport {
+return {
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  endOffset: toOffset(message.endOffset, "end_offset"),
+  stableOffset: toOffset(message.stableOffset, "stable_offset"),
+  isVerified: message.isVerified,
+  isSealed: message.isSealed,
+  problem: message.problem,
+};
+}
+export function fromCopyReport(value: CopyReportInput): contract.CopyReportInput {
+return {
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  endOffset: value.endOffset,
+  stableOffset: value.stableOffset,
+  isVerified: value.isVerified,
+  isSealed: value.isSealed,
+  problem: value.problem,
+};
+}
+
+export type PollMirrorRequest = {
+  readonly name: string;
+  readonly mirrorId: string;
+  readonly limits: readonly CopyLimit[];
+};
+export type PollMirrorRequestInput = {
+  readonly name?: string | undefined;
+  readonly mirrorId?: string | undefined;
+  readonly limits?: readonly CopyLimitInput[] | undefined;
+};
+export function toPollMirrorRequest(message: contract.PollMirrorRequest, bounds: Bounds): PollMirrorRequest {
+return {
+  name: message.name,
+  mirrorId: message.mirrorId,
+  limits: withinBound(message.limits, "limits", bounds.limits).map((item) => toCopyLimit(item, bounds)),
+};
+}
+export function fromPollMirrorRequest(value: PollMirrorRequestInput): contract.PollMirrorRequestInput {
+return {
+  name: value.name,
+  mirrorId: value.mirrorId,
+  limits: value.limits === undefined ? undefined : value.limits.map((item) => fromCopyLimit(item)),
+};
+}
+
+export type CopyLimit = {
+  readonly id: PartitionId;
+  readonly endOffset: Offset;
+};
+export type CopyLimitInput = {
+  readonly id: PartitionId;
+  readonly endOffset?: number | undefined;
+};
+export function toCopyLimit(message: contract.CopyLimit, _bounds: Bounds): CopyLimit {
+return {
+  id: { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition },
+  endOffset: toOffset(message.endOffset, "end_offset"),
+};
+}
+export function fromCopyLimit(value: CopyLimitInput): contract.CopyLimitInput {
+return {
+  topicId: uuidFromText(value.id.topicId), partition: value.id.partition,
+  endOffset: value.endOffset,
+};
+}
+
+export type StoreMirroredOffsetsResponse = {
+  readonly activeGroups: readonly string[];
+};
+export type StoreMirroredOffsetsResponseInput = {
+  readonly activeGroups?: readonly string[] | undefined;
+};
+export function toStoreMirroredOffsetsResponse(message: contract.StoreMirroredOffsetsResponse, bounds: Bounds): StoreMirroredOffsetsResponse {
+return {
+  activeGroups: withinBound(message.activeGroups, "active_groups", bounds.activeGroups),
+};
+}
+export function fromStoreMirroredOffsetsResponse(value: StoreMirroredOffsetsResponseInput): contract.StoreMirroredOffsetsResponseInput {
+return {
+  activeGroups: value.activeGroups,
+};
+}
+
+export type StoreMirroredOffsetsRequest = {
+  readonly name: string;
+  readonly supervisor: number;
+  readonly sequence: number;
+  readonly groups: readonly MirroredGroup[];
+};
+export type StoreMirroredOffsetsRequestInput = {
+  readonly name?: string | undefined;
+  readonly supervisor?: number | undefined;
+  readonly sequence?: number | undefined;
+  readonly groups?: readonly MirroredGroupInput[] | undefined;
+};
+export function toStoreMirroredOffsetsRequest(message: contract.StoreMirroredOffsetsRequest, bounds: Bounds): StoreMirroredOffsetsRequest {
+return {
+  name: message.name,
+  supervisor: message.supervisor,
+  sequence: toSafeInteger(message.sequence, "sequence"),
+  groups: withinBound(message.groups, "groups", bounds.groups).map((item) => toMirroredGroup(item, bounds)),
+};
+}
+export function fromStoreMirroredOffsetsRequest(value: StoreMirroredOffsetsRequestInput): contract.StoreMirroredOffsetsRequestInput {
+return {
+  name: value.name,
+  supervisor: value.supervisor,
+  sequence: value.sequence,
+  groups: value.groups === undefined ? undefined : value.groups.map((item) => fromMirroredGroup(item)),
+};
+}
+
+export type MirroredGroup = {
+  readonly groupId: string;
+  readonly offsets: readonly MirroredOffset[];
+};
+export type MirroredGroupInput = {
+  readonly groupId?: string | undefined;
+  readonly offsets?: readonly MirroredOffsetInput[] | undefined;
+};
+export function toMirroredGroup(message: contract.MirroredGroup, bounds: Bounds): MirroredGroup {
+return {
+  groupId: message.groupId,
+  offsets: withinBound(message.offsets, "offsets", bounds.offsets).map((item) => toMirroredOffset(item, bounds)),
+};
+}
+export function fromMirroredGroup(value: MirroredGroupInput): contract.MirroredGroupInput {
+return {
+  groupId: value.groupId,
+  offsets: value.offsets === undefined ? undefined : value.offsets.map((item) => fromMirroredOffset(item)),
+};
+}
+
+export type MirroredOffset = {
+  readonly topicName: string;
+  readonly partition: number;
+  readonly offset: Offset;
+  readonly metadata: string;
+};
+export type MirroredOffsetInput = {
+  readonly topicName?: string | undefined;
+  readonly partition?: number | undefined;
+  readonly offset?: number | undefined;
+  readonly metadata?: string | undefined;
+};
+export function toMirroredOffset(message: contract.MirroredOffset, _bounds: Bounds): MirroredOffset {
+return {
+  topicName: message.topicName,
+  partition: message.partition,
+  offset: toOffset(message.offset, "offset"),
+  metadata: message.metadata,
+};
+}
+export function fromMirroredOffset(value: MirroredOffsetInput): contract.MirroredOffsetInput {
+return {
+  topicName: value.topicName,
+  partition: value.partition,
+  offset: value.offset,
+  metadata: value.metadata,
 };
 }
 

@@ -35,7 +35,7 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
     caller.require("alter", clusterResource);
     return auditOne(caller, action, target, change());
   };
-  /** For the many calls of one backup or restore. Its calls about the metadata are audited. */
+  /** For the many calls of one backup, restore or mirror. Its calls about the metadata are audited. */
   const asAdministrator = async <Result>(call: () => Promise<Result>) => {
     caller.require("alter", clusterResource);
     return call();
@@ -184,6 +184,22 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
             api.restoreMetadata(request, signal),
           ),
     restoreBatches: (request, signal) => asAdministrator(() => api.restoreBatches(request, signal)),
+    saveMirror: (definition, signal) =>
+      definition.validateOnly
+        ? asAdministrator(() => api.saveMirror(definition, signal))
+        : alterCluster("save-mirror", definition.name, () => api.saveMirror(definition, signal)),
+    async describeMirrors(signal) {
+      caller.require("describe", clusterResource);
+      const mayDescribe = (name: string) => caller.allows("describe", { type: "topic", name });
+      const mirrors = await api.describeMirrors(signal);
+      return mirrors.map((mirror) => ({ ...mirror, topics: mirror.topics.filter(({ name }) => mayDescribe(name)) }));
+    },
+    promoteMirror: (name, isForced, signal) =>
+      alterCluster(isForced ? "force-promote-mirror" : "promote-mirror", name, () =>
+        api.promoteMirror(name, isForced, signal),
+      ),
+    describeMetadataIndex: (signal) => asAdministrator(() => api.describeMetadataIndex(signal)),
+    describeEpochEnds: (lookups, signal) => asAdministrator(() => api.describeEpochEnds(lookups, signal)),
     async describeTraffic(brokerId, signal) {
       caller.require("describe", clusterResource);
       return api.describeTraffic(brokerId, signal);

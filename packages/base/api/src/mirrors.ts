@@ -1,0 +1,160 @@
+// The calls that define, watch and promote mirrors, and those by which brokers run them.
+// See docs/decisions/0055-mirrors.md.
+
+import type { NodeId, Offset, PartitionId, TopicId } from "@varve/model";
+import type { EpochEndOffset, EpochLookup } from "./data.ts";
+import type { SourceGroup } from "./mirror-source.ts";
+import type { Outcome } from "./outcome.ts";
+
+export interface MirrorDefinition {
+  readonly name: string;
+  /** By `MirrorKey`. It includes credentials. */
+  readonly config: ReadonlyMap<string, string>;
+  readonly validateOnly: boolean;
+}
+
+export interface MirrorPlan {
+  readonly isStandby: boolean;
+  /** Of the source's topics that match. */
+  readonly topicCount: number;
+  /** How many of them exist here, and become read-only. */
+  readonly returningTopicCount: number;
+  readonly warnings: readonly string[];
+}
+
+export interface MirroredTopicStatus {
+  readonly name: string;
+  readonly partitionCount: number;
+  /** The offsets that the source has, and that are not committed here. */
+  readonly lag: number;
+  /** "failing" is retried. "paused" waits for an operator. "ended" means that the source no longer lists the topic. */
+  readonly state: "copying" | "failing" | "paused" | "ended";
+  /** The cause of any state but "copying", and what to do. */
+  readonly problem: string;
+}
+
+export interface MirrorStatus {
+  readonly name: string;
+  readonly from: string;
+  readonly topicPattern: string;
+  readonly isStandby: boolean;
+  readonly isPromoting: boolean;
+  /** Of all topics, when the source last responded. */
+  readonly lag: number;
+  /** All that the source had this long ago is here, apart from paused topics. Undefined until that is known. */
+  readonly behindMs: number | undefined;
+  readonly topicCount: number;
+  readonly groupCount: number;
+  /** At most `mirrorStatusTopicsMax`: those with a problem first, and then by lag. */
+  readonly topics: readonly MirroredTopicStatus[];
+  /** Those that concern no single topic. */
+  readonly problems: readonly string[];
+}
+
+export const mirrorStatusTopicsMax = 200;
+
+/** Any broker passes these on to the one that supervises the mirrors. */
+export interface MirrorSupervision {
+  describeMirrors(signal: AbortSignal): Promise<readonly MirrorStatus[]>;
+  /**
+   * Asks for a promotion. Unless it is forced or has begun, it is called off if the call is not repeated within 3 s.
+   * @returns what it waits for. @throws {ClusterError} RESOURCE_NOT_FOUND, also once it is complete.
+   */
+  promoteMirror(name: string, isForced: boolean, signal: AbortSignal): Promise<string>;
+}
+
+/** Every call needs feature level 6. */
+export interface MirrorApi extends MirrorSupervision {
+  /**
+   * Checks the source, and then creates the mirror. For an existing one it replaces the definition, and resumes
+   * paused topics. @throws {ClusterError} before anything has changed.
+   */
+  saveMirror(definition: MirrorDefinition, signal: AbortSignal): Promise<MirrorPlan>;
+  /** For a mirror of this cluster. Rises with every change of the metadata, and covers those before the call. */
+  describeMetadataIndex(signal: AbortSignal): Promise<number>;
+  /** For a mirror of this cluster. As `BrokerApi.endOfEpoch`, with epoch -1 for none. */
+  describeEpochEnds(lookups: readonly EpochLookup[], signal: AbortSignal): Promise<readonly Outcome<EpochEndOffset>[]>;
+}
+
+export interface MirroredTopicSpec {
+  /** Its id in the source. */
+  readonly topicId: TopicId;
+  readonly name: string;
+  /** All its overrides. */
+  readonly config: ReadonlyMap<string, string>;
+  /** The source's, by partition. */
+  readonly leaderEpochs: readonly number[];
+}
+
+/** Adds or replaces a user, ACL, quota or setting, or removes it. */
+export interface CopiedChange {
+  /** In its stored form. */
+  readonly record: Uint8Array;
+  readonly isRemoval: boolean;
+}
+
+/** Its parts apply in this order. */
+export interface MirrorChange {
+  readonly name: string;
+  /** Fences the brokers that run an earlier definition. 0 and any id for a definition. */
+  readonly mirrorId: string;
+  readonly revision: number;
+  /** Not empty to define the mirror: the given keys, and `source.cluster.id`. Every topic must then succeed. */
+  readonly config: ReadonlyMap<string, string>;
+  /** Above 0 to issue only producer ids far above it from now on. */
+  readonly sourceProducerId: number;
+  readonly copied: readonly CopiedChange[];
+  readonly topics: readonly MirroredTopicSpec[];
+  readonly pauses: readonly { readonly topicId: TopicId; readonly cause: string }[];
+  /** These get a new leader epoch. */
+  readonly renewals: readonly PartitionId[];
+  readonly movedGroups: readonly string[];
+  /** "begin" stops the copying. "finish" opens the topics, and removes the mirror. */
+  readonly promotion: "" | "begin" | "finish";
+  readonly validateOnly: boolean;
+}
+
+export interface MirrorChanges {
+  /**
+   * Idempotent. @returns one outcome for each topic.
+   * @throws {ClusterError} RESOURCE_NOT_FOUND if the mirror is gone, or has moved on.
+   */
+  alterMirror(change: MirrorChange, signal: AbortSignal): Promise<readonly Outcome<void>[]>;
+}
+
+export interface MirrorPoll {
+  readonly name: string;
+  readonly mirrorId: string;
+  /** How far the internal topics may be copied. */
+  readonly limits: readonly { readonly id: PartitionId; readonly endOffset: Offset }[];
+}
+
+/** A mirrored partition, as its leader sees it. */
+export interface CopyReport {
+  readonly id: PartitionId;
+  /** The high watermark. */
+  readonly endOffset: Offset;
+  /** The last stable offset. */
+  readonly stableOffset: Offset;
+  /** The log is known to be a prefix of the source's. */
+  readonly isVerified: boolean;
+  /** The promotion's work on it is committed. */
+  readonly isSealed: boolean;
+  readonly problem: string;
+}
+
+export interface MirroredOffsets {
+  readonly name: string;
+  readonly supervisor: NodeId;
+  /** Rises with each request of one incarnation of the supervisor. */
+  readonly sequence: number;
+  readonly groups: readonly SourceGroup[];
+}
+
+/** Between brokers. */
+export interface MirrorPeerApi extends MirrorSupervision {
+  /** @returns the partitions that the broker leads. */
+  pollMirror(poll: MirrorPoll, signal: AbortSignal): Promise<readonly CopyReport[]>;
+  /** Goes to the groups' coordinator. @returns the groups that it left alone, because they have members. */
+  storeMirroredOffsets(request: MirroredOffsets, signal: AbortSignal): Promise<readonly string[]>;
+}

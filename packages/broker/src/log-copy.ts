@@ -1,0 +1,148 @@
+// Appends another log's batches on a leader, for a restore or a mirror. Followers replicate them as usual. Every
+// replica gets the same bytes at each offset, so the batches can keep the leader epochs of their source.
+
+import { detachCatalog } from "@varve/coordinators";
+import { stateTopicOf } from "@varve/metadata";
+import { ClusterError, catalogTopicName, type Failure, type Offset } from "@varve/model";
+import type { Leadership, Partition } from "@varve/partition";
+import { batchHeaderBytes, batchSize, buildEndTransactionMarker, lastOffsetOf, leaderEpochOf } from "@varve/record";
+import { TimeSlicer, untilAborted } from "@varve/runtime";
+import { manifestTable, tombstoneTable } from "@varve/tiered";
+import type { BrokerContext } from "./context.ts";
+import { coordinatorLog } from "./coordinators/coordinator-log.ts";
+
+/** One append, which blocks the event loop. */
+const runBytesMax = 1_048_576;
+
+/** It lasts for one leader epoch. Its methods throw `ClusterError`, or the signal's reason. */
+export class LogCopy {
+  readonly partition: Partition;
+  readonly leadership: Leadership;
+  readonly #context: BrokerContext;
+  readonly #problem: () => string | undefined;
+  readonly #signal: AbortSignal;
+
+  /** @param problem says why the partition takes no copies, before every change. */
+  constructor(context: BrokerContext, partition: Partition, problem: () => string | undefined, signal: AbortSignal) {
+    const led = partition.led(undefined);
+    this.#context = context;
+    this.partition = partition;
+    this.leadership = led.kind === "leader" ? led.leadership : fail(led.failure);
+    this.#problem = problem;
+    this.#signal = signal;
+  }
+
+  /** Borrows whole batches of earlier epochs, and skips those that the log has. */
+  async append(batches: Uint8Array): Promise<void> {
+    const slicer = new TimeSlicer(this.#context.clock);
+    for (const run of this.#runsOf(batches)) {
+      await this.#whenWritable(run.length, () => {
+        let at = 0;
+        while (at < run.length && lastOffsetOf(run, at) < this.partition.log.logEnd) at += batchSize(run, at);
+        if (at < run.length) this.leadership.appendCopies(run.subarray(at));
+      });
+      if (slicer.shouldYield) await slicer.yieldNow();
+    }
+  }
+
+  /** Ends what only the source's cluster could have gone on with, and commits that. Idempotent. */
+  async detach(): Promise<void> {
+    const { log, id } = this.partition;
+    for (const { id: producerId } of [...log.openTransactions()]) await this.#abort(producerId);
+    if (id.topicId === stateTopicOf(this.#context.metadata.image, catalogTopicName)?.topicId) {
+      this.check();
+      const catalog = coordinatorLog(this.#context, this.partition, this.leadership, this.#signal);
+      // The objects that these tables name belong to the source.
+      await detachCatalog(this.#context, catalog, [manifestTable.name, tombstoneTable.name]);
+    }
+    await this.commit();
+  }
+
+  /** @param start at most the high watermark. */
+  async raiseStart(start: Offset): Promise<void> {
+    this.check();
+    await this.partition.log.raiseLogStart(start);
+    this.leadership.logStartRaised();
+  }
+
+  /** Resolves when the ISR has deleted the records below `start`. */
+  whenDeleted(start: Offset): Promise<void> {
+    return this.#until((done) => this.leadership.whenDeleted(start, done));
+  }
+
+  /** @returns the log's end, once it is committed. */
+  async commit(end: Offset = this.partition.log.logEnd): Promise<Offset> {
+    await this.#until((done) => this.leadership.whenCommitted(end, done));
+    return end;
+  }
+
+  check(): void {
+    this.#signal.throwIfAborted();
+    const led = this.partition.led(this.leadership.leaderEpoch);
+    const failure = led.kind === "failed" ? led.failure : (this.#context.link.orphaned ?? led.leadership.tooFewInSync);
+    if (failure !== undefined) fail(failure);
+    if (led.kind === "leader" && led.leadership !== this.leadership)
+      fail({ code: "NOT_LEADER_OR_FOLLOWER", message: "the leadership was interrupted" });
+    const problem = this.#problem();
+    if (problem !== undefined) this.reject(problem);
+  }
+
+  reject(problem: string): never {
+    const { topicName, id } = this.partition;
+    throw new ClusterError("INVALID_REQUEST", `${topicName}-${id.partition}: ${problem}`);
+  }
+
+  #abort(producerId: number): Promise<void> {
+    const { clock, compression } = this.#context;
+    return this.#whenWritable(2 * batchHeaderBytes, () => {
+      const producer = this.partition.log.producer(producerId);
+      if (producer === undefined || producer.transactionStart < 0) return;
+      // After a promotion, the source's coordinators fence none of this cluster's.
+      const coordinatorEpoch =
+        this.partition.config["mirror.name"] === "" ? Math.max(0, producer.coordinatorEpoch) : -1;
+      const marker = { outcome: "ABORT", producerId, producerEpoch: producer.epoch, coordinatorEpoch } as const;
+      const place = { baseOffset: 0, leaderEpoch: this.leadership.leaderEpoch, timestampMs: clock.wallMs() };
+      const batch = buildEndTransactionMarker(marker, place, compression);
+      const result = this.leadership.append(batch, place.timestampMs, "state");
+      if (result.kind === "refused") fail(result.failure);
+    });
+  }
+
+  /** Checks all sizes and epochs first. The log checks the rest as it appends. */
+  #runsOf(batches: Uint8Array): Uint8Array[] {
+    const bytesMax = Math.min(runBytesMax, this.partition.config["segment.bytes"]);
+    const runs: Uint8Array[] = [];
+    let start = 0;
+    for (let at = 0; at < batches.length; ) {
+      const size = at + batchHeaderBytes <= batches.length ? batchSize(batches, at) : 0;
+      if (size < batchHeaderBytes || at + size > batches.length) this.reject("the request has an incomplete batch");
+      const epoch = leaderEpochOf(batches, at);
+      if (epoch < 0 || epoch >= this.leadership.leaderEpoch) this.reject(`a batch has the leader epoch ${epoch}`);
+      if (at > start && at + size - start > bytesMax) {
+        runs.push(batches.subarray(start, at));
+        start = at;
+      }
+      at += size;
+    }
+    return start < batches.length ? [...runs, batches.subarray(start)] : runs;
+  }
+
+  async #whenWritable(bytes: number, write: () => void): Promise<void> {
+    for (;;) {
+      this.check();
+      const capacity = this.partition.log.checkCapacity(bytes);
+      if (capacity === true) return write();
+      await untilAborted(capacity, this.#signal);
+    }
+  }
+
+  async #until(wait: (done: (failure: Failure | undefined) => void) => void): Promise<void> {
+    this.check();
+    const failure = await untilAborted(new Promise<Failure | undefined>(wait), this.#signal);
+    if (failure !== undefined) fail(failure);
+  }
+}
+
+export function fail({ code, message }: Failure): never {
+  throw new ClusterError(code, message);
+}

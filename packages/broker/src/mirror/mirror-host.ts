@@ -1,0 +1,151 @@
+// What a broker offers to packages/mirror, which it loads when the cluster gets its first mirror.
+
+import type { FetchedOffset, MirrorApi, MirrorChanges, MirrorPeerApi, NamedOffset, Outcome } from "@varve/api";
+import { partitionForId } from "@varve/coordinators";
+import { mirrorSupervisorOf } from "@varve/metadata";
+import {
+  ClusterError,
+  failureOf,
+  featureLevels,
+  type NodeId,
+  type Offset,
+  requireFeature,
+  type ServerConfig,
+} from "@varve/model";
+import type { Partition } from "@varve/partition";
+import type { BrokerContext } from "../context.ts";
+import { callLeader } from "../coordinators/call-leader.ts";
+import { loadedShard } from "../coordinators/loaded-shard.ts";
+import type { GroupCoordinator } from "../groups/group-coordinator.ts";
+import { endOfEpoch } from "../handlers/end-of-epoch.ts";
+import type { HealthSource } from "../health/health-sources.ts";
+import { LogCopy } from "../log-copy.ts";
+import { readBarrier } from "../metadata/read-barrier.ts";
+
+/** The offsets of one group, on its coordinator. */
+export interface HostedGroup {
+  offsets(): Promise<readonly FetchedOffset[]>;
+  /** Decides before it returns. @throws {ClusterError} UNKNOWN_MEMBER_ID or ILLEGAL_GENERATION if it has members. */
+  commit(offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]>;
+}
+
+export interface MirrorHost extends MirrorChanges, Pick<BrokerContext, "metadata"> {
+  readonly nodeId: NodeId;
+  readonly settings: ServerConfig;
+  readonly partitions: Pick<BrokerContext["partitions"], "get" | "all">;
+  /** Aborts when the broker closes. */
+  readonly signal: AbortSignal;
+  copyTo(partition: Partition, problem: () => string | undefined, signal: AbortSignal): LogCopy;
+  /** One attempt, with a timeout. */
+  onBroker<T>(
+    id: NodeId,
+    call: (api: MirrorPeerApi, signal: AbortSignal) => Promise<T>,
+    signal: AbortSignal,
+  ): Promise<T>;
+  /** Creates the offsets topic on first use. @throws {ClusterError} */
+  coordinatorOf(groupId: string): Promise<NodeId>;
+  /** @throws {ClusterError} unless this broker coordinates the group. */
+  group(groupId: string, signal: AbortSignal): Promise<HostedGroup>;
+  addHealthSource(source: HealthSource): void;
+}
+
+export type MirrorService = MirrorPeerApi & Pick<MirrorApi, "saveMirror">;
+export type StartMirrors = (host: MirrorHost) => Promise<MirrorService>;
+
+export interface BrokerMirrors {
+  readonly api: MirrorApi;
+  readonly peerApi: MirrorPeerApi;
+  start(): void;
+}
+
+const callMsMax = 8_000;
+const outsider = { memberId: "", instanceId: undefined, generation: -1 };
+
+export function hostMirrors(
+  context: BrokerContext,
+  groups: GroupCoordinator,
+  startMirrors: StartMirrors | undefined,
+  signal: AbortSignal,
+): BrokerMirrors {
+  const { metadata, nodeId, link, clock } = context;
+  let service: Promise<MirrorService> | undefined;
+  const requireLevel = () => requireFeature("a mirror", featureLevels.mirrors, metadata.image.featureLevel);
+  const load = async () => {
+    requireLevel();
+    if (startMirrors === undefined) throw new ClusterError("UNSUPPORTED_VERSION", "this broker runs no mirrors");
+    service ??= startMirrors(host);
+    return service;
+  };
+  const peerApi: MirrorPeerApi = {
+    describeMirrors: async (within) => (await load()).describeMirrors(within),
+    promoteMirror: async (name, isForced, within) => (await load()).promoteMirror(name, isForced, within),
+    pollMirror: async (poll, within) => (await load()).pollMirror(poll, within),
+    storeMirroredOffsets: async (request, within) => (await load()).storeMirroredOffsets(request, within),
+  };
+  const host: MirrorHost = {
+    nodeId,
+    metadata,
+    settings: context.settings,
+    partitions: context.partitions,
+    signal,
+    alterMirror: (change, within) => link.alterMirror(change, within),
+    copyTo: (partition, problem, within) => new LogCopy(context, partition, problem, within),
+    onBroker: (id, call, within) =>
+      callLeader(context, id, callMsMax, within, (limited) =>
+        call(id === nodeId ? peerApi : context.peers.node(id), limited),
+      ),
+    async coordinatorOf(groupId) {
+      const { name, partitions } = await groups.ensureTopic();
+      const partition = partitionForId(groupId, partitions.size);
+      const { leader } = partitions.get(partition)!;
+      if (leader !== undefined) return leader;
+      throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${name}-${partition} has no leader`);
+    },
+    async group(groupId, within) {
+      const { partitions } = await groups.ensureTopic();
+      const shard = await loadedShard(clock, groups, partitionForId(groupId, partitions.size), within);
+      return {
+        offsets: () => shard.fetchNamedOffsets(groupId),
+        commit: (offsets) => shard.commitNamedOffsets({ ...outsider, groupId }, offsets),
+      };
+    },
+    addHealthSource: (source) => context.health.add(source),
+  };
+  const onSupervisor: <T>(
+    call: (api: MirrorPeerApi, signal: AbortSignal) => Promise<T>,
+    within: AbortSignal,
+  ) => Promise<T> = (call, within) => host.onBroker(mirrorSupervisorOf(metadata.image) ?? nodeId, call, within);
+  const api: MirrorApi = {
+    saveMirror: async (definition, within) => (await load()).saveMirror(definition, within),
+    async describeMirrors(within) {
+      // The status is wanted most when the controllers are down.
+      if (metadata.image.settings.mirror.size === 0) await readBarrier(context, within);
+      if (metadata.image.settings.mirror.size === 0) return [];
+      return onSupervisor((peer, limited) => peer.describeMirrors(limited), within);
+    },
+    async promoteMirror(name, isForced, within) {
+      await readBarrier(context, within);
+      if (!metadata.image.settings.mirror.has(name))
+        throw new ClusterError("RESOURCE_NOT_FOUND", `there is no mirror ${JSON.stringify(name.slice(0, 255))}`);
+      return onSupervisor((peer, limited) => peer.promoteMirror(name, isForced, limited), within);
+    },
+    async describeMetadataIndex(within) {
+      requireLevel();
+      await readBarrier(context, within);
+      return metadata.index;
+    },
+    describeEpochEnds: async (lookups) =>
+      lookups.map((lookup) => {
+        const outcome = endOfEpoch(context, lookup);
+        if (outcome.kind === "failed") return outcome;
+        return { kind: "ok", value: outcome.value ?? { epoch: -1, endOffset: 0 as Offset } };
+      }),
+  };
+
+  async function loadWhenNeeded(): Promise<void> {
+    while (metadata.image.settings.mirror.size === 0) await metadata.waitImage(metadata.index + 1, signal);
+    await load();
+  }
+
+  return { api, peerApi, start: () => void loadWhenNeeded().catch(failureOf) };
+}

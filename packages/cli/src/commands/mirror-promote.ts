@@ -1,0 +1,58 @@
+// `varve mirror promote`: makes a mirror's topics writable. Without --yes it prints the plan and exits with 7.
+
+import { withCluster } from "../cluster/connection.ts";
+import type { Invocation } from "../definition/command.ts";
+import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { changeFlags } from "../group/flags.ts";
+import type { promoteFlags } from "../mirror/flags.ts";
+import { behindText, findMirror, problemLines } from "../mirror/status.ts";
+import { CommandError } from "../process/failure.ts";
+import { exitOfPlan, isApproved } from "../terminal/plan.ts";
+import { counted, printable } from "../terminal/table.ts";
+
+type Flags = typeof formatFlags &
+  typeof connectionFlags &
+  typeof timeoutFlags &
+  typeof promoteFlags &
+  typeof changeFlags;
+
+const reportIntervalMs = 5_000;
+
+export async function run(invocation: Invocation<Flags>): Promise<number> {
+  const { args, flags, output, say, signal } = invocation;
+  const promoted = isApproved(flags);
+  const mirror = await withCluster(invocation, async ({ admin }) => {
+    const found = findMirror(await admin.mirrors.list({ signal }), args[0]!);
+    if (!promoted) return found;
+    const expiry = new AbortController();
+    const timer = setTimeout(() => expiry.abort(), flags.wait);
+    let [waitsFor, reportedMs] = ["", performance.now()];
+    const onWait = (cause: string) => {
+      waitsFor = printable(cause);
+      if (flags.format === "json" || performance.now() - reportedMs < reportIntervalMs) return;
+      reportedMs = performance.now();
+      say(`varve: waiting: ${waitsFor}`);
+    };
+    await admin.mirrors
+      .promote(found.name, { force: flags.force, onWait, signal: AbortSignal.any([signal, expiry.signal]) })
+      .catch((error: unknown) => {
+        if (!expiry.signal.aborted) throw error;
+        const help =
+          "`varve mirror status` shows whether the promotion has begun; it then ends by itself. If the source is lost, add --force.";
+        throw new CommandError("conditionNotMet", `mirror ${found.name} is not promoted yet: ${waitsFor}`, { help });
+      })
+      .finally(() => clearTimeout(timer));
+    return found;
+  });
+  const { name, topicCount, lag, behindMs } = mirror;
+  if (flags.format === "json") output.json({ name, promoted, forced: flags.force, topicCount, lag, behindMs });
+  else {
+    const lines = [`${promoted ? "promoted" : "would promote"} ${counted(topicCount, "topic")} of mirror ${name}`];
+    if (flags.force)
+      lines.push(
+        `left in the source: at least ${counted(lag, "offset")}; age of the last complete copy: ${behindText(mirror)}`,
+      );
+    output.print([...lines, ...(promoted ? [] : problemLines(mirror))].join("\n"));
+  }
+  return exitOfPlan(invocation, "nothing was changed; add --yes to promote");
+}

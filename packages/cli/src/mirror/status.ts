@@ -1,0 +1,28 @@
+// Finds a mirror, and words its status.
+
+import type { MirrorStatus } from "@varve/client";
+import { CommandError } from "../process/failure.ts";
+import { counted, grouped, printable } from "../terminal/table.ts";
+
+/** @throws {CommandError} */
+export function findMirror(mirrors: readonly MirrorStatus[], name: string): MirrorStatus {
+  const found = mirrors.find((mirror) => mirror.name === name);
+  if (found !== undefined) return found;
+  const help = "`varve mirror status` lists the mirrors. One that is promoted is gone.";
+  throw new CommandError("notFound", `there is no mirror ${printable(name)}`, { help });
+}
+
+export function behindText({ behindMs }: MirrorStatus): string {
+  return behindMs === undefined ? "unknown" : `${grouped(Math.ceil(behindMs / 1_000))} s`;
+}
+
+/** One line for each, at most ten about topics. */
+export function problemLines({ name, problems, topics }: MirrorStatus): string[] {
+  const stopped = topics.filter(({ state }) => state !== "copying");
+  const lines = [
+    ...problems,
+    ...stopped.slice(0, 10).map((topic) => `topic ${topic.name}, ${topic.state}: ${topic.problem}`),
+  ];
+  if (stopped.length > 10) lines.push(`${counted(stopped.length - 10, "more topic")} are not copied`);
+  return lines.map((line) => printable(`${name}: ${line}`));
+}

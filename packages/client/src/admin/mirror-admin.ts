@@ -1,0 +1,116 @@
+// `varve.admin.mirrors`: copies another cluster's topics into this one, at the same offsets.
+
+import type { MirroredTopicStatus, MirrorPlan, MirrorStatus, SourceLogin } from "@varve/api";
+import { ClusterError, type MirrorKey, parseMirrorConfig } from "@varve/model";
+import { sleep } from "@varve/runtime";
+import type { ClientContext } from "../client-context.ts";
+import type { CallOptions } from "../options/call-options.ts";
+
+export type { MirroredTopicStatus, MirrorPlan, MirrorStatus };
+
+export interface MirrorSpec {
+  readonly name: string;
+  /** `kafka://host:port` or `varve://host:port`, with commas between several brokers. */
+  readonly from: string;
+  /** Such as "orders,logs-*,!logs-debug". By default all, which from Varve makes a standby. */
+  readonly topics?: string | undefined;
+  /** Also copies these. A standby always does. */
+  readonly acls?: boolean | undefined;
+  readonly schemas?: boolean | undefined;
+  /** For a cluster that returns after a promotion: deletes what it has written, and the source lacks. */
+  readonly discard?: boolean | undefined;
+  readonly replicationFactor?: number | undefined;
+  /** For the source. PEM texts, which the cluster stores. */
+  readonly tls?: boolean | { readonly [Part in "ca" | "cert" | "key"]?: string | undefined } | undefined;
+  readonly auth?:
+    | (Omit<SourceLogin, "mechanism"> & { readonly mechanism?: SourceLogin["mechanism"] | undefined })
+    | undefined;
+}
+
+export interface PromoteOptions extends CallOptions {
+  /** The source is lost: promotes what has been copied. */
+  readonly force?: boolean | undefined;
+  /** Called about every second with what the promotion waits for. */
+  readonly onWait?: ((cause: string) => void) | undefined;
+}
+
+const promotePollMs = 500;
+
+export class MirrorAdmin {
+  readonly #context: ClientContext;
+
+  constructor(context: ClientContext) {
+    this.#context = context;
+  }
+
+  /**
+   * Creates the mirror. For an existing one it replaces the definition, and resumes paused topics.
+   * @throws {ClusterError} if the source cannot be read, or a topic here is in the way.
+   */
+  async create(spec: MirrorSpec, options: CallOptions & { readonly validateOnly?: boolean } = {}): Promise<MirrorPlan> {
+    const definition = { name: spec.name, config: configOf(spec), validateOnly: options.validateOnly ?? false };
+    parseMirrorConfig(definition.name, definition.config, "given");
+    return this.#context.brokers.change(
+      `creating mirror ${spec.name}`,
+      ({ admin }, signal) => admin.saveMirror(definition, signal),
+      options.signal,
+    );
+  }
+
+  list({ signal }: CallOptions = {}): Promise<readonly MirrorStatus[]> {
+    return this.#context.brokers.lookUp(
+      "describing mirrors",
+      ({ admin }, within) => admin.describeMirrors(within),
+      signal,
+    );
+  }
+
+  /**
+   * Makes the topics writable, and removes the mirror. Without `force` it first waits, for as long as it takes,
+   * until everything is copied and the source has stopped changing. An abort during that wait calls it off.
+   * @throws {ClusterError} RESOURCE_NOT_FOUND
+   */
+  async promote(name: string, { force = false, onWait, signal }: PromoteOptions = {}): Promise<void> {
+    const { brokers, ports } = this.#context;
+    const ask = () =>
+      brokers.lookUp(
+        `promoting mirror ${name}`,
+        ({ admin }, within) => admin.promoteMirror(name, force, within),
+        signal,
+      );
+    // After an attempt with an unknown outcome, a missing mirror is a promoted one.
+    const existed = (await this.list({ signal })).some((mirror) => mirror.name === name);
+    try {
+      for (;;) {
+        const cause = await ask();
+        onWait?.(cause);
+        await sleep(ports.clock, promotePollMs, signal);
+      }
+    } catch (error) {
+      if (!(existed && error instanceof ClusterError && error.code === "RESOURCE_NOT_FOUND")) throw error;
+    }
+  }
+}
+
+function configOf({ name, from, topics, acls, schemas, discard, replicationFactor, tls, auth, ...rest }: MirrorSpec) {
+  const { ca, cert, key, ...otherTls } = typeof tls === "object" ? tls : {};
+  const { mechanism, username, password, ...otherAuth } = auth ?? {};
+  const [unknown] = Object.keys({ ...rest, ...otherTls, ...otherAuth });
+  if (unknown !== undefined) throw new ClusterError("INVALID_CONFIG", `mirror ${name}: there is no option ${unknown}`);
+  const values: Record<MirrorKey, unknown> = {
+    from,
+    topics,
+    acls,
+    schemas,
+    discard,
+    "replication.factor": replicationFactor,
+    tls: Boolean(tls),
+    "tls.ca": ca,
+    "tls.cert": cert,
+    "tls.key": key,
+    "sasl.mechanism": mechanism,
+    "sasl.username": username,
+    "sasl.password": password,
+  };
+  return new Map(Object.entries(values).flatMap(([key, value]) => (value === undefined ? [] : [[key, String(value)]])));
+}

@@ -1,0 +1,173 @@
+// Defines a mirror, applies what its brokers report of the source, and promotes it.
+
+import type { CopiedChange, MirrorChange, Outcome } from "@varve/api";
+import {
+  type CopiedRecord,
+  copiedKeyOf,
+  decodeForeignRecord,
+  type MetadataImage,
+  type MetadataRecord,
+  mirroredTopics,
+  mirrorOf,
+  mirrorsOf,
+  movedGroupPrefix,
+  type SettingRecord,
+  settingsOf,
+} from "@varve/metadata";
+import {
+  aclKey,
+  allocatedProducerIdsMax,
+  ClusterError,
+  featureLevels,
+  type MirrorConfig,
+  mirrorsMax,
+  parseMirrorConfig,
+  producerIdMargin,
+  requireFeature,
+  type TopicId,
+} from "@varve/model";
+import { createAcls } from "./alter-acls.ts";
+import { alterSettings } from "./alter-settings.ts";
+import type { TopicDefaults } from "./create-topics.ts";
+import { type Decision, outcomeOf } from "./decision.ts";
+import { Draft, epochMargin, followTopic } from "./mirrored-topics.ts";
+
+const causeLengthMax = 1_000;
+
+/** @param freshIds one for each topic. @throws {ClusterError} as `MirrorChanges.alterMirror`. */
+export function alterMirror(
+  image: MetadataImage,
+  change: MirrorChange,
+  freshIds: readonly TopicId[],
+  defaults: TopicDefaults,
+): Decision<readonly Outcome<void>[]> {
+  requireFeature("a mirror", featureLevels.mirrors, image.featureLevel);
+  const draft = new Draft(image);
+  const isDefinition = change.config.size > 0;
+  if (isDefinition) define(draft, change);
+  const mirror = mirrorOf(draft.image, change.name);
+  const isCurrent = isDefinition || (mirror?.id === change.mirrorId && mirror.revision === change.revision);
+  if (mirror === undefined || !isCurrent || mirror.promoting !== (change.promotion === "finish"))
+    throw new ClusterError("RESOURCE_NOT_FOUND", `mirror ${change.name} has been changed or promoted`);
+  if (change.sourceProducerId > 0) raiseProducerIds(draft, change.sourceProducerId);
+  copyRecords(draft, mirror, change.copied);
+  const response = change.topics.map((spec, at) =>
+    outcomeOf(() => draft.add(followTopic(draft.image, mirror, spec, { freshId: freshIds[at]!, defaults }))),
+  );
+  for (const outcome of isDefinition ? response : [])
+    if (outcome.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
+  const isMirrored = (topicId: TopicId) => draft.image.topics.get(topicId)?.config["mirror.name"] === mirror.name;
+  for (const { topicId, cause } of change.pauses)
+    if (isMirrored(topicId)) draft.setTopicKeys(topicId, { "mirror.paused": cause.slice(0, causeLengthMax) });
+  for (const { topicId, partition } of change.renewals)
+    if (isMirrored(topicId)) draft.raiseEpochs(topicId, (number, current) => current + Number(number === partition));
+  for (const groupId of change.movedGroups)
+    setKeys(draft, "mirror-notes", mirror.name, [[movedGroupPrefix + groupId, ""]]);
+  if (change.promotion === "begin") beginPromotion(draft, mirror);
+  if (change.promotion === "finish") finishPromotion(draft, mirror);
+  return { records: change.validateOnly ? [] : draft.records, response };
+}
+
+function define(draft: Draft, { name, config, mirrorId }: MirrorChange): void {
+  const before = mirrorOf(draft.image, name);
+  const texts = new Map([...config, ["id", before?.id ?? mirrorId], ["revision", String((before?.revision ?? 0) + 1)]]);
+  const mirror = parseMirrorConfig(name, texts, "stored");
+  const problem = definitionProblem(draft.image, mirror, before);
+  if (problem !== undefined) throw new ClusterError("POLICY_VIOLATION", `mirror ${name}: ${problem}`);
+  const dropped = [...settingsOf(draft.image, "mirror", name).keys()].filter((key) => !texts.has(key));
+  setKeys(draft, "mirror", name, [...texts, ...dropped.map((key) => [key, undefined] as const)]);
+  for (const { topicId } of mirroredTopics(draft.image, name))
+    draft.setTopicKeys(topicId, { "mirror.paused": undefined });
+}
+
+function definitionProblem(image: MetadataImage, mirror: MirrorConfig, before?: MirrorConfig): string | undefined {
+  const sourceId = mirror["source.cluster.id"];
+  if (sourceId === image.clusterId) return `the source is this cluster, or has its cluster.id ${sourceId}`;
+  if (before?.promoting) return "it is being promoted";
+  if (before !== undefined && (before["source.cluster.id"] !== sourceId || before.protocol !== mirror.protocol))
+    return `it copies cluster ${before["source.cluster.id"]} at ${before.from}; choose another name`;
+  if (before !== undefined && before.isStandby !== mirror.isStandby)
+    return before.isStandby ? "a standby copies all topics" : "it cannot become a standby";
+  const others = mirrorsOf(image).filter(({ name }) => name !== mirror.name);
+  if (others.length >= mirrorsMax) return `the cluster has ${mirrorsMax} mirrors, which is the limit`;
+  const other = others.find(({ isStandby }) => isStandby || mirror.isStandby);
+  return other && `a standby has only one mirror, and this cluster has ${other.name}`;
+}
+
+/** The source's producers keep their ids after a promotion, and its logs hold those of earlier ones. */
+function raiseProducerIds(draft: Draft, sourceProducerId: number): void {
+  const wanted = sourceProducerId + producerIdMargin;
+  if (draft.image.nextProducerId >= wanted) return;
+  // Brokers drop their blocks of ids when the next one moves this far.
+  const nextProducerId = wanted + producerIdMargin;
+  if (nextProducerId >= allocatedProducerIdsMax)
+    throw new ClusterError("INVALID_REQUEST", `${sourceProducerId} producer ids are more than a cluster has`);
+  draft.add([{ kind: "producer-ids", nextProducerId }]);
+}
+
+function copyRecords(draft: Draft, { name }: MirrorConfig, changes: readonly CopiedChange[]): void {
+  const settings: SettingRecord[] = [];
+  for (const { record: bytes, isRemoval } of changes) {
+    const record = decodeForeignRecord(bytes) as CopiedRecord;
+    const key = copiedKeyOf(record);
+    if (key === undefined) throw new ClusterError("INVALID_REQUEST", `a mirror copies no such ${record.kind} record`);
+    if (record.kind === "setting") settings.push(isRemoval ? { ...record, value: undefined } : record);
+    else draft.add(securityRecords(draft.image, record, isRemoval));
+    setKeys(draft, "mirror-notes", name, [[key, isRemoval ? undefined : ""]]);
+  }
+  // The settings of one resource are valid only together.
+  for (const all of Map.groupBy(settings, (record) => `${record.resourceType} ${record.resourceName}`).values()) {
+    const resource = { type: all[0]!.resourceType as "cluster" | "group", name: all[0]!.resourceName };
+    const set = new Map(all.flatMap(({ key, value }) => (value === undefined ? [] : [[key, value]])));
+    const unset = all.flatMap(({ key, value }) => (value === undefined ? key : []));
+    draft.add(alterSettings(draft.image, { resource, set, unset, validateOnly: false }).records);
+  }
+}
+
+function securityRecords(
+  image: MetadataImage,
+  record: Exclude<CopiedRecord, SettingRecord>,
+  isRemoval: boolean,
+): readonly MetadataRecord[] {
+  if (record.kind === "quota") return [isRemoval ? { ...record, values: {} } : record];
+  if (record.kind === "user") {
+    const existing = image.users.get(record.user.name);
+    const isReplaced = existing !== undefined && (isRemoval || existing.userId !== record.user.userId);
+    const removal = { kind: "remove-user", name: record.user.name } as const;
+    return [...(isReplaced ? [removal] : []), ...(isRemoval ? [] : [record])];
+  }
+  if (isRemoval) return image.acls.has(aclKey(record.acl)) ? [{ kind: "remove-acl", acl: record.acl }] : [];
+  const { records, response } = createAcls(image, [record.acl]);
+  if (response[0]?.kind === "failed") throw new ClusterError(response[0].failure.code, response[0].failure.message);
+  return records;
+}
+
+/** No leader of an earlier epoch can commit a copy afterwards. */
+function beginPromotion(draft: Draft, { name }: MirrorConfig): void {
+  setKeys(draft, "mirror", name, [["promoting", "true"]]);
+  for (const { topicId, partitions } of mirroredTopics(draft.image, name)) {
+    const highest = [...partitions.values()].reduce((most, { leaderEpoch }) => Math.max(most, leaderEpoch), 0);
+    draft.setTopicKeys(topicId, { "mirror.promoted.epoch": String(highest + epochMargin) });
+    draft.raiseEpochs(topicId, () => highest + epochMargin);
+  }
+}
+
+function finishPromotion(draft: Draft, { name }: MirrorConfig): void {
+  const cleared = { "mirror.name": undefined, "mirror.source.id": undefined, "mirror.paused": undefined };
+  for (const { topicId } of mirroredTopics(draft.image, name)) draft.setTopicKeys(topicId, cleared);
+  for (const type of ["mirror-notes", "mirror"] as const) {
+    const removals = Array.from(settingsOf(draft.image, type, name).keys(), (key) => [key, undefined] as const);
+    setKeys(draft, type, name, removals);
+  }
+}
+
+function setKeys(
+  draft: Draft,
+  resourceType: "mirror" | "mirror-notes",
+  resourceName: string,
+  texts: readonly (readonly [key: string, value: string | undefined])[],
+): void {
+  const stored = settingsOf(draft.image, resourceType, resourceName);
+  const changed = texts.filter(([key, value]) => stored.get(key) !== value);
+  draft.add(changed.map(([key, value]) => ({ kind: "setting", resourceType, resourceName, key, value })));
+}

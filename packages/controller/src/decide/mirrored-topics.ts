@@ -1,0 +1,148 @@
+// Makes a topic follow its source: creates or adopts it, and gives it the source's settings, partitions and epochs.
+
+import type { MirroredTopicSpec } from "@varve/api";
+import { type MetadataImage, type MetadataRecord, replayAll, type TopicImage, topicByName } from "@varve/metadata";
+import {
+  ClusterError,
+  countNodes,
+  isManagedTopicKey,
+  kafkaCopyTopicId,
+  type MirrorConfig,
+  type TopicId,
+  throttledReplicasTable,
+} from "@varve/model";
+import { configChanges } from "./alter-configs.ts";
+import { addPartitions } from "./create-partitions.ts";
+import { createTopics, type TopicDefaults } from "./create-topics.ts";
+import { checkTopicConfig } from "./topic-config.ts";
+
+/**
+ * A mirror's leader epoch stays above the source's, and a promotion starts above both. This many elections
+ * may pass in the source, or in the old cluster after a promotion, before it reaches the other's epochs.
+ */
+export const epochMargin = 10_000;
+/** Leaves half of the epochs to later elections. */
+const sourceEpochMax = 2 ** 30;
+const promotedKey = "mirror.promoted.epoch";
+
+/** Collects records, and the image that they result in. */
+export class Draft {
+  readonly records: MetadataRecord[] = [];
+  image: MetadataImage;
+
+  constructor(image: MetadataImage) {
+    this.image = image;
+  }
+
+  add(records: Iterable<MetadataRecord>): void {
+    const added = [...records];
+    this.image = replayAll(this.image, added);
+    for (const record of added) this.records.push(record);
+  }
+
+  /** Leaves out what is set already. Undefined removes a key. */
+  setTopicKeys(topicId: TopicId, texts: Readonly<Record<string, string | undefined>>): void {
+    const stored = new Map<string, string>(this.image.topics.get(topicId)!.configTexts);
+    const changed = Object.entries(texts).filter(([key, value]) => stored.get(key) !== value);
+    this.add(changed.map(([key, value]) => ({ kind: "topic-config", topicId, key, value })));
+  }
+
+  /** @param epochOf the partition's next leader epoch; one that is no higher changes nothing. */
+  raiseEpochs(topicId: TopicId, epochOf: (partition: number, current: number) => number): void {
+    for (const [partition, state] of this.image.topics.get(topicId)!.partitions) {
+      const leaderEpoch = epochOf(partition, state.leaderEpoch);
+      const next = { ...state, leaderEpoch, partitionEpoch: state.partitionEpoch + 1 };
+      if (leaderEpoch > state.leaderEpoch) this.add([{ kind: "partition-change", topicId, partition, ...next }]);
+    }
+  }
+}
+
+export interface TopicPlacement {
+  readonly freshId: TopicId;
+  readonly defaults: TopicDefaults;
+}
+
+/** @throws {ClusterError} */
+export function followTopic(
+  image: MetadataImage,
+  mirror: MirrorConfig,
+  spec: MirroredTopicSpec,
+  placement: TopicPlacement,
+): readonly MetadataRecord[] {
+  const { name, leaderEpochs } = spec;
+  if (leaderEpochs.some((epoch) => epoch > sourceEpochMax))
+    throw new ClusterError("INVALID_REQUEST", `${name} has a leader epoch above ${sourceEpochMax} in the source`);
+  const promotedEpoch = Math.min(sourceEpochMax, Math.max(0, Math.trunc(Number(spec.config.get(promotedKey))) || 0));
+  const config = new Map([...spec.config].filter(([key]) => key !== promotedKey));
+  const draft = new Draft(image);
+  const existing = topicByName(image, name);
+  if (existing === undefined) draft.add(newTopic(image, mirror, { ...spec, config }, placement));
+  else checkContinues(existing, mirror, spec, promotedEpoch);
+  const { topicId, configTexts, partitions, config: before } = topicByName(draft.image, name)!;
+  const isOwn = (key: string) => isManagedTopicKey(key) || key in throttledReplicasTable;
+  const unset = [...configTexts.keys()].filter((key) => !config.has(key) && !isOwn(key));
+  draft.add(configChanges(draft.image, draft.image.topics.get(topicId)!, checkTopicConfig(name, config), unset));
+  draft.setTopicKeys(topicId, {
+    "mirror.name": mirror.name,
+    "mirror.source.id": spec.topicId,
+    [promotedKey]: promotedEpoch === 0 ? undefined : String(promotedEpoch),
+  });
+  if (leaderEpochs.length > partitions.size) {
+    const request = { topicName: name, partitionCount: leaderEpochs.length, validateOnly: false };
+    draft.add(addPartitions(draft.image, request).records);
+  }
+  // A new epoch also ends the writes and the coordinators of a topic that returns.
+  const isNew = before["mirror.name"] === "";
+  draft.raiseEpochs(topicId, (partition, current) => {
+    const source = leaderEpochs[partition] ?? 0;
+    return isNew || current <= source ? Math.max(current, source) + epochMargin : current;
+  });
+  return draft.records;
+}
+
+function newTopic(
+  image: MetadataImage,
+  mirror: MirrorConfig,
+  { topicId: sourceId, name, config, leaderEpochs }: MirroredTopicSpec,
+  { freshId, defaults }: TopicPlacement,
+): readonly MetadataRecord[] {
+  // Queues and the catalog name topics by id, and a returning cluster knows its topics by it.
+  const topicId = mirror.protocol === "kafka" ? kafkaCopyTopicId(freshId) : sourceId;
+  if (image.topics.has(topicId) || image.removedTopics.has(topicId))
+    throw new ClusterError("TOPIC_ALREADY_EXISTS", `an earlier copy of ${name} is not deleted on every broker yet`);
+  const replicationFactor = mirror["replication.factor"] || undefined;
+  // While a node is down, a smaller default would leave the copy with too few replicas for good.
+  const fileFactor = Math.min(defaults.replicationFactor, countNodes(image.brokers.keys()));
+  const isSet = image.settings.cluster.get("")?.has("default.replication.factor");
+  const topic = { name, partitionCount: leaderEpochs.length, config };
+  const { records, response } = createTopics(image, {
+    topics: [{ ...topic, replicationFactor: replicationFactor ?? (isSet ? undefined : fileFactor) }],
+    topicIds: [topicId],
+    defaults,
+    validateOnly: false,
+    isMirrored: true,
+  });
+  const [outcome] = response;
+  if (outcome?.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
+  return records;
+}
+
+/** @throws {ClusterError} TOPIC_ALREADY_EXISTS unless the topic is the mirror's copy, or the source was promoted from it. */
+function checkContinues(topic: TopicImage, mirror: MirrorConfig, spec: MirroredTopicSpec, promotedEpoch: number): void {
+  const { name, config, topicId, partitions } = topic;
+  const reject = (problem: string): never => {
+    throw new ClusterError("TOPIC_ALREADY_EXISTS", `topic ${name} ${problem}`);
+  };
+  if (config["mirror.name"] === mirror.name) {
+    if (config["mirror.source.id"] !== spec.topicId) reject("was recreated in the source");
+    return;
+  }
+  if (config["mirror.name"] !== "") reject(`belongs to mirror ${config["mirror.name"]}`);
+  const advice = mirror.isStandby ? "start a standby with empty data directories" : "delete it, or leave it out with !";
+  if (topicId !== spec.topicId || config["restore.id"] !== "")
+    reject(`exists in this cluster, and is no copy of the source's; ${advice}`);
+  if (promotedEpoch <= config[promotedKey])
+    reject("is newer in this cluster: the source was not promoted after it; are the two clusters swapped?");
+  if (config["remote.storage.enable"]) reject(`is tiered, and a mirror keeps all its records on disk; ${advice}`);
+  if (partitions.size > spec.leaderEpochs.length) reject(`has more partitions than in the source; ${advice}`);
+}

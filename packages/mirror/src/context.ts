@@ -1,0 +1,70 @@
+// What the parts of one running mirror share.
+
+import type { MirrorChange, MirrorSource, Outcome, SchemaApi, SourceCluster } from "@varve/api";
+import type { MirrorHost } from "@varve/broker";
+import { ClusterError, type MirrorConfig } from "@varve/model";
+import type { Hashing, Ports, TcpNetwork } from "@varve/runtime";
+
+export interface MirrorPorts
+  extends Pick<Ports, "clock" | "compression" | "entropy" | "logger" | "metrics" | "network"> {
+  readonly tcp: TcpNetwork;
+  readonly hashing: Hashing;
+  /** This cluster's registry, with all permissions. */
+  readonly loadSchemas: () => Promise<SchemaApi>;
+}
+
+/** It lasts until the mirror's definition changes, or its promotion begins. */
+export interface MirrorContext {
+  readonly host: MirrorHost;
+  readonly ports: MirrorPorts;
+  readonly mirror: MirrorConfig;
+  readonly source: MirrorSource;
+  readonly signal: AbortSignal;
+}
+
+const noChange = {
+  config: new Map<string, string>(),
+  sourceProducerId: 0,
+  copied: [],
+  topics: [],
+  pauses: [],
+  renewals: [],
+  movedGroups: [],
+  promotion: "",
+  validateOnly: false,
+} as const;
+
+/** Resolves once this broker has applied the change. @throws {ClusterError} */
+export function alterMirror(
+  { host, mirror, signal }: MirrorContext,
+  parts: Partial<MirrorChange>,
+): Promise<readonly Outcome<void>[]> {
+  const { name, id: mirrorId, revision } = mirror;
+  return host.alterMirror({ ...noChange, name, mirrorId, revision, ...parts }, signal);
+}
+
+/** @throws {ClusterError} also if another cluster has taken the source's address. */
+export async function describeSource({ source, mirror, signal }: MirrorContext): Promise<SourceCluster> {
+  const cluster = await source.describe(signal);
+  const expected = mirror["source.cluster.id"];
+  if (cluster.clusterId === expected) return cluster;
+  throw new ClusterError(
+    "INCONSISTENT_CLUSTER_ID",
+    `${mirror.from} is now cluster ${cluster.clusterId}, not ${expected}`,
+  );
+}
+
+/** Into runs whose weights add up to at most `weightMax`, unless one item exceeds it. */
+export function slices<Item>(items: Iterable<Item>, weightMax: number, weigh = (_: Item): number => 1): Item[][] {
+  const all: Item[][] = [];
+  let weight = Number.POSITIVE_INFINITY;
+  for (const item of items) {
+    weight += weigh(item);
+    if (weight > weightMax) {
+      all.push([]);
+      weight = weigh(item);
+    }
+    all.at(-1)!.push(item);
+  }
+  return all;
+}

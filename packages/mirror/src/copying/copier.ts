@@ -1,0 +1,186 @@
+// A broker's share of one mirror: copies the partitions that it leads, or seals them during the promotion.
+
+import type { CopyReport, MirrorPoll, SourceTopic } from "@varve/api";
+import { mirrorOf } from "@varve/metadata";
+import {
+  ClusterError,
+  failureOf,
+  isStateTopic,
+  type NodeId,
+  type Offset,
+  offsetZero,
+  partitionKey,
+} from "@varve/model";
+import type { Partition } from "@varve/partition";
+import { sleep } from "@varve/runtime";
+import { describeSource, type MirrorContext } from "../context.ts";
+import { copyOnce, type Follow } from "./lane.ts";
+import { PartitionCopy } from "./partition-copy.ts";
+
+interface Lane {
+  readonly leader: NodeId;
+  follows: readonly Follow[];
+}
+
+const planIntervalMs = 250;
+const describeIntervalMs = 1_000;
+const lanePartitionsMax = 500;
+/** For each leader in the source, so that one fetch is appended while the other is on its way. */
+const lanesMin = 2;
+/** Of all fetches in flight, and the least and most of one. */
+const fetchBytes = { all: 33_554_432, min: 262_144, max: 6_291_456 };
+const internalReadsMax = 16;
+
+export class Copier {
+  readonly #context: MirrorContext;
+  readonly #copies = new Map<Partition, PartitionCopy>();
+  readonly #lanes = new Map<string, Lane>();
+  readonly #limits = new Map<string, Offset>();
+  #topics = new Map<string, SourceTopic>();
+  #nextDescribeMs = 0;
+  /** Why the source could not be described. */
+  #failure: ClusterError | undefined;
+  /** Resolves at the next plan. */
+  #planned: PromiseWithResolvers<void> = Promise.withResolvers();
+
+  constructor(context: MirrorContext) {
+    this.#context = context;
+  }
+
+  /** Until the context's signal aborts. */
+  async run(): Promise<void> {
+    const { ports, signal } = this.#context;
+    try {
+      for (;;) {
+        this.#plan();
+        await sleep(ports.clock, planIntervalMs, signal);
+      }
+    } finally {
+      this.#planned.resolve();
+    }
+  }
+
+  poll({ limits }: MirrorPoll): CopyReport[] {
+    for (const { id, endOffset } of limits) this.#limits.set(partitionKey(id), endOffset);
+    this.#plan();
+    return Array.from(this.#copies.values(), ({ report }) => report);
+  }
+
+  #plan(): void {
+    const { host, mirror, signal } = this.#context;
+    for (const [partition, { log }] of this.#copies) {
+      const led = partition.led(undefined);
+      if (led.kind === "failed" || led.leadership !== log.leadership) this.#copies.delete(partition);
+    }
+    for (const partition of host.partitions.all()) {
+      if (this.#copies.has(partition) || !this.#isOurs(partition)) continue;
+      const problem = () => (this.#isOurs(partition) ? undefined : "its mirror has changed");
+      this.#copies.set(partition, new PartitionCopy(this.#context, host.copyTo(partition, problem, signal)));
+    }
+    if (mirror.promoting) for (const copy of this.#copies.values()) void this.#seal(copy);
+    else this.#assignLanes();
+    this.#planned.resolve();
+    this.#planned = Promise.withResolvers();
+  }
+
+  /** Roles change before the image is published, so the leadership must be the one that the image names. */
+  #isOurs(partition: Partition): boolean {
+    const { host, mirror } = this.#context;
+    if (partition.config["mirror.name"] !== mirror.name) return false;
+    const { image } = host.metadata;
+    const current = mirrorOf(image, mirror.name);
+    const state = image.topics.get(partition.id.topicId)?.partitions.get(partition.id.partition);
+    const isCurrent = current?.id === mirror.id && current.promoting === mirror.promoting;
+    return isCurrent && state !== undefined && partition.led(state.leaderEpoch).kind === "leader";
+  }
+
+  async #seal(copy: PartitionCopy): Promise<void> {
+    if (copy.isSealed || copy.isBusy) return;
+    copy.isBusy = true;
+    try {
+      await copy.log.detach();
+      copy.isSealed = true;
+    } catch (error) {
+      const { code, message } = failureOf(error);
+      await copy.fail(new ClusterError(code, message));
+    } finally {
+      copy.isBusy = false;
+    }
+  }
+
+  #assignLanes(): void {
+    const groups = new Map<string, { leader: NodeId; follows: Follow[] }>();
+    for (const copy of this.#copies.values()) {
+      const found = copy.partition.config["mirror.paused"] === "" ? this.#locate(copy) : undefined;
+      if (found === undefined) continue;
+      const key = `${found.leader} ${found.follow.below === undefined}`;
+      if (!groups.has(key)) groups.set(key, { leader: found.leader, follows: [] });
+      groups.get(key)!.follows.push(found.follow);
+    }
+    for (const lane of this.#lanes.values()) lane.follows = [];
+    for (const [key, { leader, follows }] of groups) {
+      const count = Math.max(lanesMin, Math.ceil(follows.length / lanePartitionsMax));
+      for (const [index, share] of Map.groupBy(follows, (_, at) => at % count)) {
+        const lane = this.#lanes.get(`${key} ${index}`);
+        if (lane === undefined) void this.#runLane(`${key} ${index}`, { leader, follows: share });
+        else lane.follows = share;
+      }
+    }
+  }
+
+  #locate(copy: PartitionCopy): { leader: NodeId; follow: Follow } | undefined {
+    const { id, topicName, config } = copy.partition;
+    const topic = this.#topics.get(config["mirror.source.id"]);
+    const { leader, leaderEpoch = 0 } = topic?.partitions[id.partition] ?? {};
+    if (leader === undefined || copy.isFailing) void this.#describe();
+    if (topic === undefined || leader === undefined) {
+      if (copy.isReady)
+        void copy.fail(this.#failure ?? new ClusterError("LEADER_NOT_AVAILABLE", "it has no leader in the source"));
+      return undefined;
+    }
+    const source = { id: { topicId: topic.topicId, partition: id.partition }, topicName, leaderEpoch };
+    const below = isStateTopic(topicName, config) ? (this.#limits.get(partitionKey(id)) ?? offsetZero) : undefined;
+    return { leader, follow: { copy, source, below } };
+  }
+
+  async #describe(): Promise<void> {
+    const { clock } = this.#context.ports;
+    if (clock.monotonicMs() < this.#nextDescribeMs) return;
+    this.#nextDescribeMs = Number.POSITIVE_INFINITY;
+    try {
+      const { topics } = await describeSource(this.#context);
+      this.#topics = new Map(topics.map((topic) => [topic.topicId, topic]));
+      this.#failure = undefined;
+    } catch (error) {
+      const { code, message } = failureOf(error);
+      this.#failure = new ClusterError(code, message);
+      if (code === "INCONSISTENT_CLUSTER_ID") this.#topics.clear();
+    }
+    this.#nextDescribeMs = clock.monotonicMs() + describeIntervalMs;
+  }
+
+  async #runLane(key: string, lane: Lane): Promise<void> {
+    this.#lanes.set(key, lane);
+    for (let round = 0; lane.follows.length > 0 && !this.#context.signal.aborted; round += 1) {
+      const ready = lane.follows.filter(({ copy }) => copy.isReady);
+      // Earlier entries are served first, so each gets its turn at the front.
+      const rotated = [...ready.slice(round % ready.length), ...ready.slice(0, round % ready.length)];
+      const follows = boundInternalReads(rotated);
+      const maxBytes = Math.min(
+        fetchBytes.max,
+        Math.max(fetchBytes.min, Math.floor(fetchBytes.all / this.#lanes.size)),
+      );
+      for (const { copy } of follows) copy.isBusy = true;
+      const hasFetched = await copyOnce(this.#context, lane.leader, follows, maxBytes);
+      for (const { copy } of follows) copy.isBusy = false;
+      if (!hasFetched && !this.#context.signal.aborted) await this.#planned.promise;
+    }
+    this.#lanes.delete(key);
+  }
+}
+
+/** Each is a call of its own. */
+function boundInternalReads(follows: readonly Follow[]): readonly Follow[] {
+  let reads = 0;
+  return follows.filter(({ copy, below = 0 }) => copy.fetchOffset >= below || ++reads <= internalReadsMax);
+}

@@ -1,0 +1,224 @@
+// One mirrored partition, for one epoch of its leader. It appends only while its log is known to be a prefix of the
+// source's, which it checks again in every epoch of the source's leader (KIP-320).
+
+import type { CopyReport, EpochEndOffset, SourceBatches, SourceBounds, SourcePartition } from "@varve/api";
+import type { LogCopy } from "@varve/broker";
+import { ClusterError, type Offset, offsetZero } from "@varve/model";
+import { type Partition, type Truncation, truncationFor } from "@varve/partition";
+import {
+  attributesOf,
+  type BatchHeader,
+  batchHeaderBytes,
+  hasDeleteHorizon,
+  isControl,
+  readBatchHeader,
+} from "@varve/record";
+import { sleep } from "@varve/runtime";
+import { alterMirror, type MirrorContext } from "../context.ts";
+import { CopyError, continueLog, gapBatches, type LogEnd } from "./continue-log.ts";
+
+/** A failover takes less, and is no problem to report. */
+const quietFailureMs = 5_000;
+const retryMs = 500;
+
+export class PartitionCopy {
+  readonly log: LogCopy;
+  readonly partition: Partition;
+  /** A request for it is in flight. */
+  isBusy = false;
+  isSealed = false;
+  readonly #context: MirrorContext;
+  /** The source's leader epoch in which the log was found to match. */
+  #verifiedEpoch: number | undefined;
+  #sourceStart: Offset = offsetZero;
+  /** Set until the source has sent this batch again. Equal epochs prove nothing if it was restored from a snapshot. */
+  #lastBatch: BatchHeader | undefined;
+  /** The log's end before the last append. Until that is committed, nothing more is fetched. */
+  #earlierEnd: Offset = offsetZero;
+  #failure: { readonly message: string; readonly sinceMs: number; readonly retryAtMs: number } | undefined;
+
+  constructor(context: MirrorContext, log: LogCopy) {
+    this.#context = context;
+    this.log = log;
+    this.partition = log.partition;
+  }
+
+  get isFailing(): boolean {
+    return this.#failure !== undefined;
+  }
+
+  get isReady(): boolean {
+    const isDue = (this.#failure?.retryAtMs ?? 0) <= this.#nowMs && this.partition.config["mirror.paused"] === "";
+    return isDue && !this.isBusy && this.log.leadership.highWatermark >= this.#earlierEnd;
+  }
+
+  /** Of the last batch; undefined for an empty log. */
+  get lastEpoch(): number | undefined {
+    const { logStart, logEnd, latestEpoch } = this.partition.log;
+    return logStart === logEnd ? undefined : latestEpoch?.epoch;
+  }
+
+  get fetchOffset(): Offset {
+    return Math.max(this.#sourceStart, this.partition.log.logEnd - Number(this.#lastBatch !== undefined)) as Offset;
+  }
+
+  get report(): CopyReport {
+    const { highWatermark, lastStableOffset: stableOffset, tooFewInSync } = this.log.leadership;
+    const isLasting = this.#failure !== undefined && this.#nowMs - this.#failure.sinceMs >= quietFailureMs;
+    return {
+      id: this.partition.id,
+      endOffset: highWatermark,
+      stableOffset,
+      isVerified: this.#verifiedEpoch !== undefined && this.#lastBatch === undefined,
+      isSealed: this.isSealed,
+      problem: tooFewInSync?.message ?? (isLasting ? this.#failure!.message : ""),
+    };
+  }
+
+  isVerifiedIn({ leaderEpoch }: SourcePartition): boolean {
+    return this.#verifiedEpoch === leaderEpoch;
+  }
+
+  /** @param epochEnd where the source ends `lastEpoch`. @throws {ClusterError} */
+  async verify(source: SourcePartition, bounds: SourceBounds, epochEnd: EpochEndOffset | undefined): Promise<void> {
+    const { log } = this.partition;
+    const { lastEpoch } = this;
+    this.#lastBatch = undefined;
+    if (lastEpoch === undefined) {
+      // A returning cluster may have deleted offsets at which the source has other records.
+      if (log.logStart > bounds.logStart) return this.#truncate({ kind: "reset", start: bounds.logStart });
+    } else if (lastEpoch > source.leaderEpoch) {
+      const problem = `the source is in leader epoch ${source.leaderEpoch}, and this copy has records of epoch ${lastEpoch}`;
+      throw new ClusterError("FENCED_LEADER_EPOCH", `${problem}; was it restored from an older snapshot?`);
+    } else if (log.logEnd < bounds.logStart) await this.#requireExpired(bounds);
+    else if (log.logEnd > bounds.logStart) {
+      if (epochEnd?.epoch !== lastEpoch || epochEnd.endOffset < log.logEnd)
+        return this.#diverged(epochEnd ?? { epoch: lastEpoch, endOffset: bounds.logStart });
+      this.#lastBatch = await this.#readLastBatch();
+    }
+    this.#sourceStart = bounds.logStart;
+    this.#verifiedEpoch = source.leaderEpoch;
+  }
+
+  /** Borrows the chunks. @param below the limit of an internal topic. @throws {ClusterError} */
+  async append({ chunks, logStart, highWatermark }: SourceBatches, below: Offset = highWatermark): Promise<void> {
+    const { compression } = this.#context.ports;
+    const { log } = this.partition;
+    const [before, wasComparing] = [log.logEnd, this.#lastBatch !== undefined];
+    this.#compareLastBatch(chunks[0]);
+    const limits = { offset: below, epoch: this.log.leadership.leaderEpoch };
+    for (const chunk of chunks)
+      for (const batches of continueLog(chunk, this.#end, limits, compression)) await this.log.append(batches);
+    const isEmpty = chunks.every(({ length }) => length === 0);
+    if (isEmpty && logStart === highWatermark && logStart === this.fetchOffset)
+      for (const gap of gapBatches(this.#end, logStart, compression)) await this.log.append(gap);
+    if (log.logEnd > before) this.#earlierEnd = before;
+    else if (!isEmpty && !wasComparing)
+      throw new ClusterError("UNKNOWN_LEADER_EPOCH", `the source's batch at offset ${before} cannot be appended yet`);
+    const start = Math.min(logStart, this.log.leadership.highWatermark) as Offset;
+    if (start > log.logStart) await this.log.raiseStart(start);
+    this.#failure = undefined;
+  }
+
+  /** Resolves when the append before the last is committed, so that one can replicate during the next fetch. */
+  async whenReplicated(): Promise<void> {
+    await this.log.commit(this.#earlierEnd);
+  }
+
+  /** The source has nothing to send. */
+  rest(): void {
+    this.#failure = undefined;
+  }
+
+  async fail(error: ClusterError): Promise<void> {
+    const { id, topicName } = this.partition;
+    const sinceMs = this.#failure?.sinceMs ?? this.#nowMs;
+    this.#failure = { message: error.message, sinceMs, retryAtMs: this.#nowMs + retryMs };
+    this.#verifiedEpoch = undefined;
+    if (!(error instanceof CopyError)) return;
+    const cause = `partition ${id.partition}: ${error.message}`;
+    await alterMirror(this.#context, { pauses: [{ topicId: id.topicId, cause }] });
+    this.#context.ports.logger.error("a mirror has paused a topic", { topic: topicName, cause });
+  }
+
+  get #nowMs(): number {
+    return this.#context.ports.clock.monotonicMs();
+  }
+
+  get #end(): LogEnd {
+    const { logEnd, latestEpoch } = this.partition.log;
+    return { offset: logEnd, epoch: latestEpoch?.epoch ?? 0 };
+  }
+
+  /** Whether the last batch is this cluster's own, from before the source was promoted. */
+  get #isReturning(): boolean {
+    return (this.lastEpoch ?? 0) < this.partition.config["mirror.promoted.epoch"];
+  }
+
+  #diverged(epochEnd: EpochEndOffset): Promise<never> {
+    const { log } = this.partition;
+    const truncation = truncationFor(log, epochEnd) ?? { kind: "reset", start: log.logStart };
+    if (this.#isReturning && this.#context.mirror.discard) return this.#truncate(truncation);
+    const from = truncation.kind === "truncate" ? truncation.end : truncation.start;
+    const lacked = `the source lacks offsets ${from} to ${log.logEnd - 1}`;
+    throw new CopyError(
+      this.#isReturning
+        ? `${lacked}, which this cluster wrote; save what you need, and repeat \`varve mirror create\` with --discard`
+        : `${lacked}, so it was truncated; ${startAgain}`,
+    );
+  }
+
+  async #truncate(truncation: Truncation): Promise<never> {
+    const { id, topicName, log } = this.partition;
+    const { clock, logger } = this.#context.ports;
+    this.log.check();
+    logger.warn("discarding offsets that the mirror's source lacks", {
+      partition: `${topicName}-${id.partition}`,
+      from: truncation.kind === "truncate" ? truncation.end : truncation.start,
+      below: log.logEnd,
+    });
+    this.partition.truncateInNextEpoch(truncation, () => sleep(clock, retryMs));
+    await alterMirror(this.#context, { renewals: [id] });
+    throw new ClusterError("NOT_LEADER_OR_FOLLOWER", "its log is being truncated");
+  }
+
+  /** Following the source's start would delete every record here, which only the topic's retention may do. */
+  async #requireExpired({ logStart }: SourceBounds): Promise<void> {
+    const { log, config } = this.partition;
+    const { mirror, ports } = this.#context;
+    const deletes = config["cleanup.policy"].includes("delete");
+    const keptFromMs = deletes && config["retention.ms"] >= 0 ? ports.clock.wallMs() - config["retention.ms"] : 0;
+    const mayBeDeleted = (deletes && config["retention.bytes"] >= 0) || (this.#isReturning && mirror.discard);
+    const missed = `the source has deleted offsets ${log.logEnd} to ${logStart - 1} before they were copied`;
+    if (!mayBeDeleted && (await log.findByTime(Math.max(0, keptFromMs), log.logEnd)) !== undefined)
+      throw new CopyError(`${missed}; ${startAgain}`);
+    ports.logger.warn(missed, { partition: `${this.partition.topicName}-${log.id.partition}` });
+  }
+
+  async #readLastBatch(): Promise<BatchHeader | undefined> {
+    const { log } = this.partition;
+    const read = await log.read((log.logEnd - 1) as Offset, 1, log.logEnd);
+    const batch = read.kind === "batches" ? read.chunks[0] : undefined;
+    return batch !== undefined && isAsProduced(batch) ? readBatchHeader(batch) : undefined;
+  }
+
+  #compareLastBatch(chunk: Uint8Array | undefined): void {
+    const ours = this.#lastBatch;
+    // The source's new leader may not have committed it yet.
+    if (ours === undefined || chunk === undefined || chunk.length < batchHeaderBytes) return;
+    const theirs = readBatchHeader(chunk);
+    const isOther = theirs.baseOffset !== ours.baseOffset || (isAsProduced(chunk) && theirs.crc !== ours.crc);
+    if (isOther && theirs.recordCount > 0 && theirs.baseOffset <= ours.lastOffset)
+      throw new CopyError(`the source has other records at offset ${ours.lastOffset}; ${startAgain}`);
+    this.#lastBatch = undefined;
+  }
+}
+
+const startAgain = "save what you need, and delete the topic here to copy it again";
+
+/** Whether compaction has left the batch alone. */
+function isAsProduced(batch: Uint8Array): boolean {
+  const { baseOffset, lastOffset, recordCount } = readBatchHeader(batch);
+  const attributes = attributesOf(batch, 0);
+  return recordCount === lastOffset - baseOffset + 1 && !hasDeleteHorizon(attributes) && !isControl(attributes);
+}

@@ -1,0 +1,120 @@
+// Carries the offsets of the source's groups from the supervisor to their coordinators here.
+
+import type { MirroredOffsets, SourceGroup, SourceOffset } from "@varve/api";
+import type { MirrorHost } from "@varve/broker";
+import { mirrorOf, mirrorSupervisorOf, movedGroupPrefix, settingsOf, topicByName } from "@varve/metadata";
+import { ClusterError, commitOffsetsMax, type ErrorCode, failureOf, type NodeId, validateGroupId } from "@varve/model";
+import { alterMirror, type MirrorContext, slices } from "./context.ts";
+
+/** Of one request. A group counts as `groupWeight` offsets more. */
+const requestOffsetsMax = 2_000;
+const groupWeight = 4;
+const activeCodes: readonly ErrorCode[] = ["UNKNOWN_MEMBER_ID", "ILLEGAL_GENERATION"];
+
+/** @param nextSequence see `MirroredOffsets.sequence`. @throws {ClusterError} */
+export async function sendOffsets(
+  context: MirrorContext,
+  groups: readonly SourceGroup[],
+  nextSequence: () => number,
+): Promise<void> {
+  const { host, mirror, signal } = context;
+  const byCoordinator = new Map<NodeId, SourceGroup[]>();
+  const weigh = ({ metadata }: SourceOffset) => 1 + metadata.length / 256;
+  for (const { groupId, offsets: all } of groups) {
+    const coordinator = await host.coordinatorOf(groupId);
+    if (!byCoordinator.has(coordinator)) byCoordinator.set(coordinator, []);
+    for (const offsets of slices(all, Math.min(requestOffsetsMax, commitOffsetsMax), weigh))
+      byCoordinator.get(coordinator)!.push({ groupId, offsets });
+  }
+  const weighGroup = ({ offsets }: SourceGroup) => offsets.reduce((sum, offset) => sum + weigh(offset), groupWeight);
+  for (const [coordinator, all] of byCoordinator) {
+    for (const some of slices(all, requestOffsetsMax, weighGroup)) {
+      const request = { name: mirror.name, supervisor: host.nodeId, sequence: nextSequence(), groups: some };
+      const active = await host.onBroker(
+        coordinator,
+        (api, within) => api.storeMirroredOffsets(request, within),
+        signal,
+      );
+      // On a standby the source's groups are the real ones, whatever reads here.
+      const movedGroups = active.filter((groupId) => !mirror.isStandby && !hasMoved(host, mirror.name, groupId));
+      if (movedGroups.length > 0) await alterMirror(context, { movedGroups });
+    }
+  }
+}
+
+/** Why this cluster cannot have the group, if it cannot. */
+export function groupIdProblem(groupId: string): string | undefined {
+  try {
+    validateGroupId(groupId);
+    return undefined;
+  } catch (error) {
+    return failureOf(error).message;
+  }
+}
+
+/** A coordinator's side. */
+export class OffsetReceiver {
+  readonly #host: MirrorHost;
+  /** The highest sequence, by mirror and by the supervisor's incarnation. */
+  readonly #latest = new Map<string, { readonly incarnation: string; readonly sequence: number }>();
+
+  constructor(host: MirrorHost) {
+    this.#host = host;
+  }
+
+  /** As `MirrorPeerApi.storeMirroredOffsets`. */
+  async store(request: MirroredOffsets, signal: AbortSignal): Promise<readonly string[]> {
+    const stored = await Promise.all(request.groups.map((group) => this.#storeGroup(request, group, signal)));
+    return request.groups.filter((_, at) => !stored[at]).map(({ groupId }) => groupId);
+  }
+
+  /** @returns false if the group has members. */
+  async #storeGroup(
+    request: MirroredOffsets,
+    { groupId, offsets }: SourceGroup,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const group = await this.#host.group(groupId, signal);
+    const present = new Map((await group.offsets()).map((one) => [`${one.partition} ${one.topicName}`, one]));
+    this.#requireCurrent(request);
+    const { image } = this.#host.metadata;
+    const keepsLater = hasMoved(this.#host, request.name, groupId);
+    const changed = offsets.filter(({ topicName, partition, offset, metadata }) => {
+      const here = present.get(`${partition} ${topicName}`);
+      if (topicByName(image, topicName)?.config["mirror.name"] !== request.name)
+        throw new ClusterError(
+          "UNKNOWN_TOPIC_OR_PARTITION",
+          `the coordinator of ${groupId} has no copy of ${topicName}`,
+        );
+      return (
+        here === undefined || (keepsLater ? here.offset < offset : here.offset !== offset || here.metadata !== metadata)
+      );
+    });
+    if (changed.length === 0) return true;
+    try {
+      for (const outcome of await group.commit(changed.map((offset) => ({ ...offset, leaderEpoch: undefined }))))
+        if (outcome.kind === "failed")
+          throw new ClusterError(outcome.failure.code, `group ${groupId}: ${outcome.failure.message}`);
+      return true;
+    } catch (error) {
+      if (activeCodes.includes(failureOf(error).code)) return false;
+      throw error;
+    }
+  }
+
+  /** A late request, or one of a deposed supervisor, would rewind a group. */
+  #requireCurrent({ name, supervisor, sequence }: MirroredOffsets): void {
+    const { image } = this.#host.metadata;
+    const incarnation = image.brokers.get(supervisor)?.incarnation ?? "";
+    const latest = this.#latest.get(name);
+    const isLate = latest?.incarnation === incarnation && sequence < latest.sequence;
+    if (isLate || mirrorOf(image, name)?.promoting !== false || mirrorSupervisorOf(image) !== supervisor)
+      throw new ClusterError("NOT_COORDINATOR", `broker ${this.#host.nodeId} takes these offsets for outdated`);
+    this.#latest.set(name, { incarnation, sequence });
+  }
+}
+
+/** Its consumers have run here, so the source can only move it forward. */
+function hasMoved({ metadata }: MirrorHost, mirrorName: string, groupId: string): boolean {
+  return settingsOf(metadata.image, "mirror-notes", mirrorName).has(movedGroupPrefix + groupId);
+}

@@ -1,0 +1,102 @@
+// Checks a mirror's definition against both clusters, and then stores it.
+
+import type { MirrorDefinition, MirrorPlan, Outcome, SourceCluster, SourceTopic } from "@varve/api";
+import { attempt, type MirrorHost } from "@varve/broker";
+import { stateTopicOf, topicByName } from "@varve/metadata";
+import { ClusterError, failureOf, offsetZero, parseMirrorConfig, uuidToText } from "@varve/model";
+import { releaseAll } from "@varve/runtime";
+import { alterMirror, type MirrorContext, type MirrorPorts, slices } from "./context.ts";
+import { orFailed } from "./copying/lane.ts";
+import { openSource } from "./sources/open-source.ts";
+import { readAccess } from "./supervising/access.ts";
+import { stateOrder } from "./supervising/cut.ts";
+import { inRequests, matchingTopics, specsOf, type TopicSpecs } from "./supervising/topics.ts";
+
+/** Below the SDK's request timeout, so that the caller learns the cause. */
+const checkMsMax = 20_000;
+/** Kafka does not tell how many ids it has issued. It takes them in blocks of 1,000. */
+const kafkaProducerIds = 2 ** 31;
+const probedTopicsMax = 500;
+
+/** As `MirrorApi.saveMirror`. */
+export async function saveMirror(
+  host: MirrorHost,
+  ports: MirrorPorts,
+  { name, config: given, validateOnly }: MirrorDefinition,
+  signal: AbortSignal,
+): Promise<MirrorPlan> {
+  const mirror = parseMirrorConfig(name, given, "given");
+  const context = { host, ports, mirror, source: openSource(host, ports, mirror), signal };
+  const reading = attempt(ports.clock, checkMsMax, signal, (within) => readSource({ ...context, signal: within }));
+  // The source's own code would read as a failure of the caller's connection or login.
+  const { cluster, topics, specs, dropped } = await reading
+    .catch((error: unknown) => {
+      const { code, message } = failureOf(error);
+      const cause = code === "REQUEST_TIMED_OUT" ? "it does not respond" : message;
+      throw new ClusterError("INVALID_CONFIG", `mirror ${name} cannot read ${mirror.from}: ${cause}`);
+    })
+    .finally(() => context.source.close());
+  const { image } = host.metadata;
+  for (const stateName of mirror.isStandby ? stateOrder : []) {
+    if (stateTopicOf(image, stateName) === undefined || topics.some((topic) => topic.name === stateName)) continue;
+    const advice = "start a standby with empty data directories, or name the topics to copy";
+    throw new ClusterError("POLICY_VIOLATION", `this cluster has a ${stateName} of its own; ${advice}`);
+  }
+  const isKnown = ({ name: topicName }: { readonly name: string }) =>
+    topicByName(image, topicName)?.config["mirror.name"] === name;
+  const added = specs.filter((spec) => !isKnown(spec));
+  const returningTopicCount = added.filter((spec) => image.topicIds.has(spec.name)).length;
+  const definition = {
+    config: new Map([...given, ["source.cluster.id", cluster.clusterId]]),
+    mirrorId: uuidToText(ports.entropy.bytes(16)),
+    sourceProducerId: cluster.nextProducerId ?? kafkaProducerIds,
+  };
+  // A returning cluster's coordinators stop first. The supervisor adds what one request does not hold.
+  const isState = (spec: { readonly name: string }) => Number(stateOrder.includes(spec.name));
+  const [first = [], ...rest] = inRequests(added.sort((one, other) => isState(other) - isState(one)));
+  for (const some of rest) await alterMirror(context, { ...definition, topics: some, validateOnly: true });
+  await alterMirror(context, { ...definition, topics: first, validateOnly });
+  const warnings = Array.from(dropped, ([key, reason]) => `the topic setting ${key} is not copied: ${reason}`);
+  if (topics.length === 0) warnings.push(`the source shows no topic that matches ${mirror.topics} yet`);
+  return { isStandby: mirror.isStandby, topicCount: topics.length, returningTopicCount, warnings };
+}
+
+/** Makes each kind of call once, so that a missing permission shows now. */
+async function readSource(
+  context: MirrorContext,
+): Promise<TopicSpecs & { cluster: SourceCluster; topics: readonly SourceTopic[] }> {
+  const { source, mirror, signal } = context;
+  const cluster = await source.describe(signal);
+  const topics = matchingTopics(cluster, mirror);
+  const found = await specsOf(context, topics);
+  const [problem] = found.problems;
+  if (problem !== undefined) throw new ClusterError("INVALID_CONFIG", `topic ${problem[0]}: ${problem[1]}`);
+  const firsts = topics
+    .filter(({ name }) => !stateOrder.includes(name))
+    .map(({ topicId, name: topicName, partitions }) => ({
+      ...partitions[0]!,
+      id: { topicId, partition: 0 },
+      topicName,
+      from: offsetZero,
+    }));
+  for (const [leader, led] of Map.groupBy(firsts, (first) => first.leader)) {
+    for (const reads of leader === undefined ? [] : slices(led, probedTopicsMax)) {
+      const limits = { maxWaitMs: 0, maxBytes: 1, partitionBytesMax: 1 };
+      const outcomes = await orFailed(reads, () => source.fetch(leader!, reads, limits, signal));
+      for (const outcome of outcomes) if (outcome.kind === "ok") releaseAll(outcome.value.chunks);
+      rejectDenied(outcomes);
+    }
+  }
+  rejectDenied(await source.describeGroups(signal));
+  if (mirror.acls) await readAccess(context);
+  if (mirror.schemas && !mirror.isStandby) await source.describeSchemas(signal);
+  return { ...found, cluster, topics };
+}
+
+/** Any other failure may be a failover, which the mirror outlasts. */
+function rejectDenied(outcomes: readonly Outcome<unknown>[]): void {
+  for (const outcome of outcomes) {
+    if (outcome.kind === "failed" && /AUTHORIZATION_FAILED$|^POLICY_VIOLATION$/.test(outcome.failure.code))
+      throw new ClusterError(outcome.failure.code, outcome.failure.message);
+  }
+}

@@ -1,0 +1,218 @@
+// A Varve cluster as the source of a mirror, over gRPC. The login needs `alter` on the cluster.
+
+import type {
+  EpochEndOffset,
+  ExportedTopic,
+  MetadataExport,
+  MirrorSource,
+  Outcome,
+  SourceAccess,
+  SourceBatches,
+  SourceBounds,
+  SourceCluster,
+  SourceGroup,
+  SourcePartition,
+  SourceRead,
+  SourceTopic,
+  VersionedSchema,
+} from "@varve/api";
+import {
+  ClusterError,
+  failureOf,
+  type NodeId,
+  type Offset,
+  offsetsTopicName,
+  offsetZero,
+  printValue,
+  type TopicConfig,
+  type TopicConfigKey,
+  transactionTopicName,
+} from "@varve/model";
+import { entriesMax, type GrpcCaller } from "@varve/transport-grpc";
+import { type MirrorPorts, slices } from "../context.ts";
+import { VarveBrokers } from "./varve-brokers.ts";
+
+interface Snapshot {
+  readonly version: string;
+  readonly cluster: SourceCluster;
+  readonly exported: ReadonlyMap<string, ExportedTopic>;
+  readonly records: readonly Uint8Array[];
+  readonly offsetsTopic: SourceTopic | undefined;
+}
+
+const anyOffset = Number.MAX_SAFE_INTEGER as Offset;
+const concurrentCallsMax = 16;
+const internalReadBytes = 1_048_576;
+
+export class VarveSource implements MirrorSource {
+  readonly #brokers: VarveBrokers;
+  readonly #localDefaults: () => TopicConfig;
+  #snapshot: Snapshot | undefined;
+  #schemas = new Map<string, VersionedSchema>();
+
+  /** @param localDefaults a default that both clusters share stays one, since queues treat overrides differently. */
+  constructor(ports: MirrorPorts, access: SourceAccess, localDefaults: () => TopicConfig) {
+    this.#brokers = new VarveBrokers(ports, access);
+    this.#localDefaults = localDefaults;
+  }
+
+  async describe(signal: AbortSignal): Promise<SourceCluster> {
+    this.#snapshot = await this.#brokers.onAny(async (caller, { clusterId }) => {
+      const version = `${clusterId} ${await caller.admin.describeMetadataIndex(signal).catch(explainOldRelease)}`;
+      return this.#snapshot?.version === version ? this.#snapshot : takeSnapshot(caller, version, signal);
+    }, signal);
+    return this.#snapshot.cluster;
+  }
+
+  /** As of the last `describe`. */
+  async describeConfigs(names: readonly string[]): Promise<readonly Outcome<ReadonlyMap<string, string>>[]> {
+    const defaults = this.#localDefaults();
+    return names.map((name) => {
+      const topic = this.#snapshot?.exported.get(name);
+      if (topic === undefined) return failed(new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `${name} was deleted`));
+      const differing = [...topic.inherited].filter(
+        ([key, text]) => printValue(defaults[key as TopicConfigKey]) !== text,
+      );
+      return { kind: "ok", value: new Map([...differing, ...topic.config]) };
+    });
+  }
+
+  async describeBounds(
+    leader: NodeId,
+    partitions: readonly SourcePartition[],
+    signal: AbortSignal,
+  ): Promise<readonly Outcome<SourceBounds>[]> {
+    const ids = partitions.map(({ id }) => id);
+    const outcomes = await this.#brokers.caller(leader).admin.describeExtents(ids, signal);
+    return outcomes.map((outcome, at) => {
+      if (outcome.kind === "failed") return outcome;
+      const { startOffset: logStart, endOffset: highWatermark, leaderEpoch } = outcome.value;
+      if (leaderEpoch === partitions[at]?.leaderEpoch) return { kind: "ok", value: { logStart, highWatermark } };
+      return failed(new ClusterError("FENCED_LEADER_EPOCH", "the source has elected a leader"));
+    });
+  }
+
+  async describeEpochEnds(
+    leader: NodeId,
+    lookups: readonly (SourcePartition & { readonly epoch: number })[],
+    signal: AbortSignal,
+  ): Promise<readonly Outcome<EpochEndOffset | undefined>[]> {
+    const outcomes = await this.#brokers.caller(leader).admin.describeEpochEnds(lookups, signal);
+    return outcomes.map((one) => (one.kind === "ok" && one.value.epoch < 0 ? { ...one, value: undefined } : one));
+  }
+
+  async fetch(
+    leader: NodeId,
+    reads: readonly SourceRead[],
+    { maxWaitMs, maxBytes, partitionBytesMax }: Parameters<MirrorSource["fetch"]>[2],
+    signal: AbortSignal,
+  ): Promise<readonly Outcome<SourceBatches>[]> {
+    if (reads[0]?.below !== undefined) return this.#readInternal(leader, reads, signal);
+    const entries = reads.map(({ id, from, leaderEpoch }) => ({ id, from, leaderEpoch, maxBytes: partitionBytesMax }));
+    const results = await this.#brokers.fetch(leader, { maxWaitMs, minBytes: 1, maxBytes, entries }, signal);
+    return results.map((result) => (result.kind === "failed" ? result : { kind: "ok", value: result }));
+  }
+
+  async describeGroups(signal: AbortSignal): Promise<readonly Outcome<SourceGroup>[]> {
+    const shards = this.#snapshot?.offsetsTopic?.partitions ?? [];
+    const ofShard = ([shard, { leader }]: readonly [number, SourceTopic["partitions"][number]]) =>
+      this.#groupsOf(leader ?? -1, shard, signal).catch((error: unknown) => {
+        const { code, message } = failureOf(error);
+        return [failed(new ClusterError(code, `the groups of ${offsetsTopicName}-${shard}: ${message}`))];
+      });
+    const groups: Outcome<SourceGroup>[][] = [];
+    for (const some of slices(shards.entries(), concurrentCallsMax))
+      groups.push(...(await Promise.all(some.map(ofShard))));
+    return groups.flat();
+  }
+
+  /** As of the last `describe`. The ACLs are among the records. */
+  async describeAccess(): ReturnType<MirrorSource["describeAccess"]> {
+    return { acls: [], records: this.#snapshot?.records ?? [] };
+  }
+
+  describeSchemas(signal: AbortSignal): Promise<readonly VersionedSchema[]> {
+    return this.#brokers.onAny(async ({ schemas }) => {
+      const all = new Map<string, VersionedSchema>();
+      for (const { subject } of await schemas.listSubjects({ includeDeleted: true }, signal)) {
+        const query = { subject, includeDeleted: true };
+        for (const { version, id, isDeleted } of await schemas.listVersions(query, signal)) {
+          const key = `${id} ${version} ${subject}`;
+          const schema = this.#schemas.get(key) ?? (await schemas.getVersion({ ...query, version }, signal));
+          all.set(key, { ...schema, isDeleted });
+        }
+      }
+      this.#schemas = all;
+      return [...all.values()].sort((one, other) => one.id - other.id);
+    }, signal);
+  }
+
+  close(): void {
+    this.#brokers.close();
+  }
+
+  /** A fetch cannot read the catalog. The read has no bound, since a compacted range may span any offset. */
+  #readInternal(leader: NodeId, reads: readonly SourceRead[], signal: AbortSignal): Promise<Outcome<SourceBatches>[]> {
+    const { admin } = this.#brokers.caller(leader);
+    const read = async ({ id, leaderEpoch, from: fromOffset }: SourceRead): Promise<Outcome<SourceBatches>> => {
+      const query = { id, leaderEpoch, fromOffset, belowOffset: anyOffset, bytesMax: internalReadBytes };
+      const chunks = [await admin.readBatches(query, signal)];
+      return { kind: "ok", value: { chunks, logStart: offsetZero, highWatermark: anyOffset } };
+    };
+    return Promise.all(reads.map((one) => read(one).catch(failed)));
+  }
+
+  async #groupsOf(leader: NodeId, shard: number, signal: AbortSignal): Promise<Outcome<SourceGroup>[]> {
+    const api = this.#brokers.caller(leader).groups;
+    const groups: Outcome<SourceGroup>[] = [];
+    for (let after: string | undefined = ""; after !== undefined; ) {
+      const page = await api.listGroups(shard, after, signal);
+      for (const { groupId } of page.groups) {
+        const offsets = (await api.fetchOffsets(groupId, undefined, signal)).map(
+          ({ topicName, id: { partition }, offset, metadata }) => ({ topicName, partition, offset, metadata }),
+        );
+        if (offsets.length > 0) groups.push({ kind: "ok", value: { groupId, offsets } });
+      }
+      after = page.more ? page.groups.at(-1)?.groupId : undefined;
+    }
+    return groups;
+  }
+}
+
+async function takeSnapshot({ admin }: GrpcCaller, version: string, signal: AbortSignal): Promise<Snapshot> {
+  const pages: MetadataExport[] = [];
+  do pages.push(await admin.exportMetadata(pages.at(-1)?.next ?? "", signal));
+  while (pages.at(-1)!.next !== "");
+  const { clusterId, nextProducerId, clusterSettings } = pages.at(-1)!;
+  const exported = pages.flatMap((page) => page.topics);
+  const all: SourceTopic[] = [];
+  for (const some of slices(exported, entriesMax)) {
+    const references = some.map(({ topicId }) => ({ topicId }));
+    const outcomes = await admin.describeTopics(references, signal);
+    for (const [at, { topicId, name, config }] of some.entries()) {
+      const outcome = outcomes[at];
+      const isOpen = outcome?.kind === "ok" && !config.has("restore.id");
+      all.push({ topicId, name, partitions: isOpen ? outcome.value.partitions : [] });
+    }
+  }
+  const topics = all.filter(({ name }) => name !== offsetsTopicName && name !== transactionTopicName);
+  return {
+    version,
+    cluster: { clusterId, topics, nextProducerId },
+    exported: new Map(exported.map((topic) => [topic.name, topic])),
+    records: [...clusterSettings, ...pages.flatMap((page) => page.records)],
+    offsetsTopic: all.find(({ name }) => name === offsetsTopicName),
+  };
+}
+
+function explainOldRelease(error: unknown): never {
+  if (failureOf(error).details?.reason !== "unknown-method") throw error;
+  throw new ClusterError(
+    "UNSUPPORTED_VERSION",
+    "it runs a release without mirrors; upgrade it, or use its Kafka listener",
+  );
+}
+
+function failed(error: unknown): Extract<Outcome<never>, { kind: "failed" }> {
+  return { kind: "failed", failure: failureOf(error) };
+}

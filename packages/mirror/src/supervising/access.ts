@@ -1,0 +1,86 @@
+// Makes this cluster's ACLs follow the source's, and on a standby also its users, quotas and settings. It removes only
+// what the source once had.
+
+import type { CopiedChange } from "@varve/api";
+import {
+  type CopiedRecord,
+  copiedKeyOf,
+  copiedRecordsOf,
+  decodeForeignRecord,
+  encodeRecord,
+  type MetadataImage,
+  recordProblem,
+  settingsOf,
+} from "@varve/metadata";
+import { ClusterError, describeAcl, superUsersOf } from "@varve/model";
+import { alterMirror, type MirrorContext, slices } from "../context.ts";
+
+const requestChangesMax = 500;
+
+/** @throws {ClusterError} */
+export async function readAccess({ source, mirror, signal }: MirrorContext): Promise<CopiedRecord[]> {
+  const { acls, records } = await source.describeAccess(signal);
+  for (const acl of acls) {
+    const problem = recordProblem({ kind: "acl", acl });
+    if (problem !== undefined) throw new ClusterError("INVALID_REQUEST", `the ACL "${describeAcl(acl)}": ${problem}`);
+  }
+  return [...acls.map((acl) => ({ kind: "acl", acl }) as const), ...records.map(decodeForeignRecord)].filter(
+    (record): record is CopiedRecord => (mirror.isStandby ? copiedKeyOf(record) !== undefined : record.kind === "acl"),
+  );
+}
+
+/** @throws {ClusterError} */
+export async function followAccess(context: MirrorContext): Promise<void> {
+  const wanted = await readAccess(context);
+  const changes = changesOf(context, context.host.metadata.image, wanted);
+  // The settings of one group are valid only together, so they share a request.
+  const units = Map.groupBy(changes, ({ record }) =>
+    record.kind === "setting" ? record.resourceName : record,
+  ).values();
+  for (const some of slices(units, requestChangesMax, ({ length }) => length)) {
+    const copied = some
+      .flat()
+      .map(({ record, isRemoval }): CopiedChange => ({ record: encodeRecord(record), isRemoval }));
+    await alterMirror(context, { copied });
+  }
+}
+
+interface Change {
+  readonly record: CopiedRecord;
+  readonly isRemoval: boolean;
+}
+
+function changesOf({ host, mirror }: MirrorContext, image: MetadataImage, wanted: readonly CopiedRecord[]): Change[] {
+  const notes = settingsOf(image, "mirror-notes", mirror.name);
+  const local = new Map(Array.from(copiedRecordsOf(image), (record) => [copiedKeyOf(record)!, record]));
+  const isSuperUser = (record: CopiedRecord) =>
+    record.kind === "user" && superUsersOf(host.settings).includes(record.user.name);
+  const changes: Change[] = [];
+  for (const given of wanted) {
+    const key = copiedKeyOf(given)!;
+    const existing = local.get(key);
+    local.delete(key);
+    // A super user keeps the password that this cluster's operator knows. Schedules name their owner by its id.
+    const record =
+      given.kind === "user" && existing?.kind === "user" && isSuperUser(given)
+        ? { ...given, user: { ...given.user, credentials: existing.user.credentials } }
+        : given;
+    if (!notes.has(key) || existing === undefined || !isSame(existing, record))
+      changes.push({ record, isRemoval: false });
+  }
+  for (const [key, record] of local)
+    if (notes.has(key) && !isSuperUser(record)) changes.push({ record, isRemoval: true });
+  return changes.sort((one, other) => Number(grants(one)) - Number(grants(other)));
+}
+
+/** What takes a permission away comes first, so that no state in between allows more than either end. */
+function grants({ record, isRemoval }: Change): boolean {
+  return record.kind !== "acl" || (record.acl.permission === "allow") !== isRemoval;
+}
+
+function isSame(one: CopiedRecord, other: CopiedRecord): boolean {
+  // An ACL is all in its key.
+  if (one.kind === "acl") return true;
+  if (one.kind === "setting" && other.kind === "setting") return one.value === other.value;
+  return encodeRecord(one).join() === encodeRecord(other).join();
+}

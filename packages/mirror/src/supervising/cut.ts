@@ -1,0 +1,90 @@
+// A cut is what the source had at one moment. Its state is read before its records, and applied after them, so that
+// no offset or queue here is ever ahead of a record, or of a transaction's outcome.
+
+import type { CopyReport, SourceGroup, SourceTopic } from "@varve/api";
+import { catalogTopicName, type Offset, type PartitionId, partitionKey, queueTopicName } from "@varve/model";
+import { type MirrorContext, slices } from "../context.ts";
+import { orFailed } from "../copying/lane.ts";
+import { copyOf } from "./topics.ts";
+
+/** Where a partition ends in the source. */
+export interface End {
+  /** Of the copy. */
+  readonly id: PartitionId;
+  readonly topicName: string;
+  readonly endOffset: Offset;
+}
+
+export interface Measurement {
+  readonly ends: readonly End[];
+  /** The first for each topic that could not be measured, by name. */
+  readonly problems: ReadonlyMap<string, string>;
+}
+
+export interface Cut {
+  /** By the monotonic clock, before anything was read. */
+  readonly takenMs: number;
+  /** Records, then the catalog, then the queues' state. */
+  readonly stages: readonly (readonly End[])[];
+  /** How many of them are here. */
+  reached: number;
+  readonly groups: readonly SourceGroup[];
+}
+
+/** The catalog stores its intents before it changes a queue, so it must not be the older of the two. */
+export const stateOrder: readonly string[] = [queueTopicName, catalogTopicName];
+const partitionsPerCallMax = 1_000;
+
+/** Leaves out the topics that have no copy, or are paused. */
+export async function measure(context: MirrorContext, topics: readonly SourceTopic[]): Promise<Measurement> {
+  const { host, mirror, source, signal } = context;
+  const ends: End[] = [];
+  const problems = new Map<string, string>();
+  const all = topics.flatMap((topic) => {
+    const copy = copyOf(host.metadata.image, mirror, topic);
+    if (copy === undefined || copy.config["mirror.paused"] !== "") return [];
+    const { topicId, name: topicName } = topic;
+    return topic.partitions.map((state, partition) => ({ ...state, id: { topicId, partition }, topicName, copy }));
+  });
+  const ask = async ([leader, led]: readonly [number | undefined, typeof all]) => {
+    for (const some of slices(led, partitionsPerCallMax)) {
+      const outcomes =
+        leader === undefined ? [] : await orFailed(some, () => source.describeBounds(leader, some, signal));
+      for (const [at, { id, topicName, copy }] of some.entries()) {
+        const outcome = outcomes[at];
+        const problem = outcome?.kind === "failed" ? outcome.failure.message : "it has no leader in the source";
+        if (outcome?.kind !== "ok") problems.set(topicName, `partition ${id.partition}: ${problem}`);
+        else ends.push({ id: { ...id, topicId: copy.topicId }, topicName, endOffset: outcome.value.highWatermark });
+      }
+    }
+  };
+  await Promise.all(
+    Array.from(
+      Map.groupBy(all, ({ leader }) => leader),
+      ask,
+    ),
+  );
+  return { ends, problems };
+}
+
+/** What the partition lacks of its end, if anything. */
+export function shortfallOf(
+  { id, topicName, endOffset }: End,
+  reports: ReadonlyMap<string, CopyReport>,
+): string | undefined {
+  const report = reports.get(partitionKey(id));
+  const name = `${topicName}-${id.partition}`;
+  if (report === undefined) return `${name} has no leader here`;
+  if (report.problem !== "") return `${name}: ${report.problem}`;
+  if (report.endOffset < endOffset) return `${name} is ${endOffset - report.endOffset} offsets behind`;
+  if (report.stableOffset < endOffset) return `${name} has an open transaction from offset ${report.stableOffset}`;
+  return report.isVerified ? undefined : `${name} is being compared with the source`;
+}
+
+/** Equal for two cuts between which no record was written, and no offset committed. */
+export function fingerprintOf({ stages: [records = []], groups }: Cut): string {
+  const offsets = groups.flatMap(({ groupId, offsets: all }) =>
+    all.map(({ topicName, partition, offset }) => `${topicName}-${partition} ${offset} ${groupId}`),
+  );
+  return [...records.map(({ id, endOffset }) => `${partitionKey(id)} ${endOffset}`), ...offsets].sort().join("\n");
+}

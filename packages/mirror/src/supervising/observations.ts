@@ -1,0 +1,190 @@
+// What a supervisor has last seen of both clusters, and the status that follows from it.
+
+import {
+  type CopyReport,
+  type MirroredTopicStatus,
+  type MirrorStatus,
+  mirrorStatusTopicsMax,
+  type SourceCluster,
+  type SourceTopic,
+} from "@varve/api";
+import { mirroredTopics, type TopicImage } from "@varve/metadata";
+import { failureOf, type PartitionId, partitionKey, type TopicId } from "@varve/model";
+import type { MirrorContext } from "../context.ts";
+import type { Measurement } from "./cut.ts";
+
+/** A failover in either cluster takes less. */
+const lastingMs = 10_000;
+/** A cut that takes longer is reported with what it waits for. */
+const slowCutMs = 30_000;
+
+interface Ends {
+  readonly topicId: TopicId;
+  source: number;
+  local: number;
+}
+
+export class Observations {
+  cluster: SourceCluster | undefined;
+  /** Those of the source that match. */
+  topics: readonly SourceTopic[] = [];
+  readonly #context: MirrorContext;
+  readonly #startMs: number;
+  /** By the activity that fails. */
+  readonly #problems = new Map<string, { readonly message: string; readonly sinceMs: number; isLogged: boolean }>();
+  /** By topic name: why it cannot follow, and why it could not be measured. */
+  #unfollowed: ReadonlyMap<string, string> = new Map();
+  #unmeasured: ReadonlyMap<string, string> = new Map();
+  /** By partition. They outlast an outage, so that the lag stays the last known one. */
+  readonly #ends = new Map<string, Ends>();
+  #reports: ReadonlyMap<string, CopyReport> = new Map();
+  #applied: { readonly takenMs: number; readonly groupCount: number } | undefined;
+
+  constructor(context: MirrorContext) {
+    this.#context = context;
+    this.#startMs = this.#nowMs;
+  }
+
+  /** Notes how `work` ends, in place of throwing. */
+  async attempt(activity: string, work: () => Promise<void>): Promise<void> {
+    const failure = await work().catch(failureOf);
+    this.#context.signal.throwIfAborted();
+    this.note(activity, failure?.message);
+  }
+
+  note(activity: string, message: string | undefined): void {
+    const { logger } = this.#context.ports;
+    const before = this.#problems.get(activity);
+    if (message === undefined) {
+      if (before?.isLogged) logger.info("a mirror works again", { activity });
+      this.#problems.delete(activity);
+      return;
+    }
+    const sinceMs = before?.sinceMs ?? this.#nowMs;
+    const isLogged = this.#nowMs - sinceMs >= lastingMs;
+    if (isLogged && !before?.isLogged) logger.warn("a mirror keeps failing; retrying", { activity, reason: message });
+    this.#problems.set(activity, { message, sinceMs, isLogged });
+  }
+
+  noteTopics(cluster: SourceCluster, topics: readonly SourceTopic[], problems: ReadonlyMap<string, string>): void {
+    [this.cluster, this.topics, this.#unfollowed] = [cluster, topics, problems];
+  }
+
+  noteEnds(measured: readonly Measurement[]): void {
+    this.#unmeasured = new Map(measured.flatMap(({ problems }) => [...problems]));
+    for (const { id, endOffset } of measured.flatMap(({ ends }) => ends)) this.#endsOf(id).source = endOffset;
+    const { topics } = this.#context.host.metadata.image;
+    for (const [key, { topicId }] of this.#ends) if (!topics.has(topicId)) this.#ends.delete(key);
+  }
+
+  noteReports(reports: readonly CopyReport[]): ReadonlyMap<string, CopyReport> {
+    this.#reports = new Map(reports.map((report) => [partitionKey(report.id), report]));
+    for (const { id, endOffset } of reports) this.#endsOf(id).local = endOffset;
+    return this.#reports;
+  }
+
+  noteApplied(takenMs: number, groupCount: number): void {
+    this.#applied = { takenMs, groupCount };
+  }
+
+  /** Why a promotion would lose something, however long it waited. */
+  get obstacle(): string | undefined {
+    const [failing] = this.#problems;
+    if (failing !== undefined) return `${failing[0]}: ${failing[1].message}`;
+    const topic = this.#topicStatuses().find(({ state }) => state === "paused" || state === "failing");
+    return topic && `topic ${topic.name} is ${topic.state}: ${topic.problem}`;
+  }
+
+  get hasLastingProblem(): boolean {
+    return [...this.#problems.values()].some(({ isLogged }) => isLogged);
+  }
+
+  isUnfollowed(topicName: string): boolean {
+    return this.#unfollowed.has(topicName);
+  }
+
+  /** For how long the mirror has been behind, or has run without catching up. */
+  get behindMs(): number {
+    return this.#nowMs - (this.#applied?.takenMs ?? this.#startMs);
+  }
+
+  status(waitsFor: string): MirrorStatus {
+    const { name, from, topics: topicPattern, isStandby, promoting: isPromoting } = this.#context.mirror;
+    const topics = this.#topicStatuses();
+    const problems = Array.from(this.#problems, ([activity, { message }]) => `${activity}: ${message}`);
+    if (problems.length === 0 && this.behindMs > slowCutMs)
+      problems.push(isPromoting ? waitsFor : `offsets and queues wait for the records: ${waitsFor}`);
+    const rank = ({ state }: MirroredTopicStatus) => ["paused", "failing", "copying", "ended"].indexOf(state);
+    return {
+      name,
+      from,
+      topicPattern,
+      isStandby,
+      isPromoting,
+      lag: topics.reduce((sum, { lag }) => sum + lag, 0),
+      behindMs: this.#applied && Math.round(this.behindMs),
+      topicCount: topics.length,
+      groupCount: this.#applied?.groupCount ?? 0,
+      topics: topics
+        .sort((one, other) => rank(one) - rank(other) || other.lag - one.lag)
+        .slice(0, mirrorStatusTopicsMax),
+      problems,
+    };
+  }
+
+  get #nowMs(): number {
+    return this.#context.ports.clock.monotonicMs();
+  }
+
+  #endsOf(id: PartitionId): Ends {
+    const key = partitionKey(id);
+    if (!this.#ends.has(key)) this.#ends.set(key, { topicId: id.topicId, source: 0, local: 0 });
+    return this.#ends.get(key)!;
+  }
+
+  #topicStatuses(): MirroredTopicStatus[] {
+    const { host, mirror } = this.#context;
+    const sources = new Map(this.topics.map((topic) => [topic.name, topic]));
+    const copies = mirroredTopics(host.metadata.image, mirror.name).map((topic) => {
+      const source = sources.get(topic.name);
+      sources.delete(topic.name);
+      return this.#statusOf(topic, source);
+    });
+    const missing = Array.from(sources.values(), ({ name, partitions }): MirroredTopicStatus => {
+      const problem = this.#unfollowed.get(name) ?? "it is being created";
+      return { name, partitionCount: partitions.length, lag: 0, state: "failing", problem };
+    });
+    return [...copies, ...missing];
+  }
+
+  #statusOf({ topicId, name, config, partitions }: TopicImage, source: SourceTopic | undefined): MirroredTopicStatus {
+    const keys = Array.from(partitions.keys(), (partition) => partitionKey({ topicId, partition }));
+    const lag = keys.reduce((sum, key) => {
+      const { source: end = 0, local = 0 } = this.#ends.get(key) ?? {};
+      return sum + Math.max(0, end - local);
+    }, 0);
+    const status = (state: MirroredTopicStatus["state"], problem: string) => ({
+      name,
+      partitionCount: keys.length,
+      lag,
+      state,
+      problem,
+    });
+    if (config["mirror.paused"] !== "") return status("paused", config["mirror.paused"]);
+    if (source === undefined && this.cluster !== undefined)
+      return {
+        ...status("ended", "the source has deleted or hidden it, or it no longer matches; the copy is kept"),
+        lag: 0,
+      };
+    if (source !== undefined && source.topicId !== config["mirror.source.id"])
+      return status(
+        "paused",
+        "it was recreated in the source; save what you need, and delete the topic here to copy the new one",
+      );
+    const at = keys.findIndex((key) => this.#reports.get(key)?.problem);
+    const problem =
+      this.#unfollowed.get(name) ??
+      (at < 0 ? this.#unmeasured.get(name) : `partition ${at}: ${this.#reports.get(keys[at]!)!.problem}`);
+    return status(problem === undefined ? "copying" : "failing", problem ?? "");
+  }
+}

@@ -1,0 +1,245 @@
+// Runs one mirror, on one broker: follows the source's metadata, applies one cut after the other, and promotes.
+// It keeps no state that a successor needs.
+
+import type { CopyReport, MirrorPoll, MirrorStatus, SourceCluster, SourceGroup, SourceTopic } from "@varve/api";
+import { mirroredTopics } from "@varve/metadata";
+import { ClusterError, failureOf, type Offset, partitionKey, type TopicId } from "@varve/model";
+import { sleep } from "@varve/runtime";
+import { alterMirror, describeSource, type MirrorContext } from "../context.ts";
+import { groupIdProblem, sendOffsets } from "../group-offsets.ts";
+import { followAccess } from "./access.ts";
+import { type Cut, type End, fingerprintOf, measure, shortfallOf, stateOrder } from "./cut.ts";
+import { Observations } from "./observations.ts";
+import { SchemaImport } from "./schemas.ts";
+import { copyOf, followTopics, matchingTopics } from "./topics.ts";
+
+const roundIntervalMs = 1_000;
+const pollIntervalMs = 200;
+/** For what takes a Kafka source longer to tell: the topics' settings, ACLs and schemas. */
+const slowIntervalMs = 10_000;
+/** A large source spends at most a fifth of its time on the supervisor's questions. */
+const restFactor = 4;
+const promotionLeaseMs = 3_000;
+
+export class Supervisor {
+  readonly seen: Observations;
+  readonly #context: MirrorContext;
+  readonly #schemas: SchemaImport | undefined;
+  readonly #nextSequence: () => number;
+  #cut: Cut | undefined;
+  #slowAtMs = Number.NEGATIVE_INFINITY;
+  #sourceProducerId = 0;
+  #waitsFor = "the source has not been read yet";
+  /** While a caller waits for a promotion. `fingerprint` is that of the last cut taken since it asked. */
+  #promotion: { readonly sinceMs: number; untilMs: number; fingerprint?: string } | undefined;
+
+  constructor(context: MirrorContext, nextSequence: () => number) {
+    const { schemas, isStandby } = context.mirror;
+    this.#context = context;
+    this.#nextSequence = nextSequence;
+    this.seen = new Observations(context);
+    this.#schemas = schemas && !isStandby ? new SchemaImport(context) : undefined;
+  }
+
+  get status(): MirrorStatus {
+    return this.seen.status(this.#waitsFor);
+  }
+
+  /** Until the context's signal aborts. */
+  async run(): Promise<never> {
+    const { mirror, ports, signal } = this.#context;
+    for (;;) {
+      const startMs = this.#nowMs;
+      if (mirror.promoting) await this.seen.attempt("promoting", () => this.#finishPromotion());
+      else await this.seen.attempt("reading the source", () => this.#readSource());
+      const restMs = this.#isPromotionWanted ? 0 : Math.min(restFactor * (this.#nowMs - startMs), slowIntervalMs);
+      const endMs = mirror.promoting ? 0 : Math.max(startMs + roundIntervalMs, this.#nowMs + restMs);
+      do {
+        if (!mirror.promoting) await this.seen.attempt("applying offsets", () => this.#applyCut());
+        await sleep(
+          ports.clock,
+          this.#cut === undefined ? Math.max(pollIntervalMs, endMs - this.#nowMs) : pollIntervalMs,
+          signal,
+        );
+      } while (this.#nowMs < endMs);
+    }
+  }
+
+  /** As `MirrorSupervision.promoteMirror`. */
+  async promote(isForced: boolean): Promise<string> {
+    if (this.#context.mirror.promoting) return this.#waitsFor;
+    if (isForced) {
+      // The broker ends this supervisor as it applies the change. The caller asks again in any case.
+      return this.#beginPromotion().then(
+        () => "the partitions are being sealed",
+        (error: unknown) => failureOf(error).message,
+      );
+    }
+    if (!this.#isPromotionWanted) this.#promotion = { sinceMs: this.#nowMs, untilMs: 0 };
+    this.#promotion!.untilMs = this.#nowMs + promotionLeaseMs;
+    return this.seen.obstacle ?? this.#waitsFor;
+  }
+
+  get #nowMs(): number {
+    return this.#context.ports.clock.monotonicMs();
+  }
+
+  get #isPromotionWanted(): boolean {
+    return this.#promotion !== undefined && this.#nowMs < this.#promotion.untilMs;
+  }
+
+  /** Also takes the next cut, unless the last is still on its way. */
+  async #readSource(): Promise<void> {
+    const context = this.#context;
+    const takenMs = this.#nowMs;
+    const isCutting = this.#cut === undefined;
+    let cluster = await describeSource(context);
+    const groups = isCutting ? await this.#readGroups() : [];
+    const state = [];
+    for (const name of context.mirror.isStandby ? stateOrder : []) {
+      const topics = cluster.topics.filter((topic) => topic.name === name);
+      state.unshift(await measure(context, topics));
+    }
+    // What was just read may name topics and settings that are a moment old.
+    if (isCutting) cluster = await describeSource(context);
+    const topics = await this.#followMetadata(cluster);
+    const isState = ({ name }: SourceTopic) => stateOrder.includes(name);
+    const measured = [
+      await measure(
+        context,
+        topics.filter((topic) => !isState(topic)),
+      ),
+      ...state,
+    ];
+    this.seen.noteEnds(measured);
+    const names = new Set(state.flatMap(({ ends }) => ends.map(({ topicName }) => topicName)));
+    const lacksState = topics.some((topic) => isState(topic) && !names.has(topic.name) && this.#isCopying(topic));
+    const isWhole = !lacksState && measured.every(({ problems }) => problems.size === 0);
+    if (isCutting && isWhole) this.#cut = { takenMs, stages: measured.map(({ ends }) => ends), reached: 0, groups };
+  }
+
+  async #readGroups(): Promise<SourceGroup[]> {
+    const { source, signal } = this.#context;
+    const groups: SourceGroup[] = [];
+    await this.seen.attempt("reading groups", async () => {
+      const outcomes = await source.describeGroups(signal);
+      for (const outcome of outcomes) if (outcome.kind === "ok") groups.push(outcome.value);
+      for (const outcome of outcomes)
+        if (outcome.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
+    });
+    return groups;
+  }
+
+  async #followMetadata(cluster: SourceCluster): Promise<readonly SourceTopic[]> {
+    const context = this.#context;
+    const { mirror } = context;
+    const isSlowDue = this.#isPromotionWanted || this.#nowMs >= this.#slowAtMs + slowIntervalMs;
+    if (isSlowDue) this.#slowAtMs = this.#nowMs;
+    // A Varve source returns the same object until its metadata changes.
+    const readsAll = isSlowDue || (mirror.protocol === "varve" && cluster !== this.seen.cluster);
+    if (readsAll && (mirror.acls || mirror.isStandby))
+      await this.seen.attempt("copying ACLs", () => followAccess(context));
+    if (isSlowDue && this.#schemas) await this.seen.attempt("copying schemas", () => this.#schemas!.follow());
+    const topics = matchingTopics(cluster, mirror);
+    this.seen.noteTopics(cluster, topics, await followTopics(context, topics, readsAll));
+    this.#sourceProducerId = cluster.nextProducerId ?? 0;
+    return topics;
+  }
+
+  #isCopying(topic: SourceTopic): boolean {
+    const { host, mirror } = this.#context;
+    return copyOf(host.metadata.image, mirror, topic)?.config["mirror.paused"] === "";
+  }
+
+  async #applyCut(): Promise<void> {
+    const cut = this.#cut;
+    if (cut === undefined) return void (await this.#poll([]));
+    // A topic may have been paused or deleted since the cut, in either cluster.
+    const { host, mirror } = this.#context;
+    const copying = this.seen.topics.filter((topic) => this.#isCopying(topic));
+    const copyIds = new Set<TopicId>(copying.map((topic) => copyOf(host.metadata.image, mirror, topic)!.topicId));
+    const isAwaited = ({ id }: End) => copyIds.has(id.topicId);
+    let reports = await this.#poll(cut.stages.slice(1, cut.reached + 1).flat());
+    while (cut.reached < cut.stages.length) {
+      const behind = cut.stages[cut.reached]!.find((end) => isAwaited(end) && shortfallOf(end, reports) !== undefined);
+      if (behind !== undefined) {
+        this.#waitsFor = shortfallOf(behind, reports)!;
+        return;
+      }
+      cut.reached += 1;
+      const next = cut.stages[cut.reached] ?? [];
+      if (next.some((end) => shortfallOf(end, reports) !== undefined)) reports = await this.#poll(next);
+    }
+    this.#cut = undefined;
+    const groups = this.#clamped(cut, cut.stages[0]!.filter(isAwaited));
+    await sendOffsets(this.#context, groups, this.#nextSequence);
+    this.seen.noteApplied(cut.takenMs, groups.length);
+    await this.#promoteIfQuiet({ ...cut, groups });
+  }
+
+  /** The groups' offsets in the partitions that are copied. None is past its end, or it would skip later records. */
+  #clamped({ groups }: Cut, records: readonly End[]): SourceGroup[] {
+    const ends = new Map(records.map(({ topicName, id, endOffset }) => [`${id.partition} ${topicName}`, endOffset]));
+    const copied = groups.flatMap(({ groupId, offsets: all }) => {
+      const offsets = all.flatMap((one) => {
+        const end = ends.get(`${one.partition} ${one.topicName}`);
+        return end === undefined ? [] : { ...one, offset: Math.min(one.offset, end) as Offset };
+      });
+      return offsets.length === 0 ? [] : { groupId, offsets };
+    });
+    const invalid = copied.find(({ groupId }) => groupIdProblem(groupId) !== undefined);
+    this.seen.note(
+      "naming groups",
+      invalid && `${JSON.stringify(invalid.groupId)}: ${groupIdProblem(invalid.groupId)}`,
+    );
+    return copied.filter(({ groupId }) => groupIdProblem(groupId) === undefined);
+  }
+
+  /** Two cuts since the request must be equal: a source that is still written has no last record. */
+  async #promoteIfQuiet(cut: Cut): Promise<void> {
+    const promotion = this.#promotion;
+    this.#waitsFor = "checking that the source has stopped changing";
+    if (promotion === undefined || !this.#isPromotionWanted || cut.takenMs < promotion.sinceMs) return;
+    const [before, fingerprint] = [promotion.fingerprint, fingerprintOf(cut)];
+    promotion.fingerprint = fingerprint;
+    if (before === fingerprint && this.seen.obstacle === undefined) return this.#beginPromotion();
+    if (before !== undefined && before !== fingerprint)
+      this.#waitsFor = "the source is still changing; stop its producers, schedules and consumers";
+  }
+
+  async #beginPromotion(): Promise<void> {
+    await alterMirror(this.#context, { sourceProducerId: this.#sourceProducerId, promotion: "begin" });
+  }
+
+  async #finishPromotion(): Promise<void> {
+    const { host, mirror, ports } = this.#context;
+    const reports = await this.#poll([]);
+    for (const { topicId, name, partitions } of mirroredTopics(host.metadata.image, mirror.name)) {
+      for (const partition of partitions.keys()) {
+        const report = reports.get(partitionKey({ topicId, partition }));
+        if (report?.isSealed) continue;
+        this.#waitsFor = `sealing ${name}-${partition}: ${report === undefined ? "it has no leader" : report.problem || "it is being replicated"}`;
+        return;
+      }
+    }
+    await this.#schemas?.finish();
+    ports.logger.info("promoting the mirror's topics");
+    await alterMirror(this.#context, { promotion: "finish" });
+  }
+
+  /** A broker that does not respond reports nothing. */
+  async #poll(limits: MirrorPoll["limits"]): Promise<ReadonlyMap<string, CopyReport>> {
+    const { host, mirror, signal } = this.#context;
+    const poll = { name: mirror.name, mirrorId: mirror.id, limits };
+    const live = [...host.metadata.image.brokers.values()].filter(({ isFenced }) => !isFenced);
+    const ask = async ({ id }: (typeof live)[number]) => {
+      const reports = await host.onBroker(id, (api, within) => api.pollMirror(poll, within), signal).catch(failureOf);
+      const leaderOf = ({ id: { topicId, partition } }: CopyReport) =>
+        host.metadata.image.topics.get(topicId)?.partitions.get(partition)?.leader;
+      return "code" in reports ? [] : reports.filter((report) => leaderOf(report) === id);
+    };
+    const reports = (await Promise.all(live.map(ask))).flat();
+    signal.throwIfAborted();
+    return this.seen.noteReports(reports);
+  }
+}

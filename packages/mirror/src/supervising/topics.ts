@@ -1,0 +1,123 @@
+// Makes this cluster's topics follow those of the source: new ones, added partitions, settings and leader epochs.
+
+import type { MirroredTopicSpec, SourceCluster, SourceTopic } from "@varve/api";
+import { type MetadataImage, type TopicImage, topicByName } from "@varve/metadata";
+import {
+  internalTopicNames,
+  isManagedTopicKey,
+  type MirrorConfig,
+  parseTopicConfig,
+  printValue,
+  type TopicConfigKey,
+  throttledReplicasTable,
+  topicConfigTable,
+  topicMatcher,
+} from "@varve/model";
+import { alterMirror, type MirrorContext, slices } from "../context.ts";
+
+/** Of one request to the controller. A topic counts as `topicWeight` partitions more. */
+const requestPartitionsMax = 4_000;
+const topicWeight = 20;
+
+export function matchingTopics({ topics }: SourceCluster, mirror: MirrorConfig): SourceTopic[] {
+  const matches = topicMatcher(mirror.topics);
+  return topics.filter(({ name }) => mirror.isStandby || (matches(name) && !internalTopicNames.includes(name)));
+}
+
+/** The topic that the mirror has made of this one. */
+export function copyOf(image: MetadataImage, mirror: MirrorConfig, source: SourceTopic): TopicImage | undefined {
+  const topic = topicByName(image, source.name);
+  const isCopy = topic?.config["mirror.name"] === mirror.name && topic.config["mirror.source.id"] === source.topicId;
+  return isCopy ? topic : undefined;
+}
+
+export interface TopicSpecs {
+  readonly specs: readonly MirroredTopicSpec[];
+  /** By topic name. */
+  readonly problems: Map<string, string>;
+  /** Each key that was left out of some topic, with the reason. */
+  readonly dropped: ReadonlyMap<string, string>;
+}
+
+/** @throws {ClusterError} */
+export async function specsOf({ source, signal }: MirrorContext, topics: readonly SourceTopic[]): Promise<TopicSpecs> {
+  const found = {
+    specs: [] as MirroredTopicSpec[],
+    problems: new Map<string, string>(),
+    dropped: new Map<string, string>(),
+  };
+  for (const some of slices(topics, requestPartitionsMax / topicWeight)) {
+    const names = some.map(({ name }) => name);
+    const outcomes = await source.describeConfigs(names, signal);
+    for (const [at, { topicId, name, partitions }] of some.entries()) {
+      const outcome = outcomes[at]!;
+      const leaderEpochs = partitions.map(({ leaderEpoch }) => Math.max(0, leaderEpoch));
+      if (outcome.kind === "failed") found.problems.set(name, outcome.failure.message);
+      else if (partitions.length === 0) found.problems.set(name, "the source does not describe its partitions");
+      else found.specs.push({ topicId, name, config: localConfig(outcome.value, found.dropped), leaderEpochs });
+    }
+  }
+  return found;
+}
+
+export function inRequests(specs: readonly MirroredTopicSpec[]): MirroredTopicSpec[][] {
+  return slices(specs, requestPartitionsMax, ({ leaderEpochs }) => topicWeight + leaderEpochs.length);
+}
+
+/**
+ * @param readsAll also compares the settings of the topics that seem up to date.
+ * @returns the problem of each topic that cannot follow, by name. @throws {ClusterError}
+ */
+export async function followTopics(
+  context: MirrorContext,
+  topics: readonly SourceTopic[],
+  readsAll: boolean,
+): Promise<ReadonlyMap<string, string>> {
+  const { host, mirror } = context;
+  const localOf = (topic: SourceTopic) => copyOf(host.metadata.image, mirror, topic);
+  const behind = new Set(topics.filter((topic) => !hasPartitionsOf(localOf(topic), topic)));
+  const { specs, problems } = await specsOf(context, readsAll ? topics : [...behind]);
+  const names = new Set(Array.from(behind, ({ name }) => name));
+  const changed = specs.filter(
+    (spec) => names.has(spec.name) || !hasConfigOf(topicByName(host.metadata.image, spec.name), spec),
+  );
+  for (const some of inRequests(changed)) {
+    for (const [at, outcome] of (await alterMirror(context, { topics: some })).entries())
+      if (outcome.kind === "failed") problems.set(some[at]!.name, outcome.failure.message);
+  }
+  return problems;
+}
+
+function hasPartitionsOf(local: TopicImage | undefined, { partitions }: SourceTopic): boolean {
+  const isAhead = ({ leaderEpoch }: { readonly leaderEpoch: number }, at: number) =>
+    (local?.partitions.get(at)?.leaderEpoch ?? -1) > leaderEpoch;
+  return local !== undefined && partitions.every(isAhead);
+}
+
+function hasConfigOf(local: TopicImage | undefined, { config }: MirroredTopicSpec): boolean {
+  const copied = [...(local?.configTexts ?? [])].filter(([key]) => isCopied(key));
+  return copied.length === config.size && copied.every(([key, text]) => config.get(key) === text);
+}
+
+/** Throttles name the source's brokers, and a mirror keeps its records on disk. */
+function isCopied(key: string): boolean {
+  if (isManagedTopicKey(key)) return key === "mirror.promoted.epoch";
+  return !(key in throttledReplicasTable) && !/^(remote|local\.retention)\./.test(key);
+}
+
+/** In the stored form. A number beyond Varve's range becomes the nearest within it. */
+function localConfig(texts: ReadonlyMap<string, string>, dropped: Map<string, string>): Map<string, string> {
+  const config = new Map<string, string>();
+  if (texts.get("remote.storage.enable") === "true")
+    dropped.set("remote.storage.enable", "a mirror keeps all records on disk; enable tiering after the promotion");
+  for (const [key, given] of texts) {
+    if (!isCopied(key)) continue;
+    const property = Object.hasOwn(topicConfigTable, key) ? topicConfigTable[key as TopicConfigKey] : undefined;
+    const isRanged = property !== undefined && "min" in property && /^\d+$/.test(given);
+    const text = isRanged ? String(Math.min(property.max, Math.max(property.min, Number(given)))) : given;
+    const parsed = parseTopicConfig(new Map([[key, text]]));
+    if ("values" in parsed) config.set(key, printValue(Object.values(parsed.values)[0]));
+    else dropped.set(key, property === undefined ? "Varve has no such setting" : parsed.problems[0]!);
+  }
+  return config;
+}

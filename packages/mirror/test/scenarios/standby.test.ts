@@ -1,0 +1,108 @@
+// A standby: what it holds, what waits for its promotion, and the return of the old cluster.
+
+import { expect, test } from "vitest";
+import { twoSiteWorld, values } from "./world.ts";
+
+const admin = (password: string) => ({ username: "admin", password });
+
+test("users, ACLs, quotas and settings follow, also when they are removed", async () => {
+  using sites = twoSiteWorld();
+  const { run, eventually } = sites;
+  const source = await sites.site("a", { superUser: admin("the first password") });
+  const target = await sites.site("b", { superUser: admin("another password") });
+  const acl = (resourceName: string) => ({
+    principal: "User:billing",
+    operation: "read",
+    resourceType: "topic",
+    resourceName,
+  });
+  await run(source.admin.security.createUser("billing", "a long password"));
+  await run(source.admin.security.createAcls([acl("orders"), acl("secrets")]));
+  await run(source.admin.security.setQuota("billing", { producer_byte_rate: 1_000_000 }));
+  await run(source.admin.settings.alter({ set: { "num.partitions": 7 } }));
+  await run(target.admin.security.createAcls([acl("local")]));
+  const spec = { name: "dr", from: source.url };
+  await expect(run(target.mirrors.create({ ...spec, auth: admin("a wrong password") }))).rejects.toThrow(
+    /cannot read.*password/,
+  );
+  const weak = { username: "billing", password: "a long password" };
+  await expect(run(target.mirrors.create({ ...spec, auth: weak }))).rejects.toThrow(/cannot read.*alter/);
+  await run(target.mirrors.create({ ...spec, auth: admin("the first password") }));
+
+  const names = async () =>
+    (await run(target.admin.security.listAcls())).map(({ resourceName }) => resourceName).sort();
+  await eventually(async () => expect(await names()).toEqual(["local", "orders", "secrets"]));
+  await target.connectAs(weak);
+  await target.connectAs(admin("another password"));
+  expect(await run(target.admin.security.listQuotas())).toEqual(await run(source.admin.security.listQuotas()));
+  expect(JSON.stringify(await target.status())).not.toContain("password");
+
+  await run(source.admin.security.deleteAcls({ resourceName: "secrets" }));
+  await run(source.admin.security.deleteUser("billing"));
+  await eventually(async () => expect(await run(target.admin.security.listUsers())).toMatchObject([{ name: "admin" }]));
+  expect(await names()).not.toContain("secrets");
+  expect(await names()).toContain("local");
+  await run(target.mirrors.promote("dr"));
+  expect(await run(target.admin.createTopic({ name: "new" }))).toMatchObject({ partitionCount: 7 });
+});
+
+test("queues and schedules stand still until the promotion, and then go on where the source was", async () => {
+  using sites = twoSiteWorld();
+  const { run, eventually, world } = sites;
+  const [source, target] = [await sites.site("a"), await sites.site("b", { nodes: 3 })];
+  const mail = source.varve.queue("mail");
+  await run(mail.add("send", "done"));
+  const done = [];
+  const worker = mail.work({ send: (job) => void done.push(job.data) });
+  await eventually(() => expect(done).toEqual(["done"]));
+  worker.close();
+  await run(Promise.resolve(worker));
+  await run(mail.add("send", "waiting"));
+  await run(mail.schedule("digest", { everyMs: 120_000, job: "send", data: "tick" }));
+  expect(await run(target.mirrors.create({ name: "dr", from: source.url }))).toMatchObject({ isStandby: true });
+  await eventually(async () => expect(await target.status()).toMatchObject({ behindMs: expect.any(Number) }));
+  await expect(run(target.admin.createTopic({ name: "mine" }))).rejects.toThrow("this cluster is a standby");
+
+  source.machine(1).kill("power");
+  const before = await target.read("mail");
+  await world.runFor(200_000);
+  expect(await target.read("mail")).toEqual(before);
+  await run(target.mirrors.promote("dr", { force: true }));
+  target.varve.queue("mail").work({ send: (job) => void done.push(job.data) });
+  await eventually(() => expect(done.toSorted()).toEqual(["done", "tick", "waiting"]));
+});
+
+test("the old cluster returns without a full copy, and loses its own records only with discard", async () => {
+  using sites = twoSiteWorld();
+  const { run, eventually, world } = sites;
+  const [old, standby] = [await sites.site("a", { nodes: 3 }), await sites.site("b")];
+  await run(old.admin.createTopic({ name: "orders", partitions: 1 }));
+  for (let batch = 0; batch < 10; batch += 1) await run(old.varve.send("orders", values(10, "x".repeat(1_000))));
+  await run(standby.mirrors.create({ name: "dr", from: old.url }));
+  await eventually(async () => expect(await standby.read("orders")).toHaveLength(100));
+  sites.cut(old.hosts, standby.hosts);
+  await run(old.varve.send("orders", values(5, "lost")));
+  await run(standby.mirrors.promote("dr", { force: true }));
+  world.network.breakConnections();
+  world.network.healAll();
+  await run(standby.varve.send("orders", values(8, "new")));
+  await expect(run(standby.mirrors.create({ name: "swapped", from: old.url }))).rejects.toThrow(
+    "are the two clusters swapped?",
+  );
+
+  const back = { name: "back", from: standby.url };
+  expect(await run(old.mirrors.create(back))).toMatchObject({ returningTopicCount: 1 });
+  await eventually(async () =>
+    expect((await old.status()).topics).toMatchObject([
+      { state: "paused", problem: expect.stringContaining("offsets 100 to 104") },
+    ]),
+  );
+  expect(await old.read("orders")).toHaveLength(105);
+  const fetched = () => standby.machine(1).ports.metrics.value("varve_fetched_bytes_total");
+  const fetchedBefore = fetched();
+  await run(old.mirrors.create({ ...back, discard: true }));
+  await run(old.mirrors.promote("back"));
+  expect(fetched() - fetchedBefore).toBeLessThan(30_000);
+  expect(await old.read("orders")).toEqual(await standby.read("orders"));
+  expect(await run((await old.connectAs(undefined)).send("orders", { value: "again" }))).toMatchObject({ offset: 108 });
+});
