@@ -3,6 +3,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { defineConfig } from "vitest/config";
+import { simulationHeapFlags } from "./test/runner/heap-flags.ts";
 import { testFiles, tierOf } from "./test/runner/tiers.ts";
 
 /** Only ends a test that hangs; generous because the machine may be busy. */
@@ -59,8 +60,7 @@ export default defineConfig({
           isolate: false,
           // The system tier runs these on spare CPU time. Their event limits end a hang.
           testTimeout: tier === "system" ? 0 : TEST_MS_MAX,
-          // Most allocations of a simulation are short-lived.
-          execArgv: [...common.execArgv, "--min-semi-space-size=32"],
+          execArgv: [...common.execArgv, ...simulationHeapFlags],
           include: tests.filter((file) => !transformedTests.includes(file) && !isolatedTests.includes(file)),
         },
       },

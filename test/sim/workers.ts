@@ -2,6 +2,7 @@
 
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
+import { simulationHeapFlags } from "../runner/heap-flags.ts";
 import type { SeedKind, SeedOutcome } from "./run-seed.ts";
 import type { SeedRequest } from "./worker.ts";
 
@@ -10,8 +11,7 @@ import type { SeedRequest } from "./worker.ts";
  * composite AbortSignal until it aborts, and those of a killed simulated process retain its world.
  */
 const seedsPerProcessMax = 30;
-/** Most allocations are short-lived; the default young generation costs a tenth of the run time. */
-const execArgv = [...process.execArgv, "--min-semi-space-size=32"];
+const execArgv = [...process.execArgv, ...simulationHeapFlags];
 
 export interface WorkersOptions {
   readonly kind: SeedKind;
