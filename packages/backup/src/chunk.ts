@@ -19,8 +19,8 @@ export interface Chunk {
   readonly previous: number | undefined;
 }
 
-/** A chunk ends with the batch that reaches this size. */
-export const chunkBytes = 8_388_608;
+/** A chunk ends with the batch that reaches this size. With a batch of 1 MiB more, it still fits the largest slab. */
+export const chunkBytes = 7_340_032;
 /** Each backup of a slow partition adds small chunks. This many are copied again, as one. */
 export const smallChunksMax = 32;
 

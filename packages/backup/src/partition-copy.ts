@@ -2,7 +2,7 @@
 // leader epoch, so an unclean election cannot mix two histories.
 
 import type { LogExtent } from "@varve/api";
-import { ClusterError, joinBytes, type Offset, type PartitionId } from "@varve/model";
+import { ClusterError, type Offset, type PartitionId } from "@varve/model";
 import {
   baseOffsetOf,
   batchHeaderBytes,
@@ -17,6 +17,7 @@ import {
   readBatchHeader,
   recordCountOf,
 } from "@varve/record";
+import { joinAndRelease, release, retain } from "@varve/runtime";
 import { type Chunk, chunkBytes, smallChunksMax } from "./chunk.ts";
 import type { ClusterView } from "./cluster-view.ts";
 import { chunkKey, type Repository } from "./repository.ts";
@@ -78,6 +79,7 @@ export class PartitionCopy {
           isWhole = false;
           this.compactedSpanMs = clock.monotonicMs() - this.#firstReadMs;
         }
+        retain(batch);
         batches.push(batch);
         bytes += batch.length;
         const end = lastOffsetOf(batch, 0) + 1;
@@ -152,6 +154,7 @@ export class PartitionCopy {
         yield overlaps ? buildGapBatch({ ...readBatchHeader(batch), baseOffset: position }, compression) : batch;
         position = lastOffsetOf(batch, 0) + 1;
       }
+      release(bytes);
       await transfer.add(bytes.length);
     }
   }
@@ -166,24 +169,26 @@ export class PartitionCopy {
     return this.#context.view.onLeader(this.#id, "reading records", (api, signal) => api.readBatches(query, signal));
   }
 
+  /** Releases the batches. */
   async #upload(batches: readonly Uint8Array[]): Promise<void> {
     const { repository, clusterId, isFull, signal } = this.#context;
-    const bytes = joinBytes(batches);
-    const last = batches.at(-1)!;
+    const bytes = joinAndRelease(batches);
+    const lastAt = bytes.length - batches.at(-1)!.length;
     const chunk: Chunk = {
       baseOffset: baseOffsetOf(bytes, 0) as Offset,
-      endOffset: (lastOffsetOf(last, 0) + 1) as Offset,
+      endOffset: (lastOffsetOf(bytes, lastAt) + 1) as Offset,
       bytes: bytes.length,
       checksum: crc32c(bytes, 0, bytes.length, repository.ports.compression) >>> 0,
-      lastEpoch: leaderEpochOf(last, 0),
-      lastCrc: crcOf(last, 0) >>> 0,
+      lastEpoch: leaderEpochOf(bytes, lastAt),
+      lastCrc: crcOf(bytes, lastAt) >>> 0,
       previous: this.#isCompacted ? undefined : (this.chunks.at(-1)?.checksum ?? 0),
     };
     if (isFull || !this.#stored.has(chunk)) {
-      await repository.store.put(chunkKey(clusterId, this.#id, chunk), bytes, signal);
+      await repository.store.put(chunkKey(clusterId, this.#id, chunk), bytes, signal, chunk.checksum);
       this.#context.uploadedBytes += bytes.length;
       this.#stored.add(chunk);
     }
+    release(bytes);
     this.chunks.push(chunk);
   }
 }

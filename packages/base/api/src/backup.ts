@@ -105,6 +105,7 @@ export interface BackupApi extends MetadataRestores {
   describeExtents(partitions: readonly PartitionId[], signal: AbortSignal): Promise<readonly Outcome<LogExtent>[]>;
   /**
    * Committed batches as they are stored, also of internal topics. Empty if the first one would extend past the bound.
+   * They may be leased: a release lets their memory be reused.
    * @throws {ClusterError} OFFSET_OUT_OF_RANGE; CORRUPT_MESSAGE; FENCED_LEADER_EPOCH.
    */
   readBatches(query: BatchQuery, signal: AbortSignal): Promise<Uint8Array>;
@@ -116,6 +117,6 @@ export interface BackupApi extends MetadataRestores {
   holdCommits(holdId: string, partitions: readonly PartitionId[], signal: AbortSignal): Promise<void>;
   /** @returns whether no broker can have decided a commit in the hold's partitions since `holdCommits` resolved. */
   releaseCommits(holdId: string, signal: AbortSignal): Promise<boolean>;
-  /** Appends batches with their offsets and epochs. @returns the log's end, once all below it is committed. */
+  /** Appends batches, which it borrows, with their offsets and epochs. @returns the log's end, once all below it is committed. */
   restoreBatches(request: BatchRestore, signal: AbortSignal): Promise<Offset>;
 }

@@ -1,7 +1,8 @@
 // Reusable buffers for bulk data. A new buffer per message costs page faults, and makes V8 mark the
 // whole heap after every 64 MB.
 
-import { isLeased, lease, retain } from "./leases.ts";
+import { isLeased, lease, releaseAll, retain } from "./leases.ts";
+import { byteLengthOf, copyParts } from "./outgoing-message.ts";
 
 /** Shorter messages are not worth a slab, and longer ones are too rare. Both get ordinary memory. */
 export const slabBytesMin = 16_384;
@@ -90,6 +91,13 @@ export function keep(bytes: Uint8Array): Uint8Array {
   const copy = slabs.take(bytes.length);
   copy.set(bytes);
   return copy;
+}
+
+/** Copies the parts into one buffer, which may be leased, and releases them. */
+export function joinAndRelease(parts: readonly Uint8Array[]): Uint8Array {
+  const whole = copyParts(parts, slabs.take(byteLengthOf(parts)));
+  releaseAll(parts);
+  return whole;
 }
 
 /** Sizes rise in quarters of a power of two, so a slab wastes less than a fifth. */

@@ -1,7 +1,8 @@
 // Serves a backup's view of the logs that this broker leads: their extents, and their batches as they are stored.
 
 import type { BatchQuery, LogExtent, Outcome } from "@varve/api";
-import { ClusterError, joinBytes, type Offset, type PartitionId } from "@varve/model";
+import { ClusterError, type Offset, type PartitionId } from "@varve/model";
+import { joinAndRelease } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { corruptionFailure, unreadable } from "../handlers/unreadable.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
@@ -33,7 +34,7 @@ export async function readBatches(context: BrokerContext, query: BatchQuery): Pr
   const below = Math.min(query.belowOffset, leadership.highWatermark) as Offset;
   const bytesMax = Math.max(1, Math.min(query.bytesMax, readBytesMax));
   if (fromOffset >= below) return new Uint8Array(0);
-  const result = await Promise.resolve(partition.history.read(fromOffset, bytesMax, below)).catch(unreadable);
+  const result = await Promise.resolve(partition.history.read(fromOffset, bytesMax, below, "pooled")).catch(unreadable);
   if ("code" in result) throw new ClusterError(result.code, `${where}: ${result.message}`);
   if (result.kind === "out-of-range")
     throw new ClusterError("OFFSET_OUT_OF_RANGE", `${where} no longer has offset ${fromOffset}`);
@@ -44,5 +45,5 @@ export async function readBatches(context: BrokerContext, query: BatchQuery): Pr
   // A deposed leader may have been truncated during the read.
   const after = partition.led(leaderEpoch);
   if (after.kind === "failed") throw new ClusterError(after.failure.code, after.failure.message);
-  return result.chunks.length === 1 ? result.chunks[0]! : joinBytes(result.chunks);
+  return result.chunks.length === 1 ? result.chunks[0]! : joinAndRelease(result.chunks);
 }

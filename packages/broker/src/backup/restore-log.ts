@@ -35,7 +35,7 @@ export async function restoreBatches(
 /** Keeps a first half until the next request. */
 function wholeBatches(partition: Partition, { batches, half }: BatchRestore): Uint8Array {
   const first = firstHalves.get(partition);
-  if (half === 1) firstHalves.set(partition, batches);
+  if (half === 1) firstHalves.set(partition, new Uint8Array(batches));
   else firstHalves.delete(partition);
   if (half !== 2) return half === 1 ? new Uint8Array(0) : batches;
   return joinBytes([

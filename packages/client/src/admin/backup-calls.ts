@@ -26,7 +26,8 @@ export class BackupCalls {
     const address = brokers.addressOf(id);
     if (address === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", `${what}: broker ${id} is down`);
     return withDeadline(ports.clock, requestTimeoutMs, what, signal, (within) =>
-      brokers.call(address, ({ admin }) => call(admin, within)),
+      // Polls use data connections, which move batches with fewer copies than grpc-js does.
+      brokers.poll(address, 0, ({ admin }) => call(admin, within)),
     );
   }
 

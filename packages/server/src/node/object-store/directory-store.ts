@@ -17,6 +17,7 @@ import {
   ObjectStoreError,
   type PutReceipt,
   Semaphore,
+  slabs,
   untilAborted,
 } from "@varve/runtime";
 import { syncDirectory } from "@varve/runtime/node";
@@ -34,6 +35,8 @@ const markerName = ".varve-store";
 const uploadsName = ".uploads";
 /** A hung mount blocks this many of libuv's threads, and leaves the others to the log. */
 const systemCallsMax = 2;
+/** A command has no log, and its fsyncs overlap. */
+const commandSystemCallsMax = 6;
 /** An upload that has not grown for this long was left by a crash. */
 const abandonedMs = 3_600_000;
 /** Bounds the dirty pages of an upload, which a journal fsync on the same disk might wait for. */
@@ -47,12 +50,13 @@ type Io = <Value>(call: () => Promise<Value>) => Promise<Value>;
 export class DirectoryStore implements ObjectStore {
   readonly url: string;
   readonly #options: DirectoryStoreOptions;
-  readonly #threads = new Semaphore(systemCallsMax);
+  readonly #threads: Semaphore;
   #adopted: Promise<void> | undefined;
   #sweptMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: DirectoryStoreOptions) {
     this.#options = options;
+    this.#threads = new Semaphore(options.usedFile === undefined ? commandSystemCallsMax : systemCallsMax);
     this.url = pathToFileURL(options.root).href;
   }
 
@@ -248,7 +252,7 @@ async function writeDurably(path: string, text: string): Promise<void> {
 async function readRange(path: string, position: number, length: number): Promise<Uint8Array> {
   await using file = await open(path, "r");
   const { size } = await file.stat();
-  const bytes = new Uint8Array(Buffer.allocUnsafeSlow(Math.max(0, Math.min(length, size - position))).buffer);
+  const bytes = slabs.take(Math.max(0, Math.min(length, size - position)));
   let filled = 0;
   while (filled < bytes.length) {
     const { bytesRead } = await file.read(bytes, filled, bytes.length - filled, position + filled);

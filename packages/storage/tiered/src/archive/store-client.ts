@@ -95,10 +95,10 @@ export class StoreClient {
     await this.#verifyPut(key, digest, receipt, signal);
   }
 
-  /** Writes and verifies a small object. */
-  async put(key: string, bytes: Uint8Array, signal: AbortSignal): Promise<void> {
+  /** Writes and verifies a small object. @param checksum its CRC-32C, for a caller that computes it anyway. */
+  async put(key: string, bytes: Uint8Array, signal: AbortSignal, checksum?: number): Promise<void> {
     const digest = new PutDigest(this.compression);
-    digest.add(bytes);
+    digest.add(bytes, checksum);
     for (let attempt = 1; ; attempt++) {
       const receipt = await this.#retry("put", key, signal, (deadline) =>
         this.#store.put(key, bodyOf(bytes), deadline),

@@ -1,7 +1,8 @@
 // Client side of a unary call: sends one message, half-closes and awaits the response.
 
 import { ClusterError, type ErrorCode } from "@varve/model";
-import type { Clock, MessageConnection } from "@varve/runtime";
+import { type Clock, type MessageConnection, type OutgoingMessage, retain } from "@varve/runtime";
+import { requestOf } from "../operations/bulk.ts";
 import type { CallOperation } from "../operations/table.ts";
 import { fromStatus } from "../wire/status.ts";
 
@@ -11,14 +12,17 @@ export interface UnaryCalls {
   readonly timeoutMs: number;
   /** The error code for a call that times out. */
   readonly timeoutCode: ErrorCode;
+  /** The response may be leased, and the caller then holds its reference. */
+  readonly leasesResponse?: boolean;
 }
 
 /** Rejects as `callUnary` does. */
 export function operationCaller(calls: UnaryCalls): CallOperation {
   return async (operation, args, signal) => {
     const timeoutMs = calls.timeoutMs + (operation.waitMs?.(...args) ?? 0);
+    const leasesResponse = operation.bulk?.in === "response";
     return operation.decodeResult(
-      await callUnary({ ...calls, timeoutMs }, operation.path, operation.encodeRequest(args), signal),
+      await callUnary({ ...calls, timeoutMs, leasesResponse }, operation.path, requestOf(operation, args), signal),
     );
   };
 }
@@ -30,7 +34,7 @@ export function operationCaller(calls: UnaryCalls): CallOperation {
 export function callUnary(
   calls: UnaryCalls,
   method: string,
-  request: Uint8Array,
+  request: OutgoingMessage,
   signal: AbortSignal,
 ): Promise<Uint8Array> {
   const { connection, clock, timeoutMs, timeoutCode } = calls;
@@ -51,7 +55,9 @@ export function callUnary(
       stream.cancel();
     });
     const stream = connection.open(method, {
+      borrowsMessages: calls.leasesResponse,
       message: (bytes) => {
+        retain(bytes);
         response = bytes;
       },
       room: () => {},

@@ -11,6 +11,7 @@
 // Fields are those of values.gen.ts, where ids, offsets, maps and outcomes already have their API types.
 
 import type { NodeId } from "@varve/model";
+import type { Bulk } from "./bulk.ts";
 import type { Bounds, Rpc, ValueCodec } from "./rpc.ts";
 
 /** The node to which the caller must send the call. "broker" is the one that the request names. */
@@ -47,6 +48,8 @@ interface Behaviour<Args extends readonly unknown[], Result> {
   readonly actsAs?: (...args: Args) => NodeId;
   /** A large request may exceed the limit of other calls. Between nodes, the two kinds must not share a connection. */
   readonly large?: "request" | "response";
+  /** On the client listener. The batches are the call's result, or a field of its only argument. */
+  readonly bulk?: Bulk;
 }
 
 type Row<Method, Messages> = [Method, Messages] extends [

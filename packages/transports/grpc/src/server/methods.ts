@@ -8,6 +8,7 @@ import { FetchStream } from "../fetch/fetch-stream.ts";
 import { HeartbeatStream } from "../groups/heartbeat-stream.ts";
 import { messageBytesMax } from "../limits.ts";
 import { adminOperations } from "../operations/admin.ts";
+import { responseOf } from "../operations/bulk.ts";
 import { connectionOperations } from "../operations/connections.ts";
 import { exchangeOperations } from "../operations/exchanges.ts";
 import { groupOperations } from "../operations/groups.ts";
@@ -120,9 +121,11 @@ function unaryRoutes<Name extends string>(
       const api = apiOf(session, stream);
       if (api === undefined) return undefined;
       const limits = operation.large === "request" ? { ...context, callBytesMax: messageBytesMax } : context;
-      return new UnaryCall(stream, limits, onClosed, label, async (bytes, signal) =>
-        operation.encodeResult(await invoke(api, operation, operation.decodeRequest(bytes), signal)),
+      const call = new UnaryCall(stream, limits, onClosed, label, async (bytes, signal) =>
+        responseOf(operation, await invoke(api, operation, operation.decodeRequest(bytes), signal)),
       );
+      call.borrowsMessages = operation.bulk?.in === "request";
+      return call;
     },
   ]);
 }

@@ -1,17 +1,30 @@
 // Server side of a unary call: reads one message and the half-close, then responds within a
 // deadline.
 
-import type { IncomingStream, StreamStatus, Timer } from "@varve/runtime";
+import {
+  byteLengthOf,
+  type IncomingStream,
+  type OutgoingMessage,
+  partsOf,
+  release,
+  releaseAll,
+  retain,
+  type StreamStatus,
+  type Timer,
+} from "@varve/runtime";
 import { unaryCallMsMax } from "../limits.ts";
 import { errorStatus, failedStatus, okStatus } from "../wire/status.ts";
 import { drainingStatus, type ServedContext, type ServedStream } from "./served-stream.ts";
 import type { ServedMethod } from "./transport-metrics.ts";
 
-/** Returns the encoded response or a failure status. A thrown `ClusterError` becomes a status. */
+/**
+ * Returns the encoded response, whose leased parts the call releases, or a failure status. A thrown `ClusterError`
+ * becomes a status.
+ */
 export type UnaryHandler = (
   request: Uint8Array,
   signal: AbortSignal,
-) => Uint8Array | StreamStatus | Promise<Uint8Array | StreamStatus>;
+) => OutgoingMessage | StreamStatus | Promise<OutgoingMessage | StreamStatus>;
 
 export type CallContext = Pick<ServedContext, "clock" | "metrics" | "callBytesMax">;
 
@@ -19,6 +32,8 @@ export type CallContext = Pick<ServedContext, "clock" | "metrics" | "callBytesMa
 const callEnded = new DOMException("This operation was aborted", "AbortError");
 
 export class UnaryCall implements ServedStream {
+  /** If set before the first message, the handler only borrows the request until it settles. */
+  borrowsMessages = false;
   readonly #stream: IncomingStream;
   readonly #context: CallContext;
   readonly #onClosed: (stream: ServedStream) => void;
@@ -59,6 +74,7 @@ export class UnaryCall implements ServedStream {
     } else if (bytes.length > this.#context.callBytesMax) {
       this.#reject(`the request has ${bytes.length} bytes, the limit is ${this.#context.callBytesMax}`);
     } else {
+      retain(bytes);
       this.#request = bytes;
     }
   }
@@ -94,16 +110,17 @@ export class UnaryCall implements ServedStream {
   async #run(request: Uint8Array): Promise<void> {
     try {
       const response = await this.#handler(request, this.#abort.signal);
-      if (this.#state !== "running") return;
-      if (!(response instanceof Uint8Array)) {
-        this.finish(response);
-        return;
+      if ("status" in response) return this.finish(response);
+      if (this.#state === "running") {
+        this.#context.metrics.sentBytes.add(byteLengthOf(response), this.#labels);
+        this.#stream.write(response);
       }
-      this.#context.metrics.sentBytes.add(response.length, this.#labels);
-      this.#stream.write(response);
+      releaseAll(partsOf(response));
       this.finish(okStatus);
     } catch (error) {
       this.finish(errorStatus(error));
+    } finally {
+      release(request);
     }
   }
 

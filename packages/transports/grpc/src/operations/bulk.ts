@@ -1,0 +1,37 @@
+// Sends the batches of a unary call as a part of their own, so that encoding does not copy them. Protobuf
+// allows fields in any order, so they follow the rest of the message.
+
+import type { OutgoingMessage } from "@varve/runtime";
+import { uint32Size, WireWriter } from "../wire/wire-writer.ts";
+import type { Operation } from "./table.ts";
+
+/** Which message of a call has a `batches` field that travels in leased memory, and that field's number. */
+export interface Bulk {
+  readonly in: "request" | "response";
+  readonly fieldNumber: number;
+}
+
+const lengthDelimited = 2;
+const noBatches = new Uint8Array(0);
+
+/** Borrows any batches until the message has been written. */
+export function requestOf(operation: Operation, args: readonly unknown[]): OutgoingMessage {
+  if (operation.bulk?.in !== "request") return operation.encodeRequest(args);
+  const [request] = args as [{ readonly batches: Uint8Array }];
+  return withBatches(operation.encodeRequest([{ ...request, batches: noBatches }]), operation.bulk, request.batches);
+}
+
+/** Takes over the result's lease, if it has one: the writer releases the message's parts. */
+export function responseOf(operation: Operation, result: unknown): OutgoingMessage {
+  if (operation.bulk?.in !== "response") return operation.encodeResult(result);
+  return withBatches(noBatches, operation.bulk, result as Uint8Array);
+}
+
+/** @param rest the encoded message without its batches. */
+function withBatches(rest: Uint8Array, { fieldNumber }: Bulk, batches: Uint8Array): OutgoingMessage {
+  const header = new WireWriter(rest.length + 1 + uint32Size(batches.length));
+  header.raw(rest);
+  header.tag(fieldNumber * 8 + lengthDelimited);
+  header.uint32(batches.length);
+  return [header.finish() as Uint8Array, batches];
+}
