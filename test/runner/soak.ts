@@ -45,6 +45,10 @@ const steps: Readonly<Record<string, Step>> = {
   secure: seeded(50, (count, first) => `test/sim/main.ts --cluster --secure --seeds ${count} --first-seed ${first}`),
   brokers: seeded(200, (count, first) => `test/sim/main.ts --seeds ${count} --first-seed ${first}`),
   logs: seeded(1_000, (count, first) => `packages/storage/log/test/history/main.ts ${count} ${first}`),
+  crashes: (pass) => {
+    const env = { VARVE_TEST_TIER: "system", VARVE_TEST_EXHAUSTIVE: "1" };
+    return pass === 0 ? [vitestProgram("crashes", env, ["log/test/system/exhaustive"])] : [];
+  },
   raft: seeded(400, (count, first) => `packages/cluster/raft/test/main.ts ${count} ${first}`),
   controllers: seeded(50, (count, first) => `packages/controller/test/quorum/main.ts ${count} ${first}`),
   replicas: seeded(400, (count, first) => `packages/broker/test/replication/main.ts ${count} ${first}`),

@@ -15,7 +15,14 @@ const kinds: readonly Omit<PlannedDeath, "effect" | "moment">[] = [
   { death: "process", thenPower: "drop" },
 ];
 
+/**
+ * One in this many crash plans runs. It is below the six crashes of one operation and shares no factor with
+ * them, so every operation gets a crash, and the kinds take turns.
+ */
+export const sampleStride = process.env.VARVE_TEST_EXHAUSTIVE === "1" ? 1 : 5;
+
 export interface Exhausted {
+  /** Those that ran. */
   readonly histories: number;
   readonly effects: number;
 }
@@ -33,11 +40,12 @@ export interface ShortHistory extends Omit<Crashing, "seed" | "deaths"> {
 export async function everyDeath(history: ShortHistory, seed: number, skipsCreation = false): Promise<Exhausted> {
   const whole = await crashSeed({ ...history, seed, deaths: [] });
   const effects = whole.effects.reduce((sum, count) => sum + count, 0);
-  let histories = 1;
+  let [plans, histories] = [0, 1];
   for (let effect = skipsCreation ? whole.creationEffects + 1 : 1; effect <= whole.effects[0]!; effect++) {
     for (const moment of moments) {
       for (const kind of kinds) {
-        await crashSeed({ ...history, seed: seed + histories, deaths: [{ effect, moment, ...kind }] });
+        if (++plans % sampleStride !== 0) continue;
+        await crashSeed({ ...history, seed: seed + plans, deaths: [{ effect, moment, ...kind }] });
         histories++;
       }
     }
@@ -56,7 +64,7 @@ export async function everySecondDeath(
   effectsMax: number,
 ): Promise<Exhausted> {
   const whole = await crashSeed({ ...history, seed, deaths: [] });
-  let histories = 1;
+  let [plans, histories] = [0, 1];
   for (let effect = 1; effect <= whole.effects[0]!; effect += stride) {
     const first: PlannedDeath = {
       effect,
@@ -64,6 +72,8 @@ export async function everySecondDeath(
       ...kinds[Math.floor(effect / stride) % kinds.length]!,
     };
     for (let second = 1; second <= effectsMax; second++) {
+      plans++;
+      if ((second + effect) % sampleStride !== 0) continue;
       const kind = kinds[(second + effect) % kinds.length]!;
       const moment = moments[(second * 7 + effect) % moments.length]!;
       const third: PlannedDeath = {
@@ -73,7 +83,7 @@ export async function everySecondDeath(
       };
       await crashSeed({
         ...history,
-        seed: seed + histories,
+        seed: seed + plans,
         deaths: [first, { effect: second, moment, ...kind }, ...(second % 3 === 0 ? [third] : [])],
       });
       histories++;
@@ -96,7 +106,7 @@ export async function recoveryAgain(history: ShortHistory, seed: number, stride:
       ...kinds[Math.floor(effect / stride) % kinds.length]!,
     };
     const [, expected] = (await crashSeed({ ...history, seed, deaths: [first] })).found;
-    for (let second = 1; ; second++) {
+    for (let second = 1 + (effect % sampleStride); ; second += sampleStride) {
       const { found } = await crashSeed({
         ...history,
         seed,
