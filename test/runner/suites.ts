@@ -15,6 +15,8 @@ export interface Suite {
 }
 
 const biome = ["node_modules/@biomejs/biome/bin/biome", "check", "."];
+/** Of the slow tier, but they run beside the real processes, on the CPU time that those leave. */
+const simScenarios = "test/sim/scenarios/";
 
 export const suites: readonly Suite[] = [
   {
@@ -32,7 +34,10 @@ export const suites: readonly Suite[] = [
     name: "long",
     tier: "slow",
     concurrency: 2,
-    programs: [vitestProgram("scenarios", { VARVE_TEST_TIER: "slow" }), ...typeChecks(["scripts", "bench"])],
+    programs: [
+      vitestProgram("scenarios", { VARVE_TEST_TIER: "slow" }, [`--exclude=${simScenarios}**`]),
+      ...typeChecks(["scripts", "bench"]),
+    ],
   },
   {
     name: "cluster",
@@ -43,6 +48,16 @@ export const suites: readonly Suite[] = [
       vitestProgram("processes", { VARVE_TEST_TIER: "system" }, ["--project=!shared"]),
       {
         ...vitestProgram("histories", { VARVE_TEST_TIER: "system" }, ["--project=shared", "--maxWorkers=1"]),
+        isBackground: true,
+      },
+      {
+        // Their event limits end a hang.
+        ...vitestProgram("sim scenarios", { VARVE_TEST_TIER: "slow" }, [
+          simScenarios,
+          "--maxWorkers=1",
+          "--testTimeout=0",
+        ]),
+        group: "slow",
         isBackground: true,
       },
       seeds("sim clusters", 20, "--cluster"),
