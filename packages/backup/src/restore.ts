@@ -65,6 +65,7 @@ export class Restore {
     const restore = new Restore(view, repository, manifest, plan, options);
     await restore.#createTopics(true);
     await restore.#addRecords(true);
+    if (!plan.isResumed) await restore.#send({ replicaBytes: replicaBytesOf(plan), validateOnly: true });
     restore.#requireIntact(await missingChunks(repository, restore.#backup, options.signal));
     return restore;
   }
@@ -172,6 +173,14 @@ export class Restore {
     const more = others.length === 0 ? "" : `, and so are ${others.length} more`;
     throw new ClusterError("CORRUPT_MESSAGE", `backup ${this.manifest.id} cannot be restored: ${first}${more}`);
   }
+}
+
+function replicaBytesOf({ topics }: RestorePlan): number {
+  return topics.reduce(
+    (sum, { source, spec }) =>
+      sum + spec.replicationFactor * bytesOf(source.partitions.flatMap(({ chunks }) => chunks)),
+    0,
+  );
 }
 
 function deleted(name: string): never {

@@ -196,6 +196,17 @@ test("a tiered topic comes back whole, and is uploaded again by the new cluster"
   expect(await target.read("t")).toEqual(await source.read("t"));
 });
 
+test("a backup whose replicas cannot fit on the disks is rejected before anything changes", async () => {
+  const store = new MemoryStore();
+  await backedUpOrders(store);
+  // A simulated disk has 1 TiB, and a broker spares only what exceeds 1.5 times this reserve.
+  await using target = await site(store, { seed: 2, brokers: 2, config: { "disk.free.bytes": 800e9 } });
+  await expect(target.restore({ replicationFactor: 2 })).rejects.toThrow(
+    /replicas need 1\d{6} bytes, but the brokers can spare/,
+  );
+  expect(await target.run(target.admin.listTopics())).toEqual([]);
+});
+
 test("a restore locks its backup, or warns if the store is read-only", async () => {
   const store = new MemoryStore();
   const records = await backedUpOrders(store);

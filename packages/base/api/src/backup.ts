@@ -70,6 +70,8 @@ export interface MetadataRestore {
   readonly keepsTopicIds: boolean;
   /** These topics are complete, and open to clients from now on. */
   readonly finishedTopicIds: readonly TopicId[];
+  /** The size of all replicas that the restore will write, for which the brokers must have space. */
+  readonly replicaBytes?: number | undefined;
   readonly validateOnly: boolean;
 }
 

@@ -2013,6 +2013,11 @@ export interface RestoreMetadataRequestInput {
    */
   topicIds?: readonly Uint8Array[] | undefined;
   validateOnly?: boolean | undefined;
+  /**
+   * The size of all replicas that the restore will write. The broker rejects it if the disks cannot spare that.
+   */
+  replicaBytes?: number | undefined;
+  _replicaBytes?: "replicaBytes" | undefined;
 }
 
 export interface RestoreMetadataRequest {
@@ -2028,6 +2033,11 @@ export interface RestoreMetadataRequest {
    */
   topicIds: readonly Uint8Array[];
   validateOnly: boolean;
+  /**
+   * The size of all replicas that the restore will write. The broker rejects it if the disks cannot spare that.
+   */
+  replicaBytes?: number | undefined;
+  _replicaBytes?: "replicaBytes" | undefined;
 }
 
 export interface RestoreMetadataResponseInput {

@@ -9934,6 +9934,13 @@ RestoreMetadataRequest.prototype.topics = $util.emptyArray;
 RestoreMetadataRequest.prototype.keepsTopicIds = false;
 RestoreMetadataRequest.prototype.topicIds = $util.emptyArray;
 RestoreMetadataRequest.prototype.validateOnly = false;
+RestoreMetadataRequest.prototype.replicaBytes = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(RestoreMetadataRequest.prototype, "_replicaBytes", {
+get: $util.oneOfGetter($oneOfFields = ["replicaBytes"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 RestoreMetadataRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -9959,6 +9966,8 @@ w.uint32(42).bytes(m.topicIds[i]);
 }
 if (m.validateOnly != null && Object.hasOwnProperty.call(m, "validateOnly"))
 w.uint32(48).bool(m.validateOnly);
+if (m.replicaBytes != null && Object.hasOwnProperty.call(m, "replicaBytes"))
+w.uint32(120).int64(m.replicaBytes);
 return w;
 };
 RestoreMetadataRequest.decode = function decode(r, l, e, n) {
@@ -10002,6 +10011,10 @@ break;
 }
 case 6: {
 m.validateOnly = r.bool();
+break;
+}
+case 15: {
+m.replicaBytes = r.int64();
 break;
 }
 default:
@@ -10064,6 +10077,16 @@ d.topicIds[j] = o.bytes === String ? $util.base64.encode(m.topicIds[j], 0, m.top
 }
 if (m.validateOnly != null && Object.hasOwnProperty.call(m, "validateOnly")) {
 d.validateOnly = m.validateOnly;
+}
+if (m.replicaBytes != null && Object.hasOwnProperty.call(m, "replicaBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.replicaBytes = typeof m.replicaBytes === "number" ? BigInt(m.replicaBytes) : $util.Long.fromBits(m.replicaBytes.low >>> 0, m.replicaBytes.high >>> 0, false).toBigInt();
+else if (typeof m.replicaBytes === "number")
+d.replicaBytes = o.longs === String ? String(m.replicaBytes) : m.replicaBytes;
+else
+d.replicaBytes = o.longs === String ? $util.Long.prototype.toString.call(m.replicaBytes) : o.longs === Number ? new $util.LongBits(m.replicaBytes.low >>> 0, m.replicaBytes.high >>> 0).toNumber() : m.replicaBytes;
+if (o.oneofs)
+d._replicaBytes = "replicaBytes";
 }
 return d;
 };

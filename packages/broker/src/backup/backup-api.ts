@@ -10,6 +10,7 @@ import { readBarrier } from "../metadata/read-barrier.ts";
 import { exportMetadata } from "./export-metadata.ts";
 import { describeExtents, readBatches } from "./read-log.ts";
 import { restoreBatches } from "./restore-log.ts";
+import { requireSpace } from "./restore-space.ts";
 
 export function backupApi(context: BrokerContext): BackupApi {
   const { metadata, link } = context;
@@ -34,6 +35,7 @@ export function backupApi(context: BrokerContext): BackupApi {
         const failure = context.tiering.configFailure(name, config);
         if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
       }
+      if (request.replicaBytes !== undefined) await requireSpace(context, request.replicaBytes, signal);
       await link.restoreMetadata(request, signal);
     }),
     restoreBatches: gated((request, signal) => restoreBatches(context, request, signal)),

@@ -2908,6 +2908,7 @@ export type RestoreMetadataRequest = {
   readonly keepsTopicIds: boolean;
   readonly finishedTopicIds: readonly TopicId[];
   readonly validateOnly: boolean;
+  readonly replicaBytes: number | undefined;
 };
 export type RestoreMetadataRequestInput = {
   readonly nextProducerId?: number | undefined;
@@ -2916,6 +2917,7 @@ export type RestoreMetadataRequestInput = {
   readonly keepsTopicIds?: boolean | undefined;
   readonly finishedTopicIds?: readonly TopicId[] | undefined;
   readonly validateOnly?: boolean | undefined;
+  readonly replicaBytes?: number | undefined;
 };
 export function toRestoreMetadataRequest(message: contract.RestoreMetadataRequest, bounds: Bounds): RestoreMetadataRequest {
 return {
@@ -2925,6 +2927,7 @@ return {
   keepsTopicIds: message.keepsTopicIds,
   finishedTopicIds: withinBound(message.topicIds, "topic_ids", bounds.topicIds).map((item) => toTopicId(item, "topic_ids")),
   validateOnly: message.validateOnly,
+  replicaBytes: message.replicaBytes != null ? toSafeInteger(message.replicaBytes, "replica_bytes") : undefined,
 };
 }
 export function fromRestoreMetadataRequest(value: RestoreMetadataRequestInput): contract.RestoreMetadataRequestInput {
@@ -2935,6 +2938,7 @@ return {
   keepsTopicIds: value.keepsTopicIds,
   topicIds: value.finishedTopicIds === undefined ? undefined : value.finishedTopicIds.map((item) => uuidFromText(item)),
   validateOnly: value.validateOnly,
+  replicaBytes: value.replicaBytes,
 };
 }
 
