@@ -47,8 +47,8 @@ function seedKindOf(name: string): SeedKind {
   return number >= firstClusterPatch ? "cluster" : "broker";
 }
 
-/** Bugs numbered from 110 must be found by seeds alone. */
-const usesHistories = (name: string) => Number.parseInt(name, 10) < 110;
+/** Bugs numbered from 110 must be found by seeds alone. Those of backups have their own. */
+const uses = (name: string, component: Component) => component === "backups" || Number.parseInt(name, 10) < 110;
 
 /** Errors from a patch that uses a stale identifier. They do not count as detecting the bug. */
 const brokenPatchPattern = /.*(ReferenceError|SyntaxError|Cannot find module|is not a function|is not defined).*/;
@@ -140,6 +140,12 @@ const components = {
     countMax: 10,
     perRun: 10,
   },
+  backups: {
+    program: "packages/backup/test/scenarios/main.ts",
+    patched: /packages\/(backup\/src\/|broker\/src\/(backup\/|transactions\/commit-holds))/,
+    countMax: seedsMax,
+    perRun: 20,
+  },
   logs: {
     program: "packages/storage/log/test/history/main.ts",
     patched: /packages\/(storage\/log|base\/record)\/src\//,
@@ -181,7 +187,7 @@ async function hunt(
   const kind = seedKindOf(name);
   let first: Finding | undefined;
   const patched = (Object.keys(components) as Component[]).filter(
-    (component) => usesHistories(name) && components[component].patched.test(patch),
+    (component) => uses(name, component) && components[component].patched.test(patch),
   );
   const searches = patched.map((component) =>
     huntByHistories(copy, component, Math.min(histories, components[component].countMax), running),

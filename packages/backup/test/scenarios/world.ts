@@ -83,20 +83,22 @@ export async function site(store: MemoryStore, { config = {}, superUser = undefi
     startBackup,
     backUp: (more = {}) => run(startBackup(more)),
     restore: (more = {}) => run(prepare(more).then((restore) => restore.run())),
-    /** Committed records only. */
-    async read(topic: string) {
-      const records = await run(Array.fromAsync(varve.consume(topic, { from: "earliest", until: "end" })));
-      return records
-        .map((record) => ({
-          partition: record.partition,
-          offset: record.offset,
-          key: record.keyText(),
-          value: record.text(),
-        }))
-        .sort((one, other) => one.partition - other.partition || one.offset - other.offset);
-    },
+    read: (topic: string) => run(readCommitted(varve, topic)),
+    drained: (groups: readonly string[]) => cluster.drained(groups, { timeoutMs: 300_000 }),
     [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose](),
   };
+}
+
+export async function readCommitted(varve, topic: string) {
+  const records = await Array.fromAsync(varve.consume(topic, { from: "earliest", until: "end" }));
+  return records
+    .map((record) => ({
+      partition: record.partition,
+      offset: record.offset,
+      key: record.keyText(),
+      value: record.text(),
+    }))
+    .sort((one, other) => one.partition - other.partition || one.offset - other.offset);
 }
 
 export const values = (count: number, prefix = "v") =>
