@@ -12,6 +12,7 @@ import { loadObjectStore } from "@varve/server/node";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { bucket, type SeaweedFs, s3Environment, startSeaweedFs } from "../peers/s3/seaweedfs.ts";
 import { startStoreLink } from "../peers/s3/store-link.ts";
+import { restoreAfterDisaster } from "../support/backup/disaster.ts";
 import { bareEnvironment, startServer, varve } from "../support/processes/server-process.ts";
 import { passThrough, timeoutMs } from "../support/tiered/pass-through.ts";
 
@@ -97,4 +98,9 @@ test("a backup to S3 is extended, pruned and restored", { timeout: 600_000 }, as
   const restored = await read(reader);
   expect(restored).toHaveLength(4_001);
   expect(restored).toEqual(await read(writer));
+});
+
+test("a pipeline and jobs continue exactly after a restore from S3", { timeout: timeoutMs }, ({ signal }) => {
+  const location = `s3://${bucket}/disaster --store endpoint=http://127.0.0.1:${seaweed.port}`;
+  return restoreAfterDisaster({ location, environment: s3Environment(seaweed.port, "") }, signal);
 });
