@@ -142,7 +142,7 @@ const components = {
   },
   backups: {
     program: "packages/backup/test/scenarios/main.ts",
-    patched: /packages\/(backup\/src\/|broker\/src\/(backup\/|transactions\/commit-holds))/,
+    patched: /packages\/(backup\/src\/|broker\/src\/(backup\/|log-copy|transactions\/commit-holds))/,
     countMax: seedsMax,
     perRun: 20,
   },
