@@ -64,6 +64,7 @@ const steps: Readonly<Record<string, Step>> = {
     const env = { VARVE_FAULT_SEEDS: "50", VARVE_FIRST_SEED: String(firstSeed + pass * 50) };
     return [{ ...vitestProgram("backups", env, ["backup/test/scenarios/faults"]), isShown: false }];
   },
+  mirrors: seeded(30, (count, first) => `packages/mirror/test/scenarios/main.ts ${count} ${first}`),
   frames: (pass) => [command(`test/system/kafka-fuzz/main.ts --frames 200000 --seed ${firstSeed + pass}`)],
   kills: () => [command("test/system/kills/kill-cycles.ts --cycles 50")],
   gateways: () => [

@@ -10,6 +10,7 @@ import { TimeSlicer, untilAborted } from "@varve/runtime";
 import { manifestTable, tombstoneTable } from "@varve/tiered";
 import type { BrokerContext } from "./context.ts";
 import { coordinatorLog } from "./coordinators/coordinator-log.ts";
+import { unreadable } from "./handlers/unreadable.ts";
 
 /** One append, which blocks the event loop. */
 const runBytesMax = 1_048_576;
@@ -56,6 +57,18 @@ export class LogCopy {
       await detachCatalog(this.#context, catalog, [manifestTable.name, tombstoneTable.name]);
     }
     await this.commit();
+  }
+
+  /** Undefined if it is corrupt. The log must have one. */
+  async lastBatch(): Promise<Uint8Array | undefined> {
+    const { log } = this.partition;
+    const read = await Promise.resolve(log.read((log.logEnd - 1) as Offset, 1, log.logEnd)).catch(failOnDisk);
+    return read.kind === "batches" ? read.chunks[0] : undefined;
+  }
+
+  async hasRecordsSince(timestampMs: number): Promise<boolean> {
+    const { log } = this.partition;
+    return (await log.findByTime(timestampMs, log.logEnd).catch(failOnDisk)) !== undefined;
   }
 
   /** @param start at most the high watermark. */
@@ -132,7 +145,7 @@ export class LogCopy {
       this.check();
       const capacity = this.partition.log.checkCapacity(bytes);
       if (capacity === true) return write();
-      await untilAborted(capacity, this.#signal);
+      await untilAborted(capacity.catch(failOnDisk), this.#signal);
     }
   }
 
@@ -141,6 +154,10 @@ export class LogCopy {
     const failure = await untilAborted(new Promise<Failure | undefined>(wait), this.#signal);
     if (failure !== undefined) fail(failure);
   }
+}
+
+function failOnDisk(error: unknown): never {
+  return fail(unreadable(error));
 }
 
 export function fail({ code, message }: Failure): never {

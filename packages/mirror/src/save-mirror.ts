@@ -10,7 +10,7 @@ import { orFailed } from "./copying/lane.ts";
 import { openSource } from "./sources/open-source.ts";
 import { readAccess } from "./supervising/access.ts";
 import { stateOrder } from "./supervising/cut.ts";
-import { inRequests, matchingTopics, specsOf, type TopicSpecs } from "./supervising/topics.ts";
+import { inRequests, selectedTopics, specsOf, type TopicSpecs } from "./supervising/topics.ts";
 
 /** Below the SDK's request timeout, so that the caller learns the cause. */
 const checkMsMax = 20_000;
@@ -67,7 +67,7 @@ async function readSource(
 ): Promise<TopicSpecs & { cluster: SourceCluster; topics: readonly SourceTopic[] }> {
   const { source, mirror, signal } = context;
   const cluster = await source.describe(signal);
-  const topics = matchingTopics(cluster, mirror);
+  const topics = selectedTopics(context, cluster);
   const found = await specsOf(context, topics);
   const [problem] = found.problems;
   if (problem !== undefined) throw new ClusterError("INVALID_CONFIG", `topic ${problem[0]}: ${problem[1]}`);

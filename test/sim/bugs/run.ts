@@ -47,8 +47,9 @@ function seedKindOf(name: string): SeedKind {
   return number >= firstClusterPatch ? "cluster" : "broker";
 }
 
-/** Bugs numbered from 110 must be found by seeds alone. Those of backups have their own. */
-const uses = (name: string, component: Component) => component === "backups" || Number.parseInt(name, 10) < 110;
+/** Bugs numbered from 110 must be found by seeds alone. Those of backups and mirrors have their own. */
+const uses = (name: string, component: Component) =>
+  component === "backups" || component === "mirrors" || Number.parseInt(name, 10) < 110;
 
 /** Errors from a patch that uses a stale identifier. They do not count as detecting the bug. */
 const brokenPatchPattern = /.*(ReferenceError|SyntaxError|Cannot find module|is not a function|is not defined).*/;
@@ -143,6 +144,12 @@ const components = {
   backups: {
     program: "packages/backup/test/scenarios/main.ts",
     patched: /packages\/(backup\/src\/|broker\/src\/(backup\/|log-copy|transactions\/commit-holds))/,
+    countMax: seedsMax,
+    perRun: 20,
+  },
+  mirrors: {
+    program: "packages/mirror/test/scenarios/main.ts",
+    patched: /packages\/mirror\/src\//,
     countMax: seedsMax,
     perRun: 20,
   },

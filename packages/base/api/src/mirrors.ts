@@ -27,7 +27,7 @@ export interface MirroredTopicStatus {
   readonly partitionCount: number;
   /** The offsets that the source has, and that are not committed here. */
   readonly lag: number;
-  /** "failing" is retried. "paused" waits for an operator. "ended" means that the source no longer lists the topic. */
+  /** "failing" is retried. "paused" waits for an operator. "ended" means that the source has deleted the topic. */
   readonly state: "copying" | "failing" | "paused" | "ended";
   /** The cause of any state but "copying", and what to do. */
   readonly problem: string;

@@ -94,7 +94,8 @@ export class PartitionCopy {
     else if (log.logEnd > bounds.logStart) {
       if (epochEnd?.epoch !== lastEpoch || epochEnd.endOffset < log.logEnd)
         return this.#diverged(epochEnd ?? { epoch: lastEpoch, endOffset: bounds.logStart });
-      this.#lastBatch = await this.#readLastBatch();
+      const batch = await this.log.lastBatch();
+      this.#lastBatch = batch !== undefined && isAsProduced(batch) ? readBatchHeader(batch) : undefined;
     }
     this.#sourceStart = bounds.logStart;
     this.#verifiedEpoch = source.leaderEpoch;
@@ -190,16 +191,9 @@ export class PartitionCopy {
     const keptFromMs = deletes && config["retention.ms"] >= 0 ? ports.clock.wallMs() - config["retention.ms"] : 0;
     const mayBeDeleted = (deletes && config["retention.bytes"] >= 0) || (this.#isReturning && mirror.discard);
     const missed = `the source has deleted offsets ${log.logEnd} to ${logStart - 1} before they were copied`;
-    if (!mayBeDeleted && (await log.findByTime(Math.max(0, keptFromMs), log.logEnd)) !== undefined)
+    if (!mayBeDeleted && (await this.log.hasRecordsSince(Math.max(0, keptFromMs))))
       throw new CopyError(`${missed}; ${startAgain}`);
     ports.logger.warn(missed, { partition: `${this.partition.topicName}-${log.id.partition}` });
-  }
-
-  async #readLastBatch(): Promise<BatchHeader | undefined> {
-    const { log } = this.partition;
-    const read = await log.read((log.logEnd - 1) as Offset, 1, log.logEnd);
-    const batch = read.kind === "batches" ? read.chunks[0] : undefined;
-    return batch !== undefined && isAsProduced(batch) ? readBatchHeader(batch) : undefined;
   }
 
   #compareLastBatch(chunk: Uint8Array | undefined): void {

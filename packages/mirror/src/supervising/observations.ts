@@ -171,9 +171,9 @@ export class Observations {
       problem,
     });
     if (config["mirror.paused"] !== "") return status("paused", config["mirror.paused"]);
-    if (source === undefined && this.cluster !== undefined)
+    if (source === undefined && this.cluster !== undefined && !this.#unfollowed.has(name))
       return {
-        ...status("ended", "the source has deleted or hidden it, or it no longer matches; the copy is kept"),
+        ...status("ended", "the source has deleted it; this copy is kept"),
         lag: 0,
       };
     if (source !== undefined && source.topicId !== config["mirror.source.id"])

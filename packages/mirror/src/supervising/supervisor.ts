@@ -11,7 +11,7 @@ import { followAccess } from "./access.ts";
 import { type Cut, type End, fingerprintOf, measure, shortfallOf, stateOrder } from "./cut.ts";
 import { Observations } from "./observations.ts";
 import { SchemaImport } from "./schemas.ts";
-import { copyOf, followTopics, matchingTopics } from "./topics.ts";
+import { copyOf, followTopics, hiddenTopics, selectedTopics } from "./topics.ts";
 
 const roundIntervalMs = 1_000;
 const pollIntervalMs = 200;
@@ -28,6 +28,8 @@ export class Supervisor {
   readonly #nextSequence: () => number;
   #cut: Cut | undefined;
   #slowAtMs = Number.NEGATIVE_INFINITY;
+  /** By topic name, from the last round that read all settings. */
+  #slowProblems: ReadonlyMap<string, string> = new Map();
   #sourceProducerId = 0;
   #waitsFor = "the source has not been read yet";
   /** While a caller waits for a promotion. `fingerprint` is that of the last cut taken since it asked. */
@@ -140,8 +142,10 @@ export class Supervisor {
     if (readsAll && (mirror.acls || mirror.isStandby))
       await this.seen.attempt("copying ACLs", () => followAccess(context));
     if (isSlowDue && this.#schemas) await this.seen.attempt("copying schemas", () => this.#schemas!.follow());
-    const topics = matchingTopics(cluster, mirror);
-    this.seen.noteTopics(cluster, topics, await followTopics(context, topics, readsAll));
+    const topics = selectedTopics(context, cluster);
+    const problems = await followTopics(context, topics, readsAll);
+    if (readsAll) this.#slowProblems = new Map([...problems, ...(await hiddenTopics(context, topics))]);
+    this.seen.noteTopics(cluster, topics, new Map([...this.#slowProblems, ...problems]));
     this.#sourceProducerId = cluster.nextProducerId ?? 0;
     return topics;
   }
@@ -183,7 +187,7 @@ export class Supervisor {
     const copied = groups.flatMap(({ groupId, offsets: all }) => {
       const offsets = all.flatMap((one) => {
         const end = ends.get(`${one.partition} ${one.topicName}`);
-        return end === undefined ? [] : { ...one, offset: Math.min(one.offset, end) as Offset };
+        return end === undefined || one.offset < 0 ? [] : { ...one, offset: Math.min(one.offset, end) as Offset };
       });
       return offsets.length === 0 ? [] : { groupId, offsets };
     });

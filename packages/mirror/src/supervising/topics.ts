@@ -1,7 +1,7 @@
 // Makes this cluster's topics follow those of the source: new ones, added partitions, settings and leader epochs.
 
 import type { MirroredTopicSpec, SourceCluster, SourceTopic } from "@varve/api";
-import { type MetadataImage, type TopicImage, topicByName } from "@varve/metadata";
+import { type MetadataImage, mirroredTopics, type TopicImage, topicByName } from "@varve/metadata";
 import {
   internalTopicNames,
   isManagedTopicKey,
@@ -19,9 +19,13 @@ import { alterMirror, type MirrorContext, slices } from "../context.ts";
 const requestPartitionsMax = 4_000;
 const topicWeight = 20;
 
-export function matchingTopics({ topics }: SourceCluster, mirror: MirrorConfig): SourceTopic[] {
+/** A topic that has a copy stays selected when the pattern changes. */
+export function selectedTopics({ host, mirror }: MirrorContext, { topics }: SourceCluster): SourceTopic[] {
   const matches = topicMatcher(mirror.topics);
-  return topics.filter(({ name }) => mirror.isStandby || (matches(name) && !internalTopicNames.includes(name)));
+  const hasCopy = (name: string) => topicByName(host.metadata.image, name)?.config["mirror.name"] === mirror.name;
+  return topics.filter(
+    ({ name }) => mirror.isStandby || hasCopy(name) || (matches(name) && !internalTopicNames.includes(name)),
+  );
 }
 
 /** The topic that the mirror has made of this one. */
@@ -84,6 +88,26 @@ export async function followTopics(
   for (const some of inRequests(changed)) {
     for (const [at, outcome] of (await alterMirror(context, { topics: some })).entries())
       if (outcome.kind === "failed") problems.set(some[at]!.name, outcome.failure.message);
+  }
+  return problems;
+}
+
+/** Kafka lists no topic that the login may not describe, and that must not look like a deletion. */
+export async function hiddenTopics(
+  context: MirrorContext,
+  listed: readonly SourceTopic[],
+): Promise<Map<string, string>> {
+  const { host, mirror, source, signal } = context;
+  const names = new Set(listed.map(({ name }) => name));
+  const unlisted = mirroredTopics(host.metadata.image, mirror.name).flatMap(({ name }) =>
+    names.has(name) ? [] : name,
+  );
+  const problems = new Map<string, string>();
+  for (const some of slices(unlisted, requestPartitionsMax / topicWeight)) {
+    for (const [at, outcome] of (await source.describeConfigs(some, signal)).entries()) {
+      if (outcome.kind === "ok") problems.set(some[at]!, "the source does not list it");
+      else if (outcome.failure.code !== "UNKNOWN_TOPIC_OR_PARTITION") problems.set(some[at]!, outcome.failure.message);
+    }
   }
   return problems;
 }

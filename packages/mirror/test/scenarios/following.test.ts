@@ -234,3 +234,26 @@ test("a definition that cannot work is rejected with its cause, and changes noth
   await rejects({ from: source.url, topics: "*" }, "start a standby with empty data directories");
   expect(await run(target.mirrors.list())).toEqual([]);
 });
+
+test("from Kafka: a missing permission is rejected, and one that is revoked later does not look like a deletion", async () => {
+  const superUser = { username: "admin", password: "a long password" };
+  using m = await mirrored("kafkaUrl", {}, { superUser });
+  const { source, target, run } = m;
+  const auth = { username: "mirror", password: "another password" };
+  const allow = (operation: string) =>
+    run(
+      source.admin.security.createAcls([
+        { principal: "User:mirror", operation, resourceType: "topic", resourceName: "orders" },
+      ]),
+    );
+  await run(source.admin.security.createUser(auth.username, auth.password));
+  await allow("describe");
+  await allow("describe-configs");
+  await expect(run(target.mirrors.create({ ...m.spec, auth }))).rejects.toThrow(/cannot read.*orders/);
+  await allow("read");
+  await run(target.mirrors.create({ ...m.spec, auth }));
+  await m.caughtUp();
+  await run(source.admin.security.deleteAcls({ principal: "User:mirror" }));
+  await m.world.runFor(30_000);
+  expect((await target.status()).topics).toMatchObject([{ state: "failing" }]);
+});

@@ -8,7 +8,7 @@ import { twoSiteWorld } from "./world.ts";
 const config = {
   "log.cleaner.backoff.ms": 300,
   "share.coordinator.state.topic.segment.bytes": 16_384,
-  "transaction.max.timeout.ms": 60_000,
+  "log.cleaner.dedupe.buffer.size": 1_048_576,
 };
 const plainTopics = ["in", "out", "left", "right", "jobs"];
 
@@ -63,7 +63,7 @@ export async function runMirrorSeed(seed: number): Promise<void> {
   };
 
   await createTopics(a);
-  const first = startLoad(a, random);
+  const first = await slowLoad(a, random);
   await world.runFor(random(1_500));
   await amidFaults(random(2), () => b.mirrors.create({ name: "dr", from: a.url }));
   await faults(random(3));
@@ -88,7 +88,7 @@ export async function runMirrorSeed(seed: number): Promise<void> {
   }
   await checkResumes(sites, b, first.finishedJobs, !isForced);
 
-  const second = startLoad(await renewed(b), random);
+  const second = await slowLoad(b, random);
   await amidFaults(random(2), () => a.mirrors.create({ name: "back", from: b.url, discard: true }));
   await faults(random(2));
   await run(second.stop());
@@ -97,9 +97,9 @@ export async function runMirrorSeed(seed: number): Promise<void> {
   await sites.eventually(() => checkReplicas(a));
 }
 
-/** With a client whose producers have not met an older log. */
-async function renewed(site) {
-  return { ...site, varve: await site.connectAs(undefined) };
+/** A seed lasts a minute of virtual time, and its cost grows with the load. */
+async function slowLoad(site, random) {
+  return startLoad({ varve: await site.connectAs(undefined), sleep: (ms: number) => site.sleep(8 * ms) }, random);
 }
 
 const latestOf = (records) => new Map(records.map(({ key, offset, value }) => [key, `${offset} ${value}`]));
@@ -141,7 +141,7 @@ async function checkSurvivor(source, copy): Promise<void> {
 
 /** The pipeline and the worker reach every record, also those written after the promotion. */
 async function checkResumes({ eventually }, site, finishedJobs: Set<number>, isExact: boolean): Promise<void> {
-  const { varve, run } = await renewed(site);
+  const { varve, run } = site;
   await run(
     varve.send(
       "in",

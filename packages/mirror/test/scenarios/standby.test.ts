@@ -63,9 +63,12 @@ test("queues and schedules stand still until the promotion, and then go on where
   await eventually(async () => expect(await target.status()).toMatchObject({ behindMs: expect.any(Number) }));
   await expect(run(target.admin.createTopic({ name: "mine" }))).rejects.toThrow("this cluster is a standby");
 
+  await world.runFor(60_000);
+  expect((await run(target.admin.describeHealth())).findings).toEqual([]);
+
   source.machine(1).kill("power");
   const before = await target.read("mail");
-  await world.runFor(200_000);
+  await world.runFor(90_000);
   expect(await target.read("mail")).toEqual(before);
   await run(target.mirrors.promote("dr", { force: true }));
   target.varve.queue("mail").work({ send: (job) => void done.push(job.data) });

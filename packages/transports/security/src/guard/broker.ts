@@ -192,7 +192,14 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
       caller.require("describe", clusterResource);
       const mayDescribe = (name: string) => caller.allows("describe", { type: "topic", name });
       const mirrors = await api.describeMirrors(signal);
-      return mirrors.map((mirror) => ({ ...mirror, topics: mirror.topics.filter(({ name }) => mayDescribe(name)) }));
+      if (caller.allows("alter", clusterResource)) return mirrors;
+      // A problem may name any topic or group.
+      const hidden = () => "a problem whose text needs alter on the cluster";
+      return mirrors.map((mirror) => ({
+        ...mirror,
+        topics: mirror.topics.filter(({ name }) => mayDescribe(name)),
+        problems: mirror.problems.map(hidden),
+      }));
     },
     promoteMirror: (name, isForced, signal) =>
       alterCluster(isForced ? "force-promote-mirror" : "promote-mirror", name, () =>
