@@ -2,12 +2,13 @@
 //
 // The node cannot tell which of a closed consumer's jobs was the cause, so it counts a last delivery only if the
 // consumer held nothing else. To get there, it delivers a suspect alone. That lasts a bounded time, because a
-// consumer may need more jobs before it acknowledges any.
+// consumer may need more jobs before it acknowledges any. If it crashes only on such a batch, nothing tells its jobs
+// apart, and in the end the limit applies to each.
 
 import type { Clock, Timer } from "@varve/runtime";
 import type { Verdict } from "./contract.ts";
 import type { HeldJob, ReceivedJob } from "./held-job.ts";
-import { isolationMsMin, rotationMs } from "./limits.ts";
+import { batchCrashesMax, isolationMsMin, rotationMs } from "./limits.ts";
 import type { QueueLoop } from "./queue-loop.ts";
 import { Suspect, type Suspects } from "./suspects.ts";
 
@@ -45,6 +46,8 @@ export class Isolation {
   #cautious: IsolatedConsumer | undefined;
   /** A turn has timed out, so the client runs long jobs or acknowledges in batches. It gets no further turn. */
   #isLifted = false;
+  /** The suspect whose long turn timed out, and until when a crash is due to the jobs that followed. */
+  #outlasted: { readonly suspect: Suspect; readonly untilMs: number } | undefined;
   /** The jobs that are being abandoned were more than one. */
   #hadNeighbours = false;
 
@@ -116,12 +119,21 @@ export class Isolation {
   #abandon({ loop, deliveryLimit, suspectFrom }: IsolatedConsumer, location: HeldJob): Verdict {
     this.#hadNeighbours ||= this.#unsettled > 1;
     const isLast = location.deliveryCount >= deliveryLimit;
-    if (isLast && !this.#hadNeighbours) {
+    if (isLast && (!this.#hadNeighbours || this.#crashesInBatches(this.#suspects.find(loop.groupId, location)))) {
       this.#suspects.delete(loop.groupId, location);
       return "release";
     }
     if (location.deliveryCount + 1 >= suspectFrom) this.#suspects.add(loop.groupId, location);
     return isLast ? "return" : "release";
+  }
+
+  /** Call once for each abandoned job. */
+  #crashesInBatches(suspect: Suspect | undefined): boolean {
+    const outlasted = this.#outlasted;
+    if (suspect === undefined || suspect !== outlasted?.suspect || this.#clock.monotonicMs() > outlasted.untilMs)
+      return false;
+    suspect.batchCrashes += 1;
+    return suspect.batchCrashes >= batchCrashesMax;
   }
 
   #startTurn(consumer: IsolatedConsumer, durationMs: number, running: Suspect | undefined): void {
@@ -130,6 +142,8 @@ export class Isolation {
     const timer = this.#clock.setTimer(durationMs, () => {
       this.#isLifted = this.#unsettled > 0;
       this.#cautious = undefined;
+      if (running !== undefined && durationMs >= rotationMs)
+        this.#outlasted = { suspect: running, untilMs: this.#clock.monotonicMs() + durationMs / 2 };
       if (running !== undefined) running.outlastedIsolation();
       else for (const suspect of this.#setAside.values()) suspect.hasHadTurn = false;
       this.#endTurn();

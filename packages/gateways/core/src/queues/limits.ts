@@ -37,3 +37,5 @@ export const isolationMsMin = 1_000;
 /** Suspects that still cause crashes at this isolation time take turns. No suspect waits longer for other jobs. */
 export const rotationMs = 8_000;
 export const isolationMsMax = 3_600_000;
+/** Each takes a rotation, in which a job that kills its consumer on its own would have been found. */
+export const batchCrashesMax = 3;

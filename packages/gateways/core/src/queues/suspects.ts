@@ -11,6 +11,8 @@ export class Suspect {
   isolationMs: number = isolationMsMin;
   /** It has run alone for long without a crash, so the other suspects go first. */
   hasHadTurn = false;
+  /** How often its consumer outlasted a long turn with it, and closed soon after getting other jobs. */
+  batchCrashes = 0;
 
   /** Another consumer has closed while it held the job. */
   abandoned(): void {

@@ -93,6 +93,39 @@ test.each<Crashes>([
   }),
 );
 
+test("a message that kills a worker only in a full batch is dead-lettered in the end, and no message is lost", () =>
+  inExchangesWorld(single, async ({ open, run, pass }) => {
+    const client = await open(1);
+    await run(Promise.all([client.queue("dead"), client.queue("q", {}, { "x-delivery-limit": 2n, ...toDead })]));
+    const all = ["poison", ...numbered("m", 4)];
+    await run(sendAll(client, "q", all));
+    const finished: string[] = [];
+    for (let crashes = 0, hasCrashed = true; hasCrashed; crashes += 1) {
+      expect(crashes).toBeLessThan(30);
+      const worker = await open(1);
+      const consumer = await run(worker.consume("q", { accepts: false }));
+      let acked = 0;
+      consumer.credit = () => 2 - (consumer.received.length - acked);
+      hasCrashed = false;
+      for (let idleMs = 0; idleMs < 70_000 && !hasCrashed; idleMs += 500) {
+        await pass(500);
+        const batch = consumer.texts.slice(acked);
+        hasCrashed = batch.length === 2 && batch.includes("poison");
+        if (batch.length < 2 || hasCrashed) continue;
+        finished.push(...batch);
+        for (const { delivery } of consumer.received.slice(acked)) delivery.settle("accept");
+        acked += 2;
+        consumer.handle.wake();
+      }
+      await run(worker.session.close());
+    }
+    await pass(1_000);
+    const dead = await run(getAll(client, "dead"));
+    expect(dead).toContain("poison");
+    expect(finished.length).toBeGreaterThanOrEqual(2);
+    expect([...dead, ...finished, ...(await run(getAll(client, "q")))].sort()).toEqual(all.toSorted());
+  }));
+
 /** Requeues one message until it is gone, or 30 times. @returns its deliveries. */
 async function deliveriesOfPoison({ run }: ExchangesWorld, client: TestClient, queue: string): Promise<number> {
   await run(client.publish("", queue, queue));
