@@ -82,6 +82,8 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
 
   async function list(query: JobQuery, signal: AbortSignal): Promise<JobPage> {
     await requireTopic(query.groupId, signal);
+    // The caller may have learned of a fencing first, and the fenced node's holds end when this broker does.
+    if (query.skipsHeld) await confirmLeaderships(context, signal);
     return registry.use(query.groupId, query.id, undefined, (queue) => listJobs(queue, query, broker.clock));
   }
 
