@@ -31,6 +31,8 @@ async function main(): Promise<void> {
   const interruption = new AbortController();
   // Each of a command's parallel requests listens to it.
   setMaxListeners(0, interruption.signal);
+  // Node 20 warns of any signal with over ten listeners, as a broker's have.
+  if (Number.parseInt(process.versions.node, 10) < 22) setMaxListeners(0);
   const interruptions = new SignalDebouncer();
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
     process.on(signal, () => {
