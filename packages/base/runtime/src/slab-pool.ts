@@ -28,6 +28,8 @@ export class SlabPool {
   readonly #spares = new Map<number, SpareSlab[]>();
   #hold: ((slab: ArrayBuffer) => SpareSlab) | undefined;
   #isPoisoning = false;
+  #spareBytesMax = spareBytesMax;
+  #idleBytesMax = idleBytesMax;
 
   /**
    * A leased view with arbitrary content, possibly another client's: fill it before passing it on.
@@ -45,7 +47,7 @@ export class SlabPool {
     if (slab === undefined) this.#freeIdle(size);
     const buffer = slab ?? new ArrayBuffer(size);
     lease(buffer, () => {
-      if (this.#hold !== undefined && spares.length * size < spareBytesMax) spares.push(this.#hold(buffer));
+      if (this.#hold !== undefined && spares.length * size < this.#spareBytesMax) spares.push(this.#hold(buffer));
     });
     return new Uint8Array(buffer, 0, length);
   }
@@ -53,6 +55,12 @@ export class SlabPool {
   /** Until the platform says how to hold released slabs, they are dropped. */
   reuse(hold: (slab: ArrayBuffer) => SpareSlab): void {
     this.#hold = hold;
+  }
+
+  /** Raises both limits on unused slabs, for a program that only copies large messages of several sizes. */
+  keepUnused(bytesMax: number): void {
+    this.#spareBytesMax = bytesMax;
+    this.#idleBytesMax = bytesMax;
   }
 
   /** For tests: from now on a released slab is overwritten and never reused, so any later use fails. */
@@ -64,7 +72,7 @@ export class SlabPool {
   #freeIdle(wantedBytes: number): void {
     let idleBytes = 0;
     for (const [size, { length }] of this.#spares) idleBytes += size * length;
-    const keptBytes = Math.max(idleBytesMax, idleBytes - wantedBytes);
+    const keptBytes = Math.max(this.#idleBytesMax, idleBytes - wantedBytes);
     for (const [size, spares] of this.#spares)
       for (; idleBytes > keptBytes && spares.length > 0; idleBytes -= size) spares.shift()!.free();
   }

@@ -82,3 +82,14 @@ test("a slab of a new size replaces unused slabs of other sizes, down to a reser
   expect(remaining()).toBe(16);
   expect(inUse.length).toBe(262_144);
 });
+
+test("with raised limits, a burst of large slabs is reused whole, also after another size was taken", () => {
+  const pool = new SlabPool();
+  reuseSlabs(pool);
+  pool.keepUnused(67_108_864);
+  const burst = Array.from({ length: 6 }, () => pool.take(8_388_608));
+  for (const slab of burst) release(slab);
+  pool.take(4_194_304);
+  const buffers = new Set(burst.map(({ buffer }) => buffer));
+  expect(burst.filter(() => buffers.has(pool.take(8_388_608).buffer)).length).toBe(6);
+});

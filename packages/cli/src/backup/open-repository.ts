@@ -2,7 +2,8 @@
 
 import { Repository } from "@varve/backup";
 import { defaults, type Property, parseValue, type ServerConfig, serverConfigTable } from "@varve/model";
-import { nodeClock, nodeCompression, nodeEntropy, nodeMetrics } from "@varve/runtime/node";
+import { slabs } from "@varve/runtime";
+import { nodeClock, nodeCompression, nodeEntropy, nodeMetrics, reuseSlabs } from "@varve/runtime/node";
 import { ConfigError, objectStoreProblems } from "@varve/server";
 import { loadObjectStore } from "@varve/server/node";
 import { UsageError } from "../definition/command.ts";
@@ -13,6 +14,8 @@ interface StoreContext {
   readonly environment: ReadonlyMap<string, string>;
 }
 
+/** What the concurrent copies have in use. With less, half of a backup's CPU time goes to garbage collection. */
+const unusedSlabBytesMax = 100_663_296;
 const prefix = "remote.storage.";
 const keys = Object.keys(serverConfigTable)
   .filter((key) => key.startsWith(prefix) && key !== "remote.storage.url")
@@ -43,6 +46,8 @@ export async function openRepository(
   const objectStore = await loadObjectStore(config, Object.fromEntries(environment)).catch((error: unknown) => {
     throw error instanceof ConfigError ? usageError([error.message]) : error;
   });
+  reuseSlabs();
+  slabs.keepUnused(unusedSlabBytesMax);
   return new Repository({
     objectStore,
     clock: nodeClock,

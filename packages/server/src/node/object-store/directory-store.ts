@@ -175,7 +175,8 @@ export class DirectoryStore implements ObjectStore {
     try {
       let unsyncedBytes = 0;
       for await (const chunk of chunks) {
-        await io(() => file.writeFile(chunk));
+        // `writeFile` would make a system call per 512 KiB.
+        for (let at = 0; at < chunk.length; ) at += (await io(() => file.write(chunk, at))).bytesWritten;
         unsyncedBytes += chunk.length;
         if (unsyncedBytes < unsyncedBytesMax) continue;
         await io(() => file.datasync());
