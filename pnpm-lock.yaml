@@ -685,6 +685,9 @@ importers:
       '@varve/transport-grpc':
         specifier: workspace:*
         version: link:../transports/grpc
+      level:
+        specifier: 'catalog:'
+        version: 10.0.0
     devDependencies:
       '@opentelemetry/api':
         specifier: 'catalog:'

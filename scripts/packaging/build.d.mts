@@ -8,6 +8,8 @@ export interface PackageSource {
   readonly kind: "library" | "command";
   /** Our packages that stay dependencies, so that the application and this package share their classes. */
   readonly shares: readonly string[];
+  /** Further entries, each `src/NAME/index.ts`. */
+  readonly subpaths?: readonly string[];
 }
 
 export const inlinedLibraries: readonly string[];

@@ -23,6 +23,7 @@ const commandChunks = [
   {
     name: "shared",
     test: /\/packages\/(?:base\/(?!sim|schemas|proto\/src\/reflection)|client|transports\/grpc\/src\/(?!node\/))\b/,
+    except: /\/client\/src\/state\//,
     priority: 3,
   },
   {
@@ -87,12 +88,15 @@ const sharedErrorClass = {
   },
 };
 
-export function inputOptions({ directory, kind, shares }) {
+export function inputOptions({ directory, kind, shares, subpaths = [] }) {
   const entry = kind === "library" ? "index" : "main";
   const isBundled = (specifier) => isAbsolute(specifier) || /^(?:\.|@varve\/|@oxc-project\/)/.test(specifier);
   return {
     cwd: join(root, directory),
-    input: { [entry]: join(root, directory, "src", `${entry}.ts`) },
+    input: {
+      [entry]: join(root, directory, "src", `${entry}.ts`),
+      ...Object.fromEntries(subpaths.map((name) => [name, join(root, directory, "src", name, "index.ts")])),
+    },
     platform: "node",
     external: (specifier, _importer, isResolved) =>
       !isResolved &&

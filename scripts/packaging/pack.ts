@@ -23,7 +23,7 @@ import { buildPackage, inlinedLibraries, inputOptions, type PackageSource } from
 const root = join(import.meta.dirname, "../..");
 
 const packages: Readonly<Record<string, PackageSource>> = {
-  "@varve/client": { directory: "packages/client", kind: "library", shares: [] },
+  "@varve/client": { directory: "packages/client", kind: "library", shares: [], subpaths: ["state"] },
   "@varve/testing": { directory: "packages/tools/testing", kind: "library", shares: ["@varve/client"] },
   "@varve/replay": { directory: "packages/replay", kind: "library", shares: ["@varve/client"] },
   "@varve/socket.io-adapter": {
@@ -48,9 +48,9 @@ const entryFields = {
   command: { bin: { varve: "dist/varve.cjs" }, exports: { "./package.json": "./package.json" } },
 };
 
-const toolingFields = {
-  exports: { ...entryFields.library.exports, "./tooling": exportOf("tooling") },
-  typesVersions: { "*": { tooling: ["./dist/tooling.d.cts"] } },
+const subpathFields = {
+  exports: { ...entryFields.library.exports, "./state": exportOf("state"), "./tooling": exportOf("tooling") },
+  typesVersions: { "*": { state: ["./dist/state.d.cts"], tooling: ["./dist/tooling.d.cts"] } },
 };
 
 interface Manifest {
@@ -86,10 +86,10 @@ function manifestOf(name: string, { directory, kind, shares }: PackageSource, ch
     engines,
     type: "commonjs",
     ...entryFields[kind],
-    ...(name === "@varve/client" && toolingFields),
+    ...(name === "@varve/client" && subpathFields),
     sideEffects: kind === "command",
     files: ["dist", "proto"],
-    dependencies: dependenciesOf(chunks),
+    dependencies: Object.fromEntries(Object.entries(dependenciesOf(chunks)).filter(([name]) => !(name in peers))),
     peerDependencies: peers,
     // npm would fetch a required peer from the registry, where the name is not ours.
     peerDependenciesMeta: {
@@ -103,12 +103,16 @@ function manifestOf(name: string, { directory, kind, shares }: PackageSource, ch
 async function writeLibraryEntries(source: PackageSource, chunks: readonly OutputChunk[], dist: string): Promise<void> {
   const plugins = [dts({ cwd: join(root, source.directory), generator: "oxc", dtsOnly: true })];
   await using build = await rolldown({ ...inputOptions(source), plugins });
-  const { output } = await build.generate({ format: "esm" });
-  const declarations = output.find(({ fileName }) => fileName === "index.d.ts") as OutputChunk;
-  writeFileSync(join(dist, "index.d.cts"), declarations.code);
-  writeFileSync(join(dist, "index.d.mts"), 'export * from "./index.cjs";\n');
-  const { exports } = chunks.find((chunk) => chunk.isEntry)!;
-  writeFileSync(join(dist, "index.mjs"), `export { ${exports.join(", ")} } from "./index.cjs";\n`);
+  const { output } = await build.generate({ format: "esm", chunkFileNames: "types-[name].js" });
+  for (const { fileName, code } of output.filter(({ fileName }) => fileName.endsWith(".d.ts")) as OutputChunk[]) {
+    // The entries of one package import the declarations that they share.
+    const declarations = code.replaceAll(/( from "\.\/[\w.-]+)\.js"/g, '$1.cjs"');
+    writeFileSync(join(dist, fileName.replace(/\.ts$/, ".cts")), declarations);
+  }
+  for (const { name, exports } of chunks.filter((chunk) => chunk.isEntry)) {
+    writeFileSync(join(dist, `${name}.d.mts`), `export * from "./${name}.cjs";\n`);
+    writeFileSync(join(dist, `${name}.mjs`), `export { ${exports.join(", ")} } from "./${name}.cjs";\n`);
+  }
 }
 
 /** The root still exports these names, so the subpath takes them from there, without their deprecation. */

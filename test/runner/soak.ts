@@ -44,6 +44,7 @@ const steps: Readonly<Record<string, Step>> = {
   tiered: seeded(100, (count, first) => `test/sim/main.ts --cluster --tiered --seeds ${count} --first-seed ${first}`),
   secure: seeded(50, (count, first) => `test/sim/main.ts --cluster --secure --seeds ${count} --first-seed ${first}`),
   brokers: seeded(200, (count, first) => `test/sim/main.ts --seeds ${count} --first-seed ${first}`),
+  state: seeded(200, (count, first) => `test/sim/state/main.ts ${count} ${first}`),
   logs: seeded(1_000, (count, first) => `packages/storage/log/test/history/main.ts ${count} ${first}`),
   crashes: (pass) => {
     const env = { VARVE_TEST_TIER: "system", VARVE_TEST_EXHAUSTIVE: "1" };
@@ -67,6 +68,9 @@ const steps: Readonly<Record<string, Step>> = {
   mirrors: seeded(30, (count, first) => `packages/mirror/test/scenarios/main.ts ${count} ${first}`),
   frames: (pass) => [command(`test/system/kafka-fuzz/main.ts --frames 200000 --seed ${firstSeed + pass}`)],
   kills: () => [command("test/system/kills/kill-cycles.ts --cycles 50")],
+  "state-kills": () => [
+    vitestProgram("state kills", { VARVE_TEST_TIER: "system", VARVE_TEST_KILLS: "50" }, ["kills/state-kills"]),
+  ],
   gateways: () => [
     vitestProgram("gateway kills", { VARVE_TEST_TIER: "system", VARVE_TEST_KILLS: "20" }, [
       "mqtt/test/system/kills",

@@ -68,6 +68,7 @@ export const suites: readonly Suite[] = [
       seeds("sim tiered", 2, "--cluster", "--tiered"),
       seeds("sim kafka", 3, "--cluster", "--kafka"),
       seeds("sim secure", 2, "--cluster", "--secure"),
+      { name: "sim state", args: ["test/sim/state/main.ts", "2"], isBackground: true },
     ],
   },
   {

@@ -325,8 +325,9 @@ function entryViolation(path: string, target: Reference, reference: Import): str
       return undefined;
     case "load":
       return target.name === "cli" ? undefined : "only cli has a /load entry";
+    case "state":
     case "tooling":
-      return target.name === "client" ? undefined : "only client has a /tooling entry";
+      return target.name === "client" ? undefined : `only client has a /${target.entry} entry`;
     case "contract":
       return partOf(path) === "test" ? undefined : "a contract suite is for tests: import it from a test only";
     case "node": {
@@ -378,7 +379,7 @@ export const manifestsGoDown: Rule = (tree) =>
     }
     const entries = [".", "./contract", "./package.json", ...(packagesWithNodeEntry.includes(from) ? ["./node"] : [])];
     if (from === "cli") entries.push("./load");
-    if (from === "client") entries.push("./tooling");
+    if (from === "client") entries.push("./state", "./tooling");
     for (const entry of Object.keys(manifest.exports ?? {})) {
       if (!entries.includes(entry))
         found.push(`${path}: "${entry}" is not an entry point; there are ${entries.join(", ")}`);

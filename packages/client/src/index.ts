@@ -129,6 +129,7 @@ export type { GroupRun, HandlerContext, RecordHandler, RetryOptions, RunOptions 
 export type * from "./schedules/index.ts";
 export * from "./schemas/index.ts";
 export type * from "./security-admin/index.ts";
+export type { RowOf, Table, TableChange, TableOptions } from "./state/table.ts";
 export type { ClientLogger, LogFields } from "./telemetry/client-log.ts";
 export * from "./transaction/index.ts";
 export type { VarveSendOptions } from "./typed/client-producers.ts";

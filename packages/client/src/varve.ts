@@ -38,7 +38,9 @@ import { abandonable } from "./retries/deadline.ts";
 import { closedError } from "./routing/brokers.ts";
 import { startRun } from "./run/dispatcher.ts";
 import type { GroupRun, HandlerContext, RecordHandler, RunOptions } from "./run/run-options.ts";
+import type { RowOf, Table, TableOptions } from "./state/table.ts";
 import type { Pipeline, PipelineOptions, TransactionOptions } from "./transaction/options.ts";
+import { attachState, type StateDefinition } from "./transaction/pipeline-extension.ts";
 import { Transactions } from "./transaction/transactions.ts";
 import { ClientProducers, type VarveSendOptions } from "./typed/client-producers.ts";
 import { decodeConsumer } from "./typed/consumers.ts";
@@ -129,6 +131,11 @@ export interface Varve {
     handler: (request: RecordOf<T>, context: RequestContext) => ServeReturn<T>,
     options?: TypedOptions<ServeOptions>,
   ): QueueRun;
+  /** With `state` from `@varve/client/state`, the handler has `tx.state`. See docs/state.md. */
+  pipeline<const T extends TopicRefs, State>(
+    options: TypedPipelineOptions<T> & { readonly state: StateDefinition<State> },
+    handler: (record: RecordOf<T>, tx: TypedPipelineTransaction & { readonly state: State }) => unknown,
+  ): Pipeline;
   /** An invalid record skips the handler and its retries, and goes to `deadLetter` or `onInvalid`. */
   pipeline<const T extends TopicRefs | RegExp>(
     options: TypedPipelineOptions<T>,
@@ -389,9 +396,23 @@ export class Varve implements AsyncDisposable {
   ): Pipeline;
   pipeline(given: object, givenHandler: AnyHandler): Pipeline {
     if (this.#closing !== undefined) throw closedError();
-    const [options, handler] = untypedPipeline(this.#context, given, givenHandler);
+    const [options, handler, extension] =
+      attachState(this.#context, given, givenHandler) ?? untypedPipeline(this.#context, given, givenHandler);
     this.#context.unknownOptions.check("pipeline", options);
-    return this.#transactions.pipeline(options, handler);
+    return this.#transactions.pipeline(options, handler, extension);
+  }
+
+  /**
+   * A live view of a compacted topic, in memory. Resolves when it has caught up. See docs/state.md.
+   *
+   * ```ts
+   * await using prices = await varve.table(pricesTopic);
+   * console.log(prices.get("tea"));
+   * ```
+   */
+  async table<T extends TopicRef>(topic: T, options: TableOptions = {}): Promise<Table<RowOf<T>>> {
+    const { openTable } = await import("./state/table.ts");
+    return openTable(this, this.#context, topic, options);
   }
 
   /**

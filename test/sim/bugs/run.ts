@@ -153,6 +153,12 @@ const components = {
     countMax: seedsMax,
     perRun: 20,
   },
+  "state seeds": {
+    program: "test/sim/state/main.ts",
+    patched: /packages\/client\/src\/state\//,
+    countMax: seedsMax,
+    perRun: 20,
+  },
   logs: {
     program: "packages/storage/log/test/history/main.ts",
     patched: /packages\/(storage\/log|base\/record)\/src\//,

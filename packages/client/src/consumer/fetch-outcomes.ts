@@ -72,6 +72,7 @@ export class FetchOutcomes {
       return;
     }
     position.retry.reset();
+    position.respondedMs = nowMs;
     position.highWatermark = result.highWatermark;
     position.readableEnd =
       (this.#isolation === "read-committed" ? result.lastStableOffset : undefined) ?? result.highWatermark;

@@ -44,6 +44,8 @@ export class PartitionPosition {
   end: Offset | undefined;
   /** Fetched but not yet consumed. */
   bufferedBytes = 0;
+  /** When the last successful fetch response arrived (monotonic). */
+  respondedMs: number = Number.NEGATIVE_INFINITY;
   /** From the last fetch response. */
   highWatermark: Offset | undefined;
   /** The high watermark, or with "read-committed" the last stable offset. */

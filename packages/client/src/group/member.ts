@@ -31,12 +31,23 @@ export interface AssignedBatch {
   readonly partition: OwnedPartition;
 }
 
+/** What a pipeline with state adds to its member. */
+export interface MemberExtension {
+  /** Further topics to read. `prepare` creates them. */
+  readonly ownTopics: readonly string[];
+  /** Topics that start at their oldest record, whatever `from` says. */
+  readonly wholeTopics: readonly string[];
+  /** Whether work remains although the reader has reached `until`. */
+  hasWork(): boolean;
+}
+
 export class Member implements OwnershipHost {
   readonly context: ClientContext;
   readonly options: Resolved<GroupConsumerOptions>;
   readonly settings: MemberSettings;
   readonly timeouts: GroupTimeouts;
   readonly reader: PartitionReader;
+  readonly extension: MemberExtension | undefined;
   /** Settles after the member has left. Rejects with its first failure. */
   readonly closed: Promise<void>;
   /** Of the current session. */
@@ -62,11 +73,14 @@ export class Member implements OwnershipHost {
     options: GroupConsumerOptions,
     members: Set<Member>,
     prepare?: (signal: AbortSignal) => Promise<void>,
+    extension?: MemberExtension,
   ) {
     this.context = context;
+    this.extension = extension;
     this.options = resolveRange(context, options);
     this.timeouts = withDefaults(groupBounds, options);
-    this.settings = memberSettings(topics, options, this.timeouts);
+    const settings = memberSettings(topics, options, this.timeouts);
+    this.settings = { ...settings, topicNames: [...settings.topicNames, ...(extension?.ownTopics ?? [])] };
     const control: GroupControl = {
       groupId: options.group,
       reset: ({ topic, partition, fetchFrom: from }, to) => {
@@ -82,7 +96,7 @@ export class Member implements OwnershipHost {
     };
     this.reader = new PartitionReader(context, control, { ...this.options, signal: undefined }, () => {});
     members.add(this);
-    this.closed = this.#run(prepare).finally(() => members.delete(this));
+    this.closed = this.#run(settings.topicNames, prepare).finally(() => members.delete(this));
     this.closed.then(this.#ready.resolve, this.#ready.reject);
     this.#ready.promise.catch(() => {});
     context.log.follow("consumer", options.group, this.#ready.promise, this.closed);
@@ -170,7 +184,7 @@ export class Member implements OwnershipHost {
     this.#abandoned.abort(error);
   }
 
-  async #run(prepare: ((signal: AbortSignal) => Promise<void>) | undefined): Promise<void> {
+  async #run(topics: readonly string[], prepare: ((signal: AbortSignal) => Promise<void>) | undefined): Promise<void> {
     const { context, closing } = this;
     const { signal } = this.options;
     const backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
@@ -180,7 +194,7 @@ export class Member implements OwnershipHost {
       signal?.throwIfAborted();
       // The coordinator accepts unknown topics, so a mistyped name would wait silently forever.
       await Promise.all(
-        this.settings.topicNames.map((name) =>
+        topics.map((name) =>
           retryIndefinitely(context, backoff, closing, () => context.metadata.resolve(name, closing)),
         ),
       );
@@ -228,6 +242,7 @@ export class Member implements OwnershipHost {
   /** Resolves when the member has reached its `until` position; never, if it has none. */
   async #untilEnd(ownership: Ownership, signal: AbortSignal): Promise<void> {
     if (this.options.until === "never") return new Promise(() => {});
-    while (!(await ownership.hasReachedEnd())) await sleep(this.context.ports.clock, endCheckMs, signal);
+    while (!(await ownership.hasReachedEnd()) || this.extension?.hasWork())
+      await sleep(this.context.ports.clock, endCheckMs, signal);
   }
 }

@@ -11,8 +11,8 @@ export class OwnedPartition {
   readonly id: PartitionId;
   readonly topic: string;
   readonly partition: number;
-  /** Created after the group subscribed, so it is read from its start. */
-  readonly isAdded: boolean;
+  /** Whether it is read from its start whatever `from` says, like one created after the group subscribed. */
+  readonly isWhole: boolean;
   /** "draining" delivers nothing more; "released" also accepts no more offsets to commit. */
   state: "active" | "draining" | "released" = "active";
   /** Undefined until the start position is known. */
@@ -38,11 +38,11 @@ export class OwnedPartition {
   #inHand = 0;
   #idle: PromiseWithResolvers<void> | undefined;
 
-  constructor(id: PartitionId, topic: string, isAdded: boolean, onUncommitted: (partition: OwnedPartition) => void) {
+  constructor(id: PartitionId, topic: string, isWhole: boolean, onUncommitted: (partition: OwnedPartition) => void) {
     this.id = id;
     this.topic = topic;
     this.partition = id.partition;
-    this.isAdded = isAdded;
+    this.isWhole = isWhole;
     this.#onUncommitted = onUncommitted;
   }
 

@@ -29,6 +29,7 @@ export interface OwnershipHost {
   readonly settings: MemberSettings;
   readonly timeouts: GroupTimeouts;
   readonly reader: PartitionReader;
+  readonly extension: { readonly wholeTopics: readonly string[] } | undefined;
   /** Whether newly assigned partitions start paused. */
   readonly isPaused: boolean;
   readonly closing: AbortSignal;
@@ -143,9 +144,10 @@ export class Ownership {
     for (const [key, { id, topic }] of this.#target) {
       // A partition of a recreated topic waits until its namesake is released.
       if (this.#held.has(key) || this.get({ topic: topic.topicName, partition: id.partition })) continue;
-      const partition = new OwnedPartition(id, topic.topicName, id.partition >= topic.firstAddedPartition, (owned) =>
-        this.committer.queue(owned),
-      );
+      const isWhole =
+        id.partition >= topic.firstAddedPartition ||
+        this.#host.extension?.wholeTopics.includes(topic.topicName) === true;
+      const partition = new OwnedPartition(id, topic.topicName, isWhole, (owned) => this.committer.queue(owned));
       partition.isPaused = this.#host.isPaused;
       partition.beginWork();
       this.#held.set(key, partition);

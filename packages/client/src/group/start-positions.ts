@@ -57,7 +57,7 @@ async function locateWithRetry(start: StartContext, partitions: readonly OwnedPa
 async function locateOnce(start: StartContext, partitions: readonly OwnedPartition[]): Promise<void> {
   const { from, until } = start.options;
   const fresh = partitions.filter(({ next }) => next === undefined);
-  const offsets = await lookUp(start, fresh, ({ isAdded }) => (isAdded ? "earliest" : from));
+  const offsets = await lookUp(start, fresh, ({ isWhole }) => (isWhole ? "earliest" : from));
   const checkpoints = offsets.map((offset) => ({ offset, leaderEpoch: undefined, metadata: "" }));
   // Without this commit, a member that takes over would resolve "latest" again and skip records.
   // An explicit offset needs none, and must not be stored before it has proved to be in range.

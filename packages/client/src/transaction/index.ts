@@ -10,3 +10,4 @@ export type {
   TransactionBody,
   TransactionOptions,
 } from "./options.ts";
+export type { StateDefinition } from "./pipeline-extension.ts";

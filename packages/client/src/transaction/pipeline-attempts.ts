@@ -17,6 +17,9 @@ import type { PipelineHandler, PipelineTransaction } from "./options.ts";
  */
 export type AttemptResult = "finished" | "commit" | "again";
 
+/** Identifies the work within its partition: an offset, or the name of a result that no input record stands for. */
+export type AttemptId = number | string;
+
 interface FailedRecord {
   readonly attempts: number;
   readonly error: unknown;
@@ -34,8 +37,8 @@ export class PipelineAttempts {
   readonly #member: Member;
   readonly #handler: PipelineHandler;
   readonly #policy: FailurePolicy;
-  /** Unfinished records by offset. A partition's next owner starts their attempts over. */
-  readonly #failed = new WeakMap<OwnedPartition, Map<number, FailedRecord>>();
+  /** Unfinished records. A partition's next owner starts their attempts over. */
+  readonly #failed = new WeakMap<OwnedPartition, Map<AttemptId, FailedRecord>>();
   #tx!: OpenTransaction;
   #view!: PipelineTransaction;
 
@@ -58,14 +61,18 @@ export class PipelineAttempts {
   }
 
   /** Monotonic. The record must not be attempted earlier. */
-  retryAtMs(partition: OwnedPartition, record: ConsumerRecord): number {
-    return this.#failed.get(partition)?.get(record.offset)?.retryAtMs ?? Number.NEGATIVE_INFINITY;
+  retryAtMs(partition: OwnedPartition, id: AttemptId): number {
+    return this.#failed.get(partition)?.get(id)?.retryAtMs ?? Number.NEGATIVE_INFINITY;
   }
 
   /** @throws an error that must abort the transaction. */
-  async attempt(partition: OwnedPartition, record: ConsumerRecord): Promise<AttemptResult> {
+  async attempt(
+    partition: OwnedPartition,
+    record: ConsumerRecord,
+    id: AttemptId = record.offset,
+  ): Promise<AttemptResult> {
     const tx = this.#tx;
-    const earlier = this.#failed.get(partition)?.get(record.offset);
+    const earlier = this.#failed.get(partition)?.get(id);
     if (earlier?.next === "dead-letter") {
       this.#deadLetter(record, earlier);
     } else {
@@ -78,12 +85,12 @@ export class PipelineAttempts {
         const isClean = output?.discard() === true;
         // The abort probably caused the error, so it costs no attempt.
         if (tx.signal.aborted) throw error;
-        this.#countFailure(partition, record, error, isClean, earlier);
+        this.#countFailure(partition, record, id, error, isClean, earlier);
         return "again";
       }
       output?.release();
     }
-    if (earlier !== undefined) this.#failed.get(partition)!.delete(record.offset);
+    if (earlier !== undefined) this.#failed.get(partition)!.delete(id);
     return earlier?.hasAborted ? "commit" : "finished";
   }
 
@@ -91,6 +98,7 @@ export class PipelineAttempts {
   #countFailure(
     partition: OwnedPartition,
     record: ConsumerRecord,
+    id: AttemptId,
     error: unknown,
     isClean: boolean,
     earlier: FailedRecord | undefined,
@@ -103,8 +111,8 @@ export class PipelineAttempts {
     this.afterAbort = isClean ? undefined : "rewind";
     const retryAtMs =
       this.#member.context.ports.clock.monotonicMs() + (next === "retry" ? this.#policy.backoff.delayMs(attempts) : 0);
-    const ofPartition = this.#failed.get(partition) ?? new Map<number, FailedRecord>();
-    ofPartition.set(record.offset, {
+    const ofPartition = this.#failed.get(partition) ?? new Map<AttemptId, FailedRecord>();
+    ofPartition.set(id, {
       attempts,
       error,
       next,

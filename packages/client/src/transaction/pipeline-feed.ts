@@ -9,6 +9,7 @@ import { TransactionTimeoutError } from "./errors.ts";
 import type { OpenTransaction } from "./open-transaction.ts";
 import type { pipelineBounds } from "./options.ts";
 import type { AttemptResult, PipelineAttempts } from "./pipeline-attempts.ts";
+import type { Feed } from "./pipeline-extension.ts";
 import type { PipelineInputs } from "./pipeline-inputs.ts";
 
 /** A batch may span several transactions. */
@@ -19,10 +20,8 @@ interface OpenBatch extends AssignedBatch {
   unfinished: ConsumerRecord | undefined;
 }
 
-export class PipelineFeed {
-  /** The record of the handler call in progress. */
+export class PipelineFeed implements Feed {
   inHand: ConsumerRecord | undefined;
-  /** The record that was in hand when the current transaction timed out. */
   timedOut: ConsumerRecord | undefined;
   readonly #member: Member;
   readonly #attempts: PipelineAttempts;
@@ -37,7 +36,7 @@ export class PipelineFeed {
     this.#limits = limits;
   }
 
-  /** @returns false if the member is closing, or `signal` aborted first. */
+  /** @returns false also if `signal` aborted first. */
   async waitForInput(signal?: AbortSignal): Promise<boolean> {
     while (this.#current === undefined) {
       const taken = await this.#member.take(signal);
@@ -53,7 +52,6 @@ export class PipelineFeed {
     return true;
   }
 
-  /** Adds the partition of the waiting input to a new transaction. @returns false if it was revoked meanwhile. */
   begin(inputs: PipelineInputs): boolean {
     const open = this.#current;
     this.timedOut = undefined;
@@ -95,11 +93,10 @@ export class PipelineFeed {
     this.#lastEndMs = clock.monotonicMs();
   }
 
-  /** Waits until a failed record is due again. No transaction is open meanwhile, so readers are not blocked. */
   async awaitBackoff(): Promise<void> {
     const { clock } = this.#member.context.ports;
     for (let open = this.#current; open?.unfinished !== undefined; open = this.#current) {
-      const leftMs = this.#attempts.retryAtMs(open.partition, open.unfinished) - clock.monotonicMs();
+      const leftMs = this.#attempts.retryAtMs(open.partition, open.unfinished.offset) - clock.monotonicMs();
       const ended = AbortSignal.any([open.partition.signal, this.#member.closing]);
       if (leftMs <= 0 || ended.aborted) return;
       await sleep(clock, Math.ceil(leftMs), ended).catch(() => {});
@@ -127,7 +124,7 @@ export class PipelineFeed {
       this.#open = undefined;
       return "exhausted";
     }
-    if (nowMs < this.#attempts.retryAtMs(open.partition, record)) return "backoff";
+    if (nowMs < this.#attempts.retryAtMs(open.partition, record.offset)) return "backoff";
     let result: AttemptResult;
     this.inHand = record;
     try {

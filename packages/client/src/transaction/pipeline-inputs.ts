@@ -14,6 +14,7 @@ import type { BrokerCall } from "../routing/brokers.ts";
 export interface Progress {
   offset: Offset;
   leaderEpoch: number | undefined;
+  metadata: string;
 }
 
 export class PipelineInputs {
@@ -49,7 +50,7 @@ export class PipelineInputs {
   add(partition: OwnedPartition): Progress {
     let progress = this.#progress.get(partition);
     if (progress === undefined) {
-      progress = { offset: partition.next!, leaderEpoch: partition.leaderEpoch };
+      progress = { offset: partition.next!, leaderEpoch: partition.leaderEpoch, metadata: "" };
       this.#progress.set(partition, progress);
       partition.beginWork();
       this.#watch(partition.signal);
@@ -65,7 +66,7 @@ export class PipelineInputs {
     const entries = [...this.#progress];
     for (let at = 0; at < entries.length; at += offsetsPerRequest) {
       const some = entries.slice(at, at + offsetsPerRequest);
-      const offsets = some.map(([{ id }, progress]) => ({ id, ...progress, metadata: "" }));
+      const offsets = some.map(([{ id }, progress]) => ({ id, ...progress }));
       const request = { groupId, member: session.identity, sequence: committer.nextSequence(), offsets };
       const commit: BrokerCall<readonly Outcome<void>[]> = ({ transactions }, within) =>
         transactions.commitOffsetsInTransaction(sender, request, within);
@@ -81,7 +82,7 @@ export class PipelineInputs {
   committed(): void {
     const offsets = [...this.#progress].map(([owned, progress]) => {
       owned.advance(progress.offset, progress.leaderEpoch);
-      return { topic: owned.topic, partition: owned.partition, ...progress, metadata: "" };
+      return { topic: owned.topic, partition: owned.partition, ...progress };
     });
     const { identity } = this.#ownership.session;
     void this.#member.notify(() => this.#member.options.onCommitted?.(offsets, identity));

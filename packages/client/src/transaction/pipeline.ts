@@ -15,6 +15,7 @@ import { toGroupRun } from "../run/group-run.ts";
 import { CommitUnknownError, isRepeatable } from "./errors.ts";
 import { type Pipeline, type PipelineHandler, type PipelineOptions, pipelineBounds } from "./options.ts";
 import { PipelineAttempts } from "./pipeline-attempts.ts";
+import type { Feed, PipelineExtension, TransactionOutcome } from "./pipeline-extension.ts";
 import { PipelineFeed } from "./pipeline-feed.ts";
 import { PipelineInputs } from "./pipeline-inputs.ts";
 import { explainMissingTopic, pipelineUsage, sourceOf } from "./pipeline-source.ts";
@@ -34,8 +35,9 @@ export function startPipeline(
   options: PipelineOptions,
   handler: PipelineHandler,
   members: Set<Member>,
+  extension?: PipelineExtension,
 ): Pipeline {
-  const runner = new PipelineRunner(context, options, checkOptions(options, handler), handler, members);
+  const runner = new PipelineRunner(context, options, checkOptions(options, handler), handler, members, extension);
   return toGroupRun(runner.member, runner.run(), (error) => explainMissingTopic(options, error));
 }
 
@@ -68,7 +70,7 @@ class PipelineRunner {
   readonly #limits: Limits;
   readonly #backoff: Backoff;
   readonly #attempts: PipelineAttempts;
-  readonly #feed: PipelineFeed;
+  readonly #feed: Feed;
   /** Each instance has an id of its own. The group fences an instance that has lost its partitions. */
   #producer: TransactionalProducer;
   /** Both count since the last commit. */
@@ -81,6 +83,7 @@ class PipelineRunner {
     limits: Limits,
     handler: PipelineHandler,
     members: Set<Member>,
+    extension: PipelineExtension | undefined,
   ) {
     const { topics, from } = sourceOf(context, options);
     const { deadLetter, retry = deadLetter === undefined ? { attempts: 1 } : {}, onError } = options;
@@ -97,13 +100,17 @@ class PipelineRunner {
       members,
       async (signal) => {
         await policy.deadLetters?.createIfMissing(signal);
+        await extension?.prepare(signal);
         await retryIndefinitely(context, this.#backoff, signal, () =>
           this.#producer.initialize(limits.timeoutMs, signal),
         );
       },
+      extension,
     );
     this.#attempts = new PipelineAttempts(this.member, handler, policy);
-    this.#feed = new PipelineFeed(this.member, this.#attempts, limits);
+    this.#feed =
+      extension?.createFeed(this.member, this.#attempts, limits) ??
+      new PipelineFeed(this.member, this.#attempts, limits);
   }
 
   async run(): Promise<void> {
@@ -111,7 +118,8 @@ class PipelineRunner {
     while (await this.#feed.waitForInput()) {
       const inputs = new PipelineInputs(member);
       try {
-        await this.#transact(inputs);
+        const outcome = await this.#transact(inputs);
+        if (this.#feed.end !== undefined) await this.#feed.end(outcome);
       } catch (error) {
         if (!member.abandoned.aborted) member.fail(error);
       }
@@ -121,14 +129,14 @@ class PipelineRunner {
       await this.#feed.awaitBackoff();
     }
     this.#producer.release();
-    await member.closed;
+    await member.closed.finally(() => this.#feed.close?.());
   }
 
   /** @throws the error that ends the pipeline. */
-  async #transact(inputs: PipelineInputs): Promise<void> {
+  async #transact(inputs: PipelineInputs): Promise<TransactionOutcome> {
     const { member } = this;
     const feed = this.#feed;
-    if (!feed.begin(inputs)) return;
+    if (!feed.begin(inputs)) return "aborted";
     this.#attempts.reset();
     let filling: Promise<void> = Promise.resolve();
     try {
@@ -143,15 +151,17 @@ class PipelineRunner {
       await this.#awaitHandler(filling, error);
       await this.#producer.idle;
       const { afterAbort, deadLetterError } = this.#attempts;
-      if (afterAbort === "rewind" && member.closing.aborted) return;
+      if (afterAbort === "rewind" && member.closing.aborted) return "aborted";
       if (afterAbort === "end") throw this.#isPlain && error instanceof HandlerError ? blendWithCause(error) : error;
       if (member.closing.aborted) throw error;
       if (afterAbort === undefined && !(isRepeatable(error) || isFencing(error))) throw deadLetterError ?? error;
-      return this.#recover(inputs, error);
+      await this.#recover(inputs, error);
+      return error instanceof CommitUnknownError ? "unknown" : "aborted";
     }
     this.#failures = 0;
     this.#handlerTimeouts = 0;
     inputs.committed();
+    return "committed";
   }
 
   /** Whether the caller has left the handler's failures to its own `catch`. */

@@ -19,6 +19,7 @@ import {
   transactionBounds,
 } from "./options.ts";
 import { startPipeline } from "./pipeline.ts";
+import type { PipelineExtension } from "./pipeline-extension.ts";
 import type { TransactionContext } from "./transactional-id.ts";
 import { generatedId, TransactionalProducer, type TransactionPlan } from "./transactional-producer.ts";
 
@@ -67,8 +68,8 @@ export class Transactions {
     return this.#track(this.#context.tracing.transaction(run));
   }
 
-  pipeline(options: PipelineOptions, handler: PipelineHandler): Pipeline {
-    return startPipeline(this.#context, options, handler, this.#members);
+  pipeline(options: PipelineOptions, handler: PipelineHandler, extension?: PipelineExtension): Pipeline {
+    return startPipeline(this.#context, options, handler, this.#members, extension);
   }
 
   /** Waits for the calls in progress. Aborting the signal aborts their transactions. */

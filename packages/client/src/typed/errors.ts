@@ -136,3 +136,8 @@ function pathText(path: readonly PropertyKey[]): string {
 function shorten(text: string): string {
   return text.length > textLengthMax ? `${text.slice(0, textLengthMax).toWellFormed()}…` : text;
 }
+
+/** The first issues, as the messages of these errors list them. */
+export function describeRejection(rejection: Rejection): string {
+  return summary(boundedIssues(rejection), rejection);
+}

@@ -1,0 +1,106 @@
+// Joins an operator and the engine into the `state` option of a pipeline.
+
+import type { ClientContext } from "../../client-context.ts";
+import { describeValue } from "../../errors/describe-value.ts";
+import type { Member } from "../../group/member.ts";
+import type { PipelineOptions } from "../../transaction/options.ts";
+import type {
+  ExtendedPipeline,
+  PipelineExtension,
+  StateAttacher,
+  StateDefinition,
+} from "../../transaction/pipeline-extension.ts";
+import { isTopic, topicName } from "../../typed/topic.ts";
+import { TopicReader, untypedOptions } from "../../typed/topic-reader.ts";
+import { invalidConfig } from "../errors.ts";
+import { openDiskStores } from "../stores/disk-store.ts";
+import { memoryStores } from "../stores/memory-store.ts";
+import { StateFeed } from "./feed.ts";
+import type { Operator, OperatorHost } from "./operator.ts";
+import { Processor } from "./processor.ts";
+import { StateTopics } from "./topics.ts";
+
+/** @param options of the pipeline. */
+type OperatorFactory = (host: OperatorHost, options: PipelineOptions, handler: never) => Operator;
+
+export function defineState<State>(create: OperatorFactory): StateDefinition<State> {
+  const attacher: StateAttacher = {
+    attach: (context, options, handler) => attach(context, options as PipelineOptions, handler, create),
+  };
+  return attacher as unknown as StateDefinition<State>;
+}
+
+/** @throws {ClusterError} INVALID_CONFIG */
+function attach(
+  context: ClientContext,
+  given: PipelineOptions,
+  handler: unknown,
+  create: OperatorFactory,
+): ExtendedPipeline {
+  const { id } = given;
+  if (typeof id !== "string" || typeof handler !== "function")
+    throw invalidConfig('a pipeline with state takes options with an id, such as "revenue", and a handler function');
+  let member: Member;
+  let feed: StateFeed;
+  let stores = memoryStores;
+  const fail = (error: unknown): never => {
+    member.fail(error);
+    throw error;
+  };
+  const operator = create({ id, clock: context.ports.clock, reader: () => reader, fail }, given, handler as never);
+  const refs = [operator.table ?? [], operator.streams].flat();
+  checkOperator(operator, refs);
+  const reader = TopicReader.of(refs, given);
+  const topics = new StateTopics(context, id, operator);
+  const options = {
+    ...untypedOptions<PipelineOptions>(given, reader),
+    topics: refs.map(topicName<string>),
+    assignor: assignorOf(given, topics),
+  };
+  if (topics.repartition !== undefined) checkRepartition(options);
+  const processor = new Processor(context, options, reader, topics, operator, fail);
+  const extension: PipelineExtension = {
+    ownTopics: [topics.repartition ?? []].flat(),
+    wholeTopics: [topics.repartition ?? [], topics.table ?? []].flat(),
+    hasWork: () => feed.hasWork,
+    async prepare(signal) {
+      if (operator.directory !== undefined) stores = await openDiskStores(id, operator.directory);
+      await topics.prepare(signal);
+    },
+    createFeed(created, attempts, limits) {
+      member = created;
+      feed = new StateFeed(member, attempts, limits, processor, () => stores);
+      return feed;
+    },
+  };
+  return [processor.options, processor.handle, extension];
+}
+
+function checkOperator({ streams, directory, groupBy, time }: Operator, refs: readonly unknown[]): void {
+  const wrong = refs.findIndex((ref) => typeof ref !== "string" && !isTopic(ref));
+  if (wrong >= 0 || streams.length === 0)
+    throw invalidConfig(
+      `an input is ${describeValue(refs[wrong])}; a pipeline with state needs the names of its topics`,
+    );
+  if (directory !== undefined && (typeof directory !== "string" || directory === ""))
+    throw invalidConfig(`directory is ${describeValue(directory)}; expected a path`);
+  for (const [name, option] of Object.entries({ groupBy, time }))
+    if (option !== undefined && typeof option !== "function")
+      throw invalidConfig(`${name} is ${describeValue(option)}; expected a function of the record`);
+}
+
+/** Only the range assignor gives partition N of several topics to one member. */
+function assignorOf({ assignor }: PipelineOptions, { inputs }: StateTopics): PipelineOptions["assignor"] {
+  if (inputs.length === 1) return assignor;
+  if (assignor === undefined || assignor === "range") return "range";
+  throw invalidConfig(`assignor is ${describeValue(assignor)}; state with several inputs needs "range"`);
+}
+
+function checkRepartition({ until = "never", isolation }: PipelineOptions): void {
+  if (until !== "never")
+    throw invalidConfig(
+      "until cannot be used with groupBy, since the end of the repartition topic is not known in advance",
+    );
+  if (isolation === "read-uncommitted")
+    throw invalidConfig('isolation "read-uncommitted" cannot be used with groupBy, since aborted copies would count');
+}

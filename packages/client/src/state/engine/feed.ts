@@ -1,0 +1,336 @@
+// Fills the transactions of a pipeline with state: closes what is due, merges each task's inputs by
+// time, and writes the changes. After the outcome it applies or discards them.
+
+import { sleep } from "@varve/runtime";
+import type { ConsumerRecord } from "../../consumer/consumer-record.ts";
+import type { Member } from "../../group/member.ts";
+import type { Values } from "../../options/options.ts";
+import { TransactionTimeoutError } from "../../transaction/errors.ts";
+import type { OpenTransaction } from "../../transaction/open-transaction.ts";
+import type { pipelineBounds } from "../../transaction/options.ts";
+import type { AttemptId, AttemptResult, PipelineAttempts } from "../../transaction/pipeline-attempts.ts";
+import type { Feed, TransactionOutcome } from "../../transaction/pipeline-extension.ts";
+import type { PipelineInputs } from "../../transaction/pipeline-inputs.ts";
+import { dueOf } from "../stores/entry.ts";
+import type { Stores } from "../stores/store.ts";
+import type { InputQueue } from "./input-queue.ts";
+import type { Result } from "./partition-state.ts";
+import type { Processor } from "./processor.ts";
+import type { Task } from "./task.ts";
+import { TaskSet } from "./task-set.ts";
+import { startUpkeep } from "./upkeep.ts";
+
+/** UTF-16 units of changed state at which a transaction ends. */
+const changedLengthMax = 4_000_000;
+/** Due entries of one task in one transaction. */
+const dueKeysMax = 10_000;
+/** The range of `StateFeed.#updatesMax`. */
+const updatesLimits = { min: 16, max: 65_536 };
+/** How often a task that waits for an input looks again. A fetch without records does not wake it. */
+const lagPollMs = 20;
+
+export class StateFeed implements Feed {
+  inHand: ConsumerRecord | undefined;
+  timedOut: ConsumerRecord | undefined;
+  readonly #member: Member;
+  readonly #attempts: PipelineAttempts;
+  readonly #limits: Values<typeof pipelineBounds>;
+  readonly #processor: Processor;
+  readonly #stores: () => Stores;
+  readonly #tasks: TaskSet;
+  /** The tasks in the open transaction. */
+  readonly #joined = new Set<Task>();
+  /** Ends the current wait for input. */
+  #waiting: AbortController | undefined;
+  /** Monotonic: when the previous transaction stopped taking records, and when this one must. */
+  #lastEndMs = Number.NEGATIVE_INFINITY;
+  #endMs = 0;
+  #steps = 0;
+  /** Updates at which a transaction ends. It follows the handler's speed, so that emitting them cannot time out. */
+  #updatesMax = updatesLimits.min;
+  #backoff: { readonly task: Task; readonly untilMs: number } | undefined;
+
+  constructor(
+    member: Member,
+    attempts: PipelineAttempts,
+    limits: Values<typeof pipelineBounds>,
+    processor: Processor,
+    stores: () => Stores,
+  ) {
+    const { topics, operator, warnOnce } = processor;
+    const wake = () => this.#waiting?.abort(null);
+    this.#member = member;
+    this.#attempts = attempts;
+    this.#limits = limits;
+    this.#processor = processor;
+    this.#stores = stores;
+    this.#tasks = new TaskSet({ member, topics, signature: operator.signature, stores, onReady: wake });
+    startUpkeep({ member, topics, tasks: this.#tasks, eventTime: operator.eventTime, wake, warnOnce });
+  }
+
+  /** Whether a record or a due entry waits. */
+  get hasWork(): boolean {
+    this.#tasks.reconcile();
+    const isRestoring = ({ isSource, state }: Task) => !isSource && state === undefined;
+    const hasRecords = this.#member.partitions.some((partition) => !this.#tasks.queueOf(partition).isEmpty);
+    return hasRecords || [...this.#tasks].some((task) => isRestoring(task) || this.#isDue(task));
+  }
+
+  async waitForInput(): Promise<boolean> {
+    while (!this.#member.closing.aborted) {
+      if (this.#runnable() !== undefined) return true;
+      await this.#receive(Number.POSITIVE_INFINITY);
+    }
+    return false;
+  }
+
+  begin(inputs: PipelineInputs): boolean {
+    const task = this.#runnable();
+    this.timedOut = undefined;
+    if (task !== undefined) this.#join(task, inputs);
+    return task !== undefined;
+  }
+
+  /** Takes in records for as long as `PipelineFeed.fill` would. */
+  async fill(tx: OpenTransaction, inputs: PipelineInputs): Promise<void> {
+    const { clock } = this.#member.context.ports;
+    const { commitIntervalMs } = this.#limits;
+    const { topics } = this.#processor;
+    this.#endMs = clock.monotonicMs() + commitIntervalMs;
+    this.#steps = 0;
+    this.#attempts.begin(tx);
+    const onAbort = () => {
+      this.timedOut = tx.signal.reason instanceof TransactionTimeoutError ? this.inHand : undefined;
+      inputs.end();
+    };
+    tx.signal.addEventListener("abort", onAbort, { once: true });
+    inputs.ended.addEventListener("abort", () => this.#waiting?.abort(null), { once: true });
+    const closed = new Set<Task>();
+    while (!inputs.ended.aborted) {
+      const task = this.#runnable(closed);
+      if (task === undefined) {
+        const untilMs = Math.min(this.#endMs, this.#lastEndMs + commitIntervalMs);
+        if (clock.monotonicMs() >= untilMs) break;
+        await this.#receive(untilMs);
+        continue;
+      }
+      this.#join(task, inputs);
+      if (!closed.has(task) && this.#isDue(task) && !(await this.#closeDue(task, tx, inputs))) break;
+      closed.add(task);
+      if (!(await this.#handleRecords(task, tx, inputs))) break;
+    }
+    this.#lastEndMs = clock.monotonicMs();
+    await this.#emitUpdates(tx);
+    tx.signal.throwIfAborted();
+    for (const task of this.#joined) {
+      task.stamp(topics);
+      await task.state?.write(tx, topics.changelogName, task.partition);
+    }
+  }
+
+  async end(outcome: TransactionOutcome): Promise<void> {
+    const tasks = [...this.#joined];
+    const wallMs = this.#member.context.ports.clock.wallMs();
+    this.#joined.clear();
+    for (const task of tasks) task.endTransaction(outcome === "committed");
+    if (outcome === "committed") {
+      this.#processor.countLate(tasks.reduce((sum, { state }) => sum + (state?.lateCount ?? 0), 0));
+      await Promise.all(tasks.map(({ state }) => state?.commit(wallMs)));
+      return;
+    }
+    for (const task of tasks) {
+      task.state?.discard();
+      // Only the changelog knows whether the changes count.
+      if (outcome === "unknown" && task.state !== undefined && task.isOwned)
+        this.#tasks.restore(task, task.state.store);
+    }
+  }
+
+  async awaitBackoff(): Promise<void> {
+    if (this.#backoff === undefined) return;
+    const { task, untilMs } = this.#backoff;
+    const { context, closing } = this.#member;
+    const ended = AbortSignal.any([closing, ...task.inputs.map(({ partition }) => partition.signal)]);
+    const leftMs = Math.ceil(untilMs - context.ports.clock.monotonicMs());
+    this.#backoff = undefined;
+    if (leftMs > 0) await sleep(context.ports.clock, leftMs, ended).catch(() => {});
+  }
+
+  async close(): Promise<void> {
+    await this.#tasks.settled();
+    await this.#stores().close();
+  }
+
+  /** @param closed tasks whose due entries wait for the next transaction. */
+  #runnable(closed?: ReadonlySet<Task>): Task | undefined {
+    this.#tasks.reconcile();
+    for (const task of this.#tasks) {
+      if (!task.isSource && task.state === undefined) continue;
+      if (task.hasInput || (!closed?.has(task) && this.#isDue(task))) return task;
+    }
+    return undefined;
+  }
+
+  /** Waits for a batch, another cause to look at the tasks, or the monotonic time `untilMs`. */
+  async #receive(untilMs: number): Promise<void> {
+    const { clock } = this.#member.context.ports;
+    const isMerging = (task: Task) => task.state !== undefined && task.inputs.some(({ isEmpty }) => !isEmpty);
+    const isStarting = this.#member.partitions.some(({ position }) => position === undefined);
+    const pollMs = isStarting || [...this.#tasks].some(isMerging) ? lagPollMs : Number.POSITIVE_INFINITY;
+    const waitMs = Math.max(0, Math.min(pollMs, untilMs - clock.monotonicMs()));
+    const waiting = new AbortController();
+    const timer = Number.isFinite(waitMs) ? clock.setTimer(waitMs, () => waiting.abort(null)) : undefined;
+    this.#waiting = waiting;
+    const taken = await this.#member.take(waiting.signal);
+    timer?.cancel();
+    if (taken !== undefined && this.#member.reader.isCurrent(taken.batch))
+      this.#tasks.queueOf(taken.partition).push(taken.batch);
+  }
+
+  #join(task: Task, inputs: PipelineInputs): void {
+    task.join(inputs);
+    this.#joined.add(task);
+  }
+
+  /** Entries up to this time are due: event time with windows, and otherwise wall time. */
+  #dueLimitMs(task: Task): number {
+    if (this.#processor.operator.eventTime === undefined) return Math.floor(this.#member.context.ports.clock.wallMs());
+    return Math.max(task.state!.header.closedMs, task.grantedMs);
+  }
+
+  #isDue(task: Task): boolean {
+    return task.state !== undefined && task.nextDueMs <= this.#dueLimitMs(task);
+  }
+
+  /** Closes committed entries. @returns false if the transaction must end. */
+  async #closeDue(task: Task, tx: OpenTransaction, inputs: PipelineInputs): Promise<boolean> {
+    const state = task.state!;
+    const limitMs = this.#dueLimitMs(task);
+    const keys = await state.store.dueKeys(limitMs, dueKeysMax);
+    for (const key of keys) {
+      for (let entry = state.get(key); dueOf(entry) <= limitMs; entry = state.get(key)) {
+        const step = this.#nextStep(task, tx, inputs);
+        if (step === "end") return false;
+        if (step !== "go") await step;
+        const id = `${dueOf(entry)} ${key}`;
+        if (this.#mustWait(task, task.inputs[0]!, id)) return false;
+        if (this.#processor.mayRetry) state.save();
+        const result = this.#processor.close(state, key, entry!);
+        const outcome = result === undefined ? "finished" : await this.#emit(task, result, id);
+        if (outcome === "again") state.undo();
+        if (outcome === "commit") return false;
+      }
+    }
+    return keys.length < dueKeysMax;
+  }
+
+  /** Handles records until the task has none to take. @returns false if the transaction must end. */
+  async #handleRecords(task: Task, tx: OpenTransaction, inputs: PipelineInputs): Promise<boolean> {
+    const processor = this.#processor;
+    const { state } = task;
+    let isFirst = true;
+    for (;;) {
+      let input: InputQueue | undefined = task.inputs[0]!;
+      if (task.inputs.length > 1) input = await this.#earliestInput(task);
+      const record = input?.peek();
+      if (input === undefined || record === undefined) return true;
+      if (isFirst) {
+        isFirst = false;
+        task.idleSinceMs = processor.readWallClock();
+        // It must not close the entries that these records are about to open.
+        if (task.grantedMs >= 0) task.grant = undefined;
+      }
+      const step = this.#nextStep(task, tx, inputs);
+      if (step === "end") return false;
+      if (step !== "go") await step;
+      if (processor.mayRetry) {
+        if (this.#mustWait(task, input, record.offset)) return false;
+        state?.save();
+      }
+      processor.select(task, input.partition, undefined);
+      this.inHand = record;
+      let outcome: AttemptResult;
+      try {
+        outcome = await this.#attempts.attempt(input.partition, record);
+      } finally {
+        this.inHand = undefined;
+      }
+      if (outcome === "again") state?.undo();
+      else input.shift();
+      if (outcome === "commit") return false;
+    }
+  }
+
+  /** @returns undefined if an input without a record may still have an earlier one. */
+  async #earliestInput(task: Task): Promise<InputQueue | undefined> {
+    let earliest: InputQueue | undefined;
+    for (const input of task.inputs) {
+      const record = input.peek();
+      if (record === undefined) {
+        if (input.isLagging) return undefined;
+        continue;
+      }
+      input.firstTimeMs ??= await this.#processor.mergeTimeOf(record);
+      if (earliest === undefined || input.firstTimeMs < earliest.firstTimeMs!) earliest = input;
+    }
+    return earliest;
+  }
+
+  /** Whether the transaction takes one more step, at once or after a wait. It always takes the first. */
+  #nextStep(task: Task, tx: OpenTransaction, inputs: PipelineInputs): "go" | "end" | Promise<void> {
+    const member = this.#member;
+    const nowMs = member.context.ports.clock.monotonicMs();
+    const { state } = task;
+    if (inputs.ended.aborted) return "end";
+    if (this.#steps > 0) {
+      const share = this.#joined.size;
+      if (nowMs >= this.#endMs || this.#steps >= this.#limits.commitRecordsMax) return "end";
+      if (state !== undefined && state.changedLength * share >= changedLengthMax) return "end";
+      if (state !== undefined && state.updates.size * share >= this.#updatesMax) return "end";
+    }
+    this.#steps += 1;
+    if (nowMs >= member.yieldAtMs) return member.yield();
+    return tx.hasSpace ? "go" : tx.ready();
+  }
+
+  /** Whether a failed attempt is still in its backoff, for which `awaitBackoff` then waits. */
+  #mustWait(task: Task, { partition }: InputQueue, id: AttemptId): boolean {
+    const untilMs = this.#attempts.retryAtMs(partition, id);
+    if (untilMs <= this.#member.context.ports.clock.monotonicMs()) return false;
+    this.#backoff = { task, untilMs };
+    return true;
+  }
+
+  /** There are updates only without retries, so a failure ends the pipeline. */
+  async #emitUpdates(tx: OpenTransaction): Promise<void> {
+    const member = this.#member;
+    const { clock } = member.context.ports;
+    const startMs = clock.monotonicMs();
+    let count = 0;
+    for (const task of this.#joined) {
+      for (const [key, result] of task.state?.updates ?? []) {
+        tx.signal.throwIfAborted();
+        if (clock.monotonicMs() >= member.yieldAtMs) await member.yield();
+        if (!tx.hasSpace) await tx.ready();
+        // If the transaction times out here, the next one is smaller.
+        if (clock.monotonicMs() - startMs > this.#limits.timeoutMs / 4) this.#updatesMax = updatesLimits.min;
+        await this.#emit(task, result, key);
+        count += 1;
+      }
+    }
+    if (count === 0) return;
+    const fitting = (count * Math.max(this.#limits.commitIntervalMs, 1)) / (clock.monotonicMs() - startMs);
+    this.#updatesMax = Math.max(updatesLimits.min, Math.min(updatesLimits.max, 4 * this.#updatesMax, fitting));
+  }
+
+  async #emit(task: Task, result: Result, id: AttemptId): Promise<AttemptResult> {
+    const { partition } = task.inputs[0]!;
+    this.#processor.select(task, partition, result);
+    this.inHand = this.#processor.recordOf(task, result);
+    try {
+      return await this.#attempts.attempt(partition, this.inHand, id);
+    } finally {
+      this.inHand = undefined;
+    }
+  }
+}

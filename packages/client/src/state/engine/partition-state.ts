@@ -1,0 +1,149 @@
+// The state of one partition as the open transaction sees it: a store, and the changes on top of it.
+
+import { ClusterError } from "@varve/model";
+import type { OpenTransaction } from "../../transaction/open-transaction.ts";
+import type { TypedPipelineTransaction } from "../../typed/transactions.ts";
+import type { Entry } from "../stores/entry.ts";
+import type { Store } from "../stores/store.ts";
+import { type EventClock, noTime } from "./event-clock.ts";
+
+/** UTF-16 units of a key and its entry. As UTF-8 they fit into one batch. */
+export const entryLengthMax = 2_000_000;
+export const formatVersion = 1;
+const headerKey = "h";
+
+/** Written with every transaction. See docs/formats/changelog.md. */
+export interface StateHeader extends EventClock {
+  readonly version: number;
+  readonly signature: string;
+  /** Entries that are due up to this event time are closed, whether or not they are emitted yet. */
+  closedMs: number;
+  /** By `partitionKey` of an input: the offset below which the state includes its records. */
+  readonly offsets: Record<string, number>;
+}
+
+/** A call of the application's handler that no single input record stands for. */
+export interface Result {
+  /** The key and value of its dead letter. */
+  readonly key: string;
+  readonly json: string;
+  emit(tx: TypedPipelineTransaction): unknown;
+}
+
+export class PartitionState {
+  readonly store: Store;
+  header: StateHeader;
+  /** Of the open transaction, as are `lateCount` and `updates`. */
+  changedLength = 0;
+  lateCount = 0;
+  /** Results that are emitted before the commit, by the key of their entry. */
+  readonly updates: Map<string, Result> = new Map();
+  readonly #signature: string;
+  #changes = new Map<string, Entry | null>();
+  /** What the current attempt has replaced, if it may have to be undone. */
+  #savepoint: Savepoint | undefined;
+  #writtenEnd: number | undefined;
+
+  constructor(store: Store, signature: string) {
+    this.store = store;
+    this.#signature = signature;
+    this.header = this.#storedHeader();
+  }
+
+  /** Whether no transaction has committed in this partition. */
+  get isNew(): boolean {
+    return this.store.get(headerKey) === undefined;
+  }
+
+  get(key: string): Entry | undefined {
+    const changed = this.#changes.get(key);
+    return changed === undefined ? this.store.get(key) : (changed ?? undefined);
+  }
+
+  /** @param entry `null` deletes the key. @throws {ClusterError} MESSAGE_TOO_LARGE */
+  put(key: string, entry: Entry | null): void {
+    const length = key.length + (entry?.length ?? 0);
+    if (length > entryLengthMax) {
+      const message = `a key and its state take ${length} characters; the limit is ${entryLengthMax}, so split it over several keys`;
+      throw new ClusterError("MESSAGE_TOO_LARGE", message);
+    }
+    const before = this.#changes.get(key);
+    this.#savepoint?.replaced.push([key, before]);
+    this.changedLength += before === undefined ? length : length - key.length - (before?.length ?? 0);
+    this.#changes.set(key, entry);
+  }
+
+  /** Notes that the state includes the records of a partition below `offset`. */
+  include(source: string, offset: number): void {
+    const { offsets } = this.header;
+    if (this.#savepoint !== undefined) this.#savepoint.offsets[source] ??= offsets[source] ?? 0;
+    offsets[source] = offset;
+  }
+
+  /** Starts an attempt that `undo` can take back. */
+  save(): void {
+    const { timeMs, leapMs, closedMs } = this.header;
+    this.#savepoint = { replaced: [], offsets: {}, times: { timeMs, leapMs, closedMs }, lateCount: this.lateCount };
+  }
+
+  undo(): void {
+    const { replaced, offsets, times, lateCount } = this.#savepoint!;
+    for (const [key, before] of replaced.reverse()) {
+      if (before === undefined) this.#changes.delete(key);
+      else this.#changes.set(key, before);
+    }
+    Object.assign(this.header, times);
+    Object.assign(this.header.offsets, offsets);
+    this.lateCount = lateCount;
+  }
+
+  /** Adds one record per changed key to the transaction, and the header last. */
+  async write(tx: OpenTransaction, topic: string, partition: number): Promise<void> {
+    for (const [key, value] of this.#changes) {
+      if (!tx.hasSpace) await tx.ready();
+      tx.post(topic, { key, value, partition });
+    }
+    const value = JSON.stringify(this.header);
+    this.#changes.set(headerKey, value);
+    if (!tx.hasSpace) await tx.ready();
+    tx.post(topic, { key: headerKey, value, partition }, (_, receipt) => {
+      this.#writtenEnd = receipt?.offset === undefined ? undefined : receipt.offset + 1;
+    });
+  }
+
+  /** The transaction has committed. */
+  async commit(wallMs: number): Promise<void> {
+    const { source, offset } = this.store.checkpoint!;
+    // An older offset is safe: a restore applies the same changes again.
+    await this.store.apply(this.#changes, { source, offset: this.#writtenEnd ?? offset, currentAtMs: wallMs });
+    this.#endTransaction();
+  }
+
+  /** The transaction has aborted. */
+  discard(): void {
+    this.#endTransaction();
+    this.header = this.#storedHeader();
+  }
+
+  #endTransaction(): void {
+    this.#changes = new Map();
+    this.updates.clear();
+    this.changedLength = 0;
+    this.lateCount = 0;
+    this.#savepoint = undefined;
+  }
+
+  #storedHeader(): StateHeader {
+    const stored = this.store.get(headerKey);
+    if (stored !== undefined) return JSON.parse(stored) as StateHeader;
+    const times = { timeMs: noTime, leapMs: noTime, closedMs: noTime };
+    return { version: formatVersion, signature: this.#signature, ...times, offsets: {} };
+  }
+}
+
+interface Savepoint {
+  readonly replaced: [key: string, before: Entry | null | undefined][];
+  readonly offsets: Record<string, number>;
+  readonly times: Pick<StateHeader, "timeMs" | "leapMs" | "closedMs">;
+  readonly lateCount: number;
+}

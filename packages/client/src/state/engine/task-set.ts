@@ -1,0 +1,135 @@
+// Turns a member's partitions into tasks, and restores their state.
+
+import { partitionKey } from "@varve/model";
+import { Semaphore } from "@varve/runtime";
+import type { Member } from "../../group/member.ts";
+import type { OwnedPartition } from "../../group/owned-partition.ts";
+import { rebuildAdvice, StateError } from "../errors.ts";
+import type { Store, Stores } from "../stores/store.ts";
+import { InputQueue } from "./input-queue.ts";
+import { parseNote } from "./offset-note.ts";
+import { formatVersion, PartitionState } from "./partition-state.ts";
+import { restore } from "./restore.ts";
+import { Task } from "./task.ts";
+import type { StateTopics } from "./topics.ts";
+
+/** Bounds the memory of fetched changelog records. */
+const restoresMax = 4;
+
+export interface TaskSetOptions {
+  readonly member: Member;
+  readonly topics: StateTopics;
+  readonly signature: string;
+  readonly stores: () => Stores;
+  /** A task has become able to run. */
+  readonly onReady: () => void;
+}
+
+export class TaskSet {
+  readonly #options: TaskSetOptions;
+  readonly #queues = new WeakMap<OwnedPartition, InputQueue>();
+  /** By the first input. */
+  readonly #tasks = new Map<OwnedPartition, Task>();
+  /** By partition: the last restore, which must end before the next one opens the same store. */
+  readonly #restores = new Map<number, Promise<void>>();
+  readonly #permits = new Semaphore(restoresMax);
+  /** Owned partitions whose task lacks another input. */
+  incomplete: readonly OwnedPartition[] = [];
+
+  constructor(options: TaskSetOptions) {
+    this.#options = options;
+  }
+
+  [Symbol.iterator](): Iterator<Task> {
+    return this.#tasks.values();
+  }
+
+  queueOf(partition: OwnedPartition): InputQueue {
+    let queue = this.#queues.get(partition);
+    if (queue === undefined) {
+      queue = new InputQueue(partition, this.#options.member);
+      this.#queues.set(partition, queue);
+    }
+    return queue;
+  }
+
+  /** Drops the tasks that have lost an input, and starts those that have all of theirs. */
+  reconcile(): void {
+    const { member, topics } = this.#options;
+    const incomplete: OwnedPartition[] = [];
+    const isReadable = (owned: OwnedPartition | undefined) => owned?.state === "active" && owned.position !== undefined;
+    for (const [first, task] of this.#tasks) if (!task.isOwned) this.#tasks.delete(first);
+    for (const owned of member.partitions.filter(isReadable)) {
+      const isSource = topics.sources.includes(owned.topic);
+      const { partition } = owned;
+      const inputs = isSource ? [owned] : topics.inputs.map((topic) => member.ownership!.get({ topic, partition }));
+      if (!inputs.every(isReadable)) {
+        incomplete.push(owned);
+      } else if (!this.#tasks.has(inputs[0]!)) {
+        const queues = inputs.map((input) => this.queueOf(input!));
+        const task = new Task(queues, isSource, member.context.ports.clock.wallMs());
+        this.#tasks.set(inputs[0]!, task);
+        if (!isSource) this.restore(task, undefined);
+      }
+    }
+    this.incomplete = incomplete;
+  }
+
+  /** Suspends the task until its store has caught up. A failure ends the pipeline. */
+  restore(task: Task, store: Store | undefined): void {
+    const { member, onReady } = this.#options;
+    const signal = AbortSignal.any([member.closing, ...task.inputs.map(({ partition }) => partition.signal)]);
+    const earlier = this.#restores.get(task.partition);
+    task.state = undefined;
+    const run = async () => {
+      await earlier;
+      task.state = await this.#permits.run(() => this.#load(task, store, signal), signal);
+      task.idleSinceMs = member.context.ports.clock.wallMs();
+      onReady();
+    };
+    const fail = (error: unknown) => (signal.aborted ? undefined : member.fail(error));
+    this.#restores.set(task.partition, run().catch(fail));
+  }
+
+  /** Resolves when no restore is running. */
+  async settled(): Promise<void> {
+    await Promise.all(this.#restores.values());
+  }
+
+  async #load(task: Task, known: Store | undefined, signal: AbortSignal): Promise<PartitionState> {
+    const { member, topics, signature, stores } = this.#options;
+    if (task.partition >= topics.changelog.partitionCount) await topics.check(signal);
+    const store = known ?? (await stores().open(task.partition));
+    await restore(member.context, topics, task.partition, store, signal);
+    const state = new PartitionState(store, signature);
+    this.#verify(task, state);
+    return state;
+  }
+
+  /** @throws {StateError} unless the state belongs to this pipeline and to the offsets at which it resumes. */
+  #verify(task: Task, { header, isNew }: PartitionState): void {
+    const { topics, signature } = this.#options;
+    const { id } = topics;
+    if (header.version !== formatVersion) {
+      const problem = `${topics.changelogName} has format ${header.version}, but this SDK reads ${formatVersion}`;
+      throw new StateError(id, "changelog", `${problem}; upgrade @varve/client`);
+    }
+    if (header.signature !== signature) {
+      const problem = `its state is that of "${header.signature}", but it is now "${signature}"`;
+      throw new StateError(id, "definition", `${problem}; undo the change, use another id, or ${rebuildAdvice(id)}`);
+    }
+    for (const { partition } of task.inputs) {
+      const { changelog } = parseNote(partition.startMetadata);
+      if (changelog !== undefined && (isNew || changelog !== topics.changelog.topicId))
+        throw topics.lostChangelogError();
+      const included = header.offsets[partitionKey(partition.id)] ?? 0;
+      if (partition.next! < included) throw rewoundError(id, partition.name, partition.next!, included);
+    }
+  }
+}
+
+export function rewoundError(id: string, partition: string, offset: number, included: number): StateError {
+  const problem = `${partition} resumes at offset ${offset}, but the state includes its records below ${included}, so they would count twice`;
+  const cause = "the group was moved back or deleted, or its offsets expired";
+  return new StateError(id, "rewound", `${problem}; ${cause}; seek it to ${included}, or ${rebuildAdvice(id)}`);
+}

@@ -1,0 +1,115 @@
+// Moves stream time where a task's own records cannot: on idle inputs, and behind a repartition
+// topic, whose records are only as much in order as its sources are in step.
+
+import type { Member } from "../../group/member.ts";
+import { fetchOffsets } from "../../group-admin/queries.ts";
+import type { TopicPartition } from "../../routing/leader-calls.ts";
+import { listPositions } from "../../routing/list-positions.ts";
+import { never } from "../stores/entry.ts";
+import { latestOf, noTime } from "./event-clock.ts";
+import { parseNote } from "./offset-note.ts";
+import type { EventTimeSettings } from "./operator.ts";
+import type { Task } from "./task.ts";
+import type { StateTopics } from "./topics.ts";
+
+/** A slower probe suggests an outage, which has held up the producers too. */
+const healthyProbeMsMax = 2_000;
+
+export class TimeKeeper {
+  readonly #member: Member;
+  readonly #topics: StateTopics;
+  readonly #settings: EventTimeSettings;
+  /** The sources' end offsets, and the wall time since which they have not changed. */
+  #sourceEnds = "";
+  #sourcesIdleSinceMs = 0;
+  /** Wall time. Nothing before it counts as idle. */
+  #outageEndMs = 0;
+
+  constructor(member: Member, topics: StateTopics, settings: EventTimeSettings) {
+    this.#member = member;
+    this.#topics = topics;
+    this.#settings = settings;
+  }
+
+  /** Asks the cluster how far the inputs reach, and gives grants to tasks that have open entries. */
+  async probe(all: Iterable<Task>): Promise<void> {
+    const { clock } = this.#member.context.ports;
+    const tasks = [...all].filter(({ nextDueMs }) => nextDueMs !== never);
+    if (tasks.length === 0) return;
+    const startMs = clock.monotonicMs();
+    const checkHealth = () => {
+      if (clock.monotonicMs() - startMs > healthyProbeMsMax) this.#outageEndMs = clock.wallMs();
+    };
+    try {
+      if (this.#topics.repartition === undefined) await this.#grantIfIdle(tasks, checkHealth);
+      else await this.#grantFromSources(tasks, checkHealth);
+    } catch (error) {
+      this.#outageEndMs = clock.wallMs();
+      throw error;
+    }
+  }
+
+  async #grantIfIdle(tasks: readonly Task[], checkHealth: () => void): Promise<void> {
+    if (this.#settings.idleMs === never) return;
+    const ends = await this.#endsOfInputs(tasks);
+    checkHealth();
+    for (const [at, task] of tasks.entries()) {
+      if (task.state === undefined) continue;
+      if (task.inputs.some(({ partition }, input) => partition.next! < ends[at]![input]!)) {
+        task.idleSinceMs = this.#member.context.ports.clock.wallMs();
+        continue;
+      }
+      const { header } = task.state;
+      const timeMs = this.#idleTime(latestOf(header), task.idleSinceMs);
+      if (timeMs !== undefined) task.grant = { closedMs: timeMs - this.#settings.graceMs, ends: ends[at]! };
+    }
+  }
+
+  /**
+   * The stream time is that of the slowest source with a backlog. It holds for a task once that has
+   * read what the sources had written by then, so the order of the three lookups matters.
+   */
+  async #grantFromSources(tasks: readonly Task[], checkHealth: () => void): Promise<void> {
+    const { context, closing } = this.#member;
+    const { admin, id, sources } = this.#topics;
+    const committed = await fetchOffsets(context, id, closing);
+    const byName = new Map(committed.map((offset) => [`${offset.topic}-${offset.partition}`, offset]));
+    const listed = (
+      await Promise.all(sources.map((name) => admin.listOffsets(name, "latest", { signal: closing })))
+    ).flat();
+    const ends = await this.#endsOfInputs(tasks);
+    checkHealth();
+    let [slowestMs, fastestMs, latestMs] = [never, noTime, noTime];
+    for (const { topic, partition, offset: end } of listed) {
+      const { offset = 0, metadata } = byName.get(`${topic}-${partition}`) ?? {};
+      const note = parseNote(metadata);
+      if (offset < end!) slowestMs = Math.min(slowestMs, note.timeMs);
+      fastestMs = Math.max(fastestMs, note.timeMs);
+      latestMs = Math.max(latestMs, latestOf(note));
+    }
+    const sourceEnds = listed.map(({ offset }) => offset).join();
+    if (sourceEnds !== this.#sourceEnds || slowestMs !== never) this.#sourcesIdleSinceMs = context.ports.clock.wallMs();
+    this.#sourceEnds = sourceEnds;
+    const timeMs = slowestMs !== never ? slowestMs : (this.#idleTime(latestMs, this.#sourcesIdleSinceMs) ?? fastestMs);
+    for (const [at, task] of tasks.entries()) {
+      // Under a backlog, a task would never reach a grant that each probe replaces.
+      const isPending = task.grant !== undefined && task.grant.closedMs >= task.nextDueMs;
+      if (!isPending) task.grant = { closedMs: timeMs - this.#settings.graceMs, ends: ends[at]! };
+    }
+  }
+
+  /** After `idleMs`, stream time runs on with the wall clock, but never passes it. */
+  #idleTime(lastMs: number, sinceMs: number): number | undefined {
+    const wallMs = this.#member.context.ports.clock.wallMs();
+    const idleMs = wallMs - Math.max(sinceMs, this.#outageEndMs);
+    return idleMs >= this.#settings.idleMs ? Math.floor(Math.min(wallMs, lastMs + idleMs)) : undefined;
+  }
+
+  /** High watermarks, so that an open transaction counts as a backlog. */
+  async #endsOfInputs(tasks: readonly Task[]): Promise<number[][]> {
+    const latest = ({ topic, partition }: TopicPartition) => ({ topic, partition, position: "latest" as const });
+    const items = tasks.flatMap(({ inputs }) => inputs.map(({ partition }) => latest(partition)));
+    const listed = (await listPositions(this.#member.context, items, this.#member.closing)).values();
+    return tasks.map(({ inputs }) => inputs.map(() => listed.next().value!.offset!));
+  }
+}

@@ -1,0 +1,149 @@
+// The topics of a pipeline with state: creates its own, and checks that they still fit its inputs.
+
+import { validateTopicName } from "@varve/model";
+import { Backoff } from "@varve/runtime";
+import { Admin } from "../../admin/admin.ts";
+import type { TopicSpec } from "../../admin/admin-options.ts";
+import { createTopicIfMissing } from "../../admin/create-topic.ts";
+import type { ClientContext } from "../../client-context.ts";
+import { retryIndefinitely } from "../../consumer/locator.ts";
+import { producerBounds } from "../../options/options.ts";
+import { topicName } from "../../typed/topic.ts";
+import { invalidConfig, rebuildAdvice, StateError } from "../errors.ts";
+import type { Operator } from "./operator.ts";
+
+/** No cluster default may delete or reject what the state depends on. */
+const ownConfig = {
+  "max.message.bytes": producerBounds.batchBytesMax.default,
+  "message.timestamp.type": "CreateTime",
+  "message.timestamp.after.max.ms": Number.MAX_SAFE_INTEGER,
+  "message.timestamp.before.max.ms": Number.MAX_SAFE_INTEGER,
+  "retention.ms": -1,
+  "retention.bytes": -1,
+  // The active segment is never compacted or deleted, so its size adds to every restore.
+  "segment.bytes": 33_554_432,
+};
+
+export const changelogOf = (id: string): string => `${id}.changelog`;
+export const repartitionOf = (id: string): string => `${id}.repartition`;
+
+export interface Changelog {
+  readonly topicId: string;
+  readonly partitionCount: number;
+  /** See `StoreCheckpoint.source`. */
+  readonly source: string;
+  /** The topic's `delete.retention.ms`. */
+  readonly tombstoneMs: number;
+}
+
+export class StateTopics {
+  readonly id: string;
+  readonly admin: Admin;
+  readonly changelogName: string;
+  readonly table: string | undefined;
+  /** The topics that are copied to `repartition`. Empty without `groupBy`. */
+  readonly sources: readonly string[];
+  readonly repartition: string | undefined;
+  /** A task has one partition of each. The table comes first, so that it wins a tie in time. */
+  readonly inputs: readonly string[];
+  /** Set by `prepare`. */
+  changelog!: Changelog;
+  readonly #context: ClientContext;
+  readonly #lateTopic: string | undefined;
+
+  /** @throws {ClusterError} INVALID_CONFIG, INVALID_TOPIC_EXCEPTION */
+  constructor(context: ClientContext, id: string, { streams, table, groupBy, eventTime }: Operator) {
+    const names = streams.map(topicName<string>);
+    this.id = id;
+    this.admin = new Admin(context);
+    this.changelogName = changelogOf(id);
+    this.table = topicName(table);
+    this.sources = groupBy === undefined ? [] : names;
+    this.repartition = groupBy === undefined ? undefined : repartitionOf(id);
+    this.inputs = [this.table ?? [], this.repartition ?? names].flat();
+    this.#context = context;
+    this.#lateTopic = eventTime?.lateTopic;
+    const all = [...this.sources, ...this.inputs, this.changelogName, this.#lateTopic ?? []].flat();
+    for (const name of all) validateTopicName(name);
+    const twice = all.find((name, at) => all.indexOf(name) !== at);
+    if (twice !== undefined) throw invalidConfig(`pipeline ${id} uses the topic ${twice} in two roles`);
+  }
+
+  /** Creates what is missing. @throws {StateError} */
+  async prepare(signal: AbortSignal): Promise<void> {
+    const { admin, changelogName: name, id, repartition } = this;
+    const create = (spec: TopicSpec) =>
+      createTopicIfMissing(this.#context, spec, `pipeline ${id} needs the topic ${spec.name}`, signal);
+    const given = this.inputs.filter((input) => input !== repartition);
+    const counts = await this.#partitionCounts(given.length > 0 ? given : this.sources, signal);
+    if (given.length > 0) this.#checkEqual(given, counts);
+    await create({ name, partitions: Math.max(...counts), config: { ...ownConfig, "cleanup.policy": "compact" } });
+    const { topicId, partitions } = await this.#lookUp(name, signal);
+    const [{ clusterId }, entries] = await this.#retry(signal, () =>
+      Promise.all([admin.describeCluster({ signal }), admin.describeConfigs(name, { signal })]),
+    );
+    const config = new Map(entries.map(({ key, value }) => [key, value]));
+    if (config.get("cleanup.policy") !== "compact") {
+      const problem = `${name} has cleanup.policy=${config.get("cleanup.policy")}, so retention would delete state`;
+      throw new StateError(
+        id,
+        "changelog",
+        `${problem}; set it to compact, or use another id if the topic is not its changelog`,
+      );
+    }
+    const tombstoneMs = Number(config.get("delete.retention.ms"));
+    this.changelog = { topicId, partitionCount: partitions.length, source: `${clusterId} ${topicId}`, tombstoneMs };
+    if (repartition !== undefined)
+      await create({
+        name: repartition,
+        partitions: partitions.length,
+        config: { ...ownConfig, "cleanup.policy": "delete" },
+      });
+    if (this.#lateTopic !== undefined)
+      await create({ name: this.#lateTopic, config: { "max.message.bytes": ownConfig["max.message.bytes"] } });
+    await this.check(signal);
+  }
+
+  /** @throws {StateError} if keys no longer map to the partitions that hold their state. */
+  async check(signal: AbortSignal): Promise<void> {
+    const { changelog, changelogName, id, inputs } = this;
+    if ((await this.#lookUp(changelogName, signal)).topicId !== changelog.topicId) throw this.lostChangelogError();
+    const counts = await this.#partitionCounts(inputs, signal);
+    const at = counts.findIndex((count) => count !== changelog.partitionCount);
+    if (at < 0) return;
+    const problem = `${inputs[at]} has ${counts[at]} partitions, but the state was built for ${changelog.partitionCount}, so keys would miss their state`;
+    const advice = "records from before the change are then still in their old partitions, which groupBy corrects";
+    throw new StateError(id, "partition-count", `${problem}; ${rebuildAdvice(id)}; ${advice}`);
+  }
+
+  lostChangelogError(): StateError {
+    const problem = `${this.changelogName} was deleted or emptied, so the state for the committed offsets is lost`;
+    return new StateError(this.id, "changelog", `${problem}; ${rebuildAdvice(this.id)}`);
+  }
+
+  #checkEqual(names: readonly string[], counts: readonly number[]): void {
+    if (counts.every((count) => count === counts[0])) return;
+    const listed = names.map((name, at) => `${name} has ${counts[at]}`).join(", ");
+    const problem = `the inputs differ in their partition counts (${listed}), so equal keys would not meet`;
+    const advice = "use topics with equal counts, or in aggregate or a join pass groupBy, which repartitions";
+    throw new StateError(this.id, "partition-count", `${problem}; ${advice}`);
+  }
+
+  #partitionCounts(names: readonly string[], signal: AbortSignal): Promise<number[]> {
+    return Promise.all(names.map(async (name) => (await this.#lookUp(name, signal)).partitions.length));
+  }
+
+  #lookUp(name: string, signal: AbortSignal): ReturnType<ClientContext["metadata"]["resolveFresh"]> {
+    return this.#retry(signal, () => this.#context.metadata.resolveFresh(name, signal));
+  }
+
+  #retry<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+    const { ports, retryBackoffMs, retryBackoffMsMax } = this.#context;
+    return retryIndefinitely(
+      this.#context,
+      new Backoff(ports.entropy, retryBackoffMs, retryBackoffMsMax),
+      signal,
+      work,
+    );
+  }
+}

@@ -1,0 +1,10 @@
+// `@varve/client/state`: keyed state, windows and joins for pipelines. See docs/state.md.
+
+export { StateError, type StateErrorReason } from "./errors.ts";
+export { type AggregateOptions, aggregate, type WindowOptions } from "./operators/aggregate.ts";
+export type { Aggregate, WindowAggregate, WindowBounds } from "./operators/folder.ts";
+export { type JoinKind, type JoinStreamsOptions, joinStreams } from "./operators/join-streams.ts";
+export { type JoinTableOptions, joinTable } from "./operators/join-table.ts";
+export { type KeyedState, type KeyedStateOptions, keyedState } from "./operators/keyed-state.ts";
+export type { EventTimeOptions, StatefulOptions, StoreOptions, WindowedPipeline } from "./options.ts";
+export { type RebuildOptions, rebuildState } from "./rebuild.ts";

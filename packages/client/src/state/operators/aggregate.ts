@@ -1,0 +1,121 @@
+// `aggregate`: folds the records of each key into a value, for all time or per window.
+
+import { checkChoice } from "../../group/group-options.ts";
+import type { RecordOf, TopicRefs } from "../../typed/inference.ts";
+import type { StandardSchema } from "../../typed/standard-schema.ts";
+import type { TypedPipelineTransaction } from "../../typed/transactions.ts";
+import type { Varve } from "../../varve.ts";
+import type { Operator } from "../engine/operator.ts";
+import { mayRetry } from "../engine/processor.ts";
+import { invalidConfig } from "../errors.ts";
+import {
+  checkDuration,
+  checkNames,
+  type EventTimeOptions,
+  eventTimeNames,
+  eventTimeOf,
+  type StatefulOptions,
+  startOperator,
+  type WindowedPipeline,
+} from "../options.ts";
+import { type Aggregate, Folder, type WindowAggregate } from "./folder.ts";
+import { sessionWindows } from "./session-windows.ts";
+import { runningTotals, timeWindows } from "./time-windows.ts";
+import { StateFormat } from "./value-format.ts";
+
+/** Bounds the work for one record. */
+const windowsPerRecordMax = 1_000;
+
+export interface AggregateOptions<T, Value> extends Omit<StatefulOptions<RecordOf<T>>, "time"> {
+  readonly topics: T;
+  /** The value before the first record. JSON must be able to hold it. */
+  readonly initial: Value;
+  /** Returns the new value. It must be synchronous, and may change and return its argument. */
+  readonly add: (value: NoInfer<Value>, record: RecordOf<T>) => NoInfer<Value>;
+  /** As for `keyedState`. */
+  readonly schema?: StandardSchema<unknown, Value> | undefined;
+}
+
+export interface WindowOptions<T, Value>
+  extends AggregateOptions<T, Value>,
+    StatefulOptions<RecordOf<T>>,
+    EventTimeOptions {
+  /**
+   * - `{ sizeMs }`: tumbling windows, aligned to the Unix epoch.
+   * - `{ sizeMs, advanceMs }`: hopping windows, which overlap.
+   * - `{ gapMs }`: sessions, which end after a longer gap between two records. They need `merge`.
+   */
+  readonly window: { readonly sizeMs: number; readonly advanceMs?: number | undefined } | { readonly gapMs: number };
+  /** "close" (default) emits each window once. "update" emits it whenever it has changed. */
+  readonly emit?: "close" | "update" | undefined;
+  /** Combines two sessions that a record has bridged, the earlier one first. */
+  readonly merge?: ((earlier: NoInfer<Value>, later: NoInfer<Value>) => NoInfer<Value>) | undefined;
+}
+
+const ownNames = ["topics", "initial", "add", "schema", "window"];
+const windowNames = ["emit", "merge", "time", ...eventTimeNames];
+
+/**
+ * Starts a pipeline that aggregates by key and window, and calls `handler` with each result. See docs/state.md.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
+export function aggregate<const T extends TopicRefs, Value>(
+  varve: Varve,
+  options: WindowOptions<T, Value>,
+  handler: (result: WindowAggregate<Value>, tx: TypedPipelineTransaction) => unknown,
+): WindowedPipeline;
+/** Without a window, `handler` gets a key's value whenever it has changed. */
+export function aggregate<const T extends TopicRefs, Value>(
+  varve: Varve,
+  options: AggregateOptions<T, Value>,
+  handler: (result: Aggregate<Value>, tx: TypedPipelineTransaction) => unknown,
+): WindowedPipeline;
+export function aggregate(varve: Varve, given: object, handler: unknown): WindowedPipeline {
+  const options = given as WindowOptions<TopicRefs, unknown>;
+  return startOperator(varve, "aggregate", options, [...ownNames, ...windowNames], handler, (host) => {
+    const { topics, window, initial, add, merge, emit = window === undefined ? "update" : "close" } = options;
+    checkChoice("emit", emit, ["close", "update"]);
+    if (typeof add !== "function" || initial === undefined || typeof initial === "function")
+      throw invalidConfig("aggregate needs a value and a function, such as initial: 0, add: (count) => count + 1");
+    const format = new StateFormat(host, options.schema);
+    const folder = new Folder({
+      format,
+      initial,
+      add,
+      merge,
+      handler,
+      emit,
+      isCoalescing: !mayRetry(options),
+    } as never);
+    return { streams: [topics].flat(), ...windowing(options, folder) };
+  });
+}
+
+function windowing(
+  options: WindowOptions<TopicRefs, unknown>,
+  folder: Folder,
+): Pick<Operator, "signature" | "eventTime" | "onRecord" | "onDue"> {
+  const { window, merge } = options;
+  if (window === undefined) {
+    const unused = windowNames.find((name) => options[name as "emit"] !== undefined);
+    if (unused !== undefined) throw invalidConfig(`${unused} needs the window option`);
+    return { signature: "aggregate", ...runningTotals(folder) };
+  }
+  const eventTime = eventTimeOf(options);
+  const isSession = typeof window === "object" && window !== null && "gapMs" in window;
+  checkNames(isSession ? "a session window" : "window", window, isSession ? ["gapMs"] : ["sizeMs", "advanceMs"]);
+  if (isSession) {
+    const gapMs = checkDuration("window.gapMs", window.gapMs, 1);
+    if (typeof merge !== "function") throw invalidConfig("sessions need a function such as merge: (a, b) => a + b");
+    return { signature: `sessions with gaps of ${gapMs} ms`, eventTime, ...sessionWindows(folder, gapMs) };
+  }
+  if (merge !== undefined) throw invalidConfig("merge is only for sessions, which have window.gapMs");
+  const sizeMs = checkDuration("window.sizeMs", window.sizeMs, 1);
+  const advanceMsMin = Math.ceil(sizeMs / windowsPerRecordMax);
+  const advanceMs = checkDuration("window.advanceMs", window.advanceMs ?? sizeMs, advanceMsMin, sizeMs);
+  return {
+    signature: `windows of ${sizeMs} ms every ${advanceMs} ms`,
+    eventTime,
+    ...timeWindows(folder, sizeMs, advanceMs),
+  };
+}

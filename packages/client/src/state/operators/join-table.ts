@@ -1,0 +1,50 @@
+// `joinTable`: looks up each record of a stream in a table.
+
+import type { ConsumerRecord, RecordJson } from "../../consumer/consumer-record.ts";
+import type { Pipeline } from "../../transaction/options.ts";
+import type { RecordOf } from "../../typed/inference.ts";
+import { type TopicRef, topicName } from "../../typed/topic.ts";
+import type { TypedPipelineTransaction } from "../../typed/transactions.ts";
+import { andThen } from "../../typed/values.ts";
+import type { Varve } from "../../varve.ts";
+import { keyOf } from "../engine/origin.ts";
+import { invalidConfig } from "../errors.ts";
+import { type StatefulOptions, startOperator } from "../options.ts";
+import { readStored } from "./stored-record.ts";
+
+export interface JoinTableOptions<Stream, Table> extends StatefulOptions<RecordOf<Stream>> {
+  readonly stream: Stream;
+  /** A topic whose last record for each key is that key's row. It is read from its start. */
+  readonly table: Table;
+}
+
+type Handler<Item, Row> = (record: Item, row: Row | undefined, tx: TypedPipelineTransaction) => unknown;
+
+/**
+ * Starts a pipeline that calls `handler` with each record of `stream` and the row for its key. The
+ * two topics are read in the order of their times. See docs/state.md.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
+export function joinTable<const Stream extends TopicRef, const Table extends TopicRef>(
+  varve: Varve,
+  options: JoinTableOptions<Stream, Table>,
+  handler: Handler<RecordOf<Stream>, RecordOf<Table>>,
+): Pipeline {
+  const join = handler as Handler<ConsumerRecord, ConsumerRecord>;
+  return startOperator(varve, "joinTable", options, ["stream", "table"], handler, (host) => {
+    const { stream, table } = options;
+    if (stream === undefined || table === undefined) throw invalidConfig("joinTable needs the topics stream and table");
+    return {
+      signature: `join with the table ${topicName(table)}`,
+      streams: [stream],
+      table,
+      onTombstone: (state, raw) => state.put(`k${keyOf(raw)}`, null),
+      onRecord({ state, record, raw, groupKey, tx }) {
+        if (raw.topic === topicName(table)) return state.put(`k${keyOf(raw)}`, JSON.stringify(raw));
+        const entry = groupKey === undefined && raw.key === null ? undefined : state.get(`k${groupKey ?? keyOf(raw)}`);
+        if (entry === undefined) return join(record, undefined, tx);
+        return andThen(readStored(host, JSON.parse(entry) as RecordJson), (row) => join(record, row, tx));
+      },
+    };
+  });
+}

@@ -1,0 +1,47 @@
+// Aggregates with one entry per result: running totals, and tumbling and hopping windows.
+
+import { isThenable } from "../../typed/values.ts";
+import type { Operator } from "../engine/operator.ts";
+import { keyOf } from "../engine/origin.ts";
+import { dueOf, entryOf, jsonOf } from "../stores/entry.ts";
+import type { Folder } from "./folder.ts";
+
+export function runningTotals(folder: Folder): Pick<Operator, "onRecord"> {
+  return {
+    onRecord(arrival) {
+      const { state, record, raw, groupKey: key = keyOf(raw) } = arrival;
+      const id = `k${key}`;
+      const json = folder.add(state.get(id), record);
+      state.put(id, json);
+      return folder.update(arrival, id, folder.resultOf(key, json, undefined));
+    },
+  };
+}
+
+export function timeWindows(folder: Folder, sizeMs: number, advanceMs: number): Pick<Operator, "onRecord" | "onDue"> {
+  return {
+    onRecord(arrival) {
+      const { state, record, raw, timeMs, groupKey: key = keyOf(raw) } = arrival;
+      const firstMs = Math.floor(Math.max(0, timeMs - sizeMs + advanceMs) / advanceMs) * advanceMs;
+      let emitted: unknown;
+      for (let startMs = firstMs; startMs <= timeMs; startMs += advanceMs) {
+        const endMs = startMs + sizeMs;
+        if (endMs <= state.header.closedMs) continue;
+        const id = `w${startMs} ${key}`;
+        const entry = state.get(id);
+        const json = folder.add(entry && jsonOf(entry), record);
+        state.put(id, entryOf(json, endMs));
+        if (folder.emitsUpdates)
+          emitted = folder.update(arrival, id, folder.resultOf(key, json, { startMs, endMs }), emitted);
+      }
+      if (firstMs + sizeMs > state.header.closedMs) return emitted;
+      return isThenable(emitted) ? emitted.then(arrival.late) : arrival.late();
+    },
+    onDue(state, id, entry) {
+      state.put(id, null);
+      if (folder.emitsUpdates) return undefined;
+      const endMs = dueOf(entry);
+      return folder.resultOf(id.slice(id.indexOf(" ") + 1), jsonOf(entry), { startMs: endMs - sizeMs, endMs });
+    },
+  };
+}

@@ -1,0 +1,69 @@
+// Turns the application's state into JSON and back, and checks it against its schema both ways.
+
+import { ClusterError } from "@varve/model";
+import { schemaProblem } from "../../typed/define-topic.ts";
+import { describeRejection, Rejection } from "../../typed/errors.ts";
+import { toJson } from "../../typed/json.ts";
+import type { StandardSchema } from "../../typed/standard-schema.ts";
+import { encodeValue, isThenable } from "../../typed/values.ts";
+import type { OperatorHost } from "../engine/operator.ts";
+import { invalidConfig, rebuildAdvice, StateError } from "../errors.ts";
+
+export class StateFormat<Value> {
+  readonly #host: OperatorHost;
+  readonly #schema: StandardSchema | undefined;
+
+  /** @throws {ClusterError} INVALID_CONFIG */
+  constructor(host: OperatorHost, schema: StandardSchema | undefined) {
+    const problem = schema === undefined ? undefined : schemaProblem(schema);
+    if (problem !== undefined) throw invalidConfig(`the schema of the state ${problem}`);
+    this.#host = host;
+    this.#schema = schema;
+  }
+
+  /** @throws {ClusterError} INVALID_RECORD if the value would not come back from the store as it is. */
+  encode(value: Value): string {
+    if (isThenable(value))
+      throw new ClusterError("INVALID_RECORD", "the new state is a promise; it must be computed synchronously");
+    const encoded = this.#schema === undefined ? plainJson(value) : this.#checkedJson(this.#schema, value);
+    if (encoded instanceof Rejection)
+      throw new ClusterError("INVALID_RECORD", `the new state is invalid: ${describeRejection(encoded)}`);
+    return encoded;
+  }
+
+  /** Returns a new copy each time, so that changing it cannot outlast an abort. */
+  decode(json: string): Value {
+    const value: unknown = JSON.parse(json);
+    if (this.#schema === undefined) return value as Value;
+    const result = this.#synchronous(this.#schema["~standard"].validate(value));
+    if (result.issues === undefined) return result.value as Value;
+    const { id } = this.#host;
+    const problem = `stored state does not fit its schema: ${describeRejection(new Rejection(result.issues, undefined, value))}`;
+    const advice = `make the schema accept the old form, as with a default, or ${rebuildAdvice(id)}`;
+    return this.#host.fail(new StateError(id, "schema", `${problem}; ${advice}`));
+  }
+
+  #checkedJson(schema: StandardSchema, value: Value): string | Rejection {
+    const encoded = this.#synchronous(encodeValue({ name: "state", schema, codec: undefined }, value));
+    return encoded === null ? "null" : (encoded as string | Rejection);
+  }
+
+  #synchronous<T>(result: T | Promise<T>): T {
+    if (!isThenable(result)) return result;
+    result.then(undefined, () => {});
+    return this.#host.fail(
+      new StateError(this.#host.id, "schema", "the schema of the state is asynchronous; use a synchronous one"),
+    );
+  }
+}
+
+/** Without a schema, nothing would turn a string back into a `Date`. */
+function plainJson(value: unknown): string | Rejection {
+  if (Number.isFinite(value)) return `${value}`;
+  const json = toJson(value);
+  if (json instanceof Rejection) return json;
+  const changes = json.changes.filter(
+    ({ path }) => path.reduce((parent, key) => parent[key as never], value as never) !== undefined,
+  );
+  return changes.length === 0 ? json.text : new Rejection(changes);
+}

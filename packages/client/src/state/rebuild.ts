@@ -1,0 +1,58 @@
+// `rebuildState`: discards a pipeline's state, and moves its group back so that it replays its input.
+
+import { ClusterError, type LogPlaceInput } from "@varve/model";
+import { ignoreMissingGroup } from "../group-admin/queries.ts";
+import type { CallOptions } from "../options/call-options.ts";
+import { hasCode } from "../transaction/errors.ts";
+import type { Varve } from "../varve.ts";
+import { parseNote } from "./engine/offset-note.ts";
+import { changelogOf, repartitionOf } from "./engine/topics.ts";
+import { invalidConfig } from "./errors.ts";
+import { checkNames } from "./options.ts";
+
+export interface RebuildOptions extends CallOptions {
+  /** Where the replay starts, such as "-2h" or an ISO time. A join's table is always read in full. Default "earliest". */
+  readonly from?: LogPlaceInput | undefined;
+}
+
+/**
+ * Deletes the state of a stopped pipeline. Its next start builds the state again from `from`, and
+ * sends its output again. If the call fails halfway, the pipeline refuses to run until it is repeated.
+ * @throws {ClusterError} NON_EMPTY_GROUP while an instance runs; GROUP_ID_NOT_FOUND; INVALID_CONFIG.
+ */
+export async function rebuildState(varve: Varve, id: string, options: RebuildOptions = {}): Promise<void> {
+  checkNames("rebuildState", options, ["from", "signal"]);
+  if (typeof varve?.admin !== "object" || typeof id !== "string")
+    throw invalidConfig('rebuildState takes the client and the id of a pipeline, as in rebuildState(varve, "revenue")');
+  const { from = "earliest", signal } = options;
+  const { admin } = varve;
+  const group = await admin.groups.describe(id, { signal }).catch(ignoreMissingGroup);
+  if (group !== undefined && group.members.length > 0)
+    throw new ClusterError("NON_EMPTY_GROUP", `pipeline ${id} is running; stop every instance first`);
+  const offsets = (await admin.groups.offsets(id, { signal })).filter(({ topic }) => topic !== repartitionOf(id));
+  if (offsets.length === 0) {
+    await admin.describeTopic(changelogOf(id), { signal }).catch((error: unknown) => {
+      if (!hasCode(error, "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
+      throw new ClusterError("GROUP_ID_NOT_FOUND", `no pipeline ${id} has state or offsets`);
+    });
+    if (options.from !== undefined)
+      throw invalidConfig(`group ${id} has no offsets to move; leave out from here, and pass it to the pipeline`);
+  }
+  const tables = new Set(offsets.filter(({ metadata }) => parseNote(metadata).isTable).map(({ topic }) => topic));
+  const topics = [...new Set(offsets.map(({ topic }) => topic))];
+  // Planned first, so that a wrong position deletes nothing.
+  const plans = await Promise.all(
+    topics.map((topic) =>
+      admin.groups.planSeek(id, tables.has(topic) ? "earliest" : from, { topics: [topic], signal }),
+    ),
+  );
+  for (const outcome of await admin.deleteTopics([changelogOf(id), repartitionOf(id)], { signal })) {
+    if (outcome.kind !== "ok" && outcome.failure.code !== "UNKNOWN_TOPIC_OR_PARTITION")
+      throw new ClusterError(outcome.failure.code, outcome.failure.message);
+  }
+  if (plans.length > 0)
+    await admin.groups.applySeek(
+      { ...plans[0]!, partitions: plans.flatMap(({ partitions }) => partitions) },
+      { signal },
+    );
+}

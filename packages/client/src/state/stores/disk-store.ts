@@ -1,0 +1,132 @@
+// The disk store: one LevelDB for all partitions of an instance, so that they share its caches.
+// docs/formats/changelog.md has the layout of its keys.
+
+import type { Level } from "level";
+import { StateError } from "../errors.ts";
+import { type Changes, dueOf, type Entry, never } from "./entry.ts";
+import type { Store, StoreCheckpoint, Stores } from "./store.ts";
+
+/** LevelDB maps its open tables into memory, so their number and size bound the resident set. */
+const levelOptions = { maxOpenFiles: 74, maxFileSize: 1_048_576, cacheSize: 8_388_608, writeBufferSize: 8_388_608 };
+const dueDigits = 16;
+
+type Database = Level<string, string>;
+type StoreFailure = (action: string, error: unknown) => StateError;
+
+/** @throws {StateError} if `level` is not installed, or another instance uses the directory. */
+export async function openDiskStores(id: string, directory: string): Promise<Stores> {
+  const path = `${directory}/${id}.state`;
+  const failure: StoreFailure = (action, error) => {
+    // abstract-level wraps the real error in a generic one.
+    const cause = ((error as Error).cause ?? error) as Error & { readonly code?: string };
+    const advice =
+      cause.code === "LEVEL_LOCKED"
+        ? "give each instance a directory of its own"
+        : "check the disk, or delete the directory to restore the state from its changelog";
+    return new StateError(id, "store", `cannot ${action} ${path}: ${cause.message}; ${advice}`, { cause });
+  };
+  let level: typeof import("level");
+  try {
+    level = await import("level");
+  } catch (cause) {
+    throw new StateError(id, "store", 'the directory option needs the package "level"; run npm install level', {
+      cause,
+    });
+  }
+  const database: Database = new level.Level(path, levelOptions);
+  await database.open().catch((error: unknown) => Promise.reject(failure("open", error)));
+  return { open: (partition) => new DiskStore(database, partition, failure).load(), close: () => database.close() };
+}
+
+class DiskStore implements Store {
+  checkpoint: StoreCheckpoint | undefined;
+  nextDueMs = never;
+  readonly #database: Database;
+  readonly #prefix: string;
+  readonly #failure: StoreFailure;
+
+  constructor(database: Database, partition: number, failure: StoreFailure) {
+    this.#database = database;
+    this.#prefix = `${partition}:`;
+    this.#failure = failure;
+  }
+
+  async load(): Promise<this> {
+    const saved = this.#read(`${this.#prefix}c`);
+    // Entries without a checkpoint are what an interrupted `clear` has left.
+    if (saved === undefined) await this.clear();
+    else this.checkpoint = JSON.parse(saved) as StoreCheckpoint;
+    await this.#findNextDue(0);
+    return this;
+  }
+
+  get(key: string): Entry | undefined {
+    return this.#read(`${this.#prefix}e${key}`);
+  }
+
+  async dueKeys(timeMs: number, countMax: number): Promise<readonly string[]> {
+    const range = { gte: this.#dueKey(this.nextDueMs, ""), lt: this.#dueKey(timeMs + 1, ""), limit: countMax };
+    const keys = await this.#guard("read", () => this.#database.keys(range).all());
+    return keys.map((key) => key.slice(range.gte.length));
+  }
+
+  apply(changes: Changes, checkpoint: StoreCheckpoint): Promise<void> {
+    return this.#guard("write", async () => {
+      const batch = this.#database.batch();
+      let nextDueMs = this.nextDueMs;
+      let hasFirstMoved = false;
+      for (const [key, entry] of changes) {
+        const oldDueMs = this.nextDueMs === never ? never : dueOf(this.get(key));
+        const dueMs = dueOf(entry);
+        if (entry === null) batch.del(`${this.#prefix}e${key}`);
+        else batch.put(`${this.#prefix}e${key}`, entry);
+        if (dueMs === oldDueMs) continue;
+        if (oldDueMs !== never) batch.del(this.#dueKey(oldDueMs, key));
+        if (dueMs !== never) batch.put(this.#dueKey(dueMs, key), "");
+        hasFirstMoved ||= oldDueMs !== never && oldDueMs === this.nextDueMs;
+        nextDueMs = Math.min(nextDueMs, dueMs);
+      }
+      // Without the fsync, a power failure could keep a later write of LevelDB and lose this one.
+      await batch.put(`${this.#prefix}c`, JSON.stringify(checkpoint)).write({ sync: true });
+      this.checkpoint = checkpoint;
+      this.nextDueMs = nextDueMs;
+      if (hasFirstMoved) await this.#findNextDue(nextDueMs);
+    });
+  }
+
+  clear(): Promise<void> {
+    this.checkpoint = undefined;
+    this.nextDueMs = never;
+    return this.#guard("write", async () => {
+      await this.#database.del(`${this.#prefix}c`, { sync: true });
+      await this.#database.clear({ gte: this.#prefix, lt: `${this.#prefix}f` });
+    });
+  }
+
+  /** @param fromMs spares the scan of the deletions before it. */
+  async #findNextDue(fromMs: number): Promise<void> {
+    const range = { gte: this.#dueKey(fromMs, ""), lt: `${this.#prefix}e`, limit: 1 };
+    const [first] = await this.#guard("read", () => this.#database.keys(range).all());
+    this.nextDueMs = first === undefined ? never : Number(first.slice(range.gte.length - dueDigits, range.gte.length));
+  }
+
+  #dueKey(dueMs: number, key: string): string {
+    return `${this.#prefix}d${String(dueMs).padStart(dueDigits, "0")}${key}`;
+  }
+
+  #read(key: string): string | undefined {
+    try {
+      return this.#database.getSync(key);
+    } catch (error) {
+      throw this.#failure("read", error);
+    }
+  }
+
+  async #guard<T>(action: string, work: () => Promise<T>): Promise<T> {
+    try {
+      return await work();
+    } catch (error) {
+      throw error instanceof StateError ? error : this.#failure(action, error);
+    }
+  }
+}

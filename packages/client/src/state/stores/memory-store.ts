@@ -1,0 +1,65 @@
+// The default store, on the JavaScript heap.
+
+import { DueHeap } from "./due-heap.ts";
+import { type Changes, dueOf, type Entry, never } from "./entry.ts";
+import type { Store, StoreCheckpoint, Stores } from "./store.ts";
+
+/** Stale heap items that never cause a rebuild. */
+const staleItemsMin = 1_024;
+
+export const memoryStores: Stores = { open: async () => new MemoryStore(), close: async () => {} };
+
+class MemoryStore implements Store {
+  checkpoint: StoreCheckpoint | undefined;
+  readonly #entries = new Map<string, Entry>();
+  /** An item is stale once its entry is gone or has another due time. The first one never is. */
+  #due = new DueHeap();
+
+  get nextDueMs(): number {
+    return this.#due.firstMs;
+  }
+
+  get(key: string): Entry | undefined {
+    return this.#entries.get(key);
+  }
+
+  async dueKeys(timeMs: number, countMax: number): Promise<readonly string[]> {
+    const found = new Map<string, number>();
+    while (found.size < countMax && this.#due.firstMs <= timeMs) {
+      found.set(this.#due.firstKey, this.#due.firstMs);
+      this.#due.removeFirst();
+      this.#dropStale();
+    }
+    // They stay due until a transaction that changes them has committed.
+    for (const [key, dueMs] of found) this.#due.push(dueMs, key);
+    return [...found.keys()];
+  }
+
+  async apply(changes: Changes, checkpoint: StoreCheckpoint): Promise<void> {
+    for (const [key, entry] of changes) {
+      const dueMs = dueOf(entry);
+      if (dueMs !== never && dueMs !== dueOf(this.#entries.get(key))) this.#due.push(dueMs, key);
+      if (entry === null) this.#entries.delete(key);
+      else this.#entries.set(key, entry);
+    }
+    if (this.#due.size > 2 * this.#entries.size + staleItemsMin) this.#rebuildHeap();
+    this.#dropStale();
+    this.checkpoint = checkpoint;
+  }
+
+  async clear(): Promise<void> {
+    this.#entries.clear();
+    this.#rebuildHeap();
+    this.checkpoint = undefined;
+  }
+
+  #dropStale(): void {
+    const due = this.#due;
+    while (due.size > 0 && dueOf(this.#entries.get(due.firstKey)) !== due.firstMs) due.removeFirst();
+  }
+
+  #rebuildHeap(): void {
+    this.#due = new DueHeap();
+    for (const [key, entry] of this.#entries) if (dueOf(entry) !== never) this.#due.push(dueOf(entry), key);
+  }
+}

@@ -1,0 +1,114 @@
+// `joinTable` and `joinStreams`.
+
+import { topic } from "@varve/client";
+import { type JoinStreamsOptions, joinStreams, joinTable, rebuildState } from "@varve/client/state";
+import { expect, test } from "vitest";
+import { z } from "zod";
+import { type Stage, startStage } from "./stage.ts";
+
+const at = ({ startMs }: Stage, second: number, key: string | null, value: string | null) => ({
+  key,
+  value,
+  timestamp: startMs + second * 1_000,
+});
+
+const prices = topic("prices", z.number());
+
+function startPricing({ varve }: Stage, options: object = {}) {
+  return joinTable(varve, { id: "join", stream: "orders", table: prices, ...options }, (order, price, tx) =>
+    tx.send("out", { key: order.text(), value: `${price?.value}` }),
+  );
+}
+
+test("each record of a backlog meets the row as of its time", async () => {
+  const stage = await startStage({ orders: 2, prices: 2, out: 1 });
+  await stage.send("orders", ...[1, 2, 4, 6].map((second) => at(stage, second, "tea", `o${second}`)));
+  await stage.send("prices", at(stage, 2, "tea", "10"), at(stage, 3, "tea", "12"), at(stage, 5, "tea", null));
+  void startPricing(stage);
+  await stage.settle("join");
+  expect(await stage.lines("out")).toEqual(["o1=undefined", "o2=10", "o4=12", "o6=undefined"]);
+});
+
+test("the table is read in full whatever from says, also after rebuildState", async () => {
+  const stage = await startStage({ orders: 1, prices: 1, out: 1 });
+  await stage.send("prices", at(stage, 0, "tea", "10"));
+  await stage.send("orders", at(stage, 1, "tea", "old"));
+  const first = startPricing(stage, { from: "latest" });
+  await stage.cluster.run(first.ready());
+  await stage.send("orders", at(stage, 5, "tea", "new"));
+  await stage.settle("join");
+  await stage.stop(first);
+  await stage.cluster.run(rebuildState(stage.varve, "join", { from: { timestamp: stage.startMs + 5_000 } }));
+  void startPricing(stage);
+  await stage.settle("join");
+  expect(await stage.lines("out")).toEqual(["new=10", "new=10"]);
+});
+
+test("groupBy joins by another key, across different partition counts", async () => {
+  const stage = await startStage({ orders: 2, prices: 5, out: 1 });
+  const items = [..."abcdef"];
+  await stage.send("prices", ...items.map((item, price) => at(stage, 0, item, `${price}`)));
+  await stage.send("orders", ...items.map((item) => at(stage, 1, "ada", item)));
+  await expect(stage.cluster.run(startPricing(stage))).rejects.toMatchObject({ reason: "partition-count" });
+  void startPricing(stage, { groupBy: (order: { text(): string }) => order.text() });
+  await stage.settle("join");
+  expect((await stage.lines("out")).sort()).toEqual(items.map((item, price) => `${item}=${price}`));
+});
+
+test("a stored row that no longer fits its schema stops the pipeline", async () => {
+  const stage = await startStage({ orders: 1, prices: 1, out: 1 });
+  await stage.send("prices", at(stage, 0, "tea", "10"));
+  const first = startPricing(stage);
+  await stage.settle("join");
+  await stage.stop(first);
+  await stage.send("orders", at(stage, 1, "tea", "o1"));
+  const second = startPricing(stage, { table: topic("prices", z.string()), deadLetter: "failed" });
+  await expect(stage.cluster.run(second)).rejects.toMatchObject({ reason: "schema" });
+});
+
+function startPairing({ varve }: Stage, options: Partial<JoinStreamsOptions<"orders", "payments", "outer">> | object) {
+  const defaults = { id: "join", left: "orders", right: "payments", withinMs: 10_000, kind: "outer" } as const;
+  return joinStreams(varve, { ...defaults, ...options }, (order, payment, tx) =>
+    tx.send("out", { key: order?.text() ?? "none", value: payment?.text() ?? "none" }),
+  );
+}
+
+test.each([
+  ["inner", ["o1=p1", "o1=p2"]],
+  ["left", ["o1=p1", "o1=p2", "o2=none"]],
+  ["outer", ["o1=p1", "o1=p2", "o2=none", "none=p3"]],
+])("the %s join pairs records within the window, and emits the rest when the input is idle", async (kind, expected) => {
+  const stage = await startStage({ orders: 1, payments: 1, out: 1 });
+  await stage.send("orders", at(stage, 10, "a", "o1"), at(stage, 15, "b", "o2"));
+  await stage.send("payments", at(stage, 0, "a", "p1"), at(stage, 20, "a", "p2"), at(stage, 21, "a", "p3"));
+  void startPairing(stage, { kind });
+  await stage.cluster.pass(65_000);
+  expect(await stage.lines("out")).toEqual(expected);
+  const live = new Map((await stage.read("join.changelog")).map((record) => [record.keyText(), record.value]));
+  expect([...live].filter(([, value]) => value !== null).map(([key]) => key)).toEqual(["h"]);
+});
+
+test("a large backlog of one input does not make the other late, when the times are in the values", async () => {
+  const stage = await startStage({ orders: 1, payments: 1, out: 1 });
+  const seconds = Array.from({ length: 1_200 }, (_, second) => second);
+  const headers = { padding: "x".repeat(4_000) };
+  await stage.send("orders", ...seconds.map((second) => ({ key: `${second}`, value: `${second}`, headers })));
+  await stage.send("payments", ...seconds.map((second) => ({ key: `${second}`, value: `${second}` })));
+  const time = (record: { text(): string }) => stage.startMs + Number(record.text()) * 1_000;
+  const pipeline = startPairing(stage, { time });
+  await stage.settle("join");
+  expect(await stage.lines("out")).toEqual(seconds.map((second) => `${second}=${second}`));
+  expect(pipeline.lateRecords).toBe(0);
+});
+
+test("a record whose window has closed is late", async () => {
+  const stage = await startStage({ orders: 1, payments: 3, out: 1 });
+  const pipeline = startPairing(stage, { lateTopic: "late", groupBy: () => "all" });
+  await stage.send("orders", at(stage, 30, "a", "o1"));
+  await stage.cluster.pass(15_000);
+  await stage.send("payments", at(stage, 25, "b", "p1"));
+  await stage.settle("join");
+  expect(await stage.lines("out")).toEqual(["o1=none"]);
+  expect(await stage.lines("late")).toEqual(["b=p1"]);
+  expect(pipeline.lateRecords).toBe(1);
+});

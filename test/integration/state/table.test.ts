@@ -1,0 +1,65 @@
+// `varve.table`.
+
+import { type InvalidRecordError, type TableChange, topic } from "@varve/client";
+import { expect, test } from "vitest";
+import { z } from "zod";
+import { startStage } from "./stage.ts";
+
+const prices = topic("prices", z.number());
+
+test("a table starts with the last committed value of each key, and follows changes", async () => {
+  const { cluster, varve, send } = await startStage({ prices: 3 });
+  await send("prices", { key: "tea", value: "1" }, { key: "tea", value: "2" }, { key: "rum", value: "9" });
+  await send("prices", { key: "rum", value: null });
+  const aborted = varve.transaction((tx) =>
+    tx.send("prices", { key: "tea", value: "0" }).then(() => Promise.reject("no")),
+  );
+  await expect(cluster.run(aborted)).rejects.toBe("no");
+  await using table = await cluster.run(varve.table(prices));
+  expect([...table]).toEqual([["tea", 2]]);
+  const all: TableChange<number>[] = [];
+  const ofGin: TableChange<number>[] = [];
+  const unwatch = table.watch((change) => all.push(change));
+  table.watch((change) => ofGin.push(change), { key: "gin" });
+  await cluster.run(varve.send(prices, { key: "tea", value: 3 }).then((receipt) => table.seen(receipt)));
+  expect(table.get("tea")).toBe(3);
+  unwatch();
+  await cluster.run(varve.transaction((tx) => tx.send(prices, { key: "gin", value: 7 })).then(() => table.caughtUp()));
+  expect(table.size).toBe(2);
+  expect(all).toEqual([{ key: "tea", value: 3, previous: 2 }]);
+  expect(ofGin).toEqual([{ key: "gin", value: 7, previous: undefined }]);
+});
+
+test("a table of a topic's name holds text, and picks up new partitions", async () => {
+  const { cluster, varve } = await startStage({ names: 1 });
+  const table = await cluster.run(varve.table("names"));
+  await cluster.run(varve.admin.createPartitions("names", 2));
+  const writer = await cluster.connect();
+  await cluster.run(writer.send("names", { key: "1", value: "Ada", partition: 1 }).then(() => table.caughtUp()));
+  expect(table.get("1")).toBe("Ada");
+  await varve.close();
+  await expect(table.closed).resolves.toBeUndefined();
+  expect(() => table.get("1")).toThrow("is closed");
+});
+
+test("an invalid record ends the table loudly, unless onInvalid skips it", async () => {
+  const { cluster, varve, send, warnings } = await startStage({ prices: 1 });
+  const table = await cluster.run(varve.table(prices));
+  await send("prices", { key: "tea", value: '"free"' }, { value: "1" }, { key: "gin", value: "7" });
+  await expect(cluster.run(table.closed)).rejects.toMatchObject({ name: "InvalidRecordError", offset: 0 });
+  expect(() => table.get("gin")).toThrow("set onInvalid");
+  await expect(cluster.run(varve.table(prices))).rejects.toMatchObject({ name: "InvalidRecordError" });
+  expect(warnings).toEqual([expect.stringContaining("the table of prices has stopped")]);
+  const errors: InvalidRecordError[] = [];
+  const lenient = await cluster.run(varve.table(prices, { onInvalid: (error) => errors.push(error) }));
+  expect([...lenient]).toEqual([["gin", 7]]);
+  expect(errors.map(({ offset }) => offset)).toEqual([0, 1]);
+});
+
+test("wrong arguments are rejected", async () => {
+  const { cluster, varve } = await startStage({ prices: 1 });
+  await expect(cluster.run(varve.table("absent"))).rejects.toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION" });
+  await expect(cluster.run(varve.table(prices, { from: "latest" } as never))).rejects.toThrow('no option "from"');
+  const table = await cluster.run(varve.table(prices));
+  await expect(table.seen({ topic: "other", partition: 0, offset: undefined })).rejects.toThrow("one send to prices");
+});
