@@ -68,6 +68,12 @@ export const expectedOutputs: Readonly<Record<string, Readonly<Record<string, Ou
   "docs/schemas.md": { "page.ts": { lines: ["o-2 CHF"] } },
   "docs/sdk.md": { "page.ts": { lines: ["c42 { total: 9 } a"] } },
   "docs/sdk-tuning.md": { "page.ts": { lines: ["88890"] } },
+  "docs/state.md": {
+    "page.ts": {
+      lines: ["ada 09:00 30", "ada has ordered 3 times", "ada in Paris", "ada in Paris", "ada in Paris", "Rome"],
+    },
+    "revenue.test.ts": { lines: expect.arrayContaining([expect.stringMatching(/^(✔|ok 1 -) a minute closes/)]) },
+  },
   "docs/transactions.md": { "page.ts": { lines: ["committed", "alert grace"] } },
   "docs/typed-topics.md": { "page.ts": { lines: ["9 EUR", "InvalidRecordError", "300", "26", "plain text"] } },
   "docs/from-bullmq.md": { "page.ts": { lines: ["mailed ada"] } },
