@@ -453,6 +453,9 @@ importers:
       mqtt-packet:
         specifier: 'catalog:'
         version: 10.0.0(supports-color@7.2.0)
+      rolldown:
+        specifier: 'catalog:'
+        version: 1.2.19
       zod:
         specifier: 'catalog:'
         version: 4.6.7

@@ -32,6 +32,7 @@ import { schedules, schedulesSpread } from "./schedules.ts";
 import { oneInFlight } from "./sdk.ts";
 import { secureAcls, secureProduce } from "./security.ts";
 import { sqsRows } from "./sqs.ts";
+import { stateRows } from "./state.ts";
 import { sustained } from "./sustained.ts";
 import { throttledMove } from "./throttled-move.ts";
 import { tieredRows } from "./tiered.ts";
@@ -76,6 +77,7 @@ export const rows: readonly Row[] = [
   ...backupRows,
   transactionProduce,
   transactionCommit,
+  ...stateRows,
   queueVersusRabbitMq,
   queueVersusKafka,
   ...jobRows,
