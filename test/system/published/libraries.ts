@@ -19,8 +19,9 @@ export async function checkExamples(project: Project, bootstrap: string): Promis
     project.write(`client-${index}.mts`, example);
     assert.match(await project.run("node", `client-${index}.mts`), exampleOutput);
   }
-  // It would listen on a fixed port, so it is only compiled.
+  // They would use fixed ports, so they are only compiled.
   project.write("socket-io.mts", examplesOf("docs/socket-io.md")[0]!);
+  project.write("state.mts", examplesOf("docs/state.md").slice(0, 3).join(""));
   const strictness = {
     strict: true,
     exactOptionalPropertyTypes: true,
@@ -35,7 +36,12 @@ export async function checkExamples(project: Project, bootstrap: string): Promis
 /** Type-checks the sources against the project's @types/node, to find calls that the oldest Node lacks. */
 export async function checkNodeApis(project: Project): Promise<void> {
   const compilerOptions = { types: ["node"], typeRoots: [project.path("node_modules/@types")], rootDir: root };
-  const entries = ["cli/src/main.ts", "tools/testing/src/index.ts", "integrations/socket.io-adapter/src/index.ts"];
+  const entries = [
+    "cli/src/main.ts",
+    "client/src/state/index.ts",
+    "tools/testing/src/index.ts",
+    "integrations/socket.io-adapter/src/index.ts",
+  ];
   const files = entries.map((entry) => join(root, "packages", entry));
   project.write("sources.json", JSON.stringify({ extends: join(root, "tsconfig.json"), compilerOptions, files }));
   const output = await project.run("node", tsc, "-p", "sources.json").catch((error: Error) => error.message);

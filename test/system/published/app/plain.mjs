@@ -9,7 +9,13 @@ const names = () =>
   [globalThis, iteratorPrototype, ...builtIns].map((object) => Object.getOwnPropertyNames(object).sort());
 const before = names();
 
-for (const name of ["@varve/client", "@varve/replay", "@varve/socket.io-adapter", "@varve/testing"]) {
+for (const name of [
+  "@varve/client",
+  "@varve/client/state",
+  "@varve/replay",
+  "@varve/socket.io-adapter",
+  "@varve/testing",
+]) {
   // One copy of each class, however the library is loaded.
   assert.deepEqual(
     new Map(Object.entries(await import(name))),

@@ -1,9 +1,10 @@
-// Uses all three libraries: every codec, a restart, a consumer group, a filtered replay and a diff.
+// Uses all three libraries: every codec, a restart, a consumer group, state, a filtered replay and a diff.
 
 const assert = require("node:assert/strict");
 const { mkdtempSync } = require("node:fs");
 const zlib = require("node:zlib");
 const { connect } = require("@varve/client");
+const { aggregate } = require("@varve/client/state");
 const { diffTopics, runReplay } = require("@varve/replay");
 const { startCluster } = require("@varve/testing");
 
@@ -30,6 +31,15 @@ async function consumeInGroup(varve) {
   return codecs.sort().join();
 }
 
+async function countInTable(varve) {
+  await varve.admin.createTopic({ name: "counts", config: { "cleanup.policy": "compact" } });
+  const options = { id: "counter", topics: "orders", until: "end", initial: 0, add: (count) => count + 1 };
+  await aggregate(varve, options, ({ key, value }, tx) => tx.send("counts", { key, value: `${value}` }));
+  const counts = await varve.table("counts");
+  assert.equal(counts.get("gzip"), "1");
+  counts.close();
+}
+
 exports.runScenario = async (options) => {
   const cluster = await startCluster(options);
   let varve;
@@ -39,6 +49,7 @@ exports.runScenario = async (options) => {
     await cluster.restart(1);
     assert.equal(await consumeInGroup(varve), codecs);
     assert.equal(await consumeInGroup(varve), "");
+    await countInTable(varve);
     const spec = {
       topic: "orders",
       where: 'value.codec != "gzip" && string(value.id) == "9007199254740993"',

@@ -83,9 +83,9 @@ export class Processor {
   };
 
   /** The result as the record that `onError`, a `HandlerError` and a dead letter show. */
-  recordOf({ partition, state }: Task, { key, json }: Result): ConsumerRecord {
+  recordOf({ partition, state }: Task, result: Result): ConsumerRecord {
     const isShown = this.mayRetry || this.options.onError !== undefined;
-    const [keyBytes, value] = isShown ? [utf8.encode(key), utf8.encode(json)] : [null, null];
+    const [keyBytes, value] = isShown ? [utf8.encode(result.key), utf8.encode(result.json)] : [null, null];
     const offset = state!.store.checkpoint!.offset as Offset;
     return new ConsumerRecord(this.topics.changelogName, partition, offset, -1, keyBytes, value, []);
   }

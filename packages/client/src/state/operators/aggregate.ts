@@ -67,7 +67,7 @@ export function aggregate<const T extends TopicRefs, Value>(
 /** Without a window, `handler` gets a key's value whenever it has changed. */
 export function aggregate<const T extends TopicRefs, Value>(
   varve: Varve,
-  options: AggregateOptions<T, Value>,
+  options: AggregateOptions<T, Value> & { readonly window?: undefined },
   handler: (result: Aggregate<Value>, tx: TypedPipelineTransaction) => unknown,
 ): WindowedPipeline;
 export function aggregate(varve: Varve, given: object, handler: unknown): WindowedPipeline {

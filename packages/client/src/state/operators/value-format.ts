@@ -9,6 +9,8 @@ import { encodeValue, isThenable } from "../../typed/values.ts";
 import type { OperatorHost } from "../engine/operator.ts";
 import { invalidConfig, rebuildAdvice, StateError } from "../errors.ts";
 
+const digitNine = 0x39;
+
 export class StateFormat<Value> {
   readonly #host: OperatorHost;
   readonly #schema: StandardSchema | undefined;
@@ -23,6 +25,7 @@ export class StateFormat<Value> {
 
   /** @throws {ClusterError} INVALID_RECORD if the value would not come back from the store as it is. */
   encode(value: Value): string {
+    if (this.#schema === undefined && Number.isFinite(value)) return `${value}`;
     if (isThenable(value))
       throw new ClusterError("INVALID_RECORD", "the new state is a promise; it must be computed synchronously");
     const encoded = this.#schema === undefined ? plainJson(value) : this.#checkedJson(this.#schema, value);
@@ -33,7 +36,8 @@ export class StateFormat<Value> {
 
   /** Returns a new copy each time, so that changing it cannot outlast an abort. */
   decode(json: string): Value {
-    const value: unknown = JSON.parse(json);
+    // Most state is a number, and this is several times faster for those.
+    const value: unknown = json.charCodeAt(0) <= digitNine && json[0] !== '"' ? Number(json) : JSON.parse(json);
     if (this.#schema === undefined) return value as Value;
     const result = this.#synchronous(this.#schema["~standard"].validate(value));
     if (result.issues === undefined) return result.value as Value;
@@ -59,7 +63,6 @@ export class StateFormat<Value> {
 
 /** Without a schema, nothing would turn a string back into a `Date`. */
 function plainJson(value: unknown): string | Rejection {
-  if (Number.isFinite(value)) return `${value}`;
   const json = toJson(value);
   if (json instanceof Rejection) return json;
   const changes = json.changes.filter(
