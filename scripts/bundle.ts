@@ -1,4 +1,4 @@
-// Bundles `varve`, `start` and the demo's worker into a few files for fast startup. program.mjs selects
+// Bundles `varve`, `start` and the demo's workers into a few files for fast startup. program.mjs selects
 // the bundle to run. Design: docs/decisions/0009-bundle.md.
 
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";

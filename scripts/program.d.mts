@@ -1,6 +1,6 @@
 // Types of program.mjs, which is plain JavaScript because the launcher runs it on the machine's own Node.
 
-export type BundledCommand = "start" | "demo-worker" | "varve";
+export type BundledCommand = "start" | "demo-worker" | "demo-counter" | "varve";
 
 export interface Program {
   /** False if no bundle has been attempted since the sources last changed. */

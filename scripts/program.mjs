@@ -11,6 +11,7 @@ import { packageDirectories } from "./workspace.mjs";
 export const bundledSources = {
   start: "examples/demo/start.ts",
   "demo-worker": "examples/demo/checksum-worker.ts",
+  "demo-counter": "examples/demo/file-counter.ts",
   varve: "packages/cli/src/main.ts",
 };
 

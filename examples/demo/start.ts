@@ -1,6 +1,6 @@
 // `npm start`: writes real input to a three-node cluster while a leader is killed, reads it with a
-// consumer group while a member is killed, replays it into a second topic, and runs a queue whose
-// worker is killed. Each step is checked.
+// consumer group while a member is killed, replays it into a second topic, runs a queue whose
+// worker is killed, and aggregates the input in a pipeline that is killed. Each step is checked.
 // In a terminal the cluster stays up until Ctrl-C and keeps its data in .data; elsewhere it uses a
 // temporary directory and exits.
 
@@ -33,6 +33,7 @@ import { adminFlags, LocalCluster, protocolAddressesOf } from "../../packages/to
 import { programOf } from "../../scripts/program.mjs";
 import { ConsumerPair, groupId } from "./consumer-pair.ts";
 import { bold, dim, isTerminal, partitionList, report, say, watch } from "./demo-report.ts";
+import { showAggregate } from "./exact-aggregate.ts";
 import { inventory } from "./inventory.ts";
 import { LeaderLoss } from "./leader-loss.ts";
 import { queueGroupId, showQueue } from "./queue-takeover.ts";
@@ -281,8 +282,9 @@ async function demonstrate(cluster: LocalCluster, signal: AbortSignal): Promise<
   }
   const isEqual = await showReplay(varve, sinceMs, signal);
   const isDone = await showQueue(varve, { root, bootstrap, credentials, replicationFactor: brokers, signal });
+  const isExact = await showAggregate(varve, { root, bootstrap, credentials, topic, signal });
   await varve.close();
-  return isEqual && isDone;
+  return isEqual && isDone && isExact;
 }
 
 function printNextSteps({ bootstrap, kafkaBootstrap, gatewayUrl, supervisor, security }: LocalCluster): void {

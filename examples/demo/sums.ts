@@ -1,6 +1,16 @@
-// Checksums for comparing produced records with consumed ones.
+// Checksums and totals for comparing produced records with consumed ones.
 
 import { createHash, type Hash } from "node:crypto";
+
+export interface Total {
+  readonly files: number;
+  readonly bytes: number;
+}
+
+/** Adds a record of the inventory. One that a user has written there counts as an empty file. */
+export function withFile({ files, bytes }: Total = { files: 0, bytes: 0 }, record: { text(): string }): Total {
+  return { files: files + 1, bytes: bytes + Number(/"size":(\d+)/.exec(record.text())?.[1] ?? 0) };
+}
 
 /** One order-sensitive hash per package, since order is guaranteed only per key. */
 export class Sums {

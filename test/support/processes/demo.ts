@@ -46,6 +46,8 @@ export async function runDemo(environment: Readonly<Record<string, string>> = {}
   const [byA, byB, redelivered] = counts!.slice(1).map(Number) as [number, number, number];
   expect(Math.min(byA, byB, redelivered)).toBeGreaterThan(0);
   expect(byA + byB).toBeGreaterThanOrEqual(300);
+  expect(out).toContain("killed    counter A by SIGKILL in the middle of a transaction");
+  expect(out).toMatch(/counted +[\d,]+ files and .* of \d+ packages: every total exact/);
   expect(out).toContain("stopped; everything is synced");
   // Escape sequences are for terminals.
   expect(out).not.toContain("\u001b");
