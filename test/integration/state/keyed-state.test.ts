@@ -139,6 +139,18 @@ test("delete removes a key for good", async () => {
   expect(await lines("counts")).toEqual(["ada=1", "ada=1"]);
 });
 
+test("a handler that closes the pipeline is the last to run, and its changes commit", async () => {
+  const { cluster, varve, send, lines, settle } = await startStage(topics);
+  await send("clicks", ...clicks("ada", "ada", "ada"));
+  const first = startCounting(varve, {}, (record, tx) => count(record, tx).then(() => first.close()));
+  await cluster.run(first);
+  await cluster.pass(100);
+  expect(await lines("counts")).toEqual(["ada=1"]);
+  void startCounting(varve);
+  await settle("count");
+  expect(await lines("counts")).toEqual(["ada=1", "ada=2", "ada=3"]);
+});
+
 test("with until, the pipeline ends after its restore and its last record", async () => {
   const { cluster, varve, send, lines } = await startStage(topics);
   for (let round = 0; round < 2; round++) {

@@ -64,7 +64,7 @@ function attach(
     wholeTopics: [topics.repartition ?? [], topics.table ?? []].flat(),
     hasWork: () => feed.hasWork,
     async prepare(signal) {
-      if (operator.directory !== undefined) stores = await openDiskStores(id, operator.directory);
+      if (operator.directory !== undefined) stores = await openDiskStores(id, operator.directory, fail);
       await topics.prepare(signal);
     },
     createFeed(created, attempts, limits) {

@@ -106,7 +106,7 @@ export class StateFeed implements Feed {
     tx.signal.addEventListener("abort", onAbort, { once: true });
     inputs.ended.addEventListener("abort", () => this.#waiting?.abort(null), { once: true });
     const closed = new Set<Task>();
-    while (!inputs.ended.aborted) {
+    while (!inputs.ended.aborted && !this.#member.closing.aborted) {
       const task = this.#runnable(closed);
       if (task === undefined) {
         const untilMs = Math.min(this.#endMs, this.#lastEndMs + commitIntervalMs);
@@ -281,7 +281,7 @@ export class StateFeed implements Feed {
     const member = this.#member;
     const nowMs = member.context.ports.clock.monotonicMs();
     const { state } = task;
-    if (inputs.ended.aborted) return "end";
+    if (inputs.ended.aborted || member.closing.aborted) return "end";
     if (this.#steps > 0) {
       const share = this.#joined.size;
       if (nowMs >= this.#endMs || this.#steps >= this.#limits.commitRecordsMax) return "end";

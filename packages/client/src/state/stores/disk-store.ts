@@ -11,10 +11,17 @@ const levelOptions = { maxOpenFiles: 74, maxFileSize: 1_048_576, cacheSize: 8_38
 const dueDigits = 16;
 
 type Database = Level<string, string>;
-type StoreFailure = (action: string, error: unknown) => StateError;
+type StoreFailure = (action: string, error: unknown) => never;
 
-/** @throws {StateError} if `level` is not installed, or another instance uses the directory. */
-export async function openDiskStores(id: string, directory: string): Promise<Stores> {
+/**
+ * @param fail ends the pipeline and throws, so that a failed read is not blamed on a record.
+ * @throws {StateError} if `level` is not installed, or another instance uses the directory.
+ */
+export async function openDiskStores(
+  id: string,
+  directory: string,
+  fail: (error: StateError) => never,
+): Promise<Stores> {
   const path = `${directory}/${id}.state`;
   const failure: StoreFailure = (action, error) => {
     // abstract-level wraps the real error in a generic one.
@@ -23,7 +30,7 @@ export async function openDiskStores(id: string, directory: string): Promise<Sto
       cause.code === "LEVEL_LOCKED"
         ? "give each instance a directory of its own"
         : "check the disk, or delete the directory to restore the state from its changelog";
-    return new StateError(id, "store", `cannot ${action} ${path}: ${cause.message}; ${advice}`, { cause });
+    return fail(new StateError(id, "store", `cannot ${action} ${path}: ${cause.message}; ${advice}`, { cause }));
   };
   let level: typeof import("level");
   try {
@@ -34,7 +41,7 @@ export async function openDiskStores(id: string, directory: string): Promise<Sto
     });
   }
   const database: Database = new level.Level(path, levelOptions);
-  await database.open().catch((error: unknown) => Promise.reject(failure("open", error)));
+  await database.open().catch((error: unknown) => failure("open", error));
   return { open: (partition) => new DiskStore(database, partition, failure).load(), close: () => database.close() };
 }
 
@@ -118,7 +125,7 @@ class DiskStore implements Store {
     try {
       return this.#database.getSync(key);
     } catch (error) {
-      throw this.#failure("read", error);
+      return this.#failure("read", error);
     }
   }
 
@@ -126,7 +133,8 @@ class DiskStore implements Store {
     try {
       return await work();
     } catch (error) {
-      throw error instanceof StateError ? error : this.#failure(action, error);
+      if (error instanceof StateError) throw error;
+      return this.#failure(action, error);
     }
   }
 }
