@@ -77,6 +77,7 @@ export class Cluster {
       "transaction-state-log-num-partitions": 3,
       "share-coordinator-state-topic-num-partitions": 3,
       "log-cleaner-backoff-ms": 200,
+      "mirror-allowed-hosts": "127.0.0.1",
       "log-level": "warn",
     }).map(([name, value]) => `--${name}=${value}`);
     const args = [varve, "server", "--format=json", "--auto-create-topics-enable", ...flags];

@@ -1,4 +1,4 @@
-// Extracts the config files of docs/migrating-from-kafka.md, so that the tests run what the guide shows.
+// Extracts the commands and config files of docs/migrating-from-kafka.md, so that the tests run what the guide shows.
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -24,4 +24,11 @@ export function writeGuideConfig(directory: string, name: string, overrides: Pro
   const path = join(directory, `${crypto.randomUUID()}-${name}`);
   writeFileSync(path, guideBlock(name) + formatProperties(overrides));
   return path;
+}
+
+/** The arguments of the first line that starts with `varve ${command}`. */
+export function guideCommand(command: string): string[] {
+  const line = guide.split("\n").find((text) => text.startsWith(`varve ${command} `));
+  if (line === undefined) throw new Error(`the migration guide does not run varve ${command}`);
+  return line.replaceAll("'", "").split(" ").slice(1);
 }

@@ -1,23 +1,16 @@
 // confluent-kafka for Python, with a current librdkafka, against three Varve processes.
 
-import { spawnSync } from "node:child_process";
-import { join } from "node:path";
 import { expect, test } from "vitest";
-import { Subprocess } from "../../peers/subprocess.ts";
 import { describeWithCluster, eventually } from "./cluster.ts";
+import { startPython, whyNoPython } from "./drivers/python.ts";
 import { remoteDriver } from "./drivers/remote.ts";
 import { numbered, sdkWrite } from "./records.ts";
 import { testFollowerReads } from "./scenarios/follower-reads.ts";
 import { testScenarios } from "./scenarios/index.ts";
 import { testTransactions } from "./scenarios/transactions.ts";
 
-const python = process.env.VARVE_TEST_PYTHON ?? "python3";
-const isInstalled = spawnSync(python, ["-c", "import confluent_kafka"]).status === 0;
-const skipReason = isInstalled ? undefined : `${python} lacks test/system/kafka-clients/drivers/requirements.txt`;
-
-describeWithCluster({ name: "confluent-kafka", skipReason }, (cluster) => {
-  const script = join(import.meta.dirname, "drivers/driver.py");
-  const driver = remoteDriver("librdkafka", () => new Subprocess(python, [script, cluster.bootstrap]));
+describeWithCluster({ name: "confluent-kafka", skipReason: whyNoPython() }, (cluster) => {
+  const driver = remoteDriver("librdkafka", () => startPython(cluster.bootstrap));
   const { call } = driver;
 
   test("admin creates, grows, configures, truncates and deletes a topic", async () => {

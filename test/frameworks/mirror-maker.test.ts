@@ -1,14 +1,14 @@
-// The migration guide's steps: MirrorMaker 2 copies a topic and a group from Apache Kafka into Varve.
+// MirrorMaker 2 copies a topic and a group from Apache Kafka into Varve.
 
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import kafkajs from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
-import { startKafkaBroker } from "../../peers/kafka/broker.ts";
-import { startJava, whyNoKafka } from "../../peers/kafka/jvm.ts";
-import { describeWithCluster, eventually, logOnFailure, slowStart } from "./cluster.ts";
-import { kafkajsAdmin, kafkajsDriver } from "./drivers/kafkajs.ts";
-import { writeGuideConfig } from "./guide.ts";
-import { numbered, produce, sdkRead, valuesOf, varied, withOffsets } from "./records.ts";
+import { startKafkaBroker } from "../peers/kafka/broker.ts";
+import { formatProperties, startJava, whyNoKafka } from "../peers/kafka/jvm.ts";
+import { describeWithCluster, eventually, logOnFailure, slowStart } from "../system/kafka-clients/cluster.ts";
+import { kafkajsAdmin, kafkajsDriver } from "../system/kafka-clients/drivers/kafkajs.ts";
+import { numbered, produce, sdkRead, valuesOf, varied, withOffsets } from "../system/kafka-clients/records.ts";
 
 const topic = "orders";
 const group = "billing";
@@ -55,13 +55,15 @@ describeWithCluster({ name: "MirrorMaker 2", skipReason: whyNoKafka() }, (cluste
     await untilConsumed(30);
     await admin.deleteTopicRecords({ topic, partitions: [{ partition: 0, offset: "10" }] });
 
-    const config = writeGuideConfig(cluster.directory, "mm2.properties", {
+    const overrides = formatProperties({
       "kafka.bootstrap.servers": brokers[0]!,
       "varve.bootstrap.servers": cluster.bootstrap,
       "varve.plugin.discovery": "service_load",
       "varve.offset.flush.interval.ms": 500,
       "sync.topic.configs.interval.seconds": 1,
     });
+    const config = join(cluster.directory, "mm2.properties");
+    writeFileSync(config, readFileSync(join(import.meta.dirname, "mm2.properties"), "utf8") + overrides);
     const mirror = await startJava("org.apache.kafka.connect.mirror.MirrorMaker", [config, "--clusters", "varve"]);
     logOnFailure("MirrorMaker", mirror);
     onTestFinished(() => mirror.stop("SIGKILL"));
