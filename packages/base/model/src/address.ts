@@ -12,6 +12,9 @@ export function isWildcard(host: string): boolean {
   return /^[0:.]+$/.test(host);
 }
 
+/** What `varve up` and test clusters allow as push endpoints, and as the sources of mirrors. */
+export const loopbackHosts: readonly string[] = ["localhost", "127.0.0.1", "[::1]"];
+
 export function isLoopback(host: string): boolean {
   return host === "localhost" || host === "::1" || /^127\.[0-9]{1,3}\.[0-9]{1,3}\.[0-9]{1,3}$/.test(host);
 }

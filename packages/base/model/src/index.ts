@@ -15,7 +15,6 @@ export * from "./config/managed-topic-config.ts";
 export * from "./config/mirror-config.ts";
 export * from "./config/property.ts";
 export { enabledProtocols } from "./config/protocol-config.ts";
-export { loopbackPushHosts } from "./config/pubsub-config.ts";
 export * from "./config/queue-config.ts";
 export * from "./config/server-config.ts";
 export * from "./config/throttled-replicas.ts";

@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { loopbackPushHosts, type NodeId, type ProtocolName, protocolNames } from "@varve/model";
+import { loopbackHosts, type NodeId, type ProtocolName, protocolNames } from "@varve/model";
 import { securitySettings } from "./security-files.ts";
 
 export type ProtocolPorts = { readonly [Name in ProtocolName]?: number };
@@ -120,7 +120,7 @@ export function serverArguments(
     const port = ports[name];
     if (port !== undefined) settings[`${name}-listener`] = addressOf(port);
   }
-  if (ports.pubsub !== undefined) settings["pubsub-push-allowed-hosts"] = loopbackPushHosts.join(",");
+  if (ports.pubsub !== undefined) settings["pubsub-push-allowed-hosts"] = loopbackHosts.join(",");
   if (routes.length > 0 && roles.includes("broker")) settings["gateway-routes"] = routes.join(",");
   if (isTiered) settings["remote-storage-url"] = pathToFileURL(remoteDirectory(directory)).href;
   if (ports.cluster !== undefined) {

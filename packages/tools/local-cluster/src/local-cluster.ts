@@ -2,7 +2,7 @@
 // node. Used by `varve up`, `npm start` and tests.
 
 import { mkdirSync } from "node:fs";
-import type { NodeId } from "@varve/model";
+import { loopbackHosts, type NodeId } from "@varve/model";
 import type { DiskLock } from "@varve/runtime";
 import { generateClusterId } from "./cluster-id.ts";
 import { claimDirectory, stopOrphans } from "./directory-lock.ts";
@@ -98,7 +98,8 @@ export class LocalCluster {
     }));
     // A variable, unlike a flag, can be overridden by the user's own.
     const autoCreation = this.kafkaBootstrap === undefined ? {} : { VARVE_AUTO_CREATE_TOPICS_ENABLE: "true" };
-    const environment = { ...autoCreation, ...program.environment };
+    const mirrorSources = { VARVE_MIRROR_ALLOWED_HOSTS: loopbackHosts.join(",") };
+    const environment = { ...autoCreation, ...mirrorSources, ...program.environment };
     this.supervisor = new Supervisor({ ...program, environment }, nodes, (nodeId, event) => {
       if (event.kind === "started" || event.kind === "serving") this.#writeProcesses();
       if (event.kind === "serving") unmarkNewCluster(folder);

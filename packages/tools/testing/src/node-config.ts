@@ -3,7 +3,7 @@
 import {
   defaults,
   durationsInMs,
-  loopbackPushHosts,
+  loopbackHosts,
   type ProtocolName,
   protocolNames,
   protocols,
@@ -102,7 +102,8 @@ export function configOf(
     ...defaults(serverConfigTable),
     ...testDefaults[clock],
     "auto.create.topics.enable": kafka,
-    "pubsub.push.allowed.hosts": loopbackPushHosts,
+    "pubsub.push.allowed.hosts": loopbackHosts,
+    "mirror.allowed.hosts": loopbackHosts,
     ...settings,
     ...durationsInMs(settings),
     "node.id": node,

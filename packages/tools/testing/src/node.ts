@@ -13,6 +13,7 @@ import { serveKafka } from "@varve/transport-kafka";
 import type { Gateway } from "./gateway.ts";
 import { HttpPort } from "./http-port.ts";
 import { outsideAddress } from "./node-config.ts";
+import { OutboundTcp } from "./outbound-tcp.ts";
 import { RealDisk } from "./real-disk.ts";
 import type { TcpGateway } from "./tcp-gateway.ts";
 
@@ -36,6 +37,7 @@ interface Incarnation {
   /** Rejects when the node is killed, to release a pending `start` or `stop`. */
   readonly ended: PromiseWithResolvers<never>;
   readonly disk: RealDisk | undefined;
+  readonly tcp: OutboundTcp;
 }
 
 export class TestNode {
@@ -113,7 +115,8 @@ export class TestNode {
     await this.#freed;
     const ports = this.machine.boot();
     const disk = directory === undefined ? undefined : new RealDisk(join(directory, this.machine.name));
-    const incarnation: Incarnation = { running: undefined, ended: Promise.withResolvers(), disk };
+    const tcp = new OutboundTcp(ports.tcp);
+    const incarnation: Incarnation = { running: undefined, ended: Promise.withResolvers(), disk, tcp };
     incarnation.ended.promise.catch(() => {});
     this.#incarnation = incarnation;
     const grpcProtocols = enabledProtocols(config).filter((name) => protocols[name].isGrpc);
@@ -128,6 +131,7 @@ export class TestNode {
       disk: storage.disk,
       openStore: storage.openStore,
       loadNetwork: async () => network,
+      tcp,
       post: nodeHttpPost,
       kafkaTransport: { serveKafka },
       gateway: { Gateway: ClientGateway },
@@ -160,6 +164,7 @@ export class TestNode {
     this.http.close();
     if (incarnation !== undefined || death === "power") this.machine.kill(death);
     if (incarnation === undefined) return;
+    incarnation.tcp.end();
     incarnation.ended.reject(new Error(`${this.machine.name} was killed`));
     this.#freed = incarnation.disk?.end() ?? Promise.resolve();
   }

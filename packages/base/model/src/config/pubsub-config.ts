@@ -2,9 +2,6 @@
 
 import type { Table } from "./property.ts";
 
-/** What `varve up` and test clusters allow as push endpoints. */
-export const loopbackPushHosts: readonly string[] = ["localhost", "127.0.0.1", "[::1]"];
-
 export const pubsubConfigTable = {
   "pubsub.push.allowed.hosts": {
     type: "list",
