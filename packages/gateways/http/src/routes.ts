@@ -11,6 +11,7 @@ import { deadLetterRoutes } from "./routes/dead-letters.ts";
 import { diffRoute } from "./routes/diff.ts";
 import { groupRoutes } from "./routes/groups.ts";
 import { historyRoutes } from "./routes/history.ts";
+import { mirrorRoutes } from "./routes/mirrors.ts";
 import { nodeRoutes } from "./routes/nodes.ts";
 import { oneJobRoutes } from "./routes/one-job.ts";
 import { produceRoute } from "./routes/produce.ts";
@@ -48,6 +49,7 @@ export const routeModules: readonly RouteModule[] = [
   amqpRoutes,
   historyRoutes,
   balanceRoutes,
+  mirrorRoutes,
   groupRoutes,
   seekRoute,
   queueRoutes,

@@ -8,6 +8,7 @@ export * from "./connections.ts";
 export * from "./groups.ts";
 export * from "./history.ts";
 export * from "./lists.ts";
+export * from "./mirrors.ts";
 export * from "./names.ts";
 export * from "./nodes.ts";
 export * from "./queues.ts";

@@ -9,7 +9,7 @@ import { LocalCluster } from "@varve/local-cluster";
 import { afterAll } from "vitest";
 import { bareEnvironment, varve as program } from "../../../../../test/support/processes/server-process.ts";
 
-export async function startNodes({ isSecure = false } = {}) {
+export async function startNodes({ isSecure = false, brokers = 3 } = {}) {
   const directory = mkdtempSync(join(tmpdir(), "varve-console-"));
   const settings = {
     VARVE_LOG_LEVEL: "error",
@@ -19,7 +19,7 @@ export async function startNodes({ isSecure = false } = {}) {
   };
   const cluster = await LocalCluster.open({
     folder: join(directory, "data"),
-    brokers: 3,
+    brokers,
     areRolesApart: false,
     openSecurity,
     port: 0,
@@ -47,7 +47,7 @@ export async function startNodes({ isSecure = false } = {}) {
       await stop();
     });
     /** `url` is that of node 1. */
-    return { varve, supervisor: cluster.supervisor, url: cluster.gatewayUrl! };
+    return { varve, bootstrap: cluster.bootstrap, supervisor: cluster.supervisor, url: cluster.gatewayUrl! };
   } catch (error) {
     await stop();
     throw error;

@@ -66,6 +66,7 @@ export const rules: Readonly<Record<string, Rule | readonly Rule[]>> = {
   "GET /v1/cluster/balance": { needs: ["describe cluster"] },
   "GET /v1/cluster/nodes": { needs: ["describe cluster"] },
   "GET /v1/connections": { needs: ["describe cluster"] },
+  "GET /v1/mirrors": { needs: ["describe cluster"] },
   "GET /v1/cluster/history": { needs: ["describe cluster"] },
   "POST /v1/cluster/elections": { needs: ["alter cluster"], body: () => ({}) },
   "PATCH /v1/cluster/balance": { needs: ["alter cluster"], body: () => ({ throttleBytesPerSecond: 0 }) },

@@ -1,4 +1,4 @@
-// The first screen: health with its reasons, throughput, dead letters, nodes, and the groups that lag most.
+// The first screen: health with its reasons, mirrors, throughput, dead letters, nodes, and the groups that lag most.
 
 import type { Cluster, ClusterNode, GroupRow, RateHistory } from "@varve/rest-api";
 import { pollMs, slowPollMs, useResource } from "../api/use-resource.ts";
@@ -10,6 +10,7 @@ import { Card, PageHeader } from "../ui/page.tsx";
 import { Empty, Loaded } from "../ui/states.tsx";
 import { column, Table } from "../ui/table.tsx";
 import { Health, HealthBadge } from "./health.tsx";
+import { Mirrors } from "./mirrors.tsx";
 import { QueueActivity } from "./queue-activity.tsx";
 import { Throughput } from "./throughput.tsx";
 
@@ -30,6 +31,7 @@ export function Overview() {
         {(data) => (
           <>
             <Health cluster={data} />
+            <Mirrors />
             <Throughput history={history} />
             <QueueActivity history={history} />
             <Card title="Nodes" actions={<a href="#/nodes">Disks, leaders and balancing</a>}>
