@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { pathToFileURL } from "node:url";
 import { readSettingsFile } from "@varve/cli";
+import { connect } from "@varve/client";
 import { protocolNames, protocols } from "@varve/model";
 import { exitCodes, loadServerConfig } from "@varve/server";
 import { expect, test } from "vitest";
@@ -162,6 +163,10 @@ test("a secure node exports every metric that the alert rules and the dashboard 
   // Those of tiered storage need a store, which a node without a tiered topic never opens.
   const settings = { "nats.listener": listener!, "remote.storage.url": pathToFileURL(pathOf("unused-store")).href };
   await using cluster = await SecureCluster.start({ settings });
+  // A node loads the code of mirrors, with their metrics, for the first request to create one.
+  await using client = await connect(cluster.bootstrap, { tls: { ca: cluster.pki.authority.cert }, auth: admin });
+  const mirror = { name: "legacy", from: `kafka://${listener}` };
+  await expect(client.admin.mirrors.create(mirror)).rejects.toThrow("mirror.allowed.hosts");
   const options = { ca: cluster.pki.authority.cert, auth: `${admin.username}:${admin.password}`, agent: false };
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     get(`https://${cluster.nodes[0]!.httpAddress}/metrics`, options, resolve).on("error", reject);

@@ -199,6 +199,25 @@ groups:
           summary: Partitions on {{ $labels.instance }} have missing or corrupt objects
           description: "`varve cluster health` names them. Put them back from a version or replica of the bucket."
 
+  # Only the supervising broker exports these, so the rules drop the instance and outlast its failover.
+  - name: varve-mirrors
+    rules:
+      - alert: VarveMirrorBehind
+        expr: max by (job, mirror) (varve_mirror_behind_seconds) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Mirror {{ $labels.mirror }} of {{ $labels.job }} is over a minute behind its source
+          description: A forced promotion would lose what is missing. This is normal during the first copy; otherwise `varve mirror status` has the cause.
+
+      - alert: VarveMirrorTopicsStopped
+        expr: max by (job, mirror) (varve_mirror_stopped_topics) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Mirror {{ $labels.mirror }} of {{ $labels.job }} does not copy {{ $value }} topics
+          description: "`varve mirror status` names each topic and its cause. A paused topic waits for an operator."
+
   - name: varve-security
     rules:
       - alert: VarveCertificateExpiresSoon
