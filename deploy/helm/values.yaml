@@ -155,6 +155,37 @@ backup:
       cpu: 100m
       memory: 512Mi
 
+# A hook Job that runs `varve mirror create`, if `from` is set. See docs/kubernetes.md#mirror-another-cluster.
+mirror:
+  # Every broker of the source, as HOST, HOST:PORT or *.DOMAIN. A change rolls the pods.
+  allowedHosts: []
+  name: source
+  # kafka://HOST:PORT or varve://HOST:PORT. Clear it after the promotion.
+  from: ""
+  # From Varve, "*" makes a standby.
+  topics: "*"
+  acls: false
+  schemas: false
+  # An upgrade only updates a mirror that exists. Set this for the one upgrade that adds a mirror.
+  createOnUpgrade: false
+  login:
+    user: ""
+    # A Secret with that user's password.
+    secretName: ""
+    passwordKey: password
+    mechanism: SCRAM-SHA-256
+  tls:
+    # Implied by either Secret.
+    enabled: false
+    # A Secret with ca.crt, to trust instead of the public CAs.
+    caSecretName: ""
+    # A Secret with tls.crt and tls.key, for a source that wants a client certificate.
+    certSecretName: ""
+  resources:
+    requests:
+      cpu: 100m
+      memory: 256Mi
+
 # On OpenShift, set the three ids to null.
 podSecurityContext:
   runAsNonRoot: true

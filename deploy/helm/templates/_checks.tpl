@@ -14,6 +14,14 @@
 {{- if and (hasPrefix "file:" (default "" ($values.backup).url)) (not ($values.backup).claimName) -}}
   {{- fail "a file: URL in backup.url needs backup.claimName, the volume that keeps the backups" -}}
 {{- end -}}
+{{- if ($values.mirror).from -}}
+  {{- if not $values.mirror.allowedHosts -}}
+    {{- fail "mirror.from needs mirror.allowedHosts, which lists every broker of the source" -}}
+  {{- end -}}
+  {{- if ne (empty $values.mirror.login.user) (empty $values.mirror.login.secretName) -}}
+    {{- fail "mirror.login.user and mirror.login.secretName go together" -}}
+  {{- end -}}
+{{- end -}}
 {{- if and (has "zeromq" (default list $values.protocols)) (not $values.insecure) -}}
   {{- fail "zeromq in protocols needs insecure=true, because ZeroMQ has no TLS" -}}
 {{- end -}}
@@ -82,6 +90,7 @@
   "shutdown.grace.ms" "shutdownGraceSeconds"
   "broker.host" "the pod's placement"
   "broker.rack" "placement.zoneLabel"
+  "mirror.allowed.hosts" "mirror.allowedHosts"
   "tls.cert.file" "tls.secretName"
   "tls.key.file" "tls.secretName"
   "tls.ca.file" "tls.secretName"

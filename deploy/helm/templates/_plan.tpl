@@ -45,6 +45,9 @@ and a pod that restarts during a rollout keeps the settings of its revision. It 
 {{- if .Values.gateway.enabled -}}
   {{- $_ := set $settings "gateway.allowed.hosts" (include "varve.bootstrapHosts" . | fromJsonArray) -}}
 {{- end -}}
+{{- with (.Values.mirror).allowedHosts -}}
+  {{- $_ := set $settings "mirror.allowed.hosts" . -}}
+{{- end -}}
 {{- with .Values.protocols -}}
   {{- $_ := set $plan "protocols" (sortAlpha .) -}}
 {{- end -}}

@@ -21,7 +21,9 @@ const secure = { tls: { secretName: "tls" }, superUser: { secretName: "admin" } 
 
 function helm(command: string, namespace: string, values: object, release = "varve", chart = chartDirectory) {
   const input = JSON.stringify({ image: { repository: "registry.test:5000/varve" }, ...values });
-  return plane.run("helm", [command, release, chart, "--namespace", namespace, "--values", "-"], input);
+  // Helm would wait for a hook's pod to finish.
+  const hooks = command === "template" ? [] : ["--no-hooks"];
+  return plane.run("helm", [command, release, chart, "--namespace", namespace, "--values", "-", ...hooks], input);
 }
 
 /** Pods exist only if they pass the namespace's Pod Security level. */
@@ -136,6 +138,13 @@ const combinations = [
         dashboard: { enabled: true },
       },
       backup: { url: "file:///backups", claimName: "backups", schedule: "0 0 29 2 *", args: ["--throttle", "50MB/s"] },
+      mirror: {
+        from: "kafka://kafka.test:9093",
+        allowedHosts: ["*.kafka.test"],
+        acls: true,
+        login: { user: "mirror", secretName: "kafka-login" },
+        tls: { caSecretName: "kafka-ca", certSecretName: "kafka-client" },
+      },
       podLabels: { team: "data" },
       extraEnv: [{ name: "TZ", value: "UTC" }],
       serviceAccountAnnotations: { "eks.amazonaws.com/role-arn": "arn:aws:iam::111122223333:role/varve" },
@@ -155,6 +164,7 @@ const combinations = [
       "mqtt.listener": "0.0.0.0:1883",
       "nats.listener": "0.0.0.0:4222",
       "gateway.routes": ["sensors/#=telemetry"],
+      "mirror.allowed.hosts": ["*.kafka.test"],
     },
   },
 ];
@@ -258,6 +268,9 @@ test.for<[object, string]>([
   [{ ...open, external: { enabled: true, host: "varve.example.com" } }, "needs {id}"],
   [{ ...open, brokers: "auto", external: { enabled: true, host: "{id}.test" } }, "needs a number in brokers"],
   [{ ...open, brokers: 3, external: { enabled: true, type: "NodePort" } }, "node ports of the brokers overlap"],
+  [{ ...open, mirror: { from: "kafka://k:9092" } }, "needs mirror.allowedHosts"],
+  [{ ...open, mirror: { from: "kafka://user:secret@k:9092" } }, "/mirror/from"],
+  [{ ...open, mirror: { from: "kafka://k:9092", allowedHosts: ["k"], login: { user: "a" } } }, "go together"],
   [{ ...open, brokers: 0 }, "brokers"],
   [{ ...secure, external: { enabled: true, type: "NodePort" } }, "a name that the certificates have"],
   [{ ...secure, monitoring: { serviceMonitor: { enabled: true } } }, "/metrics needs a login"],
