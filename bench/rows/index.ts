@@ -15,6 +15,7 @@ import { jobRows } from "./jobs.ts";
 import { limitedKeys } from "./limited-keys.ts";
 import { createPartitions, manyPartitions } from "./many-partitions.ts";
 import { manyQueues } from "./many-queues.ts";
+import { mirror } from "./mirror.ts";
 import { partitions100 } from "./partitions.ts";
 import { idle, restart, start } from "./process.ts";
 import { produce16k, produce128k } from "./produce.ts";
@@ -75,6 +76,7 @@ export const rows: readonly Row[] = [
   sustained,
   ...tieredRows,
   ...backupRows,
+  mirror,
   transactionProduce,
   transactionCommit,
   ...stateRows,
