@@ -9,6 +9,7 @@ import {
   attributesOf,
   type BatchHeader,
   batchHeaderBytes,
+  batchSize,
   hasDeleteHorizon,
   isControl,
   readBatchHeader,
@@ -114,7 +115,7 @@ export class PartitionCopy {
     if (isEmpty && logStart === highWatermark && logStart === this.fetchOffset)
       for (const gap of gapBatches(this.#end, logStart, compression)) await this.log.append(gap);
     if (log.logEnd > before) this.#earlierEnd = before;
-    else if (!isEmpty && !wasComparing)
+    else if (chunks.some(hasWholeBatch) && !wasComparing)
       throw new ClusterError("UNKNOWN_LEADER_EPOCH", `the source's batch at offset ${before} cannot be appended yet`);
     const start = Math.min(logStart, this.log.leadership.highWatermark) as Offset;
     if (start > log.logStart) await this.log.raiseStart(start);
@@ -209,6 +210,10 @@ export class PartitionCopy {
 }
 
 const startAgain = "save what you need, and delete the topic here to copy it again";
+
+function hasWholeBatch(chunk: Uint8Array): boolean {
+  return chunk.length >= batchHeaderBytes && batchSize(chunk, 0) <= chunk.length;
+}
 
 /** Whether compaction has left the batch alone. */
 function isAsProduced(batch: Uint8Array): boolean {

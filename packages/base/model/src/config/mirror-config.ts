@@ -4,7 +4,7 @@ import { hostOf } from "../address.ts";
 import { ClusterError } from "../errors.ts";
 import { topicNameProblem } from "../topic-name.ts";
 import { topicPatternProblem } from "../topic-pattern.ts";
-import { defaults, parseValue, type Table, type Values } from "./property.ts";
+import { defaults, parseValue, type Table } from "./property.ts";
 
 export const mirrorHostsTable = {
   "mirror.allowed.hosts": {
@@ -22,11 +22,37 @@ export const mirrorsMax = 32;
 export const mirrorValueLengthMax = 65_536;
 const addressesMax = 100;
 
+/** What `varve mirror create` sets. docs/formats/mirror.md describes each key. */
+interface Given {
+  readonly from: string;
+  readonly topics: string;
+  readonly acls: boolean;
+  readonly schemas: boolean;
+  readonly discard: boolean;
+  readonly "replication.factor": number;
+  readonly tls: boolean;
+  readonly "tls.ca": string;
+  readonly "tls.cert": string;
+  readonly "tls.key": string;
+  readonly "sasl.mechanism": "SCRAM-SHA-256" | "SCRAM-SHA-512" | "PLAIN";
+  readonly "sasl.username": string;
+  readonly "sasl.password": string;
+}
+
+/** With what the cluster adds. */
+interface Stored extends Given {
+  readonly id: string;
+  readonly revision: number;
+  readonly "source.cluster.id": string;
+  readonly promoting: boolean;
+}
+
+export type MirrorKey = keyof Given;
+
 const text = { type: "text", default: "", restart: false, about: "" } as const;
 const flag = { ...text, type: "boolean", default: false } as const;
 const count = { ...text, type: "count", default: 0, min: 0, max: 2_147_483_647 } as const;
-
-/** What `varve mirror create` sets. docs/formats/mirror.md describes each key. */
+const mechanisms = ["SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN"] as const;
 const givenTable = {
   from: text,
   topics: { ...text, default: "*" },
@@ -38,28 +64,13 @@ const givenTable = {
   "tls.ca": text,
   "tls.cert": text,
   "tls.key": text,
-  "sasl.mechanism": {
-    ...text,
-    type: "choice",
-    choices: ["SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN"],
-    default: "SCRAM-SHA-256",
-  },
+  "sasl.mechanism": { ...text, type: "choice", choices: mechanisms, default: mechanisms[0] },
   "sasl.username": text,
   "sasl.password": text,
 } as const;
+const storedTable = { ...givenTable, id: text, revision: count, "source.cluster.id": text, promoting: flag };
 
-/** With what the cluster adds. */
-const storedTable: typeof givenTable & {
-  readonly id: typeof text;
-  readonly revision: typeof count;
-  readonly "source.cluster.id": typeof text;
-  readonly promoting: typeof flag;
-} = { ...givenTable, id: text, revision: count, "source.cluster.id": text, promoting: flag };
-storedTable satisfies Table;
-
-export type MirrorKey = keyof typeof givenTable;
-
-export interface MirrorConfig extends Values<typeof storedTable> {
+export interface MirrorConfig extends Stored {
   readonly name: string;
   readonly protocol: "kafka" | "varve";
   /** `host:port` of each broker in `from`. */
@@ -80,7 +91,7 @@ export function parseMirrorConfig(
     throw new ClusterError("INVALID_CONFIG", `mirror ${name}: ${problem}`);
   };
   const table: Table = origin === "given" ? givenTable : storedTable;
-  const values: Values<typeof storedTable> = defaults(storedTable);
+  const values: Stored = defaults(storedTable);
   for (const [key, value] of texts) {
     if (!Object.hasOwn(table, key)) reject(`${JSON.stringify(key.slice(0, 64))} is not a setting of a mirror`);
     if (value.length > mirrorValueLengthMax) reject(`${key} has over ${mirrorValueLengthMax} characters`);
@@ -98,7 +109,7 @@ export function parseMirrorConfig(
   return { ...values, name, protocol: protocol as MirrorConfig["protocol"], addresses, isStandby };
 }
 
-function loginProblem(values: Values<typeof givenTable>): string | undefined {
+function loginProblem(values: Given): string | undefined {
   if ((values["tls.cert"] === "") !== (values["tls.key"] === "")) return "a client certificate and its key go together";
   if (!values.tls && values["tls.ca"] + values["tls.cert"] !== "") return "certificates need TLS";
   if ((values["sasl.username"] === "") !== (values["sasl.password"] === "")) return "a user and a password go together";
