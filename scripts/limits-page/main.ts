@@ -11,6 +11,7 @@ import { pendingRequestsMax } from "../../packages/client/src/queue/requester.ts
 import { flowBytesMax } from "../../packages/client/src/queue-object/flow-sender.ts";
 import { schemaCacheLimits } from "../../packages/client/src/schemas/schema-cache.ts";
 import { passwordBytesMax } from "../../packages/client/src/security-admin/requests.ts";
+import { entryLengthMax } from "../../packages/client/src/state/engine/partition-state.ts";
 import { pipelineIdLengthMax } from "../../packages/client/src/transaction/pipeline.ts";
 import { pooledTransactionsMax } from "../../packages/client/src/transaction/transactions.ts";
 import * as group from "../../packages/cluster/coordinators/src/groups/limits.ts";
@@ -98,6 +99,7 @@ A *shard* is one partition of the coordinator's internal topic.
 
 ${header}
 | Group id; transactional id; pipeline id | ${model.groupIdLengthMax}; ${model.transactionalIdLengthMax}; ${pipelineIdLengthMax} characters | Rejected |
+| A key of a pipeline's state, with its value | ${count(entryLengthMax)} characters | The attempt fails with MESSAGE_TOO_LARGE |
 | Per shard | ${count(group.groupsPerShardMax)} groups; ${count(transaction.transactionalIdsPerShardMax)} transactional ids | An unused one is evicted, or POLICY_VIOLATION |
 | Topics per group | ${count(group.groupTopicsMax)} | Rejected; a pattern adds no more |
 | Topic pattern | ${count(group.patternLengthMax)} characters | INVALID_REGULAR_EXPRESSION |

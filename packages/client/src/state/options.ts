@@ -39,16 +39,16 @@ export interface WindowedPipeline extends Pipeline {
 }
 
 /** Ten years, which keeps every due time a safe integer. */
-export const durationMsMax = 315_360_000_000;
+const durationMsMax = 315_360_000_000;
 
-export const eventTimeBounds = {
+const eventTimeBounds = {
   graceMs: {
     default: 0,
     min: 0,
-    max: 315_360_000_000,
+    max: durationMsMax,
     about: "How long a window waits for records that are out of order.",
   },
-  idleMs: { default: 10_000, min: 0, max: 315_360_000_000, about: "When stream time runs on with the clock." },
+  idleMs: { default: 10_000, min: 0, max: durationMsMax, about: "When stream time runs on with the clock." },
 } as const;
 eventTimeBounds satisfies BoundsTable;
 

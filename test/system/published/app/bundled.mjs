@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { connect } from "@varve/client";
+import { keyedState } from "@varve/client/state";
 
 async function main(bootstrap, topic) {
   const varve = await connect(bootstrap);
@@ -16,6 +17,11 @@ async function main(bootstrap, topic) {
   const values = [];
   for await (const record of varve.consume(topic, { from: "earliest", until: "end" })) values.push(record.text());
   assert.deepEqual(values, [value, value]);
+  const state = keyedState({ directory: "state" });
+  await assert.rejects(
+    varve.pipeline({ id: topic, topics: topic, state }, () => {}),
+    /npm install level/,
+  );
   await varve.close();
   console.log("done");
 }

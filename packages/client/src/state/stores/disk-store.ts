@@ -32,9 +32,9 @@ export async function openDiskStores(
         : "check the disk, or delete the directory to restore the state from its changelog";
     return fail(new StateError(id, "store", `cannot ${action} ${path}: ${cause.message}; ${advice}`, { cause }));
   };
-  let level: typeof import("level");
+  let level: { readonly Level: typeof Level };
   try {
-    level = await import("level");
+    level = await importOptional("level");
   } catch (cause) {
     throw new StateError(id, "store", 'the directory option needs the package "level"; run npm install level', {
       cause,
@@ -43,6 +43,11 @@ export async function openDiskStores(
   const database: Database = new level.Level(path, levelOptions);
   await database.open().catch((error: unknown) => failure("open", error));
   return { open: (partition) => new DiskStore(database, partition, failure).load(), close: () => database.close() };
+}
+
+/** A bundler would insist on resolving a literal name, also for an application that keeps its state in memory. */
+function importOptional<Module>(name: string): Promise<Module> {
+  return import(name);
 }
 
 class DiskStore implements Store {
