@@ -53,6 +53,9 @@ export class SourceCluster {
         "group.initial.rebalance.delay.ms": 0,
         "log.cleaner.backoff.ms": 100,
         "log.cleaner.dedupe.buffer.size": 4 << 20,
+        // Otherwise a kill within a minute brings deleted records back.
+        "log.initial.task.delay.ms": 0,
+        "log.flush.start.offset.checkpoint.interval.ms": 200,
         // A killed node can register again only after this.
         "broker.session.timeout.ms": 4000,
         "broker.heartbeat.interval.ms": 500,
