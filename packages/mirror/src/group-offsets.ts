@@ -3,7 +3,15 @@
 import type { MirroredOffsets, SourceGroup, SourceOffset } from "@varve/api";
 import type { MirrorHost } from "@varve/broker";
 import { mirrorOf, mirrorSupervisorOf, movedGroupPrefix, settingsOf, topicByName } from "@varve/metadata";
-import { ClusterError, commitOffsetsMax, type ErrorCode, failureOf, type NodeId, validateGroupId } from "@varve/model";
+import {
+  ClusterError,
+  commitOffsetsMax,
+  type ErrorCode,
+  type Failure,
+  failureOf,
+  type NodeId,
+  validateGroupId,
+} from "@varve/model";
 import { alterMirror, type MirrorContext, slices } from "./context.ts";
 
 /** Of one request. A group counts as `groupWeight` offsets more. */
@@ -27,19 +35,20 @@ export async function sendOffsets(
       byCoordinator.get(coordinator)!.push({ groupId, offsets });
   }
   const weighGroup = ({ offsets }: SourceGroup) => offsets.reduce((sum, offset) => sum + weigh(offset), groupWeight);
+  const send = async (coordinator: NodeId, some: readonly SourceGroup[]) => {
+    const request = { name: mirror.name, supervisor: host.nodeId, sequence: nextSequence(), groups: some };
+    const active = await host.onBroker(coordinator, (api, within) => api.storeMirroredOffsets(request, within), signal);
+    // On a standby the source's groups are the real ones, whatever reads here.
+    const movedGroups = active.filter((groupId) => !mirror.isStandby && !hasMoved(host, mirror.name, groupId));
+    if (movedGroups.length > 0) await alterMirror(context, { movedGroups });
+  };
+  // One group's failure holds back no other.
+  let failure: Failure | undefined;
   for (const [coordinator, all] of byCoordinator) {
-    for (const some of slices(all, requestOffsetsMax, weighGroup)) {
-      const request = { name: mirror.name, supervisor: host.nodeId, sequence: nextSequence(), groups: some };
-      const active = await host.onBroker(
-        coordinator,
-        (api, within) => api.storeMirroredOffsets(request, within),
-        signal,
-      );
-      // On a standby the source's groups are the real ones, whatever reads here.
-      const movedGroups = active.filter((groupId) => !mirror.isStandby && !hasMoved(host, mirror.name, groupId));
-      if (movedGroups.length > 0) await alterMirror(context, { movedGroups });
-    }
+    for (const some of slices(all, requestOffsetsMax, weighGroup))
+      failure = (await send(coordinator, some).catch(failureOf)) ?? failure;
   }
+  if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
 }
 
 /** Why this cluster cannot have the group, if it cannot. */

@@ -3,7 +3,7 @@
 import type { MirrorDefinition, MirrorPlan, Outcome, SourceCluster, SourceTopic } from "@varve/api";
 import { attempt, type MirrorHost } from "@varve/broker";
 import { stateTopicOf, topicByName } from "@varve/metadata";
-import { ClusterError, failureOf, offsetZero, parseMirrorConfig, uuidToText } from "@varve/model";
+import { ClusterError, failureOf, internalTopicNames, offsetZero, parseMirrorConfig, uuidToText } from "@varve/model";
 import { releaseAll } from "@varve/runtime";
 import { alterMirror, type MirrorContext, type MirrorPorts, slices } from "./context.ts";
 import { orFailed } from "./copying/lane.ts";
@@ -17,6 +17,7 @@ const checkMsMax = 20_000;
 /** Kafka does not tell how many ids it has issued. It takes them in blocks of 1,000. */
 const kafkaProducerIds = 2 ** 31;
 const probedTopicsMax = 500;
+const standbyAdvice = "start a standby with empty data directories, or name the topics to copy with --topics";
 
 /** As `MirrorApi.saveMirror`. */
 export async function saveMirror(
@@ -39,13 +40,15 @@ export async function saveMirror(
   const { image } = host.metadata;
   for (const stateName of mirror.isStandby ? stateOrder : []) {
     if (stateTopicOf(image, stateName) === undefined || topics.some((topic) => topic.name === stateName)) continue;
-    const advice = "start a standby with empty data directories, or name the topics to copy";
-    throw new ClusterError("POLICY_VIOLATION", `this cluster has a ${stateName} of its own; ${advice}`);
+    throw new ClusterError("POLICY_VIOLATION", `this cluster has a ${stateName} of its own; ${standbyAdvice}`);
   }
   const isKnown = ({ name: topicName }: { readonly name: string }) =>
     topicByName(image, topicName)?.config["mirror.name"] === name;
   const added = specs.filter((spec) => !isKnown(spec));
   const returningTopicCount = added.filter((spec) => image.topicIds.has(spec.name)).length;
+  const own = [...image.topicIds.keys()].find((topicName) => !internalTopicNames.includes(topicName));
+  if (mirror.isStandby && own !== undefined && returningTopicCount === 0 && !image.settings.mirror.has(name))
+    throw new ClusterError("POLICY_VIOLATION", `this cluster has the topic ${own}; ${standbyAdvice}`);
   const definition = {
     config: new Map([...given, ["source.cluster.id", cluster.clusterId]]),
     mirrorId: uuidToText(ports.entropy.bytes(16)),

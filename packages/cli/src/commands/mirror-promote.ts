@@ -52,7 +52,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
       lines.push(
         `left in the source: at least ${counted(lag, "offset")}; age of the last complete copy: ${behindText(mirror)}`,
       );
-    output.print([...lines, ...(promoted ? [] : problemLines(mirror))].join("\n"));
+    output.print([...lines, ...(promoted && !flags.force ? [] : problemLines(mirror))].join("\n"));
   }
   return exitOfPlan(invocation, "nothing was changed; add --yes to promote");
 }

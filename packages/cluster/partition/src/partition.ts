@@ -177,6 +177,11 @@ export class Partition {
     this.#plannedTruncation = (leaderEpoch) => void this.#replica.truncate(truncation, leaderEpoch, backoff);
   }
 
+  /** What is appended meanwhile would be truncated too. */
+  get isTruncationPlanned(): boolean {
+    return this.#plannedTruncation !== undefined;
+  }
+
   /** Goes idle, because no leader is known. */
   becomeIdle(): void {
     if (this.#closed === undefined && this.#role.kind !== "idle") this.#transitionTo(idle, this.#leaderEpoch);

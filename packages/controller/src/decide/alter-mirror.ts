@@ -4,6 +4,7 @@ import type { CopiedChange, MirrorChange, Outcome } from "@varve/api";
 import {
   type CopiedRecord,
   copiedKeyOf,
+  copiedRecordsOf,
   decodeForeignRecord,
   type MetadataImage,
   type MetadataRecord,
@@ -68,7 +69,7 @@ export function alterMirror(
   return { records: change.validateOnly ? [] : draft.records, response };
 }
 
-function define(draft: Draft, { name, config, mirrorId }: MirrorChange): void {
+function define(draft: Draft, { name, config, mirrorId, topics }: MirrorChange): void {
   const before = mirrorOf(draft.image, name);
   const texts = new Map([...config, ["id", before?.id ?? mirrorId], ["revision", String((before?.revision ?? 0) + 1)]]);
   const mirror = parseMirrorConfig(name, texts, "stored");
@@ -76,6 +77,13 @@ function define(draft: Draft, { name, config, mirrorId }: MirrorChange): void {
   if (problem !== undefined) throw new ClusterError("POLICY_VIOLATION", `mirror ${name}: ${problem}`);
   const dropped = [...settingsOf(draft.image, "mirror", name).keys()].filter((key) => !texts.has(key));
   setKeys(draft, "mirror", name, [...texts, ...dropped.map((key) => [key, undefined] as const)]);
+  // The source got a returning standby's users and ACLs from it, so those that it lacks were revoked.
+  const isReturning =
+    before === undefined && mirror.isStandby && topics.some(({ topicId }) => draft.image.topics.has(topicId));
+  const shared = isReturning
+    ? Array.from(copiedRecordsOf(draft.image), (record) => [copiedKeyOf(record)!, ""] as const)
+    : [];
+  setKeys(draft, "mirror-notes", name, shared);
   for (const { topicId } of mirroredTopics(draft.image, name))
     draft.setTopicKeys(topicId, { "mirror.paused": undefined });
 }

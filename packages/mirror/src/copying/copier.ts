@@ -24,6 +24,8 @@ interface Lane {
 
 const planIntervalMs = 250;
 const describeIntervalMs = 1_000;
+/** For a topic that the source has not listed for a while. */
+const goneIntervalMs = 15_000;
 const lanePartitionsMax = 500;
 /** For each leader in the source, so that one fetch is appended while the other is on its way. */
 const lanesMin = 2;
@@ -37,7 +39,8 @@ export class Copier {
   readonly #lanes = new Map<string, Lane>();
   readonly #limits = new Map<string, Offset>();
   #topics = new Map<string, SourceTopic>();
-  #nextDescribeMs = 0;
+  /** Infinite during a call. */
+  #describedMs = Number.NEGATIVE_INFINITY;
   /** Why the source could not be described. */
   #failure: ClusterError | undefined;
   /** Resolves at the next plan. */
@@ -132,7 +135,8 @@ export class Copier {
     const { id, topicName, config } = copy.partition;
     const topic = this.#topics.get(config["mirror.source.id"]);
     const { leader, leaderEpoch = 0 } = topic?.partitions[id.partition] ?? {};
-    if (leader === undefined || copy.isFailing) void this.#describe();
+    const isGone = topic === undefined && this.#failure === undefined && copy.report.problem !== "";
+    if (leader === undefined || copy.isFailing) void this.#describe(isGone ? goneIntervalMs : describeIntervalMs);
     if (topic === undefined || leader === undefined) {
       if (copy.isReady)
         void copy.fail(this.#failure ?? new ClusterError("LEADER_NOT_AVAILABLE", "it has no leader in the source"));
@@ -143,10 +147,10 @@ export class Copier {
     return { leader, follow: { copy, source, below } };
   }
 
-  async #describe(): Promise<void> {
+  async #describe(intervalMs: number): Promise<void> {
     const { clock } = this.#context.ports;
-    if (clock.monotonicMs() < this.#nextDescribeMs) return;
-    this.#nextDescribeMs = Number.POSITIVE_INFINITY;
+    if (clock.monotonicMs() < this.#describedMs + intervalMs) return;
+    this.#describedMs = Number.POSITIVE_INFINITY;
     try {
       const { topics } = await describeSource(this.#context);
       this.#topics = new Map(topics.map((topic) => [topic.topicId, topic]));
@@ -156,7 +160,7 @@ export class Copier {
       this.#failure = new ClusterError(code, message);
       if (code === "INCONSISTENT_CLUSTER_ID") this.#topics.clear();
     }
-    this.#nextDescribeMs = clock.monotonicMs() + describeIntervalMs;
+    this.#describedMs = clock.monotonicMs();
   }
 
   async #runLane(key: string, lane: Lane): Promise<void> {

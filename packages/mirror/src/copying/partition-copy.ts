@@ -84,6 +84,9 @@ export class PartitionCopy {
   async verify(source: SourcePartition, bounds: SourceBounds, epochEnd: EpochEndOffset | undefined): Promise<void> {
     const { log } = this.partition;
     const { lastEpoch } = this;
+    // A deposed leader's log may have grown since the source was asked.
+    this.log.check();
+    if (this.partition.isTruncationPlanned) return this.#renewEpoch();
     this.#lastBatch = undefined;
     if (lastEpoch === undefined) {
       // A returning cluster may have deleted offsets at which the source has other records.
@@ -91,8 +94,8 @@ export class PartitionCopy {
     } else if (lastEpoch > source.leaderEpoch) {
       const problem = `the source is in leader epoch ${source.leaderEpoch}, and this copy has records of epoch ${lastEpoch}`;
       throw new ClusterError("FENCED_LEADER_EPOCH", `${problem}; was it restored from an older snapshot?`);
-    } else if (log.logEnd < bounds.logStart) await this.#requireExpired(bounds);
-    else if (log.logEnd > bounds.logStart) {
+    } else if (log.logEnd <= bounds.logStart) await this.#requireExpired(bounds);
+    else {
       if (epochEnd?.epoch !== lastEpoch || epochEnd.endOffset < log.logEnd)
         return this.#diverged(epochEnd ?? { epoch: lastEpoch, endOffset: bounds.logStart });
       const batch = await this.log.lastBatch();
@@ -138,6 +141,7 @@ export class PartitionCopy {
     this.#failure = { message: error.message, sinceMs, retryAtMs: this.#nowMs + retryMs };
     this.#verifiedEpoch = undefined;
     if (!(error instanceof CopyError)) return;
+    this.log.check();
     const cause = `partition ${id.partition}: ${error.message}`;
     await alterMirror(this.#context, { pauses: [{ topicId: id.topicId, cause }] });
     this.#context.ports.logger.error("a mirror has paused a topic", { topic: topicName, cause });
@@ -165,22 +169,25 @@ export class PartitionCopy {
     const lacked = `the source lacks offsets ${from} to ${log.logEnd - 1}`;
     throw new CopyError(
       this.#isReturning
-        ? `${lacked}, which this cluster wrote; save what you need, and repeat \`varve mirror create\` with --discard`
+        ? `${lacked}, which this cluster wrote; ${discard}`
         : `${lacked}, so it was truncated; ${startAgain}`,
     );
   }
 
-  async #truncate(truncation: Truncation): Promise<never> {
+  #truncate(truncation: Truncation): Promise<never> {
     const { id, topicName, log } = this.partition;
     const { clock, logger } = this.#context.ports;
-    this.log.check();
     logger.warn("discarding offsets that the mirror's source lacks", {
       partition: `${topicName}-${id.partition}`,
       from: truncation.kind === "truncate" ? truncation.end : truncation.start,
       below: log.logEnd,
     });
     this.partition.truncateInNextEpoch(truncation, () => sleep(clock, retryMs));
-    await alterMirror(this.#context, { renewals: [id] });
+    return this.#renewEpoch();
+  }
+
+  async #renewEpoch(): Promise<never> {
+    await alterMirror(this.#context, { renewals: [this.partition.id] });
     throw new ClusterError("NOT_LEADER_OR_FOLLOWER", "its log is being truncated");
   }
 
@@ -190,10 +197,15 @@ export class PartitionCopy {
     const { mirror, ports } = this.#context;
     const deletes = config["cleanup.policy"].includes("delete");
     const keptFromMs = deletes && config["retention.ms"] >= 0 ? ports.clock.wallMs() - config["retention.ms"] : 0;
-    const mayBeDeleted = (deletes && config["retention.bytes"] >= 0) || (this.#isReturning && mirror.discard);
+    const isKept = () => this.log.hasRecordsSince(Math.max(0, keptFromMs));
+    if (this.#isReturning && !mirror.discard && (await isKept()))
+      throw new CopyError(
+        `the source starts at offset ${logStart}, so it may lack what this cluster wrote; ${discard}`,
+      );
+    if (log.logEnd === logStart) return;
     const missed = `the source has deleted offsets ${log.logEnd} to ${logStart - 1} before they were copied`;
-    if (!mayBeDeleted && (await this.log.hasRecordsSince(Math.max(0, keptFromMs))))
-      throw new CopyError(`${missed}; ${startAgain}`);
+    const isLimited = deletes && config["retention.bytes"] >= 0;
+    if (!this.#isReturning && !isLimited && (await isKept())) throw new CopyError(`${missed}; ${startAgain}`);
     ports.logger.warn(missed, { partition: `${this.partition.topicName}-${log.id.partition}` });
   }
 
@@ -209,6 +221,7 @@ export class PartitionCopy {
   }
 }
 
+const discard = "save what you need, and repeat `varve mirror create` with --discard";
 const startAgain = "save what you need, and delete the topic here to copy it again";
 
 function hasWholeBatch(chunk: Uint8Array): boolean {

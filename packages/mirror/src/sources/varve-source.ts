@@ -41,7 +41,8 @@ interface Snapshot {
 }
 
 const anyOffset = Number.MAX_SAFE_INTEGER as Offset;
-const concurrentCallsMax = 16;
+/** Of shards, and of groups in each. */
+const concurrentCallsMax = 8;
 const internalReadBytes = 1_048_576;
 
 export class VarveSource implements MirrorSource {
@@ -165,14 +166,15 @@ export class VarveSource implements MirrorSource {
   async #groupsOf(leader: NodeId, shard: number, signal: AbortSignal): Promise<Outcome<SourceGroup>[]> {
     const api = this.#brokers.caller(leader).groups;
     const groups: Outcome<SourceGroup>[] = [];
+    const read = async ({ groupId }: { readonly groupId: string }) => {
+      const offsets = (await api.fetchOffsets(groupId, undefined, signal)).map(
+        ({ topicName, id: { partition }, offset, metadata }) => ({ topicName, partition, offset, metadata }),
+      );
+      if (offsets.length > 0) groups.push({ kind: "ok", value: { groupId, offsets } });
+    };
     for (let after: string | undefined = ""; after !== undefined; ) {
       const page = await api.listGroups(shard, after, signal);
-      for (const { groupId } of page.groups) {
-        const offsets = (await api.fetchOffsets(groupId, undefined, signal)).map(
-          ({ topicName, id: { partition }, offset, metadata }) => ({ topicName, partition, offset, metadata }),
-        );
-        if (offsets.length > 0) groups.push({ kind: "ok", value: { groupId, offsets } });
-      }
+      for (const some of slices(page.groups, concurrentCallsMax)) await Promise.all(some.map(read));
       after = page.more ? page.groups.at(-1)?.groupId : undefined;
     }
     return groups;
@@ -191,8 +193,8 @@ async function takeSnapshot({ admin }: GrpcCaller, version: string, signal: Abor
     const outcomes = await admin.describeTopics(references, signal);
     for (const [at, { topicId, name, config }] of some.entries()) {
       const outcome = outcomes[at];
-      const isOpen = outcome?.kind === "ok" && !config.has("restore.id");
-      all.push({ topicId, name, partitions: isOpen ? outcome.value.partitions : [] });
+      const partitions = outcome?.kind === "ok" ? outcome.value.partitions : [];
+      if (!config.has("restore.id")) all.push({ topicId, name, partitions });
     }
   }
   const topics = all.filter(({ name }) => name !== offsetsTopicName && name !== transactionTopicName);

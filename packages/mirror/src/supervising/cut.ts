@@ -81,10 +81,12 @@ export function shortfallOf(
   return report.isVerified ? undefined : `${name} is being compared with the source`;
 }
 
-/** Equal for two cuts between which no record was written, and no offset committed. */
-export function fingerprintOf({ stages: [records = []], groups }: Cut): string {
+/** Equal for two cuts between which no record was written, no offset committed, and no job moved. */
+export function fingerprintOf({ stages: [records = [], , queues = []], groups }: Cut): string {
   const offsets = groups.flatMap(({ groupId, offsets: all }) =>
     all.map(({ topicName, partition, offset }) => `${topicName}-${partition} ${offset} ${groupId}`),
   );
-  return [...records.map(({ id, endOffset }) => `${partitionKey(id)} ${endOffset}`), ...offsets].sort().join("\n");
+  return [...[...records, ...queues].map(({ id, endOffset }) => `${partitionKey(id)} ${endOffset}`), ...offsets]
+    .sort()
+    .join("\n");
 }

@@ -99,6 +99,10 @@ export class Observations {
     return [...this.#problems.values()].some(({ isLogged }) => isLogged);
   }
 
+  isFailing(activity: string): boolean {
+    return this.#problems.has(activity);
+  }
+
   isUnfollowed(topicName: string): boolean {
     return this.#unfollowed.has(topicName);
   }

@@ -2,7 +2,7 @@
 // It keeps no state that a successor needs.
 
 import type { CopyReport, MirrorPoll, MirrorStatus, SourceCluster, SourceGroup, SourceTopic } from "@varve/api";
-import { mirroredTopics } from "@varve/metadata";
+import { mirroredTopics, topicByName } from "@varve/metadata";
 import { ClusterError, failureOf, type Offset, partitionKey, type TopicId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { alterMirror, describeSource, type MirrorContext } from "../context.ts";
@@ -20,6 +20,7 @@ const slowIntervalMs = 10_000;
 /** A large source spends at most a fifth of its time on the supervisor's questions. */
 const restFactor = 4;
 const promotionLeaseMs = 3_000;
+const stateAgeMsMax = 30_000;
 
 export class Supervisor {
   readonly seen: Observations;
@@ -27,6 +28,7 @@ export class Supervisor {
   readonly #schemas: SchemaImport | undefined;
   readonly #nextSequence: () => number;
   #cut: Cut | undefined;
+  #hasDroppedCut = false;
   #slowAtMs = Number.NEGATIVE_INFINITY;
   /** By topic name, from the last round that read all settings. */
   #slowProblems: ReadonlyMap<string, string> = new Map();
@@ -57,7 +59,7 @@ export class Supervisor {
       const restMs = this.#isPromotionWanted ? 0 : Math.min(restFactor * (this.#nowMs - startMs), slowIntervalMs);
       const endMs = mirror.promoting ? 0 : Math.max(startMs + roundIntervalMs, this.#nowMs + restMs);
       do {
-        if (!mirror.promoting) await this.seen.attempt("applying offsets", () => this.#applyCut());
+        if (!mirror.promoting) await this.seen.attempt("applying a cut", () => this.#applyCut());
         await sleep(
           ports.clock,
           this.#cut === undefined ? Math.max(pollIntervalMs, endMs - this.#nowMs) : pollIntervalMs,
@@ -114,10 +116,14 @@ export class Supervisor {
       ...state,
     ];
     this.seen.noteEnds(measured);
-    const names = new Set(state.flatMap(({ ends }) => ends.map(({ topicName }) => topicName)));
-    const lacksState = topics.some((topic) => isState(topic) && !names.has(topic.name) && this.#isCopying(topic));
-    const isWhole = !lacksState && measured.every(({ problems }) => problems.size === 0);
-    if (isCutting && isWhole) this.#cut = { takenMs, stages: measured.map(({ ends }) => ends), reached: 0, groups };
+    // Only a paused topic may be missing, since it would hold back all offsets until an operator acts.
+    const names = new Set(measured.flatMap(({ ends }) => ends.map(({ topicName }) => topicName)));
+    const missing = topics.find((topic) => !names.has(topic.name) && !this.#isPaused(topic));
+    const [problem] = measured.flatMap(({ problems }) => [...problems.keys()]);
+    if (!isCutting) return;
+    if ((missing ?? problem) !== undefined)
+      this.#waitsFor = `topic ${missing?.name ?? problem} cannot be read or copied`;
+    else this.#cut = { takenMs, stages: measured.map(({ ends }) => ends), reached: 0, groups };
   }
 
   async #readGroups(): Promise<SourceGroup[]> {
@@ -150,6 +156,14 @@ export class Supervisor {
     return topics;
   }
 
+  /** Also if it was recreated. */
+  #isPaused(topic: SourceTopic): boolean {
+    const { host, mirror } = this.#context;
+    return (
+      topicByName(host.metadata.image, topic.name)?.config["mirror.name"] === mirror.name && !this.#isCopying(topic)
+    );
+  }
+
   #isCopying(topic: SourceTopic): boolean {
     const { host, mirror } = this.#context;
     return copyOf(host.metadata.image, mirror, topic)?.config["mirror.paused"] === "";
@@ -170,15 +184,29 @@ export class Supervisor {
         this.#waitsFor = shortfallOf(behind, reports)!;
         return;
       }
+      if (cut.reached === 0 && this.#isOutdated(cut)) {
+        this.#cut = undefined;
+        return;
+      }
       cut.reached += 1;
       const next = cut.stages[cut.reached] ?? [];
       if (next.some((end) => shortfallOf(end, reports) !== undefined)) reports = await this.#poll(next);
     }
     this.#cut = undefined;
     const groups = this.#clamped(cut, cut.stages[0]!.filter(isAwaited));
-    await sendOffsets(this.#context, groups, this.#nextSequence);
-    this.seen.noteApplied(cut.takenMs, groups.length);
+    await this.seen.attempt("storing offsets", () => sendOffsets(this.#context, groups, this.#nextSequence));
+    if (!["reading groups", "storing offsets"].some((activity) => this.seen.isFailing(activity)))
+      this.seen.noteApplied(cut.takenMs, groups.length);
     await this.#promoteIfQuiet({ ...cut, groups });
+  }
+
+  /**
+   * The source may have compacted a key out of an old cut's state, in favour of a version beyond it. The next cut is
+   * likely to be quick, but a mirror that stays behind must still get its state.
+   */
+  #isOutdated({ stages, takenMs }: Cut): boolean {
+    this.#hasDroppedCut = !this.#hasDroppedCut && stages.length > 1 && this.#nowMs - takenMs > stateAgeMsMax;
+    return this.#hasDroppedCut;
   }
 
   /** The groups' offsets in the partitions that are copied. None is past its end, or it would skip later records. */
@@ -208,7 +236,7 @@ export class Supervisor {
     promotion.fingerprint = fingerprint;
     if (before === fingerprint && this.seen.obstacle === undefined) return this.#beginPromotion();
     if (before !== undefined && before !== fingerprint)
-      this.#waitsFor = "the source is still changing; stop its producers, schedules and consumers";
+      this.#waitsFor = "the source is still changing; stop its producers, schedules, consumers and workers";
   }
 
   async #beginPromotion(): Promise<void> {

@@ -1,6 +1,7 @@
 // What a mirror copies, what it rejects, and when it pauses a topic.
 
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
+import { VarveSource } from "../../src/sources/varve-source.ts";
 import { twoSiteWorld, values } from "./world.ts";
 
 async function mirrored(protocol: "url" | "kafkaUrl", options = {}, sourceOptions = {}) {
@@ -86,7 +87,7 @@ test("a mirrored topic is read-only until the promotion, which waits for the sou
   const causes = new Set();
   const promoted = target.mirrors.promote("m", { onWait: (cause) => causes.add(cause) });
   await m.world.runFor(10_000);
-  expect(causes).toContain("the source is still changing; stop its producers, schedules and consumers");
+  expect(causes).toContain("the source is still changing; stop its producers, schedules, consumers and workers");
   isWriting = false;
   await run(Promise.all([writing, promoted]));
   const records = await source.read("orders");
@@ -230,6 +231,8 @@ test("a definition that cannot work is rejected with its cause, and changes noth
   await rejects({ topic: "orders" }, "there is no option topic");
   await run(target.admin.createTopic({ name: "orders" }));
   await rejects({}, "topic orders exists in this cluster, and is no copy");
+  await run(source.admin.deleteTopic("orders"));
+  await rejects({ topics: "*" }, "this cluster has the topic orders");
   await run(target.varve.queue("mail").add("send", 1));
   await rejects({ from: source.url, topics: "*" }, "start a standby with empty data directories");
   expect(await run(target.mirrors.list())).toEqual([]);
@@ -256,4 +259,28 @@ test("from Kafka: a missing permission is rejected, and one that is revoked late
   await run(source.admin.security.deleteAcls({ principal: "User:mirror" }));
   await m.world.runFor(30_000);
   expect((await target.status()).topics).toMatchObject([{ state: "failing" }]);
+});
+
+test("a leader that is deposed while it compares its log does not pause the topic", async () => {
+  using m = await mirrored("url", { nodes: 3 });
+  const { source, target, run } = m;
+  await run(target.mirrors.create(m.spec));
+  await m.caughtUp();
+  const { leader } = (await run(target.admin.describeTopic("orders"))).partitions[0];
+  const { describeBounds } = VarveSource.prototype;
+  onTestFinished(() => void Object.assign(VarveSource.prototype, { describeBounds }));
+  let isDelayed = false;
+  VarveSource.prototype.describeBounds = async function (node, partitions, signal) {
+    const bounds = await describeBounds.call(this, node, partitions, signal);
+    // Only a leader's comparison has an epoch.
+    if (isDelayed || !partitions.some((one) => "epoch" in one && one.id.partition === 0)) return bounds;
+    isDelayed = true;
+    return source.sleep(8_000).then(() => bounds);
+  };
+  m.world.network.breakConnections("heard", source.hosts[0]);
+  await m.eventually(() => expect(isDelayed).toBe(true));
+  await run(target.admin.setDraining(leader, true));
+  await run(source.varve.send("orders", values(10)));
+  await m.world.runFor(15_000);
+  expect(await target.status()).toMatchObject({ lag: 0, topics: [{ state: "copying" }] });
 });

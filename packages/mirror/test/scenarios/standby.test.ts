@@ -78,10 +78,15 @@ test("queues and schedules stand still until the promotion, and then go on where
 test("the old cluster returns without a full copy, and loses its own records only with discard", async () => {
   using sites = twoSiteWorld();
   const { run, eventually, world } = sites;
-  const [old, standby] = [await sites.site("a", { nodes: 3 }), await sites.site("b")];
+  const auth = admin("a long password");
+  const [old, standby] = [
+    await sites.site("a", { nodes: 3, superUser: auth }),
+    await sites.site("b", { superUser: auth }),
+  ];
   await run(old.admin.createTopic({ name: "orders", partitions: 1 }));
   for (let batch = 0; batch < 10; batch += 1) await run(old.varve.send("orders", values(10, "x".repeat(1_000))));
-  await run(standby.mirrors.create({ name: "dr", from: old.url }));
+  await run(old.admin.security.createUser("former", "a long password"));
+  await run(standby.mirrors.create({ name: "dr", from: old.url, auth }));
   await eventually(async () => expect(await standby.read("orders")).toHaveLength(100));
   sites.cut(old.hosts, standby.hosts);
   await run(old.varve.send("orders", values(5, "lost")));
@@ -89,11 +94,12 @@ test("the old cluster returns without a full copy, and loses its own records onl
   world.network.breakConnections();
   world.network.healAll();
   await run(standby.varve.send("orders", values(8, "new")));
-  await expect(run(standby.mirrors.create({ name: "swapped", from: old.url }))).rejects.toThrow(
+  await run(standby.admin.security.deleteUser("former"));
+  await expect(run(standby.mirrors.create({ name: "swapped", from: old.url, auth }))).rejects.toThrow(
     "are the two clusters swapped?",
   );
 
-  const back = { name: "back", from: standby.url };
+  const back = { name: "back", from: standby.url, auth };
   expect(await run(old.mirrors.create(back))).toMatchObject({ returningTopicCount: 1 });
   await eventually(async () =>
     expect((await old.status()).topics).toMatchObject([
@@ -107,5 +113,18 @@ test("the old cluster returns without a full copy, and loses its own records onl
   await run(old.mirrors.promote("back"));
   expect(fetched() - fetchedBefore).toBeLessThan(30_000);
   expect(await old.read("orders")).toEqual(await standby.read("orders"));
-  expect(await run((await old.connectAs(undefined)).send("orders", { value: "again" }))).toMatchObject({ offset: 108 });
+  expect(await run(old.admin.security.listUsers())).toMatchObject([{ name: "admin" }]);
+  expect(await run((await old.connectAs(auth)).send("orders", { value: "again" }))).toMatchObject({ offset: 108 });
+});
+
+test("a promotion waits for a worker that is still finishing jobs in the source", async () => {
+  using sites = twoSiteWorld();
+  const [source, target] = [await sites.site("a"), await sites.site("b")];
+  const mail = source.varve.queue("mail");
+  await sites.run(Promise.all(Array.from({ length: 40 }, (_, job) => mail.add("send", job))));
+  let finished = 0;
+  mail.work({ send: () => source.sleep(300).then(() => void ++finished) }, { concurrency: 1 });
+  await sites.run(target.mirrors.create({ name: "dr", from: source.url }));
+  await sites.run(target.mirrors.promote("dr"));
+  expect(finished).toBe(40);
 });
