@@ -3,13 +3,7 @@
 
 import type { OutgoingMessage } from "@varve/runtime";
 import { uint32Size, WireWriter } from "../wire/wire-writer.ts";
-import type { Operation } from "./table.ts";
-
-/** Which message of a call has a `batches` field that travels in leased memory, and that field's number. */
-export interface Bulk {
-  readonly in: "request" | "response";
-  readonly fieldNumber: number;
-}
+import type { Bulk, Operation } from "./table.ts";
 
 const lengthDelimited = 2;
 const noBatches = new Uint8Array(0);

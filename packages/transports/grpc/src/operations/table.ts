@@ -11,7 +11,6 @@
 // Fields are those of values.gen.ts, where ids, offsets, maps and outcomes already have their API types.
 
 import type { NodeId } from "@varve/model";
-import type { Bulk } from "./bulk.ts";
 import type { Bounds, Rpc, ValueCodec } from "./rpc.ts";
 
 /** The node to which the caller must send the call. "broker" is the one that the request names. */
@@ -35,6 +34,12 @@ export interface RequestConversion<Args extends readonly unknown[], Input, Value
 export interface ResultConversion<Result, Input, Value> {
   readonly decode: (response: Value) => Result;
   readonly encode: (result: Result) => Input;
+}
+
+/** Which message of a call has a `batches` field that travels in leased memory, and that field's number. */
+export interface Bulk {
+  readonly in: "request" | "response";
+  readonly fieldNumber: number;
 }
 
 /** The parts of a row that do not depend on its messages. `Args` omits the signal. */
