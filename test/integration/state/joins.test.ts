@@ -38,10 +38,21 @@ test("the table is read in full whatever from says, also after rebuildState", as
   await stage.send("orders", at(stage, 5, "tea", "new"));
   await stage.settle("join");
   await stage.stop(first);
-  await stage.cluster.run(rebuildState(stage.varve, "join", { from: { timestamp: stage.startMs + 5_000 } }));
-  void startPricing(stage);
-  await stage.settle("join");
+  for (const second of [1, 5])
+    await stage.cluster.run(rebuildState(stage.varve, "join", { from: { timestamp: stage.startMs + second * 1_000 } }));
+  await stage.cluster.run(startPricing(stage, { until: "end" }));
   expect(await stage.lines("out")).toEqual(["new=10", "new=10"]);
+});
+
+test("a seek ahead skips no row of the table", async () => {
+  const stage = await startStage({ orders: 1, prices: 1, out: 1 });
+  await stage.send("prices", at(stage, 0, "tea", "10"));
+  await stage.cluster.run(startPricing(stage, { until: "end" }));
+  await stage.send("prices", at(stage, 1, "tea", "12"));
+  await stage.cluster.run(stage.varve.admin.groups.seek("join", "latest"));
+  await stage.send("orders", at(stage, 2, "tea", "o1"));
+  await stage.cluster.run(startPricing(stage, { until: "end" }));
+  expect(await stage.lines("out")).toEqual(["o1=12"]);
 });
 
 test("groupBy joins by another key, across different partition counts", async () => {
@@ -98,6 +109,21 @@ test("a large backlog of one input does not make the other late, when the times 
   const pipeline = startPairing(stage, { time });
   await stage.settle("join");
   expect(await stage.lines("out")).toEqual(seconds.map((second) => `${second}=${second}`));
+  expect(pipeline.lateRecords).toBe(0);
+});
+
+test.each([0, 1_048_000])("an outlier of %d bytes in a backlog makes no other record late", async (bytes) => {
+  const stage = await startStage({ orders: 1, payments: 1, out: 1 });
+  const records = Array.from({ length: 100 }, (_, index) => at(stage, index * 10, `${index}`, `${index}`));
+  await stage.send("orders", ...records.slice(0, 2), {
+    ...at(stage, 3_599, "outlier", "x"),
+    headers: { padding: "x".repeat(bytes) },
+  });
+  await stage.send("orders", ...records.slice(2));
+  await stage.send("payments", ...records);
+  const pipeline = startPairing(stage, { kind: "inner", until: "end" });
+  await stage.cluster.run(pipeline);
+  expect(await stage.lines("out")).toEqual(records.map(({ key }) => `${key}=${key}`));
   expect(pipeline.lateRecords).toBe(0);
 });
 

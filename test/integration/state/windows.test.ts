@@ -172,15 +172,77 @@ test("groupBy loses no record of a backlog whose partitions are read one after t
   expect(await stage.read("sum.repartition")).toEqual([]);
 });
 
-test("a seek back stops a pipeline with groupBy too", async () => {
+test("after a seek back, groupBy skips the records that the state includes", async () => {
   const stage = await startStage(topics);
-  const first = startSums(stage, { groupBy: () => "all" });
-  await sell(stage, 1);
+  const first = startSums(stage, { groupBy: () => "all", idleMs: never });
+  await sell(stage, 1, 2);
   await stage.stop(first);
   await stage.cluster.run(stage.varve.admin.groups.seek("sum", "earliest", { topics: ["sales"] }));
-  await expect(stage.cluster.run(startSums(stage, { groupBy: () => "all" }))).rejects.toMatchObject({
-    reason: "rewound",
-  });
+  void startSums(stage, { groupBy: () => "all", idleMs: never });
+  await sell(stage, 3, 61);
+  await stage.cluster.pass(2_000);
+  expect(await stage.lines("sums")).toEqual(["all 0-60=3"]);
+  expect(stage.warnings).toEqual([expect.stringContaining("sales-0 is read again at offset 0")]);
+});
+
+test("a seek ahead warns of the records that the state misses", async () => {
+  const stage = await startStage(topics);
+  const first = startSums(stage, {});
+  await sell(stage, 1);
+  await stage.stop(first);
+  await stage.send("sales", { key: "ada", value: "1" });
+  await stage.cluster.run(stage.varve.admin.groups.seek("sum", "latest"));
+  void startSums(stage, {});
+  await stage.cluster.pass(5_000);
+  expect(stage.warnings).toEqual([expect.stringContaining("resumes at offset 2")]);
+});
+
+test("a dead letter from behind groupBy counts once it is redriven", async () => {
+  const stage = await startStage(topics);
+  let calls = 0;
+  const add = (sum: number) => {
+    if (++calls === 1) throw new Error("the service is down");
+    return sum + 1;
+  };
+  void startSums(stage, { groupBy: () => "all", deadLetter: "failed", retry: { attempts: 1 }, onError() {}, add });
+  await sell(stage, 1, 2);
+  await stage.cluster.run(stage.varve.admin.queues.redrive("sum", { deadLetterTopic: "failed" }));
+  await stage.cluster.pass(65_000);
+  expect(await stage.lines("sums")).toEqual(["all 0-60=2"]);
+  expect(stage.warnings).toEqual([]);
+});
+
+test.each([undefined, () => "ada"])("restarts do not keep an idle window open, with groupBy %s", async (groupBy) => {
+  const stage = await startStage(topics);
+  await stage.send("sales", { key: "ada", value: "1", timestamp: stage.startMs });
+  for (let run = 0; run < 3; run++) {
+    const pipeline = startSums(stage, { groupBy });
+    await stage.cluster.pass(25_000);
+    await stage.stop(pipeline);
+  }
+  expect(await stage.lines("sums")).toEqual(["ada 0-60=1"]);
+});
+
+test.each([
+  ["future", 7_000],
+  ["late", -600],
+])("a trickle of %s records does not keep a window open", async (_, second) => {
+  const stage = await startStage(topics);
+  void startSums(stage, {});
+  await sell(stage, 1, 2);
+  for (let count = 0; count < 12; count++) {
+    await sell(stage, second);
+    await stage.cluster.pass(5_000);
+  }
+  expect(await stage.lines("sums")).toEqual(["ada 0-60=2"]);
+});
+
+test("deleting the changelog stops a running pipeline", async () => {
+  const stage = await startStage(topics);
+  const ended = startSums(stage, {}).catch((error: unknown) => error);
+  await sell(stage, 1);
+  await stage.cluster.run(stage.varve.admin.deleteTopics(["sum.changelog"]));
+  expect(await stage.cluster.run(ended)).toMatchObject({ name: "StateError", reason: "changelog" });
 });
 
 test("another window size stops the pipeline", async () => {

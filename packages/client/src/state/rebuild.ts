@@ -5,7 +5,6 @@ import { ignoreMissingGroup } from "../group-admin/queries.ts";
 import type { CallOptions } from "../options/call-options.ts";
 import { hasCode } from "../transaction/errors.ts";
 import type { Varve } from "../varve.ts";
-import { parseNote } from "./engine/offset-note.ts";
 import { changelogOf, repartitionOf } from "./engine/topics.ts";
 import { invalidConfig } from "./errors.ts";
 import { checkNames } from "./options.ts";
@@ -38,21 +37,12 @@ export async function rebuildState(varve: Varve, id: string, options: RebuildOpt
     if (options.from !== undefined)
       throw invalidConfig(`group ${id} has no offsets to move; leave out from here, and pass it to the pipeline`);
   }
-  const tables = new Set(offsets.filter(({ metadata }) => parseNote(metadata).isTable).map(({ topic }) => topic));
   const topics = [...new Set(offsets.map(({ topic }) => topic))];
   // Planned first, so that a wrong position deletes nothing.
-  const plans = await Promise.all(
-    topics.map((topic) =>
-      admin.groups.planSeek(id, tables.has(topic) ? "earliest" : from, { topics: [topic], signal }),
-    ),
-  );
+  const plan = topics.length === 0 ? undefined : await admin.groups.planSeek(id, from, { topics, signal });
   for (const outcome of await admin.deleteTopics([changelogOf(id), repartitionOf(id)], { signal })) {
     if (outcome.kind !== "ok" && outcome.failure.code !== "UNKNOWN_TOPIC_OR_PARTITION")
       throw new ClusterError(outcome.failure.code, outcome.failure.message);
   }
-  if (plans.length > 0)
-    await admin.groups.applySeek(
-      { ...plans[0]!, partitions: plans.flatMap(({ partitions }) => partitions) },
-      { signal },
-    );
+  if (plan !== undefined) await admin.groups.applySeek(plan, { signal });
 }

@@ -58,7 +58,7 @@ function attach(
     assignor: assignorOf(given, topics),
   };
   if (topics.repartition !== undefined) checkRepartition(options);
-  const processor = new Processor(context, options, reader, topics, operator, fail);
+  const processor = new Processor(context, options, reader, topics, operator);
   const extension: PipelineExtension = {
     ownTopics: [topics.repartition ?? []].flat(),
     wholeTopics: [topics.repartition ?? [], topics.table ?? []].flat(),

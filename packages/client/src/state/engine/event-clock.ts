@@ -9,13 +9,21 @@ export interface EventClock {
   timeMs: number;
   /** The event time of the previous record, if it leapt ahead. Once the input is idle, it counts too. */
   leapMs: number;
+  /** The wall time at which the last record that counted was handled. */
+  seenMs: number;
+}
+
+export const unsetClock: Readonly<EventClock> = { timeMs: noTime, leapMs: noTime, seenMs: noTime };
+
+export function copyClock({ timeMs, leapMs, seenMs }: EventClock): EventClock {
+  return { timeMs, leapMs, seenMs };
 }
 
 /** @returns false if the time is too far in the future to count. */
 export function observe(clock: EventClock, eventMs: number, wallMs: number): boolean {
   if (eventMs > wallMs + leapMsMax) {
     // An idle input needs a time to advance from.
-    if (latestOf(clock) === noTime) clock.leapMs = wallMs;
+    if (latestOf(clock) === noTime) Object.assign(clock, { leapMs: wallMs, seenMs: wallMs });
     return false;
   }
   const timeMs = Math.min(eventMs, wallMs);
@@ -23,6 +31,7 @@ export function observe(clock: EventClock, eventMs: number, wallMs: number): boo
   const isLeap = timeMs > clock.timeMs + leapMsMax;
   if (!isLeap) clock.timeMs = Math.max(clock.timeMs, timeMs);
   clock.leapMs = isLeap ? timeMs : noTime;
+  clock.seenMs = wallMs;
   return true;
 }
 

@@ -14,6 +14,7 @@ import type { PipelineInputs } from "../../transaction/pipeline-inputs.ts";
 import { dueOf } from "../stores/entry.ts";
 import type { Stores } from "../stores/store.ts";
 import type { InputQueue } from "./input-queue.ts";
+import { earliestInput } from "./merge.ts";
 import type { Result } from "./partition-state.ts";
 import type { Processor } from "./processor.ts";
 import type { Task } from "./task.ts";
@@ -64,7 +65,7 @@ export class StateFeed implements Feed {
     this.#limits = limits;
     this.#processor = processor;
     this.#stores = stores;
-    this.#tasks = new TaskSet({ member, topics, signature: operator.signature, stores, onReady: wake });
+    this.#tasks = new TaskSet({ member, topics, signature: operator.signature, stores, onReady: wake, warnOnce });
     startUpkeep({ member, topics, tasks: this.#tasks, eventTime: operator.eventTime, wake, warnOnce });
   }
 
@@ -231,12 +232,12 @@ export class StateFeed implements Feed {
     let isFirst = true;
     for (;;) {
       let input: InputQueue | undefined = task.inputs[0]!;
-      if (task.inputs.length > 1) input = await this.#earliestInput(task);
+      if (task.inputs.length > 1) input = await earliestInput(task.inputs, processor);
       const record = input?.peek();
       if (input === undefined || record === undefined) return true;
       if (isFirst) {
         isFirst = false;
-        task.idleSinceMs = processor.readWallClock();
+        processor.readWallClock();
         // It must not close the entries that these records are about to open.
         if (task.grantedMs >= 0) task.grant = undefined;
       }
@@ -259,21 +260,6 @@ export class StateFeed implements Feed {
       else input.shift();
       if (outcome === "commit") return false;
     }
-  }
-
-  /** @returns undefined if an input without a record may still have an earlier one. */
-  async #earliestInput(task: Task): Promise<InputQueue | undefined> {
-    let earliest: InputQueue | undefined;
-    for (const input of task.inputs) {
-      const record = input.peek();
-      if (record === undefined) {
-        if (input.isLagging) return undefined;
-        continue;
-      }
-      input.firstTimeMs ??= await this.#processor.mergeTimeOf(record);
-      if (earliest === undefined || input.firstTimeMs < earliest.firstTimeMs!) earliest = input;
-    }
-    return earliest;
   }
 
   /** Whether the transaction takes one more step, at once or after a wait. It always takes the first. */

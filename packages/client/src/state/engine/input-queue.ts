@@ -7,6 +7,7 @@ import type { Member } from "../../group/member.ts";
 import type { OwnedPartition } from "../../group/owned-partition.ts";
 import { consumerBounds } from "../../options/options.ts";
 import type { Progress } from "../../transaction/pipeline-inputs.ts";
+import { noTime } from "./event-clock.ts";
 
 /** With this much waiting, the partition is paused, so that it cannot starve an input that its task waits for. */
 const queuedBytesMax = 1_500_000;
@@ -19,11 +20,17 @@ export class InputQueue {
   progress: Progress | undefined;
   /** The event time of the first record, once a merge has asked for it. */
   firstTimeMs: number | undefined;
+  /** That time of the last finished record that had one. */
+  previousTimeMs: number = noTime;
   readonly #member: Member;
   #batches: ConsumedBatch[] = [];
   #bytes = 0;
   #records: Iterator<ConsumerRecord> | undefined;
   #first: ConsumerRecord | undefined;
+  /** Taken from `#records` by `peekSecond`. */
+  #second: ConsumerRecord | undefined;
+  /** Whether `peekSecond` has found no record. */
+  #lacksSecond = false;
   #receivedEnd = 0;
   #seekCount: number;
   /** Monotonic. What a fetch reported before the pause is out of date. */
@@ -39,8 +46,13 @@ export class InputQueue {
     return this.#batches.length === 0;
   }
 
-  /** Whether the log may have records that are not here yet, such as those of an open transaction. */
-  get isLagging(): boolean {
+  /** Whether a merge needs a record that the log may have, but that is not here yet. */
+  get isAwaited(): boolean {
+    return (this.isEmpty || (this.#lacksSecond && !this.partition.position!.isPaused)) && this.#isLagging;
+  }
+
+  /** The records of an open transaction count too. */
+  get #isLagging(): boolean {
     const { highWatermark, end, next, respondedMs } = this.partition.position!;
     const receivedEnd = Math.max(next, this.#receivedEnd);
     if (end !== undefined) return receivedEnd < end;
@@ -52,6 +64,7 @@ export class InputQueue {
 
   push(batch: ConsumedBatch): void {
     this.dropIfMoved();
+    if (this.#lacksSecond) this.#forgetTime();
     this.#batches.push(batch);
     this.#bytes += batch.byteLength;
     this.#receivedEnd = batch.nextOffset;
@@ -67,7 +80,9 @@ export class InputQueue {
     this.#receivedEnd = 0;
     this.#records = undefined;
     this.#first = undefined;
-    this.firstTimeMs = undefined;
+    this.#second = undefined;
+    this.previousTimeMs = noTime;
+    this.#forgetTime();
     this.#resume();
   }
 
@@ -76,10 +91,20 @@ export class InputQueue {
     while (this.#first === undefined && !this.isEmpty) {
       const batch = this.#batches[0]!;
       this.#records ??= batch[Symbol.iterator]();
-      this.#first = this.#records.next().value as ConsumerRecord | undefined;
+      this.#first = this.#second ?? (this.#records.next().value as ConsumerRecord | undefined);
+      this.#second = undefined;
       if (this.#first === undefined) this.#finishBatch(batch);
     }
     return this.#first;
+  }
+
+  /** The record after the one that `peek` returned, if it is here. */
+  peekSecond(): ConsumerRecord | undefined {
+    this.#second ??= this.#records!.next().value as ConsumerRecord | undefined;
+    let second = this.#second;
+    for (let at = 1; second === undefined && at < this.#batches.length; at++) [second] = this.#batches[at]!;
+    this.#lacksSecond = second === undefined;
+    return second;
   }
 
   /** Finishes the record that `peek` returned. */
@@ -89,8 +114,14 @@ export class InputQueue {
     progress.offset = (offset + 1) as Offset;
     progress.leaderEpoch = leaderEpoch;
     this.#first = undefined;
-    this.firstTimeMs = undefined;
+    if (this.firstTimeMs !== undefined && this.firstTimeMs !== noTime) this.previousTimeMs = this.firstTimeMs;
+    this.#forgetTime();
     if (progress.offset === this.#batches[0]!.nextOffset) this.#finishBatch(this.#batches[0]!);
+  }
+
+  #forgetTime(): void {
+    this.firstTimeMs = undefined;
+    this.#lacksSecond = false;
   }
 
   #finishBatch(batch: ConsumedBatch): void {

@@ -1,11 +1,10 @@
 // What a pipeline with state commits as the metadata of an input's offset. See docs/formats/changelog.md.
 
-import { type EventClock, noTime } from "./event-clock.ts";
+import { type EventClock, unsetClock } from "./event-clock.ts";
 
 export interface OffsetNote extends EventClock {
   /** The id of the changelog topic that holds the state for this offset. */
   readonly changelog?: string | undefined;
-  readonly isTable?: true | undefined;
 }
 
 const prefix = "varve-state ";
@@ -17,5 +16,5 @@ export function formatNote(note: Partial<OffsetNote>): string {
 /** A seek and a pipeline without state leave no note. */
 export function parseNote(metadata: string | undefined): OffsetNote {
   const note = metadata?.startsWith(prefix) ? (JSON.parse(metadata.slice(prefix.length)) as object) : undefined;
-  return { timeMs: noTime, leapMs: noTime, ...note };
+  return { ...unsetClock, ...note };
 }

@@ -3,6 +3,7 @@
 import { ClusterError, type Offset } from "@varve/model";
 import { ConsumerRecord } from "../../consumer/consumer-record.ts";
 import type { ProducerRecord } from "../../producer/producer-record.ts";
+import { consumerGroupHeader } from "../../queue/redrive-mark.ts";
 
 const originHeader = "varve-origin";
 const originKeyHeader = "varve-origin-key";
@@ -37,9 +38,17 @@ export function repartitionCopyOf(raw: ConsumerRecord, key: string, source: stri
   return { key, value: raw.value, headers: [...pairsOf(raw), ...origin] };
 }
 
+export interface Original {
+  readonly raw: ConsumerRecord;
+  /** The `partitionKey` of its partition. */
+  readonly source: string;
+  /** Whether the copy has come back from the dead-letter topic, and so is out of its source's order. */
+  readonly isRedriven: boolean;
+}
+
 /** The inverse of `repartitionCopyOf`. @throws {ClusterError} INVALID_RECORD for a record of another writer. */
-export function originalOf(copy: ConsumerRecord): { readonly raw: ConsumerRecord; readonly source: string } {
-  // Tracing may have added headers behind these two.
+export function originalOf(copy: ConsumerRecord): Original {
+  // Tracing or a redrive may have added headers behind these two.
   const at = copy.headers.findLastIndex(({ key }) => key === originKeyHeader);
   const origin = copy.headers[at - 1];
   if (origin?.key !== originHeader || origin.value === null)
@@ -56,7 +65,8 @@ export function originalOf(copy: ConsumerRecord): { readonly raw: ConsumerRecord
     copy.value,
     headers,
   );
-  return { raw, source: source! };
+  const isRedriven = copy.headers.findLastIndex(({ key }) => key === consumerGroupHeader) > at;
+  return { raw, source: source!, isRedriven };
 }
 
 function originOf({ topic, partition, offset, timestamp }: ConsumerRecord): string {

@@ -5,7 +5,7 @@ import type { OpenTransaction } from "../../transaction/open-transaction.ts";
 import type { TypedPipelineTransaction } from "../../typed/transactions.ts";
 import type { Entry } from "../stores/entry.ts";
 import type { Store } from "../stores/store.ts";
-import { type EventClock, noTime } from "./event-clock.ts";
+import { copyClock, type EventClock, noTime, unsetClock } from "./event-clock.ts";
 
 /** UTF-16 units of a key and its entry. As UTF-8 they fit into one batch. */
 export const entryLengthMax = 2_000_000;
@@ -82,8 +82,8 @@ export class PartitionState {
 
   /** Starts an attempt that `undo` can take back. */
   save(): void {
-    const { timeMs, leapMs, closedMs } = this.header;
-    this.#savepoint = { replaced: [], offsets: {}, times: { timeMs, leapMs, closedMs }, lateCount: this.lateCount };
+    const times = { ...copyClock(this.header), closedMs: this.header.closedMs };
+    this.#savepoint = { replaced: [], offsets: {}, times, lateCount: this.lateCount };
   }
 
   undo(): void {
@@ -136,14 +136,13 @@ export class PartitionState {
   #storedHeader(): StateHeader {
     const stored = this.store.get(headerKey);
     if (stored !== undefined) return JSON.parse(stored) as StateHeader;
-    const times = { timeMs: noTime, leapMs: noTime, closedMs: noTime };
-    return { version: formatVersion, signature: this.#signature, ...times, offsets: {} };
+    return { version: formatVersion, signature: this.#signature, ...unsetClock, closedMs: noTime, offsets: {} };
   }
 }
 
 interface Savepoint {
   readonly replaced: [key: string, before: Entry | null | undefined][];
   readonly offsets: Record<string, number>;
-  readonly times: Pick<StateHeader, "timeMs" | "leapMs" | "closedMs">;
+  readonly times: Pick<StateHeader, keyof EventClock | "closedMs">;
   readonly lateCount: number;
 }

@@ -11,13 +11,13 @@ import { InvalidRecordError } from "../../typed/errors.ts";
 import { decodingHandler } from "../../typed/handlers.ts";
 import type { TopicReader } from "../../typed/topic-reader.ts";
 import { type TypedPipelineTransaction, typedPipelineHandler } from "../../typed/transactions.ts";
+import { rebuildAdvice } from "../errors.ts";
 import { dueOf, type Entry } from "../stores/entry.ts";
 import { leapMsMax, noTime, observe } from "./event-clock.ts";
 import type { Operator } from "./operator.ts";
 import { checkKey, keyOf, lateCopyOf, originalOf, repartitionCopyOf } from "./origin.ts";
 import type { PartitionState, Result } from "./partition-state.ts";
 import type { Task } from "./task.ts";
-import { rewoundError } from "./task-set.ts";
 import type { StateTopics } from "./topics.ts";
 
 /** The latest time of a `Date`. */
@@ -33,7 +33,6 @@ export class Processor {
   readonly mayRetry: boolean;
   readonly #context: ClientContext;
   readonly #reader: TopicReader | undefined;
-  readonly #fail: (error: unknown) => never;
   readonly #decodeAndApply: PipelineHandler;
   readonly #emit: PipelineHandler;
   readonly #warned = new Set<string>();
@@ -45,14 +44,12 @@ export class Processor {
   #groupKey: string | undefined;
   #wallMs = 0;
 
-  /** @param fail ends the pipeline, and throws. */
   constructor(
     context: ClientContext,
     options: PipelineOptions,
     reader: TopicReader | undefined,
     topics: StateTopics,
     operator: Operator,
-    fail: (error: unknown) => never,
   ) {
     const apply = typedPipelineHandler(context, (record, tx) => this.#apply(record, tx));
     this.topics = topics;
@@ -60,7 +57,6 @@ export class Processor {
     this.mayRetry = mayRetry(options);
     this.#context = context;
     this.#reader = reader;
-    this.#fail = fail;
     [this.options, this.#decodeAndApply] = decodingHandler(reader, options, apply, options.deadLetter !== undefined);
     this.#emit = typedPipelineHandler(context, (_, tx) => this.#result!.emit(tx));
   }
@@ -76,8 +72,8 @@ export class Processor {
     if (this.#result !== undefined) return this.#emit(record, tx);
     this.#raw = record;
     this.#groupKey = undefined;
-    if (record.topic === this.topics.repartition) this.#unwrap(record);
-    else if (record.value === null && record.topic === this.topics.table)
+    if (record.topic === this.topics.repartition && !this.#unwrap(record)) return undefined;
+    if (record.value === null && record.topic === this.topics.table)
       return this.operator.onTombstone!(this.#task.state!, record);
     return this.#decodeAndApply(this.#raw, tx);
   };
@@ -137,15 +133,21 @@ export class Processor {
     this.#context.warn(`pipeline ${this.topics.id}: ${message}`, { event, group: this.topics.id });
   };
 
-  #unwrap(copy: ConsumerRecord): void {
-    const { raw, source } = originalOf(copy);
+  /** @returns false if the state includes the record already. */
+  #unwrap(copy: ConsumerRecord): boolean {
+    const { raw, source, isRedriven } = originalOf(copy);
     const state = this.#task.state!;
-    const included = state.header.offsets[source] ?? 0;
-    if (raw.offset < included)
-      this.#fail(rewoundError(this.topics.id, `${raw.topic}-${raw.partition}`, raw.offset, included));
-    state.include(source, raw.offset + 1);
     this.#raw = raw;
     this.#groupKey = keyOf(copy);
+    if (isRedriven) return true;
+    if (raw.offset >= (state.header.offsets[source] ?? 0)) {
+      state.include(source, raw.offset + 1);
+      return true;
+    }
+    const problem = `${raw.topic}-${raw.partition} is read again at offset ${raw.offset}, as after a seek`;
+    const advice = `records that the state includes are skipped; to count them again, ${rebuildAdvice(this.topics.id)}`;
+    this.warnOnce("records.repeated", `${problem}; ${advice}`);
+    return false;
   }
 
   #apply(record: ConsumerRecord, tx: TypedPipelineTransaction): unknown {
@@ -154,6 +156,7 @@ export class Processor {
     const { state, clock } = this.#task;
     const raw = this.#raw;
     const timeMs = eventTime === undefined ? raw.timestamp : this.#eventTimeOf(record);
+    const { seenMs } = clock;
     // Behind a repartition topic, the sources keep the time.
     if (eventTime !== undefined && this.#groupKey === undefined) {
       if (!observe(clock, timeMs, timeMs > this.#wallMs ? this.readWallClock() : this.#wallMs))
@@ -168,6 +171,8 @@ export class Processor {
     }
     const late = () => {
       state.lateCount += 1;
+      // Late records must not keep the open windows from closing.
+      clock.seenMs = seenMs;
       return eventTime!.lateTopic === undefined ? undefined : tx.send(eventTime!.lateTopic, lateCopyOf(raw));
     };
     return operator.onRecord({ state, record, raw, groupKey: this.#groupKey, timeMs, tx, late });

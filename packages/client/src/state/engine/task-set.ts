@@ -23,6 +23,7 @@ export interface TaskSetOptions {
   readonly stores: () => Stores;
   /** A task has become able to run. */
   readonly onReady: () => void;
+  readonly warnOnce: (event: string, message: string) => void;
 }
 
 export class TaskSet {
@@ -67,7 +68,7 @@ export class TaskSet {
         incomplete.push(owned);
       } else if (!this.#tasks.has(inputs[0]!)) {
         const queues = inputs.map((input) => this.queueOf(input!));
-        const task = new Task(queues, isSource, member.context.ports.clock.wallMs());
+        const task = new Task(queues, isSource);
         this.#tasks.set(inputs[0]!, task);
         if (!isSource) this.restore(task, undefined);
       }
@@ -84,7 +85,6 @@ export class TaskSet {
     const run = async () => {
       await earlier;
       task.state = await this.#permits.run(() => this.#load(task, store, signal), signal);
-      task.idleSinceMs = member.context.ports.clock.wallMs();
       onReady();
     };
     const fail = (error: unknown) => (signal.aborted ? undefined : member.fail(error));
@@ -103,10 +103,11 @@ export class TaskSet {
     await restore(member.context, topics, task.partition, store, signal);
     const state = new PartitionState(store, signature);
     this.#verify(task, state);
+    for (const input of task.inputs) await this.#align(input, state, signal);
     return state;
   }
 
-  /** @throws {StateError} unless the state belongs to this pipeline and to the offsets at which it resumes. */
+  /** @throws {StateError} unless the state belongs to this pipeline. */
   #verify(task: Task, { header, isNew }: PartitionState): void {
     const { topics, signature } = this.#options;
     const { id } = topics;
@@ -122,14 +123,30 @@ export class TaskSet {
       const { changelog } = parseNote(partition.startMetadata);
       if (changelog !== undefined && (isNew || changelog !== topics.changelog.topicId))
         throw topics.lostChangelogError();
-      const included = header.offsets[partitionKey(partition.id)] ?? 0;
-      if (partition.next! < included) throw rewoundError(id, partition.name, partition.next!, included);
     }
   }
-}
 
-export function rewoundError(id: string, partition: string, offset: number, included: number): StateError {
-  const problem = `${partition} resumes at offset ${offset}, but the state includes its records below ${included}, so they would count twice`;
-  const cause = "the group was moved back or deleted, or its offsets expired";
-  return new StateError(id, "rewound", `${problem}; ${cause}; seek it to ${included}, or ${rebuildAdvice(id)}`);
+  /** @throws {StateError} if a stream resumes at records that the state includes. */
+  async #align(input: InputQueue, { header, isNew }: PartitionState, signal: AbortSignal): Promise<void> {
+    const { member, topics, warnOnce } = this.#options;
+    const { partition } = input;
+    const { id } = topics;
+    const included = header.offsets[partitionKey(partition.id)] ?? 0;
+    const next = partition.next!;
+    if (next === included) return;
+    signal.throwIfAborted();
+    // The state must have every row, wherever the group was moved.
+    if (partition.topic === topics.table) {
+      await member.ownership!.seek(partition, included === 0 ? "earliest" : { offset: included });
+      return input.dropIfMoved();
+    }
+    const resumes = `${partition.name} resumes at offset ${next}, but the state includes its records below ${included}`;
+    const remedy = `seek it to ${included}, or ${rebuildAdvice(id)}`;
+    if (next < included) {
+      const cause = "the group was moved back or deleted, or its offsets expired";
+      throw new StateError(id, "rewound", `${resumes}, so they would count twice; ${cause}; ${remedy}`);
+    }
+    if (!isNew && included > 0)
+      warnOnce("records.skipped", `${resumes}, and misses those between; to count them, ${rebuildAdvice(id)}`);
+  }
 }

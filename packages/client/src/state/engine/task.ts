@@ -4,7 +4,7 @@
 import { partitionKey } from "@varve/model";
 import type { PipelineInputs } from "../../transaction/pipeline-inputs.ts";
 import { never } from "../stores/entry.ts";
-import { type EventClock, noTime } from "./event-clock.ts";
+import { copyClock, type EventClock, noTime } from "./event-clock.ts";
 import type { InputQueue } from "./input-queue.ts";
 import { formatNote, parseNote } from "./offset-note.ts";
 import type { PartitionState } from "./partition-state.ts";
@@ -25,21 +25,17 @@ export class Task {
   /** Undefined while it is being restored. */
   state: PartitionState | undefined;
   grant: TimeGrant | undefined;
-  /** Wall time since which the inputs are known to have had no record. */
-  idleSinceMs: number;
   /** Of a source, in the open transaction and as committed. */
   #clock: EventClock;
   #committedClock: EventClock;
 
-  constructor(inputs: readonly InputQueue[], isSource: boolean, wallMs: number) {
+  constructor(inputs: readonly InputQueue[], isSource: boolean) {
     const { partition, startMetadata } = inputs[0]!.partition;
-    const { timeMs, leapMs } = parseNote(startMetadata);
     this.partition = partition;
     this.inputs = inputs;
     this.isSource = isSource;
-    this.idleSinceMs = wallMs;
-    this.#committedClock = { timeMs, leapMs };
-    this.#clock = { timeMs, leapMs };
+    this.#committedClock = copyClock(parseNote(startMetadata));
+    this.#clock = copyClock(this.#committedClock);
   }
 
   get clock(): EventClock {
@@ -53,7 +49,7 @@ export class Task {
   /** Whether it has a record, and need not wait for an earlier one of another input. */
   get hasInput(): boolean {
     const { inputs } = this;
-    return inputs.some(({ isEmpty }) => !isEmpty) && inputs.every((input) => !input.isEmpty || !input.isLagging);
+    return inputs.some(({ isEmpty }) => !isEmpty) && !inputs.some(({ isAwaited }) => isAwaited);
   }
 
   /** The event time up to which the grant lets entries close now. */
@@ -76,10 +72,9 @@ export class Task {
   }
 
   /** Records the transaction's progress in the state, and the state's identity with the offsets. */
-  stamp({ changelog, table }: StateTopics): void {
+  stamp({ changelog }: StateTopics): void {
     for (const { partition, progress } of this.inputs) {
-      const isTable = partition.topic === table || undefined;
-      progress!.metadata = formatNote({ changelog: changelog.topicId, isTable, ...(this.isSource && this.#clock) });
+      progress!.metadata = formatNote({ changelog: changelog.topicId, ...(this.isSource && this.#clock) });
       this.state?.include(partitionKey(partition.id), progress!.offset);
     }
   }

@@ -6,7 +6,7 @@ import { fetchOffsets } from "../../group-admin/queries.ts";
 import type { TopicPartition } from "../../routing/leader-calls.ts";
 import { listPositions } from "../../routing/list-positions.ts";
 import { never } from "../stores/entry.ts";
-import { latestOf, noTime } from "./event-clock.ts";
+import { type EventClock, latestOf, noTime } from "./event-clock.ts";
 import { parseNote } from "./offset-note.ts";
 import type { EventTimeSettings } from "./operator.ts";
 import type { Task } from "./task.ts";
@@ -19,10 +19,9 @@ export class TimeKeeper {
   readonly #member: Member;
   readonly #topics: StateTopics;
   readonly #settings: EventTimeSettings;
-  /** The sources' end offsets, and the wall time since which they have not changed. */
-  #sourceEnds = "";
-  #sourcesIdleSinceMs = 0;
-  /** Wall time. Nothing before it counts as idle. */
+  /** By task, or `this` for the sources: the last records' `seenMs`, and the wall time at which a probe first found those. */
+  readonly #noticed = new WeakMap<object, { readonly seen: string; readonly atMs: number }>();
+  /** Wall time. Inputs must be idle for `idleMs` after it, in which producers can send what they have held. */
   #outageEndMs = 0;
 
   constructor(member: Member, topics: StateTopics, settings: EventTimeSettings) {
@@ -54,13 +53,9 @@ export class TimeKeeper {
     const ends = await this.#endsOfInputs(tasks);
     checkHealth();
     for (const [at, task] of tasks.entries()) {
-      if (task.state === undefined) continue;
-      if (task.inputs.some(({ partition }, input) => partition.next! < ends[at]![input]!)) {
-        task.idleSinceMs = this.#member.context.ports.clock.wallMs();
-        continue;
-      }
-      const { header } = task.state;
-      const timeMs = this.#idleTime(latestOf(header), task.idleSinceMs);
+      const hasBacklog = task.inputs.some(({ partition }, input) => partition.next! < ends[at]![input]!);
+      if (task.state === undefined || hasBacklog) continue;
+      const timeMs = this.#idleTime([task.state.header], task);
       if (timeMs !== undefined) task.grant = { closedMs: timeMs - this.#settings.graceMs, ends: ends[at]! };
     }
   }
@@ -79,18 +74,15 @@ export class TimeKeeper {
     ).flat();
     const ends = await this.#endsOfInputs(tasks);
     checkHealth();
-    let [slowestMs, fastestMs, latestMs] = [never, noTime, noTime];
-    for (const { topic, partition, offset: end } of listed) {
+    let [slowestMs, fastestMs] = [never, noTime];
+    const notes = listed.map(({ topic, partition, offset: end }) => {
       const { offset = 0, metadata } = byName.get(`${topic}-${partition}`) ?? {};
       const note = parseNote(metadata);
       if (offset < end!) slowestMs = Math.min(slowestMs, note.timeMs);
       fastestMs = Math.max(fastestMs, note.timeMs);
-      latestMs = Math.max(latestMs, latestOf(note));
-    }
-    const sourceEnds = listed.map(({ offset }) => offset).join();
-    if (sourceEnds !== this.#sourceEnds || slowestMs !== never) this.#sourcesIdleSinceMs = context.ports.clock.wallMs();
-    this.#sourceEnds = sourceEnds;
-    const timeMs = slowestMs !== never ? slowestMs : (this.#idleTime(latestMs, this.#sourcesIdleSinceMs) ?? fastestMs);
+      return note;
+    });
+    const timeMs = slowestMs !== never ? slowestMs : (this.#idleTime(notes, this) ?? fastestMs);
     for (const [at, task] of tasks.entries()) {
       // Under a backlog, a task would never reach a grant that each probe replaces.
       const isPending = task.grant !== undefined && task.grant.closedMs >= task.nextDueMs;
@@ -99,10 +91,17 @@ export class TimeKeeper {
   }
 
   /** After `idleMs`, stream time runs on with the wall clock, but never passes it. */
-  #idleTime(lastMs: number, sinceMs: number): number | undefined {
+  #idleTime(clocks: readonly EventClock[], owner: object): number | undefined {
     const wallMs = this.#member.context.ports.clock.wallMs();
-    const idleMs = wallMs - Math.max(sinceMs, this.#outageEndMs);
-    return idleMs >= this.#settings.idleMs ? Math.floor(Math.min(wallMs, lastMs + idleMs)) : undefined;
+    const seen = clocks.map(({ seenMs }) => seenMs).join();
+    if (this.#noticed.get(owner)?.seen !== seen) this.#noticed.set(owner, { seen, atMs: wallMs });
+    const { atMs } = this.#noticed.get(owner)!;
+    if (wallMs - Math.max(atMs, this.#outageEndMs) < this.#settings.idleMs) return undefined;
+    const highest = (timeOf: (clock: EventClock) => number) =>
+      clocks.reduce((highestMs, clock) => Math.max(highestMs, timeOf(clock)), noTime);
+    const lastSeenMs = highest(({ seenMs }) => seenMs);
+    const idleMs = wallMs - (lastSeenMs === noTime ? atMs : Math.min(atMs, lastSeenMs));
+    return Math.floor(Math.min(wallMs, highest(latestOf) + idleMs));
   }
 
   /** High watermarks, so that an open transaction counts as a backlog. */

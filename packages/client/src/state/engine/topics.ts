@@ -8,6 +8,7 @@ import { createTopicIfMissing } from "../../admin/create-topic.ts";
 import type { ClientContext } from "../../client-context.ts";
 import { retryIndefinitely } from "../../consumer/locator.ts";
 import { producerBounds } from "../../options/options.ts";
+import { hasCode } from "../../transaction/errors.ts";
 import { topicName } from "../../typed/topic.ts";
 import { invalidConfig, rebuildAdvice, StateError } from "../errors.ts";
 import type { Operator } from "./operator.ts";
@@ -107,7 +108,10 @@ export class StateTopics {
   /** @throws {StateError} if keys no longer map to the partitions that hold their state. */
   async check(signal: AbortSignal): Promise<void> {
     const { changelog, changelogName, id, inputs } = this;
-    if ((await this.#lookUp(changelogName, signal)).topicId !== changelog.topicId) throw this.lostChangelogError();
+    const found = await this.#lookUp(changelogName, signal).catch((error: unknown) => {
+      if (!hasCode(error, "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
+    });
+    if (found?.topicId !== changelog.topicId) throw this.lostChangelogError();
     const counts = await this.#partitionCounts(inputs, signal);
     const at = counts.findIndex((count) => count !== changelog.partitionCount);
     if (at < 0) return;

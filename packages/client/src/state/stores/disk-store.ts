@@ -9,6 +9,7 @@ import type { Store, StoreCheckpoint, Stores } from "./store.ts";
 /** LevelDB maps its open tables into memory, so their number and size bound the resident set. */
 const levelOptions = { maxOpenFiles: 74, maxFileSize: 1_048_576, cacheSize: 8_388_608, writeBufferSize: 8_388_608 };
 const dueDigits = 16;
+const clearKeysMax = 10_000;
 
 type Database = Level<string, string>;
 type StoreFailure = (action: string, error: unknown) => never;
@@ -111,7 +112,16 @@ class DiskStore implements Store {
     this.nextDueMs = never;
     return this.#guard("write", async () => {
       await this.#database.del(`${this.#prefix}c`, { sync: true });
-      await this.#database.clear({ gte: this.#prefix, lt: `${this.#prefix}f` });
+      // The library's own `clear` does not fsync, so a power failure could bring entries back.
+      for (let gt = this.#prefix; ; ) {
+        const keys = await this.#database.keys({ gt, lt: `${this.#prefix}f`, limit: clearKeysMax }).all();
+        if (keys.length === 0) return;
+        await this.#database.batch(
+          keys.map((key) => ({ type: "del" as const, key })),
+          { sync: true },
+        );
+        gt = keys.at(-1)!;
+      }
     });
   }
 
