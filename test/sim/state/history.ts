@@ -78,6 +78,8 @@ class History {
     if (differences.length > 0) throw new Error(differences.join("; "));
     this.#counts.sales += sales;
     this.#counts["late records"] += lateRecords;
+    // Node keeps a composite signal with listeners alive, so a running pipeline would pin this seed's cluster.
+    await cluster.run(Promise.all(this.#instances.map((instance) => instance.varve.close())));
   }
 
   async #drain(): Promise<void> {
