@@ -9,6 +9,7 @@ import { Routes } from "./bus/routes.ts";
 import { SubjectBus } from "./bus/subject-bus.ts";
 import { type ClientLease, ClientPool } from "./client-pool.ts";
 import { FairPool } from "./fairness/fair-pool.ts";
+import { IgnoredOptions } from "./ignored-options.ts";
 import { Interests } from "./interest/interests.ts";
 import { gatewayRequestMs, subscriptionBytesMax } from "./limits.ts";
 import type { NamedResources } from "./named-queues/contract.ts";
@@ -50,6 +51,7 @@ export class Gateway {
   readonly queues: GatewayQueues;
   readonly bus: SubjectBus;
   readonly interest: Interests;
+  readonly ignoredOptions: IgnoredOptions;
   readonly subscriptionMemory: FairPool = new FairPool("bytes for subscriptions", subscriptionBytesMax);
   readonly permissionsOf: GatewayOptions["permissionsOf"];
   readonly topicOf: GatewayOptions["topicOf"];
@@ -63,6 +65,7 @@ export class Gateway {
     this.ports = ports;
     this.nodeId = nodeId;
     this.links = links;
+    this.ignoredOptions = new IgnoredOptions(ports.logger);
     this.cluster = cluster;
     this.permissionsOf = permissionsOf;
     this.topicOf = topicOf;
