@@ -1,41 +1,19 @@
 // Reads the path, query and body of a request to Confluent's API, as leniently as its clients need.
 
 import { type SchemaDefinition, SchemaError, type SchemaFormat, type SchemaReference } from "@varve/api";
+import { parseTarget, RestError } from "@varve/listener";
 import { Budget, isJsonArray, isJsonObject, type Json, type JsonObject, readJson } from "@varve/schemas";
 import { requestStepsMax } from "../limits.ts";
-
-/** An error whose `error_code` is its status. */
-export class RestError extends Error {
-  readonly status: number;
-
-  constructor(status: number, message: string) {
-    super(message);
-    this.status = status;
-  }
-}
-
-function percentDecoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    throw new RestError(400, "The address has an invalid percent escape.");
-  }
-}
 
 export class RestRequest {
   /** Decoded one by one, so a subject may hold %2F. */
   readonly segments: readonly string[];
-  readonly #query = new Map<string, string>();
+  readonly #query: ReadonlyMap<string, string>;
   readonly #body: Uint8Array;
   #json: JsonObject | undefined;
 
   constructor(target: string, body: Uint8Array) {
-    const [path = "", ...query] = target.split("?");
-    this.segments = path.split("/").filter(Boolean).map(percentDecoded);
-    for (const pair of query.join("?").split("&")) {
-      const [name = "", ...value] = pair.replaceAll("+", " ").split("=").map(percentDecoded);
-      this.#query.set(name, value.join("="));
-    }
+    ({ segments: this.segments, query: this.#query } = parseTarget(target));
     this.#body = body;
   }
 

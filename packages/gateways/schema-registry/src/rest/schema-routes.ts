@@ -8,9 +8,10 @@ import {
   type VersionedSchema,
   type VersionSummary,
 } from "@varve/api";
+import { RestError } from "@varve/listener";
 import { describeIncompatibility } from "@varve/schemas";
 import { listedCharactersMax } from "../limits.ts";
-import { RestError, type RestRequest, versionOf } from "./request.ts";
+import { type RestRequest, versionOf } from "./request.ts";
 import { type Call, RawText, type Routes } from "./route.ts";
 
 export const schemaRoutes: Routes = {

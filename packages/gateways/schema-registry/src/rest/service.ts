@@ -2,13 +2,19 @@
 
 import { SchemaError, schemaErrorCodes } from "@varve/api";
 import type { ProtocolContext } from "@varve/gateway";
-import type { HttpRequest, HttpResponse, HttpService } from "@varve/listener";
+import {
+  HttpLogins,
+  type HttpRequest,
+  type HttpResponse,
+  type HttpService,
+  RestError,
+  RouteTable,
+} from "@varve/listener";
 import { ClusterError, type ErrorCode } from "@varve/model";
 import { CallerApi } from "../api.ts";
 import { requestBytesMax } from "../limits.ts";
 import { registryOf } from "../registry.ts";
-import { Logins } from "./logins.ts";
-import { RestError, RestRequest } from "./request.ts";
+import { RestRequest } from "./request.ts";
 import { type Call, RawText, type Routes } from "./route.ts";
 import { schemaRoutes } from "./schema-routes.ts";
 import { settingsRoutes } from "./settings-routes.ts";
@@ -31,8 +37,8 @@ const codeOfError: { readonly [Code in ErrorCode]?: number } = {
 };
 
 export function registryService(context: ProtocolContext): HttpService {
-  const logins = new Logins();
-  const routes = routeTable({
+  const logins = new HttpLogins();
+  const routes = new RouteTable<Routes[string]>({
     "GET /": () => ({}),
     "GET /contexts": () => ["."],
     "GET /v1/metadata/id": () => ({ scope: { path: [], clusters: { "kafka-cluster": context.clusterId } } }),
@@ -64,35 +70,16 @@ export function registryService(context: ProtocolContext): HttpService {
   };
 }
 
-interface Route {
-  readonly method: string;
-  readonly pattern: readonly string[];
-  readonly handle: Routes[string];
-}
-
-function routeTable(routes: Routes): Route[] {
-  return Object.entries(routes).map(([key, handle]) => {
-    const [method = "", path = ""] = key.split(" ");
-    return { method, pattern: path.split("/").filter(Boolean), handle };
-  });
-}
-
-async function dispatch(routes: readonly Route[], method: string, call: Call): Promise<unknown> {
+async function dispatch(routes: RouteTable<Routes[string]>, method: string, call: Call): Promise<unknown> {
   const { segments } = call.request;
-  const matches = routes.filter(
-    ({ pattern }) =>
-      pattern.length === segments.length && pattern.every((part, at) => part === "*" || part === segments[at]),
-  );
-  // Newer serializers ask for /associations first, and need this 404 to go on.
-  if (matches.length === 0) throw new RestError(404, "HTTP 404 Not Found");
-  const route = matches.find((candidate) => candidate.method === (method === "HEAD" ? "GET" : method));
-  if (route === undefined) throw new RestError(405, "HTTP 405 Method Not Allowed");
-  const [first, ...rest] = segments.filter((_, at) => route.pattern[at] === "*");
-  if (first === undefined) return route.handle(call);
+  // Newer serializers ask for /associations first, and need its 404 to go on.
+  const { handler, wildcards } = routes.find(method, segments);
+  const [first, ...rest] = wildcards;
+  if (first === undefined) return handler(call);
   // Any other route starts with a subject. The default context itself has the global settings.
   const subject = segments[0] === "schemas" ? first : await call.api.unqualified(first, call.signal);
   const isGlobal = subject === "" && (segments[0] === "config" || segments[0] === "mode");
-  return isGlobal ? route.handle(call) : route.handle(call, subject, ...rest);
+  return isGlobal ? handler(call) : handler(call, subject, ...rest);
 }
 
 /** @throws the error, if it is unexpected. */

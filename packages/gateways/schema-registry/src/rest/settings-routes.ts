@@ -8,9 +8,10 @@ import {
   type RegistrySettingsReport,
   SchemaError,
 } from "@varve/api";
+import { RestError } from "@varve/listener";
 import { featureLevels } from "@varve/model";
 import { configKeys } from "../settings.ts";
-import { RestError, unlessEmpty } from "./request.ts";
+import { unlessEmpty } from "./request.ts";
 import type { Call, Routes } from "./route.ts";
 
 /** Ignoring one of these would silently drop a rule, such as the encryption of a field. */

@@ -1,13 +1,15 @@
 // Logs a request in by its Authorization header, and remembers the result for its connection.
 
-import { type Connection, type Credentials, type HttpRequest, passwordOrToken } from "@varve/listener";
 import type { Session } from "@varve/security";
-import { RestError } from "./request.ts";
+import type { Connection, Credentials } from "../contract.ts";
+import { passwordOrToken } from "../credentials.ts";
+import type { HttpRequest } from "./contract.ts";
+import { RestError } from "./rest.ts";
 
-export class Logins {
+export class HttpLogins {
   readonly #latest = new WeakMap<Connection, { readonly header: string; readonly session: Session<unknown> }>();
 
-  /** @throws {ClusterError} as `Connection.login`. */
+  /** @throws {RestError} 401 for a malformed header. @throws {ClusterError} as `Connection.login`. */
   async sessionOf({ connection, headers }: HttpRequest): Promise<Session<unknown>> {
     const header = headers.get("authorization") ?? "";
     const latest = this.#latest.get(connection);

@@ -5,6 +5,7 @@ import { httpIdleMsMax } from "./limits.ts";
 
 const reasons: Readonly<Record<number, string>> = {
   200: "OK",
+  201: "Created",
   204: "No Content",
   400: "Bad Request",
   401: "Unauthorized",
