@@ -37,6 +37,11 @@ export async function createBackup(
   const { clusterId, installationId, topics } = await view.metadata();
   if (topics.some((topic) => holdsState(topic) && isBeingRestored(topic)))
     throw new ClusterError("INVALID_REQUEST", "the cluster is being restored; finish that first");
+  if (topics.some((topic) => holdsState(topic) && topic.config.has("mirror.name")))
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      "the cluster is a standby, which cannot be backed up; back up its source",
+    );
   await using lock = await Lock.write(repository, "use", signal);
   await lock.awaitRemovals(options);
   const transfer = new Transfer(clock, options, "copying");

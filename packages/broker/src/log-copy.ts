@@ -1,7 +1,7 @@
 // Appends another log's batches on a leader, for a restore or a mirror. Followers replicate them as usual. Every
 // replica gets the same bytes at each offset, so the batches can keep the leader epochs of their source.
 
-import { detachCatalog } from "@varve/coordinators";
+import { detachCatalog, lastingTablesOf } from "@varve/coordinators";
 import { stateTopicOf } from "@varve/metadata";
 import { ClusterError, catalogTopicName, type Failure, type Offset } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
@@ -57,6 +57,12 @@ export class LogCopy {
       await detachCatalog(this.#context, catalog, [manifestTable.name, tombstoneTable.name]);
     }
     await this.commit();
+  }
+
+  /** Of a partition of the catalog: the tables in which applications have stored something from `start` on. */
+  lastingTablesFrom(start: Offset): Promise<string[]> {
+    const { partition, leadership } = this;
+    return lastingTablesOf(this.#context, coordinatorLog(this.#context, partition, leadership, this.#signal, start));
   }
 
   /** Undefined if it is corrupt. The log must have one. */

@@ -28,7 +28,7 @@ async function site() {
   const cli = (line: string) => varveWith({ VARVE_BOOTSTRAP: server.address }, ...line.split(" "));
   const orders = () =>
     Array.fromAsync(client.consume("orders", { from: "earliest", until: "end" }), (record) => record.text());
-  return { address: server.address, client, cli, orders };
+  return { address: server.address, directory, client, cli, orders };
 }
 
 async function eastAndWest() {
@@ -55,6 +55,7 @@ test("the guide sets up a standby, and switches over with offsets and jobs", asy
   await east.client.admin.groups.seek("billing", "latest", { topics: ["orders"] });
   await east.client.queue("mail").add("send", "ada");
   expect(await follow("A standby")).toMatch(/dr +varve:\S+ +standby.*orders +1 +\w+/s);
+  expect((await west.cli(`backup create --to file://${west.directory}/backup`)).err).toContain("back up its source");
   expect(await west.cli("mirror promote dr")).toMatchObject({ code: 7, out: expect.stringContaining("would promote") });
   expect(await follow("Switching over")).toMatch(/^promoted \d topics of mirror dr\n$/);
   expect(await west.client.admin.groups.offsets("billing")).toMatchObject([{ offset: 1 }]);

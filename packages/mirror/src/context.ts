@@ -50,7 +50,7 @@ export async function describeSource({ source, mirror, signal }: MirrorContext):
   if (cluster.clusterId === expected) return cluster;
   throw new ClusterError(
     "INCONSISTENT_CLUSTER_ID",
-    `${mirror.from} is now cluster ${cluster.clusterId}, not ${expected}`,
+    `${mirror.from} is now cluster ${cluster.clusterId}, not ${expected}; promote this mirror with --force to keep its records, or mirror the new cluster into an empty one`,
   );
 }
 

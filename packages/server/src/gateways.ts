@@ -85,7 +85,7 @@ export class Gateways {
     this.#protocols = await listenForProtocols(await this.protocolContext(), this.#ports, {
       pool,
       gatekeeper: access.bareGatekeeper(),
-      featureLevel: () => broker.image.featureLevel,
+      image: () => broker.image,
     });
   }
 

@@ -2,6 +2,7 @@
 
 import type { ProtocolContext } from "@varve/gateway";
 import type { ConnectionHost } from "@varve/listener";
+import { type MetadataImage, mirrorsOf } from "@varve/metadata";
 import { enabledProtocols, featureLevels, invariant, type ProtocolName, protocols } from "@varve/model";
 import type { MemoryPool } from "@varve/runtime";
 import type { Gatekeeper } from "@varve/security";
@@ -23,7 +24,7 @@ export interface ProtocolListeners {
 interface Served {
   readonly pool: MemoryPool;
   readonly gatekeeper: Gatekeeper<unknown>;
-  readonly featureLevel: () => number;
+  readonly image: () => MetadataImage;
 }
 
 const level = featureLevels.protocolGateways;
@@ -33,13 +34,13 @@ const belowLevel = `the protocol gateways are served once all nodes are up and t
 export async function listenForProtocols(
   context: ProtocolContext,
   ports: ServerPorts,
-  { pool, gatekeeper, featureLevel }: Served,
+  { pool, gatekeeper, image }: Served,
 ): Promise<ProtocolListeners> {
   const { config } = context;
   const names = enabledProtocols(config);
   const { ConnectionHost, gateways } = ports.protocols ?? (await loadProtocolModules(names));
   const connectionsMax = connectionLimits(config, ports).gateways;
-  const unavailable = () => (featureLevel() < level ? belowLevel : undefined);
+  const unavailable = () => unavailableCause(image());
   const tls = ports.security?.tls?.clients;
   const host = new ConnectionHost({ ...ports, pool, gatekeeper, tls, connectionsMax, unavailable });
   const addresses: { [Name in ProtocolName]?: string } = {};
@@ -72,6 +73,14 @@ export async function listenForProtocols(
     await drain(0);
     throw error;
   }
-  if (unavailable() !== undefined) ports.logger.info(belowLevel);
+  if (image().featureLevel < level) ports.logger.info(belowLevel);
   return { host, addresses, drain };
+}
+
+function unavailableCause(image: MetadataImage): string | undefined {
+  if (image.featureLevel < level) return belowLevel;
+  const standby = mirrorsOf(image).find(({ isStandby }) => isStandby);
+  return (
+    standby && `this cluster is a standby, and its gateways are closed until \`varve mirror promote ${standby.name}\``
+  );
 }

@@ -8,12 +8,16 @@ import { unreadable } from "../handlers/unreadable.ts";
 
 const readBytes = 1_048_576;
 
-/** @param signal aborts when the coordinator unloads; appends that are still queued are dropped. */
+/**
+ * @param signal aborts when the coordinator unloads; appends that are still queued are dropped.
+ * @param start hides the batches before it.
+ */
 export function coordinatorLog(
   { clock, link, logs }: Pick<BrokerContext, "clock" | "link" | "logs">,
   partition: Partition,
   leadership: Leadership,
   signal: AbortSignal,
+  start?: Offset,
 ): CoordinatorLog {
   /** Why this log is unusable. Once set it stays, so no batch can follow a failed one. */
   let failure: Failure | undefined;
@@ -40,7 +44,7 @@ export function coordinatorLog(
       // A new leader's high watermark can trail records that its predecessor acked.
       const end = partition.log.logEnd;
       throwIfFailed(await new Promise<Failure | undefined>((resolve) => leadership.whenCommitted(end, resolve)));
-      for (let from = partition.log.logStart; from < end; ) {
+      for (let from = start ?? partition.log.logStart; from < end; ) {
         const result = await Promise.resolve(partition.read(leadership, from, readBytes)).catch(unreadable);
         if ("code" in result) throw new ClusterError(result.code, result.message);
         throwIfFailed();

@@ -50,9 +50,14 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     const lines = [`${promoted ? "promoted" : "would promote"} ${counted(topicCount, "topic")} of mirror ${name}`];
     if (flags.force)
       lines.push(
-        `left in the source: at least ${counted(lag, "offset")}; age of the last complete copy: ${behindText(mirror)}`,
+        `left in the source: ${counted(lag, "offset")} as of its last response, and all since; age of the last complete copy: ${behindText(mirror)}`,
       );
-    output.print([...lines, ...(promoted && !flags.force ? [] : problemLines(mirror))].join("\n"));
+    // The problems' advice no longer applies once the mirror is gone.
+    const incomplete = mirror.topics.filter(({ state }) => state === "paused" || state === "failing");
+    const names = incomplete.map((topic) => printable(topic.name)).join(", ");
+    if (!promoted) lines.push(...problemLines(mirror));
+    else if (flags.force && names !== "") lines.push(`paused or failing before, so perhaps further behind: ${names}`);
+    output.print(lines.join("\n"));
   }
   return exitOfPlan(invocation, "nothing was changed; add --yes to promote");
 }

@@ -19,7 +19,9 @@ export async function run(
   const mirrors = one === undefined ? all : [one];
   const rows = mirrors.map((mirror) => {
     const { name, from, isPromoting, isStandby, topicCount, groupCount, lag } = mirror;
-    const state = isPromoting ? "promoting" : isStandby ? "standby" : "copying";
+    const trouble = mirror.topics.find(({ state }) => state === "paused" || state === "failing")?.state;
+    const role = isPromoting ? "promoting" : isStandby ? "standby" : "copying";
+    const state = [role, trouble ?? (mirror.problems.length > 0 ? "failing" : [])].flat().join(", ");
     return [name, from, state, topicCount, groupCount, lag, behindText(mirror)];
   });
   const parts = [
@@ -29,7 +31,8 @@ export async function run(
     const topics = one.topics.map(({ name, partitionCount, state, lag }) => [name, partitionCount, state, lag]);
     const rest = one.topicCount - topics.length;
     parts.push(
-      table(["TOPIC", "PARTITIONS", "STATE", "LAG"], topics) + (rest > 0 ? `\nand ${counted(rest, "more topic")}` : ""),
+      table(["TOPIC", "PARTITIONS", "STATE", "LAG"], topics) +
+        (rest > 0 ? `\nand ${counted(rest, "more topic")}, with no more lag or problems than these` : ""),
     );
   }
   output.print([...parts, mirrors.flatMap(problemLines).join("\n")].filter((part) => part !== "").join("\n\n"));

@@ -3,7 +3,7 @@
 
 import type { CopyReport, EpochEndOffset, SourceBatches, SourceBounds, SourcePartition } from "@varve/api";
 import type { LogCopy } from "@varve/broker";
-import { ClusterError, type Offset, offsetZero } from "@varve/model";
+import { ClusterError, catalogTopicName, type Offset, offsetZero, queueTopicName } from "@varve/model";
 import { type Partition, type Truncation, truncationFor } from "@varve/partition";
 import {
   attributesOf,
@@ -161,17 +161,21 @@ export class PartitionCopy {
     return (this.lastEpoch ?? 0) < this.partition.config["mirror.promoted.epoch"];
   }
 
-  #diverged(epochEnd: EpochEndOffset): Promise<never> {
-    const { log } = this.partition;
+  async #diverged(epochEnd: EpochEndOffset): Promise<never> {
+    const { log, topicName } = this.partition;
     const truncation = truncationFor(log, epochEnd) ?? { kind: "reset", start: log.logStart };
     if (this.#isReturning && this.#context.mirror.discard) return this.#truncate(truncation);
     const from = truncation.kind === "truncate" ? truncation.end : truncation.start;
     const lacked = `the source lacks offsets ${from} to ${log.logEnd - 1}`;
-    throw new CopyError(
-      this.#isReturning
-        ? `${lacked}, which this cluster wrote; ${discard}`
-        : `${lacked}, so it was truncated; ${startAgain}`,
-    );
+    if (!this.#isReturning) throw new CopyError(`${lacked}, so it was truncated; ${startAgain}`);
+    // An idle cluster writes leases and epochs too. Like a group's offsets, a queue's progress is the source's.
+    if (topicName === queueTopicName) return this.#truncate(truncation);
+    if (topicName !== catalogTopicName) throw new CopyError(`${lacked}, which this cluster wrote; ${discard}`);
+    const tables = await this.log.lastingTablesFrom(from);
+    this.log.check();
+    if (tables.length === 0) return this.#truncate(truncation);
+    const effect = "until then, no schema, schedule, binding or session is copied";
+    throw new CopyError(`${lacked}, in which this cluster changed its ${tables.join(", ")}; ${discard}; ${effect}`);
   }
 
   #truncate(truncation: Truncation): Promise<never> {
@@ -221,7 +225,7 @@ export class PartitionCopy {
   }
 }
 
-const discard = "save what you need, and repeat `varve mirror create` with --discard";
+const discard = "save what you need, and repeat `varve mirror create` with --discard --yes";
 const startAgain = "save what you need, and delete the topic here to copy it again";
 
 function hasWholeBatch(chunk: Uint8Array): boolean {

@@ -130,7 +130,7 @@ export class Observations {
       topicCount: topics.length,
       groupCount: this.#applied?.groupCount ?? 0,
       topics: topics
-        .sort((one, other) => rank(one) - rank(other) || other.lag - one.lag)
+        .sort((one, other) => rank(one) - rank(other) || other.lag - one.lag || (one.name < other.name ? -1 : 1))
         .slice(0, mirrorStatusTopicsMax),
       problems,
     };

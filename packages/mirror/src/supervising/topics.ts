@@ -57,7 +57,8 @@ export async function specsOf({ source, signal }: MirrorContext, topics: readonl
       const outcome = outcomes[at]!;
       const leaderEpochs = partitions.map(({ leaderEpoch }) => Math.max(0, leaderEpoch));
       if (outcome.kind === "failed") found.problems.set(name, outcome.failure.message);
-      else if (partitions.length === 0) found.problems.set(name, "the source does not describe its partitions");
+      else if (partitions.length === 0)
+        found.problems.set(name, "the source does not describe its partitions; may the login read it?");
       else found.specs.push({ topicId, name, config: localConfig(outcome.value, found.dropped), leaderEpochs });
     }
   }

@@ -117,6 +117,36 @@ test("the old cluster returns without a full copy, and loses its own records onl
   expect(await run((await old.connectAs(auth)).send("orders", { value: "again" }))).toMatchObject({ offset: 108 });
 });
 
+test.each([false, true])(
+  "a return drops the old cluster's queue progress, but not its schedules (%s)",
+  async (schedules) => {
+    using sites = twoSiteWorld();
+    const { run, eventually } = sites;
+    const [old, standby] = [await sites.site("a"), await sites.site("b")];
+    const mail = old.varve.queue("mail");
+    await run(mail.add("send", "waiting"));
+    await run(mail.schedule("digest", { everyMs: 86_400_000, job: "send" }));
+    await run(standby.mirrors.create({ name: "dr", from: old.url }));
+    await run(standby.mirrors.promote("dr"));
+    const done = [];
+    const worker = mail.work({ send: (job) => void done.push(job.data) });
+    await eventually(() => expect(done).toEqual(["waiting"]));
+    worker.close();
+    await run(Promise.resolve(worker));
+    if (schedules) await run(mail.schedule("report", { everyMs: 86_400_000, job: "send" }));
+    else await run(mail.unschedule("digest"));
+    await run(old.mirrors.create({ name: "back", from: standby.url }));
+    if (schedules) {
+      const paused = async () => (await old.status()).topics.filter(({ state }) => state === "paused");
+      const problem = expect.stringContaining("changed its schedules");
+      return eventually(async () => expect(await paused()).toMatchObject([{ name: "__varve_catalog", problem }]));
+    }
+    await run(old.mirrors.promote("back"));
+    mail.work({ send: (job) => void done.push(job.data) });
+    await eventually(() => expect(done).toEqual(["waiting", "waiting"]));
+  },
+);
+
 test("a promotion waits for a worker that is still finishing jobs in the source", async () => {
   using sites = twoSiteWorld();
   const [source, target] = [await sites.site("a"), await sites.site("b")];

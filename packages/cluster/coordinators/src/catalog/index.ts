@@ -1,4 +1,5 @@
 export { CatalogShard, type CatalogShardOptions, type HostedService } from "./catalog-shard.ts";
 export { detachCatalog } from "./detach.ts";
 export { catalogShardOf, catalogShardsOf, checkCatalogQuery, checkCatalogWrite } from "./keys.ts";
+export { lastingTablesOf } from "./lasting-tables.ts";
 export { catalogOwnerOf } from "./owners.ts";
