@@ -30,6 +30,8 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     output.print(`mirror ${spec.name} ${saved ? "copies" : "would copy"} ${what} from ${printable(spec.from)}`);
     if (plan.returningTopicCount > 0)
       output.print(`read-only from then on: ${counted(plan.returningTopicCount, "topic")} of this cluster`);
+    if (plan.returningTopicCount > 0 && plan.isStandby)
+      output.print("replaced by the source's: offsets, queue progress, users and ACLs");
     if (flags.discard) output.print("discarded: what this cluster has written, and the source lacks");
   }
   return saved ? 0 : exitOfPlan(invocation, "nothing was changed; add --yes to create the mirror");
