@@ -156,3 +156,4 @@ transactional.id.expiration.ms: {"pattern":"^(-?([0-9]+|(([0-9]+ *ms|[0-9]+([.][
 unclean.leader.election.enable: {"pattern":"^(true|false|1|0)$","form":"true or false"}
 zeromq.jobs.topic: {}
 zeromq.listener: {}
+zeromq.queue.listeners: {}

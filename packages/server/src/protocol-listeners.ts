@@ -3,7 +3,7 @@
 import type { ProtocolContext } from "@varve/gateway";
 import type { ConnectionHost } from "@varve/listener";
 import { type MetadataImage, mirrorsOf } from "@varve/metadata";
-import { enabledProtocols, featureLevels, invariant, type ProtocolName, protocols } from "@varve/model";
+import { enabledProtocols, extraListeners, featureLevels, invariant, type ProtocolName, protocols } from "@varve/model";
 import type { MemoryPool } from "@varve/runtime";
 import type { Gatekeeper } from "@varve/security";
 import { serveGrpcProtocol } from "@varve/transport-grpc";
@@ -54,8 +54,10 @@ export async function listenForProtocols(
       if ("start" in gateway) {
         const server = gateway.start(context);
         address = await host.listen(name, server, address);
-        const external = name === "pulsar" ? config["pulsar.external.listener"] : "";
-        if (external !== "") await host.listen(name, server, external, true);
+        for (const extra of extraListeners(config).filter(({ protocol }) => protocol === name)) {
+          const bound = await host.listen(name, server, extra.address, extra.name);
+          ports.logger.info(`${protocols[name].title} listener ${extra.name} started`, { address: bound });
+        }
       } else {
         const limits = { ...transportLimits(config), connectionsMax };
         const network = await ports.loadNetwork();

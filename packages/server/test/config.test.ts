@@ -290,3 +290,13 @@ test("ZeroMQ's jobs need a valid topic of their own", () => {
   expect(jobs("__consumer_offsets")).toMatch("names an internal topic");
   expect(jobs("a b")).toMatch('zeromq.jobs.topic: "a b" names a topic that');
 });
+
+test("each further ZeroMQ port needs a name and a port of its own, and the main listener", () => {
+  const queues = (list: string, listener = "127.0.0.1:5555") =>
+    problems({ flags: { "zeromq.queue.listeners": list, "zeromq.listener": listener } }).join();
+  expect(queues("127.0.0.1:5558")).toMatch("needs a name");
+  expect(queues("a=127.0.0.1:5555")).toMatch("already used by zeromq.listener");
+  expect(queues("a=127.0.0.1:5558,a=127.0.0.1:5559")).toMatch("has the name a twice");
+  expect(queues("a=0.0.0.0:5558")).toMatch("is not loopback");
+  expect(queues("a=127.0.0.1:5558", "")).toMatch("needs zeromq.listener");
+});

@@ -13,6 +13,8 @@ export interface SubjectFilter {
   readonly test?: ((subject: Subject) => boolean) | undefined;
   /** The most steps that `test` takes per byte of a subject, if it searches the subject. */
   readonly stepsPerByte?: number | undefined;
+  /** The only topic to read, in place of the routes. It must not come from a client. */
+  readonly topic?: string | undefined;
 }
 
 /** An item of the setting `gateway.routes`. */

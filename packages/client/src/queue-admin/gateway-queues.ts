@@ -24,7 +24,7 @@ export function gatewayOf({ groupId, config }: Pick<QueueState, "groupId" | "con
   // Released nodes give a shared subscription no owner.
   const isShared = /^mqtt\.[\w-]+\.[\w-]{11}$/.test(groupId) && config["share.retention.strict"] === "true";
   if (owner === temporaryQueueOwner || isShared) return "mqtt";
-  if (groupId === "zeromq") return "zeromq";
+  if (/^zeromq(\.requests|\.[\w-]+\.(jobs|requests))?$/.test(groupId)) return "zeromq";
   const isRelay = groupId === amqpCommonTopics.deadLetters || groupId === amqpCommonTopics.waitingLetters;
   const isAmqp = isRelay || (owner !== "" && !owner.startsWith(deletedQueueOwnerPrefix));
   return isAmqp ? "amqp" : undefined;

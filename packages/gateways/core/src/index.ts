@@ -6,6 +6,7 @@ export type { BusReader, BusSubscription } from "./bus/bus-reader.ts";
 export type * from "./bus/contract.ts";
 export { filterSyntaxes } from "./bus/filter-syntax.ts";
 export { compileGlob, type Glob, globRunLengthMax } from "./bus/glob.ts";
+export { type Inbox, openInbox } from "./bus/inbox.ts";
 export { loneFrameMatchBytes, RecordMessage } from "./bus/message.ts";
 export { Routes } from "./bus/routes.ts";
 export type { SubjectBus } from "./bus/subject-bus.ts";

@@ -25,7 +25,7 @@ export const start: StartProtocol = (context) => {
   };
   return {
     tls: "first",
-    listening: (address, isExternal) => node.lookup.advertise(address, isExternal),
+    listening: (address, listenerName) => node.lookup.advertise(address, listenerName === "external"),
     accept: (connection) => new PulsarSession(node, connection),
     close: async () => node.lookup.close(),
   };

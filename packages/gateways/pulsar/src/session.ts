@@ -135,7 +135,7 @@ export class PulsarSession implements ConnectionHandler {
       node,
       client,
       isTls: connection.isTls,
-      isExternal: connection.isExternal,
+      isExternal: connection.listenerName === "external",
       requests: new Requests(ports, connection, client),
       account: new SubscriptionAccount(subscriptionMemory, session.principal),
       logDisconnect: ({ name }, cause) => {

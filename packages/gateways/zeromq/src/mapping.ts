@@ -16,7 +16,11 @@ export function outgoingOf(frames: readonly Uint8Array[]): OutgoingMessage {
   };
 }
 
-export function encodeRecord({ record, subject }: BusMessage): Uint8Array {
+export function encodeRecord(message: BusMessage): Uint8Array {
+  return encodeMessage(framesOf(message));
+}
+
+export function framesOf({ record, subject }: BusMessage): Uint8Array[] {
   const frames: Uint8Array[] = [];
   if (record.key !== null) {
     // The subject may be only the start of a long key.
@@ -25,5 +29,5 @@ export function encodeRecord({ record, subject }: BusMessage): Uint8Array {
     for (const { key, value } of record.headers) if (key === frameHeader) frames.push(value ?? empty);
   }
   frames.push(record.value ?? empty);
-  return encodeMessage(frames);
+  return frames;
 }

@@ -8,16 +8,28 @@ import type { InputBacklog } from "./input-backlog.ts";
 /** What the ZeroMQ connections of one node share. */
 export interface ZeromqNode {
   readonly gateway: Gateway;
-  readonly jobsTopic: string;
   /** Messages, also of closed connections, and closed workers' verdicts that are not stored yet. */
   unsettled: number;
   /** Senders whose input is read ahead. */
   readingAhead: number;
 }
 
+export interface Queue {
+  readonly topic: string;
+  /** Its share group. */
+  readonly name: string;
+}
+
+/** ZeroMQ names a queue by its address, so each listener has its own. */
+export interface ListenerQueues {
+  readonly jobs: Queue;
+  readonly requests: Queue;
+}
+
 export interface Peer {
   readonly node: ZeromqNode;
   readonly connection: Connection;
+  readonly queues: ListenerQueues;
   readonly caller: BusCaller;
   /** It speaks ZMTP 3.1. */
   readonly hasCommands: boolean;

@@ -27,7 +27,9 @@ import {
 import { handshakeErrorOf, isClientsFault } from "./errors.ts";
 import { FrameScanner } from "./frame-scanner.ts";
 import { commandBytesMax, drainMsMax, handshakeMsMax, messageBytesMax } from "./limits.ts";
-import type { Peer, Role, ZeromqNode } from "./role.ts";
+import { Requester } from "./requester.ts";
+import { Responder } from "./responder.ts";
+import type { ListenerQueues, Peer, Role, ZeromqNode } from "./role.ts";
 import { Sender } from "./sender.ts";
 import { Subscriber } from "./subscriber.ts";
 import { Worker } from "./worker.ts";
@@ -40,13 +42,18 @@ interface Pairing {
 
 const publisher: Pairing = { socketType: "SUB", role: (peer) => new Sender(peer, undefined) };
 const subscriber: Pairing = { socketType: "PUB", role: (peer) => new Subscriber(peer) };
+const responder: Pairing = { socketType: "DEALER", role: (peer) => new Responder(peer) };
 const pairings = new Map<string, Pairing>([
   ["PUB", publisher],
   ["XPUB", publisher],
   ["SUB", subscriber],
   ["XSUB", subscriber],
-  ["PUSH", { socketType: "PULL", role: (peer) => new Sender(peer, peer.node.jobsTopic) }],
-  ["PULL", { socketType: "PUSH", role: (peer) => new Worker(peer) }],
+  ["PUSH", { socketType: "PULL", role: (peer) => new Sender(peer, peer.queues.jobs.topic) }],
+  ["PULL", { socketType: "PUSH", role: (peer) => new Worker(peer, peer.queues.jobs) }],
+  ["REQ", { socketType: "ROUTER", role: (peer) => new Requester(peer, true) }],
+  ["DEALER", { socketType: "ROUTER", role: (peer) => new Requester(peer, false) }],
+  ["REP", responder],
+  ["ROUTER", responder],
 ]);
 
 /** Input that was read ahead is handled in steps of this size. */
@@ -59,6 +66,7 @@ const decoder = new TextDecoder();
 export class ZeromqSession implements ConnectionHandler, FrameListener, Peer {
   readonly node: ZeromqNode;
   readonly connection: Connection;
+  readonly queues: ListenerQueues;
   caller!: BusCaller;
   hasCommands = false;
   readonly #parser = new FrameParser();
@@ -68,8 +76,9 @@ export class ZeromqSession implements ConnectionHandler, FrameListener, Peer {
   #role: Role | undefined;
   #drainTimer: Timer | undefined;
 
-  constructor(node: ZeromqNode, connection: Connection) {
+  constructor(node: ZeromqNode, connection: Connection, queues: ListenerQueues) {
     this.node = node;
+    this.queues = queues;
     this.connection = connection;
     connection.limitFrames(commandBytesMax);
     connection.setIdleTimeout(handshakeMsMax, { isHandshake: true });

@@ -8,15 +8,14 @@ import type { Timer } from "@varve/runtime";
 import { encodePing } from "./codec.ts";
 import { jobWindowMax, probeMsMax } from "./limits.ts";
 import { encodeRecord } from "./mapping.ts";
-import type { Peer, Role } from "./role.ts";
+import type { Peer, Queue, Role } from "./role.ts";
 
-/** The share group of all PULL clients. */
-const groupId = "zeromq";
 const probe = "probe";
 const writePollMsMax = 100;
 
 export class Worker implements Role, QueueSubscriber {
   readonly #peer: Peer;
+  readonly #queue: Queue;
   #consumer: QueueConsumer | undefined;
   #joining: AbortController | undefined;
   /** Grows while batches are full, so that a few jobs are spread over all workers and a backlog moves fast. */
@@ -27,13 +26,14 @@ export class Worker implements Role, QueueSubscriber {
   #isDraining = false;
   #timer: Timer | undefined;
 
-  constructor(peer: Peer) {
+  constructor(peer: Peer, queue: Queue) {
     this.#peer = peer;
+    this.#queue = queue;
   }
 
   async prepare(): Promise<void> {
     const { node, caller, connection } = this.#peer;
-    const queue = { topic: node.jobsTopic, name: groupId, from: "earliest", isTemporary: false } as const;
+    const queue = { ...this.#queue, from: "earliest", isTemporary: false } as const;
     this.#joining = new AbortController();
     this.#consumer = await node.gateway.queues.consume(caller, queue, this, { signal: this.#joining.signal });
     this.#joining = undefined;
@@ -46,7 +46,7 @@ export class Worker implements Role, QueueSubscriber {
     // A client that ignores PING could confirm no job, and would only keep them from the others.
     connection.send(encodePing(0, probe));
     this.#timer = node.gateway.ports.clock.setTimer(probeMsMax, () =>
-      this.#peer.fail(`a PULL socket with ZMTP 3.1 must respond to PING, and this one has not for ${probeMsMax} ms`),
+      this.#peer.fail(`a worker with ZMTP 3.1 must respond to PING, and this one has not for ${probeMsMax} ms`),
     );
   }
 
@@ -88,6 +88,11 @@ export class Worker implements Role, QueueSubscriber {
     });
   }
 
+  /** At shutdown, the client has confirmed its last batch. */
+  protected drained(): void {
+    this.#peer.connection.close();
+  }
+
   #open(): void {
     this.#timer?.cancel();
     this.#state = "idle";
@@ -120,7 +125,7 @@ export class Worker implements Role, QueueSubscriber {
     this.#window = wasFull ? Math.min(jobWindowMax, Math.ceil(1.25 * this.#window)) : Math.ceil(this.#batch.length / 2);
     this.#batch = [];
     this.#state = "idle";
-    if (this.#isDraining) this.#peer.connection.close();
+    if (this.#isDraining) this.drained();
     else consumer.wake();
   }
 }

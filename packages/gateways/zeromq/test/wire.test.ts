@@ -135,7 +135,7 @@ test("a job that is still in the node's output when its worker dies is delivered
 });
 
 test.each([
-  ["a REQ socket", handshake("REQ"), "REQ sockets are not supported; use PUB, XPUB"],
+  ["a PAIR socket", handshake("PAIR"), "PAIR sockets are not supported; use PUB, XPUB"],
   ["CURVE", greeting("CURVE"), "CURVE is not supported; use NULL or PLAIN"],
   ["no login", greeting("NULL") + command("READY", metadata("SUB")), short("400")],
   ["a wrong password", handshake("SUB", 1, { ...admin, password: "wrong" }), short("400")],
@@ -183,9 +183,34 @@ test("a user with one key prefix can use no other, and no jobs", async () => {
     ["PUB", message("own/ without a key"), "was not stored"],
     ["PUSH", "", short("400")],
     ["PULL", "", short("400")],
+    ["REQ", "", short("400")],
+    ["REP", "", short("400")],
   ] as const) {
     const wire = new Wire(handshake(type, 1, device) + bytes);
     await wire.closed;
     expect(wire.received.split("\x05ERROR")[1]).toContain(reason);
   }
+});
+
+test("a REQ socket gets one reply to its latest request, with only the permission to write requests", async () => {
+  const caller = { username: "caller", password: "caller-password" };
+  await varve.admin.security.createUser(caller.username, caller.password);
+  const acl = { principal: "User:caller", resourceType: "topic", resourceName: "zeromq.requests" } as const;
+  await varve.admin.security.createAcls([{ ...acl, operation: "write" }]);
+  const subscriber = new Wire(handshake("SUB") + command("SUBSCRIBE"));
+  await subscriber.ping("1");
+  await subscriber.ping("2");
+  const requester = new Wire(handshake("REQ", 1, caller) + message("", "first"));
+  const server = new Wire(handshake("REP", 0));
+  await server.until(message("", "first"));
+  const [address] = /[\w-]{22}\/(?=1)/.exec(server.received)!;
+  server.write(message(`${address}1`, "", "one") + message(`${address}1`, "", "one again") + message("no address"));
+  await requester.until(message("", "one"));
+  requester.write(message("", "second"));
+  await server.until(message(`${address}2`, "", "second"));
+  server.write(message(`${address}1`, "", "one late") + message(`${address}2`, "", "two"));
+  await requester.until(message("", "two"));
+  expect(requester.received.split("ROUTER")[1]).toBe(message("", "one") + message("", "two"));
+  await subscriber.ping("3");
+  expect(subscriber.received).not.toContain(address);
 });

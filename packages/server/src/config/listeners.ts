@@ -1,7 +1,15 @@
 // Validates the addresses that a server binds and advertises.
 
 import { isIP } from "node:net";
-import { enabledProtocols, hostOf, isLoopback, namedListenersMax, protocols, type ServerConfig } from "@varve/model";
+import {
+  enabledProtocols,
+  extraListeners,
+  hostOf,
+  isLoopback,
+  namedListenersMax,
+  protocols,
+  type ServerConfig,
+} from "@varve/model";
 import { jobsTopicProblems, routeProblems } from "./routes.ts";
 import { missingSecurity } from "./security.ts";
 
@@ -23,9 +31,7 @@ function* boundProblems(config: ServerConfig): Generator<string> {
     ...config["kafka.listener"].map((address) => ["kafka.listener", address] as const),
     ...(config["gateway.listener"] === "" ? [] : [["gateway.listener", config["gateway.listener"]] as const]),
     ...enabledProtocols(config).map((name) => [`${name}.listener`, config[`${name}.listener`]] as const),
-    ...(config["pulsar.external.listener"] === ""
-      ? []
-      : [["pulsar.external.listener", config["pulsar.external.listener"]] as const]),
+    ...extraListeners(config).map(({ key, address }) => [key, address] as const),
   ];
   const missing = config.insecure ? undefined : missingSecurity(config);
   const owners = new Map<string, string>();
@@ -82,16 +88,25 @@ function* gatewayProblems(config: ServerConfig): Generator<string> {
 }
 
 function* protocolProblems(config: ServerConfig): Generator<string> {
-  for (const name of enabledProtocols(config)) {
-    const key = `${name}.listener` as const;
-    if (!config.roles.includes("broker")) yield `${key} needs the broker role`;
-    const { lacksTls, title } = protocols[name];
-    const isExposed = !isLoopback(hostOf(config[key]) ?? "localhost");
+  const extras = extraListeners(config);
+  const mains = enabledProtocols(config).map((protocol) => {
+    const key = `${protocol}.listener` as const;
+    return { protocol, key, address: config[key] };
+  });
+  for (const { key } of mains) if (!config.roles.includes("broker")) yield `${key} needs the broker role`;
+  for (const { protocol, key, address } of [...mains, ...extras]) {
+    const { lacksTls, title } = protocols[protocol];
+    const isExposed = !isLoopback(hostOf(address) ?? "localhost");
     if (lacksTls && isExposed && !config.insecure && missingSecurity(config) === undefined)
-      yield `${key} ${config[key]} is not loopback, and ${title} has no TLS: bind it to 127.0.0.1 behind a TLS proxy, or use --insecure (VARVE_INSECURE=true)`;
+      yield `${key} ${address} is not loopback, and ${title} has no TLS: bind it to 127.0.0.1 behind a TLS proxy, or use --insecure (VARVE_INSECURE=true)`;
   }
-  if (config["pulsar.external.listener"] !== "" && config["pulsar.listener"] === "")
-    yield "pulsar.external.listener needs pulsar.listener";
+  for (const [at, { protocol, key, name, address }] of extras.entries()) {
+    if (config[`${protocol}.listener`] === "") yield `${key} needs ${protocol}.listener`;
+    if (!/^[\w-]{1,100}$/.test(name))
+      yield `${key} ${address} needs a name of letters, digits, _ and -, as in results=127.0.0.1:5558`;
+    else if (extras.findIndex((other) => other.key === key && other.name === name) < at)
+      yield `${key} has the name ${name} twice`;
+  }
   yield* routeProblems(config["gateway.routes"]);
   yield* jobsTopicProblems(config["zeromq.jobs.topic"], config["gateway.routes"]);
 }

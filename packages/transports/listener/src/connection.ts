@@ -18,7 +18,7 @@ export interface ConnectionOptions {
   readonly id: number;
   readonly transport: ConnectionFigures["transport"];
   readonly tlsOffer: Connection["tlsOffer"];
-  readonly isExternal?: boolean;
+  readonly listenerName?: string;
 }
 
 const internalError: CloseReason = { kind: "internal", message: "internal error; see the node's log" };
@@ -27,7 +27,7 @@ const slowReader: CloseReason = { kind: "slow-reader", message: "the client does
 export class HostedConnection implements Connection, TcpEvents, ScheduledConnection, FrameOwner {
   readonly id: number;
   readonly tlsOffer: Connection["tlsOffer"];
-  readonly isExternal: boolean;
+  readonly listenerName: string;
   readonly labels: ConnectionFigures;
   readonly #services: ConnectionServices<HostedConnection>;
   readonly #socket: HostSocket;
@@ -56,7 +56,7 @@ export class HostedConnection implements Connection, TcpEvents, ScheduledConnect
   constructor(services: ConnectionServices<HostedConnection>, socket: HostSocket, options: ConnectionOptions) {
     this.id = options.id;
     this.tlsOffer = options.tlsOffer;
-    this.isExternal = options.isExternal ?? false;
+    this.listenerName = options.listenerName ?? "";
     this.labels = { transport: options.transport, clientId: "", subscriptions: 0, receivedBytes: 0, sentBytes: 0 };
     this.#services = services;
     this.#socket = socket;

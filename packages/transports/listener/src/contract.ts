@@ -15,7 +15,7 @@ export interface ProtocolServer {
    */
   readonly hasTextFrames?: boolean;
   /** Called once for each listener, with the address that it has bound. */
-  listening?(address: string, isExternal: boolean): void;
+  listening?(address: string, listenerName: string): void;
   accept(connection: Connection): ConnectionHandler;
   /** Called once all connections have closed. Finishes storing their state, until `signal` aborts. */
   close(signal: AbortSignal): Promise<void>;
@@ -87,8 +87,8 @@ export interface Connection {
   readonly id: number;
   readonly remoteAddress: string;
   readonly isTls: boolean;
-  /** It came through the protocol's second listener, which is for clients of another network. */
-  readonly isExternal: boolean;
+  /** Of the protocol's listener through which it came. Empty for the main one. */
+  readonly listenerName: string;
   /** Whether an "upgrade" protocol can call `startTls`, and whether it must before a login. */
   readonly tlsOffer: "none" | "optional" | "required";
   /** `login` with no credentials would fail. */

@@ -77,12 +77,12 @@ export class ConnectionHost {
   }
 
   /**
-   * Serves a protocol. A second call, with the same `server`, adds its external listener.
+   * Serves a protocol. Further calls, with the same `server`, add named listeners.
    * `drain` closes `server`, also if this fails.
    * @returns the bound address.
    * @throws if the address cannot be bound.
    */
-  async listen(protocol: ProtocolName, server: ProtocolServer, address: string, isExternal = false): Promise<string> {
+  async listen(protocol: ProtocolName, server: ProtocolServer, address: string, listenerName = ""): Promise<string> {
     const services = this.#protocols.get(protocol) ?? this.#servicesOf(protocol, server);
     this.#protocols.set(protocol, services);
     const offered = server.tls === "none" ? undefined : this.#options.tls;
@@ -90,11 +90,11 @@ export class ConnectionHost {
     const tlsOffer = !isUpgrade ? "none" : offered.allowPlaintext ? "optional" : "required";
     const listener = await this.#options.tcp.listen(
       address,
-      (socket) => this.#accept(services, socket, { transport: "tcp", tlsOffer, isExternal }),
+      (socket) => this.#accept(services, socket, { transport: "tcp", tlsOffer, listenerName }),
       offered && { ...offered, isUpgrade, pendingHandshakesMax: () => this.#handshakesMax(isUpgrade) },
     );
     this.#listeners.push(listener);
-    server.listening?.(listener.address, isExternal);
+    server.listening?.(listener.address, listenerName);
     return listener.address;
   }
 

@@ -86,3 +86,28 @@ export const protocolConfigTable: ListenerTable &
 export function enabledProtocols(config: { readonly [Key in keyof ListenerTable]: string }): ProtocolName[] {
   return protocolNames.filter((name) => config[`${name}.listener`] !== "");
 }
+
+/** A protocol's listener besides its main one. */
+export interface ExtraListener {
+  readonly protocol: ProtocolName;
+  /** Its setting. */
+  readonly key: string;
+  /** Tells the protocol's listeners apart. */
+  readonly name: string;
+  readonly address: string;
+}
+
+export function extraListeners(config: {
+  readonly "pulsar.external.listener": string;
+  readonly "zeromq.queue.listeners": readonly string[];
+}): ExtraListener[] {
+  const listeners = config["zeromq.queue.listeners"].map((item): ExtraListener => {
+    const at = item.indexOf("=");
+    const [name, address] = [item.slice(0, Math.max(0, at)), item.slice(at + 1)];
+    return { protocol: "zeromq", key: "zeromq.queue.listeners", name, address };
+  });
+  const address = config["pulsar.external.listener"];
+  if (address !== "")
+    listeners.push({ protocol: "pulsar", key: "pulsar.external.listener", name: "external", address });
+  return listeners;
+}

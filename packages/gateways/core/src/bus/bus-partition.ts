@@ -246,7 +246,9 @@ export class BusPartition implements Waiter {
     const entries = scan.matcher.protocols.get(protocol)!.match(message.subject);
     if (entries.length === 0) return;
     // A writer of one topic must not reach subscribers with a subject that belongs in another.
-    if (this.#topic !== protocol && this.#host.routes.route(protocol, message.subject).topic !== this.#topic) return;
+    const isRouted =
+      this.#topic === protocol || this.#host.routes.route(protocol, message.subject).topic === this.#topic;
+    if (!isRouted && entries.some(({ filter }) => filter.topic === undefined)) return;
     // A redriven copy is for one queue or group. Subscribers were offered the original.
     if (record.headers.length > 1 && redriveMarkOf(record, this.#topicId)?.isScoped) return;
     const tracks = this.#tracksOf(scan, entries, record.offset);

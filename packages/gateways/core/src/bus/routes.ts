@@ -39,6 +39,7 @@ export class Routes {
 
   /** The topics to which subjects that match the filter are routed. Never empty. */
   topicsOf(protocol: ProtocolName, filter: SubjectFilter): readonly string[] {
+    if (filter.topic !== undefined) return [filter.topic];
     const { separator, topic: own = protocol } = protocols[protocol];
     if (this.#routes.length === 0) return [own];
     const toSlashes = (level: Subject) => translateSubject(level, separator, "/");

@@ -148,7 +148,8 @@ export class SubjectBus {
   /** Includes the protocol's own topic, which holds records from before a route was added, and those without a key. */
   #topicsOf(protocol: ProtocolName, filter: SubjectFilter): readonly BusTopic[] {
     const routed = this.#host.routes.topicsOf(protocol, filter);
-    return (routed.includes(protocol) ? routed : [...routed, protocol]).map((name) => this.#topic(name));
+    const isComplete = filter.topic !== undefined || routed.includes(protocol);
+    return (isComplete ? routed : [...routed, protocol]).map((name) => this.#topic(name));
   }
 
   #topic(name: string): BusTopic {

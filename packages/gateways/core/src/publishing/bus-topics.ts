@@ -2,7 +2,7 @@
 
 import type { Outcome, TopicSummary } from "@varve/api";
 import { ClusterError, type TopicId, type TopicSpec } from "@varve/client";
-import { type Failure, featureLevels, requireFeature } from "@varve/model";
+import { type Failure, featureLevels, requireFeature, zeromqRepliesTopic } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { ClusterView } from "../cluster-view.ts";
 import type { NodeClient } from "../node-client.ts";
@@ -166,7 +166,7 @@ export class BusTopics {
   /** Routed topics and those of jobs hold what an operator chose to keep, so they get no limit of their own. */
   async #defaultConfigOf(name: string): Promise<TopicSpec["config"]> {
     const { cluster } = this.#options;
-    const isTransientTopic = name === "nats" || name === "redis";
+    const isTransientTopic = name === "nats" || name === "redis" || name === zeromqRepliesTopic;
     const config = { "max.message.bytes": busMessageBytesMax, ...(isTransientTopic && transientTopicConfig) };
     const defaults = { ...cluster.topicDefaults(), ...config };
     const isChosen = Number(defaults["retention.bytes"]) >= 0 || defaults["retention.ms"] === -1;

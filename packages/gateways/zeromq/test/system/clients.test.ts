@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import * as zmq from "zeromq";
+import { freePort } from "../../../../../test/peers/free-port.ts";
 import { startProtocolCluster } from "../../../../../test/support/processes/protocol-cluster.ts";
 
 const cluster = await startProtocolCluster({ enable: ["zeromq"], settings: { "gateway.routes": "plant/#=telemetry" } });
@@ -25,6 +26,7 @@ async function startProxy(front: zmq.Socket, back: zmq.Socket): Promise<[string,
 const unlimited = { linger: 0, sendHighWaterMark: 0 };
 const [proxyPub, proxySub] = await startProxy(new zmq.XSubscriber(unlimited), new zmq.XPublisher(unlimited));
 const [proxyPush, proxyPull] = await startProxy(new zmq.Pull({ linger: 0 }), new zmq.Push(unlimited));
+const [proxyRequest, proxyReply] = await startProxy(new zmq.Router({ linger: 0 }), new zmq.Dealer(unlimited));
 
 type Receiver = zmq.Socket & zmq.Readable;
 
@@ -81,6 +83,29 @@ describe.each([
   { name: "zmq_proxy", pub: proxyPub, sub: proxySub, push: proxyPush, pulls: [proxyPull, proxyPull] },
 ])("$name", ({ name, pub, sub, push, pulls }) => {
   const isVarve = name === "Varve";
+  const [request, reply] = isVarve ? [nodes[0], nodes[2]] : [proxyRequest, proxyReply];
+
+  test("each REQ and DEALER socket gets the replies to its own requests, from REP and ROUTER sockets", async () => {
+    for (const server of [open(new zmq.Reply(), reply), open(new zmq.Router(), reply)]) {
+      void (async () => {
+        for await (const frames of server) await server.send([...frames.slice(0, -1), `re: ${frames.at(-1)}`]);
+      })().catch(() => {});
+      await event(server, "handshake");
+    }
+    const ask = async (socket: zmq.Request, name: string) => {
+      for (let count = 0; count < 20; count += 1) {
+        await socket.send(["part", `${name} ${count}`]);
+        expect(await take(socket, 1)).toEqual([["part", `re: ${name} ${count}`]]);
+      }
+    };
+    await Promise.all(
+      [false, true].map((correlate) => ask(open(new zmq.Request({ correlate }), request), `${correlate}`)),
+    );
+    const dealer = open(new zmq.Dealer(), request);
+    for (const frames of numbers(100)) await send(dealer, ["", ...frames]);
+    const expected = numbers(100).map(([text]) => ["", `re: ${text}`]);
+    expect((await take(dealer, 100)).sort()).toEqual(expected.sort());
+  });
 
   test("a subscriber gets each message that starts with one of its prefixes once, with all its frames", async () => {
     const publisher = open(new zmq.Publisher(), pub);
@@ -178,16 +203,16 @@ describe.each([
   });
 
   test("other socket types and CURVE fail the handshake", async () => {
-    const dealer = open(new zmq.Dealer(), sub);
+    const pair = open(new zmq.Pair(), sub);
     const keys = zmq.curveKeyPair();
     const curve = { curveServerKey: keys.publicKey, curvePublicKey: keys.publicKey, curveSecretKey: keys.secretKey };
     const encrypted = open(new zmq.Subscriber(curve), sub);
-    const failures = [dealer, encrypted].map((socket) =>
+    const failures = [pair, encrypted].map((socket) =>
       Promise.race([event(socket, "disconnect").then(() => "failed"), event(socket, "handshake")]),
     );
     expect(await Promise.all(failures)).toEqual(["failed", "failed"]);
     if (!isVarve) return;
-    await expect.poll(() => cluster.log.join("\n")).toMatch("DEALER sockets are not supported");
+    await expect.poll(() => cluster.log.join("\n")).toMatch("PAIR sockets are not supported");
     await expect.poll(() => cluster.log.join("\n")).toMatch("CURVE is not supported");
   });
 });
@@ -208,6 +233,20 @@ describe("only Varve", () => {
     });
     await cluster.varve.send("zeromq", [{ key: "plan", value: null, headers: { other: "x" } }, { value: "plain" }]);
     expect(await take(subscriber, 2)).toEqual([["plan", ""], ["plain"]]);
+  });
+
+  test("a ventilator, a worker and a sink keep their jobs apart on two ports", async () => {
+    const address = `127.0.0.1:${await freePort()}`;
+    const settings = { "zeromq.queue.listeners": `results=${address}` };
+    await using single = await startProtocolCluster({ enable: ["zeromq"], nodes: 1, settings });
+    const [tasks, results] = [`tcp://${single.protocolAddresses.zeromq[0]}`, `tcp://${address}`];
+    const [ventilator, sink] = [open(new zmq.Push(), tasks), open(new zmq.Pull(), results)];
+    const [input, output] = [open(new zmq.Pull(), tasks), open(new zmq.Push(), results)];
+    for (const frames of numbers(20)) await send(ventilator, frames);
+    for (const [task] of await take(input, 20)) await send(output, [`done ${task}`]);
+    expect(await take(sink, 20)).toEqual(numbers(20).map(([task]) => [`done ${task}`]));
+    const { partitions } = await single.varve.admin.queues.describe("zeromq.results.jobs");
+    expect(partitions).toMatchObject([{ topic: "zeromq.results.jobs" }]);
   });
 
   test("a sender with heartbeats that closes while the node is behind loses no job", async () => {

@@ -67,6 +67,7 @@ export function brokerConfig(node: ServerConfig, position: number, sharesPorts: 
     "data.dir": join(node["data.dir"], extraBrokersDirectory, String(position)),
     // Browser logins and stream tickets are valid in one process.
     "gateway.listener": "",
+    "zeromq.queue.listeners": [],
   };
 }
 

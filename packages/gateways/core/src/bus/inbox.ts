@@ -1,0 +1,36 @@
+// A connection's own address for replies, in a topic that no subscription reaches.
+
+import { type Subject, uuidToText } from "@varve/model";
+import { allPermissions } from "@varve/security";
+import { locateWithin } from "../commands/log-ends.ts";
+import type { Gateway } from "../gateway.ts";
+import type { BusReader } from "./bus-reader.ts";
+import type { BusCaller, BusSubscriber } from "./contract.ts";
+import { prefixFilter } from "./subject-filter.ts";
+
+export interface Inbox {
+  /** It gets the records whose keys start with this. */
+  readonly address: Subject;
+  readonly reader: BusReader<undefined>;
+}
+
+/**
+ * The caller needs no permission, since one for the topic would also show it the replies to others.
+ * @param topic must not come from a client. @throws {ClusterError} as `locateWithin`.
+ */
+export async function openInbox(
+  gateway: Gateway,
+  caller: BusCaller,
+  topic: string,
+  subscriber: BusSubscriber<undefined>,
+): Promise<Inbox> {
+  const address = `${uuidToText(gateway.ports.entropy.bytes(16))}/`;
+  const filter = { ...prefixFilter(address, "/"), topic };
+  const start = await locateWithin(gateway, caller.protocol, [filter]);
+  const { session } = caller;
+  const quotasOf = (clientId: string) => session.quotasOf(clientId);
+  const owner = { ...caller, session: { principal: session.principal, permissions: allPermissions, quotasOf } };
+  const reader = gateway.bus.open(owner, subscriber);
+  reader.add(filter, undefined, start);
+  return { address, reader };
+}
