@@ -1,7 +1,7 @@
 // One compaction pass over one log: map the dirty keys, then rewrite and swap the segments, oldest
 // first. Appends and reads continue throughout. Design: docs/decisions/0016-compaction.md.
 
-import { CorruptionError, type Offset, type Steps } from "@varve/model";
+import { CorruptionError, type Offset, queueHeaders, type Steps, type TopicId } from "@varve/model";
 import {
   attributesOf,
   baseOffsetOf,
@@ -12,6 +12,7 @@ import {
   producerEpochOf,
   producerIdOf,
   RecordReader,
+  redriveMarkOf,
 } from "@varve/record";
 import { runInSteps, TimeSlicer } from "@varve/runtime";
 import { createOrEmpty, temporarySuffix, unlinkIfExists } from "../io/files.ts";
@@ -68,6 +69,16 @@ export async function compactIfDue(state: LogState, host: PassHost): Promise<Pas
     if (error instanceof PassAborted) return undefined;
     throw error;
   }
+}
+
+const markHeaders = [queueHeaders.onlyGroup, queueHeaders.onlyGroupScope];
+
+/** A redrive repeats an old value for one reader. That copy must not supersede the key's latest value. */
+function isRedriven(reader: RecordReader, topicId: TopicId | undefined): boolean {
+  if (reader.headerCount < markHeaders.length || topicId === undefined) return false;
+  const headers = reader.headers(markHeaders);
+  if (headers.length === 0) return false;
+  return redriveMarkOf({ key: reader.key, value: reader.value, headers }, topicId)?.isScoped === true;
 }
 
 class Pass {
@@ -151,7 +162,8 @@ class Pass {
       if (!(yield* reader.tryOpen(batch))) return;
       yield* reader.scan(() => {
         const { key, offset } = reader;
-        if (offset < range.below && offset >= from && key !== null && !keys.put(key, offset)) range.below = offset;
+        const isMapped = offset < range.below && offset >= from && key !== null;
+        if (isMapped && !isRedriven(reader, state.topicId) && !keys.put(key, offset)) range.below = offset;
         return offset >= range.below;
       });
     }

@@ -1,6 +1,6 @@
 // The mutable state of one segmented log, shared by the operations in this directory.
 
-import { holdsKafkaTransactions, type Offset, type TopicConfig } from "@varve/model";
+import { holdsKafkaTransactions, type Offset, type TopicConfig, type TopicId } from "@varve/model";
 import { CleanerState } from "../compaction/cleaner-state.ts";
 import { SwapLock } from "../compaction/swap-lock.ts";
 import { parseDirectoryName } from "../directory/partition-directory.ts";
@@ -51,6 +51,7 @@ export type LogSide = "start" | "end";
 export class LogState {
   readonly context: SegmentContext;
   readonly directory: string;
+  readonly topicId: TopicId | undefined;
   readonly holdsKafkaTransactions: boolean;
   config: TopicConfig;
   logStart: Offset;
@@ -122,6 +123,7 @@ export class LogState {
     this.context = context;
     this.directory = directory;
     const id = parseDirectoryName(directory);
+    this.topicId = id?.topicId;
     this.holdsKafkaTransactions = id !== undefined && holdsKafkaTransactions(id.topicId);
     this.config = config;
     this.logStart = logStart;
