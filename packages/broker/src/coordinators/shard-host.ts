@@ -46,6 +46,8 @@ export class ShardHost<Shard extends HostedShard> {
   readonly #logger: Logger;
   readonly #source: ShardSource<Shard>;
   readonly #lifetime = new AbortController();
+  /** One for each hosted shard. */
+  readonly #unloads = new Set<AbortController>();
   readonly #slots = new Map<Partition, Slot<Shard>>();
   /** The latest failed load of each leadership. Unlike a slot, it outlasts the start of a retry. */
   readonly #failures = new WeakMap<Leadership, Failure>();
@@ -126,6 +128,7 @@ export class ShardHost<Shard extends HostedShard> {
   close(): void {
     const reason = "the broker is shutting down";
     this.#lifetime.abort(new ClusterError("NOT_COORDINATOR", reason));
+    for (const unload of this.#unloads) unload.abort(this.#lifetime.signal.reason);
     this.#retry?.cancel();
     for (const shard of this.shards()) shard.close(reason);
   }
@@ -208,8 +211,7 @@ export class ShardHost<Shard extends HostedShard> {
     const unload = new AbortController();
     const { signal } = unload;
     // Every write reads `signal.aborted`, which is slow on the result of `AbortSignal.any`.
-    const abort = () => unload.abort(this.#lifetime.signal.reason);
-    this.#lifetime.signal.addEventListener("abort", abort);
+    this.#unloads.add(unload);
     let shard: Shard | undefined;
     const ended = () => {
       const reason = `broker ${this.#context.nodeId} no longer leads ${this.#source.topic.name}-${fields.partition}`;
@@ -246,7 +248,7 @@ export class ShardHost<Shard extends HostedShard> {
     } finally {
       ended();
       stopListening();
-      this.#lifetime.signal.removeEventListener("abort", abort);
+      this.#unloads.delete(unload);
       this.#slots.delete(partition);
       this.#reconcileLater();
     }
