@@ -55,6 +55,32 @@ test("a seek ahead skips no row of the table", async () => {
   expect(await stage.lines("out")).toEqual(["o1=12"]);
 });
 
+test.each(["compacted", "recreated"])(
+  "a row that was deleted while the join was stopped and its table %s is gone",
+  async (how) => {
+    const stage = await startStage({ orders: 1, out: 1 }, { config: { "log.cleaner.backoff.ms": 1_000 } });
+    const { cluster, varve } = stage;
+    const times = { "segment.ms": 10_000, "delete.retention.ms": 10_000, "min.cleanable.dirty.ratio": 0 };
+    const spec = { name: "prices", partitions: 1, config: { "cleanup.policy": "compact", ...times } };
+    await cluster.run(varve.admin.createTopic(spec));
+    await stage.send("prices", { key: "tea", value: "10" }, { key: "milk", value: "2" });
+    await cluster.run(startPricing(stage, { until: "end" }));
+    if (how === "recreated") {
+      await cluster.run(varve.admin.deleteTopics(["prices"]));
+      await cluster.run(varve.admin.createTopic(spec));
+      await stage.send("prices", { key: "milk", value: "2" });
+    } else await stage.send("prices", { key: "tea", value: null });
+    for (const value of ["1", "2", "3", "4"]) {
+      await cluster.pass(15_000);
+      await stage.send("prices", { key: "other", value });
+    }
+    expect((await stage.read("prices")).map((row) => row.keyText())).not.toContain("tea");
+    await stage.send("orders", { key: "tea", value: "o1" }, { key: "milk", value: "o2" });
+    await cluster.run(startPricing(stage, { until: "end" }));
+    expect(await stage.lines("out")).toEqual(["o1=undefined", "o2=2"]);
+  },
+);
+
 test("groupBy joins by another key, across different partition counts", async () => {
   const stage = await startStage({ orders: 2, prices: 5, out: 1 });
   const items = [..."abcdef"];

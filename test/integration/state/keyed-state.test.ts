@@ -262,6 +262,8 @@ test("rebuildState replays from a point in time, and only a stopped pipeline", a
   await stop(first);
   await expect(cluster.run(rebuildState(varve, "count", { from: "soon" as never }))).rejects.toThrow("seek target");
   await expect(cluster.run(rebuildState(varve, "cuont"))).rejects.toMatchObject({ code: "GROUP_ID_NOT_FOUND" });
+  await cluster.run(varve.admin.deleteRecords("clicks", [{ partition: 0, before: 1 }]));
+  await expect(cluster.run(rebuildState(varve, "count"))).rejects.toThrow("old records of clicks are deleted");
   await cluster.run(rebuildState(varve, "count", { from: { timestamp: startMs + 1 } }));
   void startCounting(varve);
   await settle("count");

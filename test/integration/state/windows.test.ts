@@ -245,11 +245,12 @@ test("deleting the changelog stops a running pipeline", async () => {
   expect(await stage.cluster.run(ended)).toMatchObject({ name: "StateError", reason: "changelog" });
 });
 
-test("another window size stops the pipeline", async () => {
+test("another window size or emit stops the pipeline", async () => {
   const stage = await startStage(topics);
   const first = startSums(stage, {});
   await sell(stage, 1);
   await stage.stop(first);
+  await expect(stage.cluster.run(startSums(stage, { emit: "update" }))).rejects.toThrow("emitted on update");
   await expect(stage.cluster.run(startSums(stage, { window: { sizeMs: 1_000 } }))).rejects.toMatchObject({
     reason: "definition",
     message: expect.stringContaining('is now "windows of 1000 ms every 1000 ms"'),

@@ -10,7 +10,7 @@ import { invalidConfig } from "./errors.ts";
 import { checkNames } from "./options.ts";
 
 export interface RebuildOptions extends CallOptions {
-  /** Where the replay starts, such as "-2h" or an ISO time. A join's table is always read in full. Default "earliest". */
+  /** Where the replay starts, such as "-2h" or an ISO time. A join's table is always read in full. Default: the inputs' first records, which must not be deleted. */
   readonly from?: LogPlaceInput | undefined;
 }
 
@@ -38,6 +38,11 @@ export async function rebuildState(varve: Varve, id: string, options: RebuildOpt
       throw invalidConfig(`group ${id} has no offsets to move; leave out from here, and pass it to the pipeline`);
   }
   const topics = [...new Set(offsets.map(({ topic }) => topic))];
+  for (const topic of options.from === undefined ? topics : []) {
+    if ((await admin.listOffsets(topic, "earliest", { signal })).every(({ offset }) => offset === 0)) continue;
+    const problem = `old records of ${topic} are deleted, so the state of ${id} would lose what they have added`;
+    throw invalidConfig(`${problem}; to accept that, pass { from: "earliest" }`);
+  }
   // Planned first, so that a wrong position deletes nothing.
   const plan = topics.length === 0 ? undefined : await admin.groups.planSeek(id, from, { topics, signal });
   for (const outcome of await admin.deleteTopics([changelogOf(id), repartitionOf(id)], { signal })) {

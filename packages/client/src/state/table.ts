@@ -1,10 +1,13 @@
 // `varve.table`: a live view of a compacted topic, in memory.
 
-import { ClusterError, toFailure } from "@varve/model";
+import { ClusterError, queueHeaders, toFailure } from "@varve/model";
+import { redriveMarkOf } from "@varve/record";
+import { Backoff } from "@varve/runtime";
 import type { Admin } from "../admin/admin.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { Consumer } from "../consumer/consumer.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
+import { retryIndefinitely } from "../consumer/locator.ts";
 import { describeValue } from "../errors/describe-value.ts";
 import type { CallOptions } from "../options/call-options.ts";
 import type { Receipt } from "../producer/pending-batch.ts";
@@ -191,6 +194,7 @@ class LiveTable<Value> implements Table<Value> {
       for await (const batch of this.#consumer.batches()) {
         for (const record of batch) {
           if (this.#ended.signal.aborted) return;
+          if (record.headers.length > 1 && mayBeCopy(record) && (await this.#isRedriven(record))) continue;
           const applied = this.#apply(record);
           if (applied instanceof Promise) await applied;
         }
@@ -202,6 +206,17 @@ class LiveTable<Value> implements Table<Value> {
       this.#end(error);
       throw error;
     }
+  }
+
+  /** A redrive repeats an old value for one queue or group. */
+  async #isRedriven(record: ConsumerRecord): Promise<boolean> {
+    const { metadata, ports, retryBackoffMs, retryBackoffMsMax } = this.#context;
+    const { signal } = this.#ended;
+    const backoff = new Backoff(ports.entropy, retryBackoffMs, retryBackoffMsMax);
+    const { topicId } = await retryIndefinitely(this.#context, backoff, signal, () =>
+      metadata.resolve(this.#name, signal),
+    );
+    return redriveMarkOf(record, topicId)?.isScoped === true;
   }
 
   #apply(record: ConsumerRecord): MaybePromise<unknown> {
@@ -232,6 +247,10 @@ class LiveTable<Value> implements Table<Value> {
     this.#rows.clear();
     for (const check of this.#waiters) check();
   }
+}
+
+function mayBeCopy({ headers }: ConsumerRecord): boolean {
+  return headers.some(({ key }) => key === queueHeaders.onlyGroupScope);
 }
 
 function textOf(field: "key" | "value", bytes: Uint8Array | null): { readonly value: string } | Rejection {

@@ -34,6 +34,8 @@ export class PipelineAttempts {
   afterAbort: "end" | "rewind" | undefined;
   /** Names the record whose dead letter has failed the current transaction. */
   deadLetterError: HandlerError | undefined;
+  /** Changes what a dead letter holds. */
+  letterOf = (record: ConsumerRecord): ConsumerRecord => record;
   readonly #member: Member;
   readonly #handler: PipelineHandler;
   readonly #policy: FailurePolicy;
@@ -127,7 +129,7 @@ export class PipelineAttempts {
   #deadLetter(record: ConsumerRecord, { error, attempts }: FailedRecord): void {
     const tx = this.#tx;
     const deadLetters = this.#policy.deadLetters!;
-    deadLetters.sendThrough(tx, record, error, attempts).catch((cause: unknown) => {
+    deadLetters.sendThrough(tx, this.letterOf(record), error, attempts).catch((cause: unknown) => {
       if (cause instanceof DeliveryError && cause === tx.signal.reason && cause.topic === deadLetters.name)
         this.deadLetterError ??= deadLetters.writeError(record, cause);
     });

@@ -14,6 +14,7 @@ import type { PipelineInputs } from "../../transaction/pipeline-inputs.ts";
 import { dueOf } from "../stores/entry.ts";
 import type { Stores } from "../stores/store.ts";
 import type { InputQueue } from "./input-queue.ts";
+import { withLetterMark } from "./letter-mark.ts";
 import { earliestInput } from "./merge.ts";
 import type { Result } from "./partition-state.ts";
 import type { Processor } from "./processor.ts";
@@ -60,6 +61,7 @@ export class StateFeed implements Feed {
   ) {
     const { topics, operator, warnOnce } = processor;
     const wake = () => this.#waiting?.abort(null);
+    attempts.letterOf = (record) => withLetterMark(record, topics);
     this.#member = member;
     this.#attempts = attempts;
     this.#limits = limits;
@@ -124,7 +126,7 @@ export class StateFeed implements Feed {
     await this.#emitUpdates(tx);
     tx.signal.throwIfAborted();
     for (const task of this.#joined) {
-      task.stamp(topics);
+      task.stamp(topics, Math.floor(clock.wallMs()));
       await task.state?.write(tx, topics.changelogName, task.partition);
     }
   }

@@ -18,6 +18,8 @@ export interface Arrival {
   /** The result of `groupBy`, if there is one. */
   readonly groupKey: string | undefined;
   readonly timeMs: number;
+  /** How far the task has read its first input, which in a join is the table. */
+  readonly firstInputOffset: number;
   readonly tx: TypedPipelineTransaction;
   /** Counts the record as late, and sends it to the topic for late records. */
   late(): unknown;

@@ -3,7 +3,6 @@
 import { ClusterError, type Offset } from "@varve/model";
 import { ConsumerRecord } from "../../consumer/consumer-record.ts";
 import type { ProducerRecord } from "../../producer/producer-record.ts";
-import { consumerGroupHeader } from "../../queue/redrive-mark.ts";
 
 const originHeader = "varve-origin";
 const originKeyHeader = "varve-origin-key";
@@ -42,8 +41,6 @@ export interface Original {
   readonly raw: ConsumerRecord;
   /** The `partitionKey` of its partition. */
   readonly source: string;
-  /** Whether the copy has come back from the dead-letter topic, and so is out of its source's order. */
-  readonly isRedriven: boolean;
 }
 
 /** The inverse of `repartitionCopyOf`. @throws {ClusterError} INVALID_RECORD for a record of another writer. */
@@ -65,8 +62,7 @@ export function originalOf(copy: ConsumerRecord): Original {
     copy.value,
     headers,
   );
-  const isRedriven = copy.headers.findLastIndex(({ key }) => key === consumerGroupHeader) > at;
-  return { raw, source: source!, isRedriven };
+  return { raw, source: source! };
 }
 
 function originOf({ topic, partition, offset, timestamp }: ConsumerRecord): string {

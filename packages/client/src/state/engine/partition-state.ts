@@ -20,6 +20,18 @@ export interface StateHeader extends EventClock {
   closedMs: number;
   /** By `partitionKey` of an input: the offset below which the state includes its records. */
   readonly offsets: Record<string, number>;
+  /** Of a join with a table, as is `writtenMs`, the wall time of this header. */
+  table?: TablePass | undefined;
+  writtenMs?: number | undefined;
+}
+
+/** One reading of a table from its start. */
+export interface TablePass {
+  readonly topicId: string;
+  /** Each row is stored with it. */
+  readonly pass: number;
+  /** Once the table is read up to here, a row of an earlier pass is a deleted one. */
+  readonly passEnd: number;
 }
 
 /** A call of the application's handler that no single input record stands for. */
@@ -43,6 +55,7 @@ export class PartitionState {
   /** What the current attempt has replaced, if it may have to be undone. */
   #savepoint: Savepoint | undefined;
   #writtenEnd: number | undefined;
+  #table: TablePass | undefined;
 
   constructor(store: Store, signature: string) {
     this.store = store;
@@ -78,6 +91,11 @@ export class PartitionState {
     const { offsets } = this.header;
     if (this.#savepoint !== undefined) this.#savepoint.offsets[source] ??= offsets[source] ?? 0;
     offsets[source] = offset;
+  }
+
+  /** It outlasts an abort, as does the seek that goes with it. */
+  setTable(table: TablePass): void {
+    this.header.table = this.#table = table;
   }
 
   /** Starts an attempt that `undo` can take back. */
@@ -123,6 +141,7 @@ export class PartitionState {
   discard(): void {
     this.#endTransaction();
     this.header = this.#storedHeader();
+    if (this.#table !== undefined) this.header.table = this.#table;
   }
 
   #endTransaction(): void {

@@ -14,6 +14,7 @@ import { type TypedPipelineTransaction, typedPipelineHandler } from "../../typed
 import { rebuildAdvice } from "../errors.ts";
 import { dueOf, type Entry } from "../stores/entry.ts";
 import { leapMsMax, noTime, observe } from "./event-clock.ts";
+import { type Redriven, redrivenOf } from "./letter-mark.ts";
 import type { Operator } from "./operator.ts";
 import { checkKey, keyOf, lateCopyOf, originalOf, repartitionCopyOf } from "./origin.ts";
 import type { PartitionState, Result } from "./partition-state.ts";
@@ -70,9 +71,11 @@ export class Processor {
 
   readonly handle: PipelineHandler = (record, tx) => {
     if (this.#result !== undefined) return this.#emit(record, tx);
-    this.#raw = record;
+    const redriven = record.headers.length === 0 ? undefined : redrivenOf(record, this.topics);
+    if (redriven !== undefined && !this.#takes(redriven)) return undefined;
+    this.#raw = redriven?.record ?? record;
     this.#groupKey = undefined;
-    if (record.topic === this.topics.repartition && !this.#unwrap(record)) return undefined;
+    if (record.topic === this.topics.repartition && !this.#unwrap(this.#raw, redriven !== undefined)) return undefined;
     if (record.value === null && record.topic === this.topics.table)
       return this.operator.onTombstone!(this.#task.state!, record);
     return this.#decodeAndApply(this.#raw, tx);
@@ -124,7 +127,10 @@ export class Processor {
     this.#context.log.write("info", "late records", { event: "records.late", group: this.topics.id, count });
     if (eventTime!.lateTopic !== undefined) return;
     const problem = "a record arrived after its window had closed, and is not in the results";
-    this.warnOnce("records.dropped", `${problem}; raise graceMs, or keep such records with lateTopic`);
+    this.warnOnce(
+      "records.dropped",
+      `${problem}; raise graceMs, or keep such records with lateTopic; if their producer pauses, raise idleMs`,
+    );
   }
 
   readonly warnOnce = (event: string, message: string): void => {
@@ -133,9 +139,18 @@ export class Processor {
     this.#context.warn(`pipeline ${this.topics.id}: ${message}`, { event, group: this.topics.id });
   };
 
-  /** @returns false if the state includes the record already. */
-  #unwrap(copy: ConsumerRecord): boolean {
-    const { raw, source, isRedriven } = originalOf(copy);
+  #takes({ record, isOutdated }: Redriven): boolean {
+    const skipped = `a redriven record of ${record.topic} is skipped`;
+    if (isOutdated) this.warnOnce("letters.outdated", `${skipped}, since it failed before the state was rebuilt`);
+    else if (record.topic === this.topics.table)
+      this.warnOnce("letters.rows", `${skipped}, since it could replace a newer row; write the row again`);
+    else return true;
+    return false;
+  }
+
+  /** @param isRedriven puts it out of its source's order. @returns false if the state includes it already. */
+  #unwrap(copy: ConsumerRecord, isRedriven: boolean): boolean {
+    const { raw, source } = originalOf(copy);
     const state = this.#task.state!;
     this.#raw = raw;
     this.#groupKey = keyOf(copy);
@@ -175,14 +190,15 @@ export class Processor {
       clock.seenMs = seenMs;
       return eventTime!.lateTopic === undefined ? undefined : tx.send(eventTime!.lateTopic, lateCopyOf(raw));
     };
-    return operator.onRecord({ state, record, raw, groupKey: this.#groupKey, timeMs, tx, late });
+    const firstInputOffset = this.#task.inputs[0]!.progress!.offset;
+    return operator.onRecord({ state, record, raw, groupKey: this.#groupKey, timeMs, firstInputOffset, tx, late });
   }
 
   #eventTimeOf(record: ConsumerRecord): number {
     const timeMs = this.operator.time === undefined ? record.timestamp : this.operator.time(record);
     if (typeof timeMs === "number" && timeMs >= 0 && timeMs <= eventTimeMsMax) return Math.floor(timeMs);
     const expected = "expected milliseconds since the Unix epoch, as from Date.parse";
-    throw new ClusterError("INVALID_TIMESTAMP", `the event time is ${describeValue(timeMs)}; ${expected}`);
+    throw new ClusterError("INVALID_RECORD", `the event time is ${describeValue(timeMs)}; ${expected}`);
   }
 
   #warnOfFuture(timeMs: number): void {

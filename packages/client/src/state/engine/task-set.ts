@@ -10,6 +10,7 @@ import { InputQueue } from "./input-queue.ts";
 import { parseNote } from "./offset-note.ts";
 import { formatVersion, PartitionState } from "./partition-state.ts";
 import { restore } from "./restore.ts";
+import { alignTable } from "./table-input.ts";
 import { Task } from "./task.ts";
 import type { StateTopics } from "./topics.ts";
 
@@ -103,7 +104,10 @@ export class TaskSet {
     await restore(member.context, topics, task.partition, store, signal);
     const state = new PartitionState(store, signature);
     this.#verify(task, state);
-    for (const input of task.inputs) await this.#align(input, state, signal);
+    for (const input of task.inputs) {
+      if (input.partition.topic === topics.table) await alignTable(member, topics, input, state, signal);
+      else this.#checkOffset(input.partition, state);
+    }
     return state;
   }
 
@@ -127,19 +131,12 @@ export class TaskSet {
   }
 
   /** @throws {StateError} if a stream resumes at records that the state includes. */
-  async #align(input: InputQueue, { header, isNew }: PartitionState, signal: AbortSignal): Promise<void> {
-    const { member, topics, warnOnce } = this.#options;
-    const { partition } = input;
+  #checkOffset(partition: OwnedPartition, { header, isNew }: PartitionState): void {
+    const { topics, warnOnce } = this.#options;
     const { id } = topics;
     const included = header.offsets[partitionKey(partition.id)] ?? 0;
     const next = partition.next!;
     if (next === included) return;
-    signal.throwIfAborted();
-    // The state must have every row, wherever the group was moved.
-    if (partition.topic === topics.table) {
-      await member.ownership!.seek(partition, included === 0 ? "earliest" : { offset: included });
-      return input.dropIfMoved();
-    }
     const resumes = `${partition.name} resumes at offset ${next}, but the state includes its records below ${included}`;
     const remedy = `seek it to ${included}, or ${rebuildAdvice(id)}`;
     if (next < included) {

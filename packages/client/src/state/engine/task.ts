@@ -72,7 +72,8 @@ export class Task {
   }
 
   /** Records the transaction's progress in the state, and the state's identity with the offsets. */
-  stamp({ changelog }: StateTopics): void {
+  stamp({ changelog }: StateTopics, wallMs: number): void {
+    if (this.state?.header.table !== undefined) this.state.header.writtenMs = wallMs;
     for (const { partition, progress } of this.inputs) {
       progress!.metadata = formatNote({ changelog: changelog.topicId, ...(this.isSource && this.#clock) });
       this.state?.include(partitionKey(partition.id), progress!.offset);

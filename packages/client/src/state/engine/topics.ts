@@ -80,7 +80,7 @@ export class StateTopics {
     if (given.length > 0) this.#checkEqual(given, counts);
     await create({ name, partitions: Math.max(...counts), config: { ...ownConfig, "cleanup.policy": "compact" } });
     const { topicId, partitions } = await this.#lookUp(name, signal);
-    const [{ clusterId }, entries] = await this.#retry(signal, () =>
+    const [{ clusterId }, entries] = await this.retry(signal, () =>
       Promise.all([admin.describeCluster({ signal }), admin.describeConfigs(name, { signal })]),
     );
     const config = new Map(entries.map(({ key, value }) => [key, value]));
@@ -138,10 +138,11 @@ export class StateTopics {
   }
 
   #lookUp(name: string, signal: AbortSignal): ReturnType<ClientContext["metadata"]["resolveFresh"]> {
-    return this.#retry(signal, () => this.#context.metadata.resolveFresh(name, signal));
+    return this.retry(signal, () => this.#context.metadata.resolveFresh(name, signal));
   }
 
-  #retry<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+  /** Repeats `work` until it succeeds, or fails for good. */
+  retry<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     const { ports, retryBackoffMs, retryBackoffMsMax } = this.#context;
     return retryIndefinitely(
       this.#context,

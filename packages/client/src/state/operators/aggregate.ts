@@ -87,7 +87,10 @@ export function aggregate(varve: Varve, given: object, handler: unknown): Window
       emit,
       isCoalescing: !mayRetry(options),
     } as never);
-    return { streams: [topics].flat(), ...windowing(options, folder) };
+    const operator = { streams: [topics].flat(), ...windowing(options, folder) };
+    // A window that has waited for its close has had no update.
+    const hasUpdates = window !== undefined && emit === "update";
+    return hasUpdates ? { ...operator, signature: `${operator.signature}, emitted on update` } : operator;
   });
 }
 

@@ -39,11 +39,15 @@ export function joinTable<const Stream extends TopicRef, const Table extends Top
       streams: [stream],
       table,
       onTombstone: (state, raw) => state.put(`k${keyOf(raw)}`, null),
-      onRecord({ state, record, raw, groupKey, tx }) {
-        if (raw.topic === topicName(table)) return state.put(`k${keyOf(raw)}`, JSON.stringify(raw));
+      onRecord({ state, record, raw, groupKey, firstInputOffset, tx }) {
+        const { pass, passEnd } = state.header.table!;
+        if (raw.topic === topicName(table))
+          return state.put(`k${keyOf(raw)}`, JSON.stringify({ ...raw.toJSON(), pass }));
         const entry = groupKey === undefined && raw.key === null ? undefined : state.get(`k${groupKey ?? keyOf(raw)}`);
-        if (entry === undefined) return join(record, undefined, tx);
-        return andThen(readStored(host, JSON.parse(entry) as RecordJson), (row) => join(record, row, tx));
+        const stored = entry === undefined ? undefined : (JSON.parse(entry) as RecordJson & { readonly pass: number });
+        if (stored === undefined || (stored.pass !== pass && firstInputOffset >= passEnd))
+          return join(record, undefined, tx);
+        return andThen(readStored(host, stored), (row) => join(record, row, tx));
       },
     };
   });

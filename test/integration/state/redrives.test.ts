@@ -1,0 +1,77 @@
+// Dead letters that are redriven into the inputs of pipelines with state, and into compacted topics.
+
+import { aggregate, joinTable, rebuildState } from "@varve/client/state";
+import { expect, test } from "vitest";
+import { type Stage, startStage } from "./stage.ts";
+
+const failures = { deadLetter: "failed", retry: { attempts: 1 }, onError() {} };
+const redrive = ({ cluster, varve }: Stage, id: string) =>
+  cluster.run(varve.admin.queues.redrive(id, { deadLetterTopic: "failed" }));
+
+function rejecting(isBroken: boolean) {
+  return (record: { text(): string | null }) => {
+    if (isBroken && record.text() === "bad") throw new Error("a bug");
+    return "ada";
+  };
+}
+
+const cases = ["add", "add behind groupBy", "groupBy"].flatMap((where) =>
+  ["redrive rebuild", "rebuild redrive"].map((order) => [where, order] as const),
+);
+
+test.each(cases)("a record that fails in %s counts once and in its own window, after %s", async (where, order) => {
+  const stage = await startStage({ sales: 1 });
+  let counts = new Map<number, number>();
+  const start = (isBroken: boolean) => {
+    const groupBy = where === "add" ? undefined : rejecting(isBroken && where === "groupBy");
+    const check = rejecting(isBroken && where !== "groupBy");
+    const windows = { window: { sizeMs: 60_000 }, graceMs: 86_400_000, emit: "update" } as const;
+    const options = { id: "sum", topics: "sales", ...failures, ...windows, groupBy, initial: 0 };
+    return aggregate(stage.varve, { ...options, add: (count, record) => check(record) && count + 1 }, (result) => {
+      counts.set(result.startMs, result.value);
+    });
+  };
+  const run = async (isBroken: boolean) => {
+    const pipeline = start(isBroken);
+    await stage.settle("sum");
+    await stage.stop(pipeline);
+  };
+  await stage.send(
+    "sales",
+    ...["good", "bad", "good"].map((value) => ({ key: "ada", value, timestamp: stage.startMs })),
+  );
+  await run(true);
+  expect([...counts]).toEqual([[stage.startMs, 2]]);
+  for (const step of order.split(" ")) {
+    if (step === "redrive") await redrive(stage, "sum");
+    else {
+      await stage.cluster.run(rebuildState(stage.varve, "sum"));
+      counts = new Map();
+    }
+    await run(false);
+    expect([...counts]).toEqual([[stage.startMs, 3]]);
+  }
+});
+
+test("a redrive into a compacted topic neither hides nor deletes the key's newer value", async () => {
+  const stage = await startStage({ orders: 1 }, { config: { "log.cleaner.backoff.ms": 1_000 } });
+  const { cluster, varve } = stage;
+  const config = { "cleanup.policy": "compact", "segment.ms": 10_000, "min.cleanable.dirty.ratio": 0 };
+  await cluster.run(varve.admin.createTopic({ name: "rows", partitions: 1, config }));
+  await stage.send("rows", { key: "a", value: "bad" }, { key: "a", value: "new" });
+  await cluster.run(varve.pipeline({ id: "audit", topics: "rows", until: "end", ...failures }, rejecting(true)));
+  await redrive(stage, "audit");
+  for (const value of ["1", "2"]) {
+    await cluster.pass(15_000);
+    await stage.send("rows", { key: "other", value });
+  }
+  await cluster.pass(5_000);
+  expect((await stage.lines("rows")).slice(0, 2)).toEqual(["a=new", "a=bad"]);
+  await using table = await cluster.run(varve.table("rows"));
+  expect(table.get("a")).toBe("new");
+  await stage.send("orders", { key: "a", value: "order" });
+  const rows: unknown[] = [];
+  const options = { id: "join", stream: "orders", table: "rows", until: "end" } as const;
+  await cluster.run(joinTable(varve, options, (_, row) => void rows.push(row?.text())));
+  expect(rows).toEqual(["new"]);
+});
