@@ -9,7 +9,9 @@ packages:
 catalog:
   "@arethetypeswrong/core": 0.18.5
   "@aws-sdk/client-s3": 3.1193.0
+  "@aws-sdk/client-sns": 3.1183.0
   "@aws-sdk/client-sqs": 3.1193.0
+  "@aws-sdk/client-sts": 3.1193.0
   "@aws-sdk/credential-provider-http": 3.973.2
   "@aws-sdk/credential-provider-ini": 3.974.2
   "@aws-sdk/credential-provider-web-identity": 3.973.2

@@ -259,7 +259,11 @@ ${header}
 | Entries of a batch; attributes of a message; tags of a queue | ${sqs.sqsBatchEntriesMax}; ${sqs.sqsMessageAttributesMax}; ${sqs.sqsTagsMax} | \`TooManyEntriesInBatchRequest\`; \`InvalidParameterValue\` |
 | Delay; long poll; visibility timeout | ${sqs.sqsDelaySecondsMax} s; ${sqs.sqsWaitSecondsMax} s; ${count(sqs.sqsVisibilitySecondsMax)} s | \`InvalidParameterValue\` |
 | Queues per cluster | ${count(sqs.sqsQueuesMax)}, each with a partition | \`OverLimit\` |
-| Messages to all FIFO queues within ${time(sqs.sqsDeduplicationMs)} | ${count(sqs.sqsDeduplicationIdsMax)} times \`catalog.topic.num.partitions\` | \`RequestThrottled\` |
+| Messages to all FIFO queues and topics within ${time(sqs.sqsDeduplicationMs)} | ${count(sqs.sqsDeduplicationIdsMax)} times \`catalog.topic.num.partitions\` | \`RequestThrottled\` |
+| An SNS message with its attributes, or a batch; its attributes | ${size(sqs.snsMessageBytesMax)}; ${sqs.snsMessageAttributesMax} | \`InvalidParameter\`, \`BatchRequestTooLong\`; \`ParameterValueInvalid\` |
+| SNS topics per cluster; subscriptions per cluster | ${count(sqs.snsTopicsMax)}, each with a partition; ${count(sqs.snsClusterSubscriptionsMax)} | \`TopicLimitExceeded\` |
+| Subscriptions of an SNS topic | ${sqs.snsSubscriptionsMax} | \`SubscriptionLimitExceeded\` |
+| A filter policy's characters; keys; combinations of values | ${count(sqs.snsPolicyLengthMax)}; ${sqs.snsFilterKeysMax}; ${sqs.snsFilterCombinationsMax} | \`InvalidParameter\` |
 | Distance of a signature's date from the node's time | ${time(sqs.sqsClockSkewMsMax)} | \`SignatureDoesNotMatch\` |
 | Request body; its JSON values; attribute prefixes of a receive | ${count(sqs.sqsRequestBytesMax)} bytes; ${count(sqs.sqsJsonValuesMax)}; ${sqs.sqsAttributePrefixesMax} | \`InvalidParameterValue\` |
 | Form parameters | ${count(sqs.sqsFormParametersMax)} | \`MalformedQueryString\` |

@@ -56,6 +56,7 @@ test("the report gives cloud SDKs their settings, with TLS in a secure cluster",
   const addresses = ["127.0.0.1:1", "127.0.0.1:2"];
   const security = { user: "admin", caFile: "/my data/ca.pem" };
   expect(clientSettings("sqs", addresses, undefined)[0]).toMatch("AWS_ENDPOINT_URL_SQS=http://127.0.0.1:1 ");
+  expect(clientSettings("sqs", addresses, undefined)[0]).toMatch("AWS_ENDPOINT_URL_SNS=http://127.0.0.1:1 ");
   expect(clientSettings("sqs", addresses, security)[0]).toMatch(/=https:.* AWS_CA_BUNDLE='\/my data\/ca.pem'/);
   expect(clientSettings("sqs", addresses, security, " --profile local")[1]).toMatch(/key create \w+ --profile local$/);
   expect(clientSettings("pubsub", addresses, undefined)).toEqual(["export PUBSUB_EMULATOR_HOST=127.0.0.1:1"]);

@@ -69,6 +69,8 @@ export const featureLevels = {
   abandonedReplicas: 6,
   /** The purges of FIFO queues in the catalog, which void deduplication ids. */
   fifoPurges: 6,
+  /** SNS topics and subscriptions in the catalog. */
+  snsTopics: 6,
   /** Revoked locks, early accepts and the places of dead letters in a queue's state, and the calls that use them. */
   jobHandovers: 6,
   /** A bucket's manifest says where the catalog's began. */

@@ -17,7 +17,8 @@ export function clientSettings(
   const scheme = security === undefined ? "http" : "https";
   switch (name) {
     case "sqs": {
-      const endpoint = `export AWS_ENDPOINT_URL_SQS=${scheme}://${addresses[0]} AWS_REGION=us-east-1`;
+      const url = `${scheme}://${addresses[0]}`;
+      const endpoint = `export AWS_ENDPOINT_URL_SQS=${url} AWS_ENDPOINT_URL_SNS=${url} AWS_REGION=us-east-1`;
       if (security === undefined) return [`${endpoint} AWS_ACCESS_KEY_ID=varve AWS_SECRET_ACCESS_KEY=varve`];
       const ca = shellWord(security.caFile);
       return [

@@ -69,6 +69,7 @@ export { consumedBytes, producedBytes } from "./records/record-size.ts";
 export { encodeRecords } from "./records/schema-encoding.ts";
 export type { Delivery } from "./records/send.ts";
 export { parseTraceContext } from "./records/trace-context.ts";
+export { formatTime } from "./rfc3339.ts";
 export { countWhile } from "./subscriptions/chunk.ts";
 export * from "./subscriptions/index.ts";
 export * from "./topic-names.ts";

@@ -1,12 +1,11 @@
 // Maps between Pub/Sub messages and records. Format: docs/formats/pubsub.md.
 
 import type { ConsumerRecord } from "@varve/client";
-import type { NamedRecord, RecordHeader } from "@varve/gateway";
+import { formatTime, type NamedRecord, type RecordHeader } from "@varve/gateway";
 import { deadLetterHeaderPrefix, subjectOfBytes } from "@varve/model";
 import { invalidArgument, quoted } from "./errors.ts";
 import { attributeKeyBytesMax, attributeValueBytesMax, orderingKeyBytesMax } from "./limits.ts";
 import type { Subscription, Topic } from "./resources/registries.ts";
-import { formatTime } from "./rfc3339.ts";
 import type { pubsubMessage } from "./wire/messages.ts";
 import type { Decoded } from "./wire/schema.ts";
 

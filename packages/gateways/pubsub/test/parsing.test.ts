@@ -1,10 +1,10 @@
 // The filter grammar, the list of push hosts, times and the protobuf codec.
 
+import { formatTime } from "@varve/gateway";
 import { compileJobFilter } from "@varve/model";
 import { expect, test } from "vitest";
 import { parseFilter } from "../src/filter.ts";
 import { AllowedHosts } from "../src/push/allowed-hosts.ts";
-import { formatTime } from "../src/rfc3339.ts";
 import { decode } from "../src/wire/decode.ts";
 import { encode } from "../src/wire/encode.ts";
 import { pubsubMessage, streamingPullRequest } from "../src/wire/messages.ts";

@@ -6,6 +6,7 @@ import type { ReceiveAttempts } from "./messages/receive-attempts.ts";
 import type { SqsPorts } from "./ports.ts";
 import type { QueueRegistry } from "./queues/definition.ts";
 import type { MoveTasks } from "./queues/move-tasks.ts";
+import type { Sns } from "./sns/topics.ts";
 import type { Output } from "./wire/codec.ts";
 import type { Input } from "./wire/input.ts";
 
@@ -17,6 +18,10 @@ export interface SqsNode {
   readonly deduplication: Deduplication;
   readonly attempts: ReceiveAttempts;
   readonly moves: MoveTasks;
+  /** The first call opens SNS's tables. */
+  sns(): Sns;
+  /** Warns once about something that a client has set, and that has no effect. */
+  ignore(kind: string, name: string): void;
 }
 
 export interface Call {
@@ -26,6 +31,8 @@ export interface Call {
   /** The scheme and host that the client used. SDKs may follow a queue's URL, so it has these. */
   readonly origin: string;
   readonly region: string;
+  /** The request's X-Amzn-Trace-Id. */
+  readonly traceHeader: string | undefined;
   /** As in `HttpRequest`. */
   readonly signal: AbortSignal;
   readonly draining: AbortSignal;

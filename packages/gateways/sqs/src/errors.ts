@@ -1,5 +1,6 @@
 // SQS's errors. Each has two names: its shape's in the JSON protocol, and an older code in the query
 // protocol. SDKs that speak JSON still report the older one, so a response carries both.
+// SNS has its own names for some.
 
 import { ClusterError } from "@varve/model";
 
@@ -11,6 +12,7 @@ interface ErrorKind {
 
 const errorKinds = {
   AccessDenied: { status: 403 },
+  AuthorizationError: { status: 403 },
   BatchEntryIdsNotDistinct: { status: 400, code: "AWS.SimpleQueueService.BatchEntryIdsNotDistinct" },
   BatchRequestTooLong: { status: 400, code: "AWS.SimpleQueueService.BatchRequestTooLong" },
   EmptyBatchRequest: { status: 400, code: "AWS.SimpleQueueService.EmptyBatchRequest" },
@@ -22,22 +24,29 @@ const errorKinds = {
   InvalidBatchEntryId: { status: 400, code: "AWS.SimpleQueueService.InvalidBatchEntryId" },
   InvalidClientTokenId: { status: 403 },
   InvalidMessageContents: { status: 400 },
+  InvalidParameter: { status: 400 },
   InvalidParameterValue: { status: 400 },
   MalformedQueryString: { status: 400 },
   MessageNotInflight: { status: 400, code: "AWS.SimpleQueueService.MessageNotInflight" },
   MissingAction: { status: 400 },
   MissingAuthenticationToken: { status: 403 },
   MissingParameter: { status: 400 },
+  NotFound: { status: 404 },
   OverLimit: { status: 403 },
+  ParameterValueInvalid: { status: 400 },
   QueueDoesNotExist: { status: 400, code: "AWS.SimpleQueueService.NonExistentQueue" },
   QueueNameExists: { status: 400, code: "QueueAlreadyExists" },
   ReceiptHandleIsInvalid: { status: 404 },
   RequestThrottled: { status: 403 },
+  ResourceNotFound: { status: 404 },
   ResourceNotFoundException: { status: 404 },
   SerializationException: { status: 400 },
   ServiceUnavailable: { status: 503 },
   SignatureDoesNotMatch: { status: 403 },
+  SubscriptionLimitExceeded: { status: 403 },
+  Throttled: { status: 429 },
   TooManyEntriesInBatchRequest: { status: 400, code: "AWS.SimpleQueueService.TooManyEntriesInBatchRequest" },
+  TopicLimitExceeded: { status: 403 },
   UnsupportedOperation: { status: 400, code: "AWS.SimpleQueueService.UnsupportedOperation" },
 } as const;
 
@@ -92,6 +101,22 @@ export function sqsErrorOf(error: unknown): SqsError {
     default:
       return new SqsError("ServiceUnavailable", `${code}: ${message}`);
   }
+}
+
+const snsTypes: { readonly [Type in SqsErrorType]?: SqsErrorType } = {
+  AccessDenied: "AuthorizationError",
+  InvalidParameterValue: "InvalidParameter",
+  MissingParameter: "InvalidParameter",
+  OverLimit: "TopicLimitExceeded",
+  RequestThrottled: "Throttled",
+};
+
+export const noSuchTopic = (): SqsError => new SqsError("NotFound", "the topic does not exist");
+
+/** SNS's form of an error from the code that it shares with SQS. Its code on the wire is its `type`. */
+export function snsErrorOf(error: SqsError): SqsError {
+  if (error.type === "QueueDoesNotExist") return noSuchTopic();
+  return new SqsError(snsTypes[error.type] ?? error.type, error.message);
 }
 
 /** Returns the failure of one entry of a batch as a value. */

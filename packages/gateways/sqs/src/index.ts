@@ -1,4 +1,4 @@
-// Amazon SQS, in its JSON and query protocols, on named queues. Manual: docs/sqs.md.
+// Amazon SQS, in its JSON and query protocols, and SNS, on named queues. Manual: docs/sqs.md.
 
 import type { StartProtocol } from "@varve/gateway";
 import { serveHttp } from "@varve/listener";
@@ -9,6 +9,7 @@ import { ReceiveAttempts } from "./messages/receive-attempts.ts";
 import { type QueueDefinition, queuesTable } from "./queues/definition.ts";
 import { MoveTasks, movesTable } from "./queues/move-tasks.ts";
 import { SqsService } from "./service.ts";
+import { openSns, type Sns } from "./sns/topics.ts";
 
 export const start: StartProtocol = ({ gateway, catalog, config }) => {
   const { clock, entropy, hashing, logger, metrics } = gateway.ports;
@@ -16,6 +17,7 @@ export const start: StartProtocol = ({ gateway, catalog, config }) => {
   const ports = { clock, entropy, hashing };
   const named = gateway.named(catalog);
   const queues = named.registry<QueueDefinition>("sqs", queuesTable);
+  let sns: Sns | undefined;
   const node: SqsNode = {
     ports,
     topicOf: gateway.topicOf,
@@ -24,6 +26,8 @@ export const start: StartProtocol = ({ gateway, catalog, config }) => {
     deduplication: new Deduplication(gateway.node, catalog, ports),
     attempts: new ReceiveAttempts(gateway, catalog, queues, ports),
     moves: new MoveTasks(named.table(movesTable), ports, logger),
+    sns: () => (sns ??= openSns(gateway, named)),
+    ignore: (kind, name) => gateway.ignoredOptions.warn("sqs", kind, name),
   };
   const allowedHosts = config["gateway.allowed.hosts"];
   return serveHttp(

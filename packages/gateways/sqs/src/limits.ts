@@ -14,6 +14,12 @@ export const sqsClockSkewMsMax = 900_000;
 export const sqsPresignedSecondsMax = 604_800;
 export const sqsMoveRateMax = 500;
 export const sqsListedMovesMax = 10;
+export const snsMessageBytesMax = 262_144;
+export const snsTopicsMax = 100_000;
+export const snsPageSize = 100;
+export const snsPolicyLengthMax = 30_720;
+export const snsFilterKeysMax = 5;
+export const snsFilterCombinationsMax = 150;
 
 /** JSON may spend six bytes on one character of a message. */
 export const sqsRequestBytesMax = 6_553_600;
@@ -30,3 +36,13 @@ export const sqsQueuesMax = 80_000;
 export const sqsDeduplicationIdsMax = 250_000;
 /** A response waits this long for a catalog write that only saves work on a retry. */
 export const sqsOptionalWriteMsMax = 1_000;
+/** Of one topic. A publish waits for all of them. */
+export const snsSubscriptionsMax = 100;
+export const snsClusterSubscriptionsMax = 200_000;
+/** The queues that one publish writes to at a time. Each gets a copy of the message. */
+export const snsParallelDeliveriesMax = 10;
+export const snsMessageAttributesMax = 100;
+/** Levels of a filter policy, and of the nested arrays of a message that it is matched against. */
+export const snsFilterDepthMax = 32;
+/** How long a topic's log keeps what was published. The queues have their own copies. */
+export const snsRetentionMs = 3_600_000;

@@ -4,14 +4,14 @@ import type { HttpRequest, HttpResponse, HttpService } from "@varve/listener";
 import type { Counter, Metrics } from "@varve/runtime";
 import { logIn } from "./access/login.ts";
 import { regionOf } from "./access/signature.ts";
-import { actions } from "./actions/index.ts";
+import { apiOf, apis } from "./apis.ts";
 import type { SqsNode } from "./call.ts";
-import { quoted, SqsError, type SqsErrorType, sqsErrorOf } from "./errors.ts";
+import { quoted, SqsError, type SqsErrorType, snsErrorOf, sqsErrorOf } from "./errors.ts";
 import { sqsRequestBytesMax } from "./limits.ts";
 import { uuidOf } from "./wire/bytes.ts";
 import type { Codec } from "./wire/codec.ts";
 import { jsonCodec } from "./wire/json-codec.ts";
-import { queryCodec } from "./wire/query-codec.ts";
+import { QueryCodec } from "./wire/query-codec.ts";
 
 export interface SqsServiceOptions {
   readonly node: SqsNode;
@@ -30,7 +30,7 @@ const errorTypes: Readonly<Record<number, SqsErrorType>> = {
 };
 
 const codecOf = (headers: HttpRequest["headers"] | undefined): Codec =>
-  headers?.has("x-amz-target") ? jsonCodec : queryCodec;
+  headers?.has("x-amz-target") ? jsonCodec : new QueryCodec(apiOf);
 
 export class SqsService implements HttpService {
   readonly bodyBytesMax: number = sqsRequestBytesMax;
@@ -43,7 +43,7 @@ export class SqsService implements HttpService {
     this.allowedHosts = options.allowedHosts;
     this.#requests = options.metrics.counter({
       name: "varve_sqs_requests_total",
-      help: "SQS requests, by action and by `ok` or error.",
+      help: "SQS, SNS and STS requests, by action and by `ok` or error.",
       labels: ["action", "result"],
     });
   }
@@ -56,18 +56,20 @@ export class SqsService implements HttpService {
     try {
       const session = await logIn(request, node.ports, checksSignatures);
       const { action: name, input } = codec.decode(request);
-      const action = actions.get(name);
-      if (action === undefined) throw new SqsError("InvalidAction", `${quoted(name)} is not an action of SQS`);
+      const action = apis[codec.api].get(name);
+      if (action === undefined) throw new SqsError("InvalidAction", `${quoted(name)} is not an action of ${codec.api}`);
       label = name;
       const caller = { protocol: "sqs", session, clientId: "" } as const;
       // The header only shapes URLs for the client that sent it, so it needs no trusted proxy.
       const isTls = connection.isTls || headers.get("x-forwarded-proto") === "https";
       const origin = `${isTls ? "https" : "http"}://${headers.get("host") ?? "localhost"}`;
-      const output = await action({ node, caller, input, origin, region: regionOf(request), signal, draining });
+      const [region, traceHeader] = [regionOf(request), headers.get("x-amzn-trace-id")];
+      const output = await action({ node, caller, input, origin, region, traceHeader, signal, draining });
+      for (const unread of input.unreadNames()) node.ignore(`parameter of ${name}`, unread);
       this.#requests.add(1, { action: label, result: "ok" });
       return codec.encode(name, output, this.#requestId());
     } catch (thrown) {
-      const error = sqsErrorOf(thrown);
+      const error = codec.api === "SNS" ? snsErrorOf(sqsErrorOf(thrown)) : sqsErrorOf(thrown);
       this.#requests.add(1, { action: label, result: error.type });
       return codec.encodeError(error, this.#requestId());
     }

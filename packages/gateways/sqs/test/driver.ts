@@ -57,6 +57,15 @@ export class SqsClient implements QueueClient {
     throw new QueueError(errorKinds[type] ?? "other", `${type}: ${output.message}`);
   }
 
+  /** Calls SNS. @returns the response's XML. @throws {QueueError} whose message starts with the error's code. */
+  async callSns(Action: string, parameters: Readonly<Record<string, string>>): Promise<string> {
+    const form = String(new URLSearchParams({ Action, Version: "2010-03-31", ...parameters }));
+    const { status, body } = await this.request("POST /", this.#signed({}, form, "sns"), form);
+    if (status === 200) return body;
+    const [, code = "", message] = /<Code>(.*)<\/Code><Message>(.*)<\/Message>/s.exec(body) ?? [];
+    throw new QueueError(errorKinds[code] ?? "other", `${code}: ${message}`);
+  }
+
   /** @param line the method and the target. */
   async request(line: string, headers: Readonly<Record<string, string>>, body = ""): Promise<RawResponse> {
     const events = { data: (chunk: Uint8Array) => this.#read(chunk), closed: () => this.#closed() };
@@ -105,14 +114,14 @@ export class SqsClient implements QueueClient {
     this.#socket?.then((socket) => socket.destroy()).catch(() => {});
   }
 
-  #signed(given: Readonly<Record<string, string>>, body: string): Record<string, string> {
+  #signed(given: Readonly<Record<string, string>>, body: string, service = "sqs"): Record<string, string> {
     if (this.#login === undefined) return given;
     const date = new Date(this.#host.clock.wallMs()).toISOString().replace(/[-:]|\.\d+/g, "");
     const headers = { ...given, host: this.#address, "x-amz-date": date };
     const sorted = Object.entries(headers).sort();
     const names = sorted.map(([name]) => name).join(";");
     const canonical = ["POST", "/", "", ...sorted.map((field) => field.join(":")), "", names, digest("sha256", body)];
-    const scope = `${date.slice(0, 8)}/eu-west-1/sqs/aws4_request`;
+    const scope = `${date.slice(0, 8)}/eu-west-1/${service}/aws4_request`;
     const key = scope.split("/").reduce<string | Buffer>(hmac, `AWS4${this.#login.secret}`);
     const signature = hmac(key, ["AWS4-HMAC-SHA256", date, scope, digest("sha256", canonical.join("\n"))].join("\n"));
     const claims = `Credential=${this.#login.id}/${scope}, SignedHeaders=${names}, Signature=${signature.toString("hex")}`;

@@ -1,10 +1,10 @@
 // The HTTP request that pushes one message.
 
+import { formatTime } from "@varve/gateway";
 import { subjectOfBytes } from "@varve/model";
 import type { HttpPostRequest } from "@varve/runtime";
 import type { Delivery } from "../delivery/receiver.ts";
 import type { PushSettings } from "../resources/registries.ts";
-import { formatTime } from "../rfc3339.ts";
 
 const headerName = /^[!#$%&'*+.^_`|~0-9a-z-]+$/;
 const headerValue = /^[\t -~]*$/;

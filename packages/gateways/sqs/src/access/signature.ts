@@ -25,6 +25,7 @@ interface Claims {
 type SignedRequest = Pick<HttpRequest, "method" | "target" | "headers" | "body">;
 
 const algorithm = "AWS4-HMAC-SHA256";
+const services: readonly string[] = ["sqs", "sns", "sts"];
 const credentialForm = /^([^/]{1,128})\/(\d{8})\/([\w-]{0,64})\/([\w-]{1,64})\/aws4_request$/;
 const dateForm = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/;
 
@@ -47,7 +48,8 @@ export function readSignature(request: SignedRequest, hashing: Hashing, nowMs: n
   const [, accessKeyId, day, , service] = credentialForm.exec(credential) ?? [];
   if (accessKeyId === undefined || signedHeaders === undefined || !/^[\da-f]{64}$/.test(signature))
     throw incomplete("the Credential, SignedHeaders or Signature of the request is missing or malformed");
-  if (service !== "sqs") throw mismatch(`the credential is scoped to ${quoted(String(service))}, not to sqs`);
+  if (!services.includes(service ?? ""))
+    throw mismatch(`the credential is scoped to ${quoted(String(service))}, not to sqs, sns or sts`);
   checkDate(date, claims.lifetimeMs, nowMs);
   if (day !== date.slice(0, 8)) throw mismatch("the day of the credential's scope is not that of X-Amz-Date");
 

@@ -1,4 +1,4 @@
-// What the three batch actions share: their entries have ids, and succeed or fail one by one.
+// What the batch actions share: their entries have ids, and succeed or fail one by one.
 
 import { SqsError } from "../errors.ts";
 import { sqsBatchEntriesMax } from "../limits.ts";
@@ -8,8 +8,8 @@ import type { Input } from "../wire/input.ts";
 export type EntryResult = Output | SqsError;
 
 /** @throws {SqsError} if the batch as a whole is invalid. */
-export function entriesOf(input: Input): Input[] {
-  const entries = input.structures("Entries");
+export function entriesOf(input: Input, name = "Entries"): Input[] {
+  const entries = input.structures(name);
   if (entries.length === 0) throw new SqsError("EmptyBatchRequest", "the batch has no entries");
   if (entries.length > sqsBatchEntriesMax) {
     const message = `a batch may have ${sqsBatchEntriesMax} entries, and this one has ${entries.length}`;
@@ -20,6 +20,12 @@ export function entriesOf(input: Input): Input[] {
     throw new SqsError("InvalidBatchEntryId", "an entry's Id has 1 to 80 letters, digits, hyphens and underscores");
   if (new Set(ids).size < ids.length) throw new SqsError("BatchEntryIdsNotDistinct", "two entries have the same Id");
   return entries;
+}
+
+/** @throws {SqsError} */
+export function requireBatchBytes(messages: readonly { readonly sizeBytes: number }[], bytesMax: number): void {
+  const bytes = messages.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  if (bytes > bytesMax) throw new SqsError("BatchRequestTooLong", `a batch may have ${bytesMax} bytes, not ${bytes}`);
 }
 
 /** @param results one for each entry. */

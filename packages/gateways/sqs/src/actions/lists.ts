@@ -29,9 +29,9 @@ async function pageOf({ input, origin }: Call, namesAfter: (after: string | unde
   const limit = input.integer("MaxResults", 1, sqsListedQueuesMax);
   const names: string[] = [];
   let NextToken: string | undefined;
-  for await (const name of namesAfter(nameOfToken(input.text("NextToken")))) {
+  for await (const name of namesAfter(nameOfToken(input.text("NextToken"), isQueueName))) {
     if (names.length === (limit ?? sqsListedQueuesMax)) {
-      if (limit !== undefined) NextToken = toBase64(utf8(names.at(-1) as string));
+      if (limit !== undefined) NextToken = tokenOfName(names.at(-1) as string);
       break;
     }
     names.push(name);
@@ -39,10 +39,13 @@ async function pageOf({ input, origin }: Call, namesAfter: (after: string | unde
   return { urls: names.map((name) => urlOf(origin, name)), NextToken };
 }
 
-function nameOfToken(token: string | undefined): string | undefined {
+export const tokenOfName = (name: string): string => toBase64(utf8(name));
+
+/** @throws {SqsError} */
+export function nameOfToken(token: string | undefined, isName: (name: string) => boolean): string | undefined {
   if (!token) return undefined;
   const bytes = fromBase64(token);
   const name = bytes && textOf(bytes);
-  if (name === undefined || !isQueueName(name)) throw invalidValue("NextToken is not from an earlier response");
+  if (name === undefined || !isName(name)) throw invalidValue("NextToken is not from an earlier response");
   return name;
 }

@@ -6,6 +6,7 @@ import { invalidValue, noSuchQueue, SqsError } from "../errors.ts";
 import {
   type AttributeName,
   defaultAttributes,
+  inertAttributesOf,
   isAttributeName,
   mergeAttributes,
   parseAttributes,
@@ -50,6 +51,7 @@ export const createQueue: Action = async (call) => {
     if (value !== (entry.attributes.attributes[key as AttributeName] ?? ""))
       throw new SqsError("QueueNameExists", `a queue with this name exists, with a different value for ${key}`);
   }
+  for (const inert of inertAttributesOf(given)) node.ignore("queue attribute", inert);
   return { QueueUrl: urlOf(call.origin, name) };
 };
 
@@ -94,6 +96,7 @@ export const setQueueAttributes: Action = async (call) => {
     return { attributes: next, settings: groupSettingsOf(next), config: topicConfigOf(next) };
   };
   if ((await node.queues.update(caller, name, change, signal)) === undefined) throw noSuchQueue();
+  for (const inert of inertAttributesOf(changes)) node.ignore("queue attribute", inert);
   return undefined;
 };
 

@@ -3,6 +3,7 @@
 import type { PulledJob } from "@varve/gateway";
 import type { Action, Call } from "../call.ts";
 import { sqsBatchEntriesMax, sqsVisibilitySecondsMax, sqsWaitSecondsMax } from "../limits.ts";
+import { receiveByGroup } from "../messages/group-order.ts";
 import { attributesDigest, attributesOutput, type Selector, selectorOf } from "../messages/message-attributes.ts";
 import { tokenOf } from "../messages/new-message.ts";
 import { base64Flag, StoredMessage, sequenceNumberOf, sqsHeaders } from "../messages/records.ts";
@@ -49,10 +50,11 @@ async function receiveUnexpired(call: Call, queue: Queue, limit: number, lockMs:
   const { node, caller, draining: signal } = call;
   const { clock, hashing } = node.ports;
   const endMs = clock.monotonicMs() + waitMs;
-  const jobsPerKey = isFifoName(queue.name) ? limit : 1;
   for (let leftMs = waitMs; leftMs > -expiryMsMax; leftMs = endMs - clock.monotonicMs()) {
-    const options = { limit, lockMs, jobsPerKey, ignoresLaterLocks: true, waitMs: Math.max(0, leftMs), signal };
-    const jobs = await node.queues.receive(caller, queue, options);
+    const options = { limit, lockMs, ignoresLaterLocks: true, waitMs: Math.max(0, leftMs), signal };
+    const jobs = await (isFifoName(queue.name)
+      ? receiveByGroup(call, queue, options)
+      : node.queues.receive(caller, queue, options));
     const oldestMs = clock.wallMs() - retentionMsOf(queue.attributes);
     const expired = jobs.filter(({ record }) => {
       const message = new StoredMessage(queue, record, hashing);
@@ -94,7 +96,7 @@ function systemAttributesOf(call: Call, queue: Queue, job: PulledJob, message: S
   return {
     SenderId: message.text(sqsHeaders.sender),
     SentTimestamp: String(message.sentMs),
-    ApproximateReceiveCount: String(job.deliveryCount),
+    ApproximateReceiveCount: String(message.earlierReceives + job.deliveryCount),
     ApproximateFirstReceiveTimestamp: String(firstReceiveMs),
     MessageGroupId: message.groupId,
     AWSTraceHeader: message.text(sqsHeaders.trace),

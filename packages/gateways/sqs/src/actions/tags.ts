@@ -38,7 +38,8 @@ export function mergeTags(tags: Tags, added: ReadonlyMap<string, string>): Tags 
       );
   }
   const merged = { ...tags, ...Object.fromEntries(added) };
-  if (Object.keys(merged).length > sqsTagsMax) throw invalidValue(`a queue may have at most ${sqsTagsMax} tags`);
+  if (Object.keys(merged).length > sqsTagsMax)
+    throw invalidValue(`a queue or a topic may have at most ${sqsTagsMax} tags`);
   return merged;
 }
 

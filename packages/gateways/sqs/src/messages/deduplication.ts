@@ -1,4 +1,4 @@
-// Deduplicates the sends to FIFO queues, across nodes and failovers.
+// Deduplicates the sends to FIFO queues and topics, across nodes and failovers.
 //
 // The first send of a deduplication id claims it in the catalog for five minutes, together with a new
 // message id. The record has that message id as its job id. A later send cannot tell whether the claimant
@@ -28,6 +28,13 @@ interface Sent {
 
 export type Claim = Expiring<Sent>;
 
+/** An SQS queue or an SNS topic. */
+export interface DeduplicationScope {
+  readonly id: string;
+  /** Whether each message group has deduplication ids of its own. */
+  readonly isPerGroup: boolean;
+}
+
 export class Deduplication {
   readonly #ports: SqsPorts;
   readonly #node: Gateway["node"];
@@ -45,16 +52,18 @@ export class Deduplication {
    * @returns a claim for each message. Duplicates within the batch share one object.
    * @throws {SqsError | ClusterError} if any claim fails, so that no later message of its group overtakes it.
    */
-  claim(queue: Queue, messages: readonly NewMessage[], signal: AbortSignal): Promise<Claim[]> {
-    const isPerGroup = queue.attributes.attributes.DeduplicationScope === "messageGroup";
+  claim(
+    { id, isPerGroup }: DeduplicationScope,
+    messages: readonly NewMessage[],
+    signal: AbortSignal,
+  ): Promise<Claim[]> {
     const claims = new Map<string, Promise<Claim>>();
     let purge: Promise<Purge | undefined> | undefined;
     // Only a duplicate needs it.
-    const lastPurge = () =>
-      (purge ??= this.#storesPurges ? this.#purges.last(queue, signal) : Promise.resolve(undefined));
+    const lastPurge = () => (purge ??= this.#storesPurges ? this.#purges.last(id, signal) : Promise.resolve(undefined));
     return Promise.all(
       messages.map(({ groupId = "", deduplicationId = "" }) => {
-        const key = this.#claims.keyOf(queue.id, isPerGroup ? groupId : "", deduplicationId);
+        const key = this.#claims.keyOf(id, isPerGroup ? groupId : "", deduplicationId);
         const claim = claims.get(key) ?? this.#claim(key, lastPurge, signal).catch(throttleIfFull);
         claims.set(key, claim);
         return claim;

@@ -16,7 +16,7 @@ export interface MessageAttribute {
 }
 
 const lengthMax = 256;
-const nameForm = /^[\w-]+(?:\.[\w-]+)*$/;
+const nameForm = /^[\p{L}\p{Nd}_-]+(?:\.[\p{L}\p{Nd}_-]+)*$/u;
 /** The last is Varve's own: headers with it control delivery. */
 const reservedName = /^(?:aws|amazon|varve)\./i;
 const typeForm = /^(?:String|Number|Binary)(?:\..+)?$/;
@@ -31,9 +31,12 @@ export const isAttributeType = (type: string): boolean =>
 export const isBinaryType = (type: string): boolean => type.startsWith("Binary");
 
 /** @throws {SqsError} */
-export function parseMessageAttributes(given: ReadonlyMap<string, Input>): MessageAttribute[] {
-  if (given.size > sqsMessageAttributesMax)
-    throw invalidValue(`a message may have ${sqsMessageAttributesMax} attributes, and this one has ${given.size}`);
+export function parseMessageAttributes(
+  given: ReadonlyMap<string, Input>,
+  countMax: number = sqsMessageAttributesMax,
+): MessageAttribute[] {
+  if (given.size > countMax)
+    throw invalidValue(`a message may have ${countMax} attributes, and this one has ${given.size}`);
   return Array.from(given, ([name, input]) => {
     if (!isAttributeName(name)) {
       const rule = `1 to ${lengthMax} letters, digits, hyphens, underscores and single inner dots`;
@@ -60,7 +63,7 @@ function parseValue(name: string, type: string, input: Input): Uint8Array {
 
 /** What they count towards the size of a message. */
 export function attributeBytes(attributes: readonly MessageAttribute[]): number {
-  return attributes.reduce((sum, { name, type, value }) => sum + name.length + utf8(type).length + value.length, 0);
+  return attributes.reduce((sum, { name, type, value }) => sum + utf8(name + type).length + value.length, 0);
 }
 
 /** The MD5 that SDKs verify; undefined without attributes. */

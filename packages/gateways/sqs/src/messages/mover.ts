@@ -10,6 +10,7 @@ import { sqsMoveRateMax } from "../limits.ts";
 import type { Queue } from "../queues/definition.ts";
 import type { MoveStep, MoveTask } from "../queues/move-tasks.ts";
 import { isFifoName } from "../queues/names.ts";
+import { receiptsOf } from "./group-order.ts";
 import { StoredMessage, sqsHeaders } from "./records.ts";
 
 const stepMessagesMax = 50;
@@ -63,8 +64,6 @@ async function move(
   for (const result of await queues.settle(caller, source, receiptsOf(letters), { kind: "accept" }))
     if (result instanceof Error) throw result;
 }
-
-const receiptsOf = (jobs: readonly PulledJob[]): string[] => jobs.map(({ receipt }) => receipt);
 
 /** As in SQS, the copy is a new message with a new id. */
 function copyOf({ record }: PulledJob, letter: StoredMessage): NamedRecord {

@@ -61,6 +61,12 @@ export function tokenOf(input: Input, name: string): string | undefined {
   throw invalidValue(`${name} must have 1 to 128 ASCII letters, digits and punctuation marks`);
 }
 
+/** The system attribute for a request's X-Amzn-Trace-Id. A header that is unfit for one is no error. */
+export function traceOfHeader(header: string | undefined): MessageAttribute | undefined {
+  if (header === undefined || header.length > traceBytesMax || !/^[ -~]+$/.test(header)) return undefined;
+  return { name: traceName, type: "String", value: utf8(header) };
+}
+
 function traceOf(input: Input): MessageAttribute | undefined {
   const attributes = parseMessageAttributes(input.structureMap("MessageSystemAttributes"));
   for (const { name, type, value } of attributes) {

@@ -19,8 +19,8 @@ export class Purges {
   }
 
   /** Linearizable. */
-  last(queue: Queue, signal: AbortSignal): Promise<Purge | undefined> {
-    return this.#purges.get(this.#purges.keyOf(queue.id), signal);
+  last(queueId: string, signal: AbortSignal): Promise<Purge | undefined> {
+    return this.#purges.get(this.#purges.keyOf(queueId), signal);
   }
 
   async record(queue: Queue, ends: readonly number[], signal: AbortSignal): Promise<void> {

@@ -95,6 +95,12 @@ export class StoredMessage {
     return this.#token(sqsHeaders.deduplicationId) ?? this.id;
   }
 
+  /** How often this dead letter was received from the queue that it came from; 0 for any other message. */
+  get earlierReceives(): number {
+    if (this.sourceQueue === undefined) return 0;
+    return integerOf(this.text(`${deadLetterHeaderPrefix}attempts`), 0, Number.MAX_SAFE_INTEGER) ?? 0;
+  }
+
   /** The queue that this dead letter came from. */
   get sourceQueue(): string | undefined {
     const group = this.text(`${deadLetterHeaderPrefix}group`);

@@ -17,6 +17,8 @@ interface Rule {
   parse(text: string, name: string): string;
   readonly default?: string;
   readonly isFifoOnly?: boolean;
+  /** It is stored for tools that compare it, and has no effect. */
+  readonly isInert?: boolean;
 }
 
 export interface RedrivePolicy {
@@ -120,12 +122,16 @@ const rules: Readonly<Record<AttributeName, Rule>> = {
   FifoQueue: { parse: boolean, default: "true", isFifoOnly: true },
   ContentBasedDeduplication: { parse: boolean, default: "false", isFifoOnly: true },
   DeduplicationScope: { parse: oneOf("queue", "messageGroup"), default: "queue", isFifoOnly: true },
-  // The rest are stored for tools that compare them, and have no effect.
-  FifoThroughputLimit: { parse: oneOf("perQueue", "perMessageGroupId"), default: "perQueue", isFifoOnly: true },
-  Policy: { parse: json(() => undefined) },
-  KmsMasterKeyId: { parse: anyText },
-  KmsDataKeyReusePeriodSeconds: { parse: integer(60, 86_400) },
-  SqsManagedSseEnabled: { parse: boolean, default: "false" },
+  FifoThroughputLimit: {
+    parse: oneOf("perQueue", "perMessageGroupId"),
+    default: "perQueue",
+    isFifoOnly: true,
+    isInert: true,
+  },
+  Policy: { parse: json(() => undefined), isInert: true },
+  KmsMasterKeyId: { parse: anyText, isInert: true },
+  KmsDataKeyReusePeriodSeconds: { parse: integer(60, 86_400), isInert: true },
+  SqsManagedSseEnabled: { parse: boolean, default: "false", isInert: true },
 };
 
 export type QueueAttributes = { readonly [Name in AttributeName]?: string };
@@ -157,6 +163,13 @@ export function parseAttributes(queueName: string, given: ReadonlyMap<string, st
     else if (name !== "FifoQueue") throw unknownAttribute(name);
   }
   return parsed;
+}
+
+/** The names of those that ask for something which Varve does not do. */
+export function inertAttributesOf(given: QueueAttributes): AttributeName[] {
+  return (Object.keys(given) as AttributeName[]).filter(
+    (name) => rules[name].isInert && given[name] !== (rules[name].default ?? ""),
+  );
 }
 
 /** @throws {SqsError} if the result contradicts itself. */

@@ -2,7 +2,7 @@
 
 import { invalidValue } from "../errors.ts";
 
-const accountId = "000000000000";
+export const accountId = "000000000000";
 const nameForm = /^[\w-]+(\.fifo)?$/;
 const nameLengthMax = 80;
 
@@ -13,6 +13,8 @@ export const isFifoName = (name: string): boolean => name.endsWith(".fifo");
 export const urlOf = (origin: string, name: string): string => `${origin}/${accountId}/${name}`;
 
 export const arnOf = (region: string, name: string): string => `arn:aws:sqs:${region}:${accountId}:${name}`;
+
+export const userArnOf = (user: string): string => `arn:aws:iam::${accountId}:user/${user}`;
 
 /** Also takes a path or a bare name. */
 export function nameOfUrl(url: string): string {

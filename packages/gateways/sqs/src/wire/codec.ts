@@ -1,4 +1,4 @@
-// What SQS's two protocols have in common.
+// What the protocols of SQS, SNS and STS have in common.
 
 import type { HttpRequest, HttpResponse } from "@varve/listener";
 import type { SqsError } from "../errors.ts";
@@ -9,7 +9,11 @@ export interface Output {
   readonly [name: string]: string | number | boolean | undefined | Output | readonly (string | Output)[];
 }
 
+export type ApiName = "SQS" | "SNS" | "STS";
+
+/** A request in one API's protocol. */
 export interface Codec {
+  readonly api: ApiName;
   /** @throws {SqsError} */
   decode(request: HttpRequest): { readonly action: string; readonly input: Input };
   /** @param output undefined for an action without a result. */

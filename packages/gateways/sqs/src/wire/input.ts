@@ -8,13 +8,14 @@ type Members = Readonly<Record<string, unknown>>;
 /** Every method throws `SqsError` for a value of the wrong type. Null counts as absent. */
 export class Input {
   readonly #members: Members;
+  readonly #readNames: string[] = [];
 
   constructor(value: unknown, name: string) {
     this.#members = membersOf(value, name);
   }
 
   text(name: string): string | undefined {
-    const value = this.#members[name] ?? undefined;
+    const value = this.#member(name);
     return value === undefined ? undefined : asText(value, name);
   }
 
@@ -26,7 +27,7 @@ export class Input {
   }
 
   integer(name: string, min: number, max: number): number | undefined {
-    const value = this.#members[name] ?? undefined;
+    const value = this.#member(name);
     if (value === undefined) return undefined;
     const number = integerOf(value, min, max);
     if (number === undefined) throw invalidValue(`${name} must be an integer from ${min} to ${max}`);
@@ -49,14 +50,28 @@ export class Input {
     return new Map(this.#entries(name).map(([key, value]) => [key, new Input(value, name)]));
   }
 
+  /** The members that no method was asked for. */
+  unreadNames(): string[] {
+    const members = this.#members;
+    return Object.keys(members).filter((name) => !this.#readNames.includes(name) && (members[name] ?? "") !== "");
+  }
+
+  #member(name: string): unknown {
+    this.#readNames.push(name);
+    return this.#members[name] ?? undefined;
+  }
+
+  /** The query protocol sends an empty list or map as its name without a value. */
   #list(name: string): readonly unknown[] {
-    const value = this.#members[name] ?? [];
+    const member = this.#member(name);
+    const value = member === undefined || member === "" ? [] : member;
     if (!Array.isArray(value)) throw invalidValue(`${name} must be a list`);
     return checkedLength(value, name);
   }
 
   #entries(name: string): readonly [string, unknown][] {
-    return checkedLength(Object.entries(membersOf(this.#members[name] ?? {}, name)), name);
+    const member = this.#member(name);
+    return member === undefined || member === "" ? [] : checkedLength(Object.entries(membersOf(member, name)), name);
   }
 }
 

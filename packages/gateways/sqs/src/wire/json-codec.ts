@@ -10,6 +10,8 @@ const contentType = "application/x-amz-json-1.0";
 const targetPrefix = "AmazonSQS.";
 
 export const jsonCodec: Codec = {
+  api: "SQS",
+
   decode({ method, headers, body }) {
     const target = headers.get("x-amz-target") ?? "";
     if (method !== "POST" || !target.startsWith(targetPrefix))

@@ -1,12 +1,12 @@
-// AWS's query protocol, for SDKs from before late 2023: form parameters in, XML out.
+// AWS's query protocol, which SNS and STS use, and SQS's SDKs from before late 2023: form parameters in, XML out.
 
 import type { HttpRequest, HttpResponse } from "@varve/listener";
 import { SqsError } from "../errors.ts";
 import { textOf } from "./bytes.ts";
-import type { Codec } from "./codec.ts";
+import type { ApiName, Codec, Output } from "./codec.ts";
 import { type Parameter, parseForm, splitTarget } from "./form.ts";
 import { Input, missing } from "./input.ts";
-import { element, membersXml } from "./xml.ts";
+import { element, membersXml, wrappedMembersXml } from "./xml.ts";
 
 /** Parameters by the parts of their dotted names. */
 interface Branch {
@@ -31,39 +31,72 @@ const maps = new Map([
   ["MessageSystemAttribute", "MessageSystemAttributes"],
   ["Tag", "Tags"],
 ]);
-/** The deepest name that SQS uses has six parts. */
+/** The deepest name, of an attribute in a batch of SNS, has eight parts. */
 const depthMax = 8;
-const namespace = "http://queue.amazonaws.com/doc/2012-11-05/";
-
-export const queryCodec: Codec = {
-  decode(request) {
-    const { path, query } = splitTarget(request.target);
-    const members = structureOf(treeOf([...parseForm(query), ...parseForm(formOf(request))]));
-    const { Action: action, Tags: tags } = members;
-    if (typeof action !== "string")
-      throw new SqsError("MissingAction", "this is an Amazon SQS endpoint, and the request names no Action");
-    // Old SDKs post to the queue's URL. CreateQueue spells its tags in lower case.
-    return { action, input: new Input({ QueueUrl: path === "/" ? undefined : path, tags, ...members }, "the request") };
-  },
-
-  encode(action, output, requestId) {
-    const result = output === undefined ? "" : `<${action}Result>${membersXml(output, action)}</${action}Result>`;
-    const metadata = `<ResponseMetadata>${element("RequestId", requestId)}</ResponseMetadata>`;
-    return xmlResponse(200, `${action}Response`, result + metadata, requestId);
-  },
-
-  encodeError({ status, code, fault, message }, requestId) {
-    const error = { Type: fault, Code: code, Message: message, Detail: "" };
-    return xmlResponse(status, "ErrorResponse", membersXml({ Error: error, RequestId: requestId }, ""), requestId);
-  },
+const namespaces: Readonly<Record<ApiName, string>> = {
+  SQS: "http://queue.amazonaws.com/doc/2012-11-05/",
+  SNS: "http://sns.amazonaws.com/doc/2010-03-31/",
+  STS: "https://sts.amazonaws.com/doc/2011-06-15/",
 };
+const apisByVersion = new Map<string | undefined, ApiName>([
+  ["2012-11-05", "SQS"],
+  ["2010-03-31", "SNS"],
+  ["2011-06-15", "STS"],
+]);
+/** These belong to the protocol or to a signature, and not to an action. */
+const commonParameter =
+  /^(?:Action|Version|X-Amz-.*|AWSAccessKeyId|Signature(?:Method|Version)?|SecurityToken|Timestamp|Expires)$/;
 
-function xmlResponse(status: number, root: string, content: string, requestId: string): HttpResponse {
-  return {
-    status,
-    headers: { "content-type": "text/xml", "x-amzn-requestid": requestId },
-    body: `<?xml version="1.0"?><${root} xmlns="${namespace}">${content}</${root}>`,
-  };
+/** For one request. Its `api` is SQS until `decode` has found another. */
+export class QueryCodec implements Codec {
+  api: ApiName = "SQS";
+  readonly #apiOf: (action: string) => ApiName;
+
+  /** @param apiOf decides for a request without a known Version. */
+  constructor(apiOf: (action: string) => ApiName) {
+    this.#apiOf = apiOf;
+  }
+
+  decode(request: HttpRequest): { readonly action: string; readonly input: Input } {
+    const { path, query } = splitTarget(request.target);
+    const parameters = [...parseForm(query), ...parseForm(formOf(request))];
+    const last = (wanted: string) => parameters.findLast(([name]) => name === wanted)?.[1];
+    const action = last("Action");
+    if (action === undefined)
+      throw new SqsError("MissingAction", "this is an Amazon SQS endpoint, and the request names no Action");
+    this.api = apisByVersion.get(last("Version")) ?? this.#apiOf(action);
+    const tree = treeOf(parameters.filter(([name]) => !commonParameter.test(name)));
+    if (this.api !== "SQS") return { action, input: new Input(wrappedMembersOf(tree), "the request") };
+    const members = structureOf(tree);
+    // CreateQueue spells its tags in lower case, and old SDKs post to the queue's URL.
+    if (action === "CreateQueue" && members.Tags !== undefined)
+      [members.tags, members.Tags] = [members.Tags, undefined];
+    if (path !== "/") members.QueueUrl ??= path;
+    return { action, input: new Input(members, "the request") };
+  }
+
+  encode(action: string, output: Output | undefined, requestId: string): HttpResponse {
+    const members = output && (this.api === "SQS" ? membersXml(output, action) : wrappedMembersXml(output));
+    const result = members === "" ? `<${action}Result/>` : members && `<${action}Result>${members}</${action}Result>`;
+    const metadata = `<ResponseMetadata>${element("RequestId", requestId)}</ResponseMetadata>`;
+    return this.#response(200, `${action}Response`, (result ?? "") + metadata, requestId);
+  }
+
+  encodeError({ status, type, code, fault, message }: SqsError, requestId: string): HttpResponse {
+    const error =
+      this.api === "SQS"
+        ? { Type: fault, Code: code, Message: message, Detail: "" }
+        : { Type: fault, Code: type, Message: message };
+    return this.#response(status, "ErrorResponse", membersXml({ Error: error, RequestId: requestId }, ""), requestId);
+  }
+
+  #response(status: number, root: string, content: string, requestId: string): HttpResponse {
+    return {
+      status,
+      headers: { "content-type": "text/xml", "x-amzn-requestid": requestId },
+      body: `<?xml version="1.0"?><${root} xmlns="${namespaces[this.api]}">${content}</${root}>`,
+    };
+  }
 }
 
 function formOf({ method, headers, body }: HttpRequest): string {
@@ -115,4 +148,21 @@ function entryOf(map: string, { children }: Branch): [string, unknown] {
   if (key === undefined) throw missing(`${map}.N.${map === "Tag" ? "Key" : "Name"}`);
   const value = children.get("Value");
   return [key, value === undefined ? "" : contentOf(value)];
+}
+
+const wrappedMembersOf = ({ children }: Branch): Record<string, unknown> =>
+  Object.fromEntries(Array.from(children, ([name, child]) => [name, wrappedContentOf(name, child)]));
+
+/** Outside of SQS, a list's items are NAME.member.N, and a map's NAME.entry.N. */
+function wrappedContentOf(name: string, branch: Branch): unknown {
+  const [list, map] = [branch.children.get("member"), branch.children.get("entry")];
+  if (list !== undefined) return itemsOf(list).map((item) => wrappedContentOf(name, item));
+  if (map === undefined) return branch.value ?? wrappedMembersOf(branch);
+  return Object.fromEntries(
+    itemsOf(map).map((item) => {
+      const { key, Name = key, value = "", Value = value } = wrappedMembersOf(item);
+      if (typeof Name !== "string") throw missing(`${name}.entry.N.key`);
+      return [Name, Value];
+    }),
+  );
 }

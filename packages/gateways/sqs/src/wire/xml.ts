@@ -43,4 +43,20 @@ function memberXml(name: string, value: Output[string], action: string): string 
     .join("");
 }
 
+/** Outside of SQS, a list wraps each item in `member`, and the map `Attributes` each pair in `entry`. */
+export function wrappedMembersXml(output: Output): string {
+  return Object.entries(output)
+    .map(([name, value]) => wrappedXml(name, value))
+    .join("");
+}
+
+function wrappedXml(name: string, value: Output[string]): string {
+  if (value === undefined) return "";
+  if (typeof value !== "object") return element(name, String(value));
+  if (isList(value)) return `<${name}>${value.map((item) => wrappedXml("member", item)).join("")}</${name}>`;
+  if (name !== "Attributes") return `<${name}>${wrappedMembersXml(value)}</${name}>`;
+  const entries = Object.entries(value).filter(([, item]) => item !== undefined);
+  return `<${name}>${entries.map(([key, item]) => wrappedXml("entry", { key, value: item })).join("")}</${name}>`;
+}
+
 const isList = (value: object): value is readonly (string | Output)[] => Array.isArray(value);

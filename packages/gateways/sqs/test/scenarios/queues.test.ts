@@ -1,5 +1,6 @@
 // What SQS does over time and through faults, on simulated nodes.
 
+import { createHash } from "node:crypto";
 import { afterEach, describe, expect, test } from "vitest";
 import { Stage } from "../../../../../test/support/protocols/stage.ts";
 import { SqsClient } from "../driver.ts";
@@ -84,6 +85,47 @@ describe("a standard queue", () => {
       Number((await queue.receive({ WaitTimeSeconds: 5 }))[0].Attributes.ApproximateFirstReceiveTimestamp);
     const [first, second] = [await firstReceiveMs(), await firstReceiveMs()];
     expect(Math.abs(second - first)).toBeLessThan(500);
+  });
+
+  test("takes a trace from the request's header, and attribute names in any script", async () => {
+    const queue = await newQueue();
+    const MessageAttributes = { größe: { DataType: "String", StringValue: "L" } };
+    const body = JSON.stringify({ QueueUrl: queue.name, MessageBody: "a", MessageAttributes });
+    const headers = { "x-amz-target": "AmazonSQS.SendMessage", "x-amzn-trace-id": "Root=1-2-3" };
+    const sent = JSON.parse((await stage.run(connect(1).request("POST /", headers, body))).body);
+    const digest = createHash("md5").update("\0\0\0\x07größe\0\0\0\x06String\x01\0\0\0\x01L").digest("hex");
+    expect(sent).toMatchObject({ MD5OfMessageAttributes: digest });
+    expect(await queue.receive()).toMatchObject([{ MessageAttributes, Attributes: { AWSTraceHeader: "Root=1-2-3" } }]);
+  });
+
+  test("reads a list without items in the query protocol", async () => {
+    const queue = await newQueue();
+    const post = async (form: string) => (await stage.run(connect(1).request(`POST /0/${queue.name}`, {}, form))).body;
+    expect(await post("Action=ReceiveMessage&MessageAttributeNames=")).toContain("<ReceiveMessageResult/>");
+    expect(await post("Action=SendMessageBatch&Entries=")).toContain("EmptyBatchRequest");
+  });
+
+  test("goes on counting the receives of a dead letter", async () => {
+    const letters = await newQueue();
+    const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: arnOf(letters.name), maxReceiveCount: 2 });
+    const queue = await newQueue({ RedrivePolicy, VisibilityTimeout: "1" });
+    await queue.send("a");
+    for (const _receive of [1, 2]) await queue.receive({ WaitTimeSeconds: 5 });
+    expect(await letters.receive({ WaitTimeSeconds: 5 })).toMatchObject([
+      { Attributes: { ApproximateReceiveCount: "3" } },
+    ]);
+  });
+
+  test("warns once by name of what it accepts without effect", async () => {
+    const sinceMs = world.nowMs;
+    for (const _repeat of [1, 2]) {
+      const queue = await newQueue({ KmsMasterKeyId: "alias/key", SqsManagedSseEnabled: "false" });
+      await queue.receive({ ReceiveRequestAttemptId: "one" }, 1);
+    }
+    expect(stage.logs(sinceMs).flatMap(({ option }) => option ?? [])).toEqual([
+      "KmsMasterKeyId",
+      "ReceiveRequestAttemptId",
+    ]);
   });
 
   test("rejects a request that would be costly to parse or to match", async () => {

@@ -75,3 +75,20 @@ test.each(["waiting", "in flight", "deleted"])(
     expect(await queue.receive()).toMatchObject([{ MessageId }]);
   },
 );
+
+test.each([30, 0])(
+  "a FIFO receive with a timeout of %i s fills its batch group by group",
+  async (VisibilityTimeout) => {
+    const { call } = await newQueue(true, "60");
+    for (const MessageBody of ["a1", "b1", "a2", "c1", "a3", "b2"])
+      await call(1, "SendMessage", { MessageBody, MessageGroupId: MessageBody[0] });
+    const receive = async (input: object) =>
+      (await call(2, "ReceiveMessage", { AttributeNames: ["All"], ...input })).Messages;
+    expect(bodiesOf(await receive({ MaxNumberOfMessages: 3, VisibilityTimeout }))).toEqual(["a1", "a2", "a3"]);
+    const rest = await receive({ MaxNumberOfMessages: 10 });
+    expect(rest.map(({ Body, Attributes }) => `${Body} ${Attributes.ApproximateReceiveCount}`)).toEqual([
+      ...["b1 1", "b2 1", "c1 1"],
+      ...(VisibilityTimeout === 0 ? ["a1 2", "a2 2", "a3 2"] : []),
+    ]);
+  },
+);

@@ -4,15 +4,16 @@ import { SQS, type SQSClientConfig } from "@aws-sdk/client-sqs";
 
 process.env.AWS_EC2_METADATA_DISABLED = "true";
 
-/** @param address is on loopback. */
-export function sqsClient(address: string, config: SQSClientConfig = {}): SQS {
-  return new SQS({
+/** For a client of any service. @param address is on loopback. */
+export const awsConfig = (address: string) =>
+  ({
     endpoint: `http://${address}`,
     region: "us-east-1",
     credentials: { accessKeyId: "dummy", secretAccessKey: "dummy" },
     defaultsMode: "legacy",
-    useQueueUrlAsEndpoint: false,
     maxAttempts: 1,
-    ...config,
-  });
+  }) as const;
+
+export function sqsClient(address: string, config: SQSClientConfig = {}): SQS {
+  return new SQS({ ...awsConfig(address), useQueueUrlAsEndpoint: false, ...config });
 }

@@ -3,12 +3,14 @@
 import { createHash, createHmac } from "node:crypto";
 import { Agent } from "node:https";
 import { setDefaultCACertificates } from "node:tls";
+import { SNS } from "@aws-sdk/client-sns";
 import type { SQSClientConfig } from "@aws-sdk/client-sqs";
+import { STS } from "@aws-sdk/client-sts";
 import { SignatureV4 } from "@smithy/signature-v4";
 import { connect } from "@varve/client";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { admin, SecureCluster } from "../../../../../test/support/security/secure-cluster.ts";
-import { sqsClient } from "./sdk.ts";
+import { awsConfig, sqsClient } from "./sdk.ts";
 
 const cluster = await SecureCluster.start({ settings: { "sqs.listener": "127.0.0.1:0" } });
 const node = cluster.nodes[0]!;
@@ -108,4 +110,16 @@ test("a signature covers the body and the action, and vouches for no later reque
 test("a client certificate is the login of an unsigned request", async () => {
   const httpsAgent = new Agent({ ca, ...(await cluster.pki.client(admin.username)) });
   await clientWith({ requestHandler: { httpsAgent }, signer: { sign: async (unsigned) => unsigned } }).listQueues();
+});
+
+test("SNS and STS take the same access keys", async () => {
+  const requestHandler = { httpsAgent: new Agent({ ca }) };
+  const config = { ...awsConfig(host), endpoint: `https://${host}`, requestHandler, credentials };
+  expect(await new STS(config).getCallerIdentity()).toMatchObject({
+    Account: "000000000000",
+    Arn: `arn:aws:iam::000000000000:user/${admin.username}`,
+  });
+  expect(await new SNS(config).listTopics()).toMatchObject({ Topics: [] });
+  const wrong = new SNS({ ...config, credentials: { ...credentials, secretAccessKey: "wrong" } });
+  await expect(wrong.listTopics()).rejects.toMatchObject({ name: "SignatureDoesNotMatch" });
 });

@@ -29,7 +29,7 @@ export interface TopicClaimsOptions extends Pick<GatewayOptions, "ports" | "clus
 }
 
 /** The registries whose entries create or adopt topics. Each has a `topicClaimKey` for such a topic. */
-const registryTables = [exchangesTable.name, "sqs.queues", "pubsub.topics"];
+const registryTables = [exchangesTable.name, "sqs.queues", "sns.topics", "pubsub.topics"];
 /** A deleted topic's claim stays this long, for nodes whose metadata still has the topic. */
 const deletedClaimMs = 600_000;
 

@@ -1,0 +1,120 @@
+// Writes published messages to the queues whose subscriptions want them. Nothing is delivered in the
+// background: if a write fails, so does the publish, and the client repeats it.
+
+import type { BusCaller, Row } from "@varve/gateway";
+import { TimeSlicer } from "@varve/runtime";
+import type { Call } from "../call.ts";
+import { invalidValue, SqsError, sqsErrorOf } from "../errors.ts";
+import { snsParallelDeliveriesMax } from "../limits.ts";
+import { attributeBytes } from "../messages/message-attributes.ts";
+import type { NewMessage } from "../messages/new-message.ts";
+import { storeInQueue } from "../messages/store.ts";
+import type { Queue } from "../queues/definition.ts";
+import { isFifoName, nameOfArn } from "../queues/names.ts";
+import { utf8 } from "../wire/bytes.ts";
+import { deadLetterQueueOf } from "./attributes.ts";
+import { compileFilterPolicy } from "./filter-policy.ts";
+import { subscriptionsOf } from "./lookup.ts";
+import { documentOf, envelopeOf, type Published } from "./notification.ts";
+import type { SkipReason, Subscription, Topic } from "./topics.ts";
+
+type Copy = Omit<NewMessage, "delayMs">;
+
+/** Resolves once every queue has its messages. @throws {SqsError | ClusterError}; other queues may then have them. */
+export async function fanOut(call: Call, topic: Topic, messages: readonly Published[]): Promise<void> {
+  if (messages.length === 0) return;
+  const pending = await subscriptionsOf(call, topic);
+  const wantedBy = selector(call, messages);
+  const work = async () => {
+    for (let row = pending.pop(); row !== undefined; row = pending.pop())
+      await deliver(call, topic, row, await wantedBy(row.value));
+  };
+  // All workers end before the response, so that a repeat cannot overtake one.
+  const results = await Promise.allSettled(pending.slice(0, snsParallelDeliveriesMax).map(work));
+  for (const result of results) if (result.status === "rejected") throw result.reason;
+}
+
+/** Parses each message at most once for each scope of filters. */
+function selector(
+  { node }: Call,
+  messages: readonly Published[],
+): (subscription: Subscription) => Promise<Published[]> {
+  const slicer = new TimeSlicer(node.ports.clock);
+  const byScope = new Map<boolean, readonly (object | undefined)[]>();
+  return async ({ attributes }) => {
+    while (slicer.shouldYield) await slicer.yieldNow();
+    const matches = compileFilterPolicy(attributes);
+    if (matches === undefined) return [...messages];
+    const isBody = attributes.FilterPolicyScope === "MessageBody";
+    const documents = byScope.get(isBody) ?? messages.map((message) => documentOf(message, isBody));
+    byScope.set(isBody, documents);
+    return messages.filter((_, at) => documents[at] !== undefined && matches(documents[at]));
+  };
+}
+
+async function deliver(call: Call, topic: Topic, { key, value }: Row<Subscription>, messages: readonly Published[]) {
+  if (messages.length === 0) return;
+  const { node, caller } = call;
+  const { endpoint, attributes, owner } = value;
+  // The subscriber's ACLs permit the copies, and the publisher's quota pays for them.
+  const { principal, quotasOf } = caller.session;
+  const permissions = node.permissionsOf(owner);
+  if (!permissions.allows("read", { type: "topic", name: topic.topic }))
+    return node.sns().reportSkipped(key, "denied", messages.length);
+  const sender: BusCaller = { ...caller, session: { principal, quotasOf, permissions } };
+  const copies = messages.map((message) =>
+    attributes.RawMessageDelivery === "true"
+      ? copyOf(message, message.body, message.attributes)
+      : copyOf(message, utf8(envelopeOf(call, topic, key, message)), []),
+  );
+  const sendTo = (name: string) => send({ ...call, caller: sender }, name, copies);
+  const deadLetterQueue = deadLetterQueueOf(attributes);
+  let reason = await sendTo(nameOfArn(endpoint, "Endpoint"));
+  if (reason !== undefined && deadLetterQueue !== undefined) reason = await sendTo(deadLetterQueue);
+  if (reason !== undefined) node.sns().reportSkipped(key, reason, messages.length);
+}
+
+function copyOf(
+  { trace, groupId, deduplicationId }: Published,
+  body: Uint8Array,
+  attributes: Copy["attributes"],
+): Copy {
+  return { body, attributes, trace, groupId, deduplicationId, sizeBytes: body.length + attributeBytes(attributes) };
+}
+
+/** @returns why the queue cannot be a subscriber, if so. */
+async function send(call: Call, name: string, copies: readonly Copy[]): Promise<SkipReason | undefined> {
+  const { node, caller, signal } = call;
+  // This node's copy may be of a deleted queue that has a successor.
+  for (const lookup of ["cached", "get"] as const) {
+    const queue = await node.queues[lookup](name, signal);
+    if (queue === undefined || !node.queues.hasTopic(queue)) return "deleted";
+    if (!caller.session.permissions.allows("write", { type: "topic", name: queue.topic })) return "denied";
+    try {
+      const results = await storeInQueue(
+        call,
+        queue,
+        copies.map((copy) => messageFor(queue, copy)),
+      );
+      for (const result of results) if (result instanceof SqsError) throw result;
+      return undefined;
+    } catch (thrown) {
+      const error = sqsErrorOf(thrown);
+      if (error.type === "QueueDoesNotExist") continue;
+      // A full queue is no limit of the topic, and a repeat may succeed.
+      const type = error.type === "OverLimit" ? "ServiceUnavailable" : error.type;
+      throw new SqsError(type, `the subscribed queue ${name} did not take the message: ${error.message}`);
+    }
+  }
+  throw new SqsError("ServiceUnavailable", `the subscribed queue ${name} is being deleted`);
+}
+
+/** @throws {SqsError} */
+function messageFor({ name, attributes: { attributes } }: Queue, copy: Copy): NewMessage {
+  if (copy.sizeBytes > Number(attributes.MaximumMessageSize))
+    throw invalidValue(`it has ${copy.sizeBytes} bytes, and the queue allows ${attributes.MaximumMessageSize}`);
+  const delayMs = Number(attributes.DelaySeconds) * 1_000;
+  // As in SNS, a standard queue gets neither id of a FIFO topic's message.
+  const losesIds = !isFifoName(name) && copy.deduplicationId !== undefined;
+  return { ...copy, delayMs, ...(losesIds && { groupId: undefined, deduplicationId: undefined }) };
+}

@@ -1,0 +1,49 @@
+// Finds the topic that a request names and its subscriptions, and checks the caller's access to it.
+
+import type { NamedAccess, Row } from "@varve/gateway";
+import type { Call } from "../call.ts";
+import { noSuchTopic } from "../errors.ts";
+import { topicNameOfArn } from "./names.ts";
+import type { Subscription, Topic } from "./topics.ts";
+
+/** @throws {SqsError} */
+export const topicNameOf = ({ input }: Call, parameter = "TopicArn"): string =>
+  topicNameOfArn(input.requiredText(parameter), parameter);
+
+/** Sees every change that was confirmed before, on any node. */
+export async function findTopic(call: Call, name: string, access: NamedAccess): Promise<Topic | undefined> {
+  const { topics } = call.node.sns();
+  const topic = await topics.get(name, call.signal);
+  if (topic === undefined || !topics.hasTopic(topic)) return undefined;
+  topics.require(call.caller, access, topic);
+  return topic;
+}
+
+/** As `findTopic`. @throws {SqsError} NotFound */
+export async function requireTopic(call: Call, access: NamedAccess, name: string = topicNameOf(call)): Promise<Topic> {
+  const topic = await findTopic(call, name, access);
+  if (topic === undefined) throw noSuchTopic();
+  return topic;
+}
+
+/** Linearizable, and in the order of their keys. It includes the rows that deleted topics have left. */
+export async function* subscriptionRows(
+  { node, signal }: Call,
+  topicName: string | undefined,
+  after?: string,
+): AsyncGenerator<Row<Subscription>> {
+  const prefix = topicName && `${topicName}:`;
+  for (let more = true; more; ) {
+    const page = await node.sns().subscriptions.list({ prefix, after }, signal);
+    yield* page.items;
+    after = page.items.at(-1)?.key;
+    more = page.more;
+  }
+}
+
+/** Linearizable. */
+export async function subscriptionsOf(call: Call, { name, id }: Topic): Promise<Row<Subscription>[]> {
+  const rows: Row<Subscription>[] = [];
+  for await (const row of subscriptionRows(call, name)) if (row.value.topicEntryId === id) rows.push(row);
+  return rows;
+}
