@@ -1076,12 +1076,18 @@ importers:
       '@varve/gateway':
         specifier: workspace:*
         version: link:../core
+      '@varve/listener':
+        specifier: workspace:*
+        version: link:../../transports/listener
       '@varve/model':
         specifier: workspace:*
         version: link:../../base/model
       '@varve/runtime':
         specifier: workspace:*
         version: link:../../base/runtime
+      '@varve/schemas':
+        specifier: workspace:*
+        version: link:../../base/schemas
       '@varve/security':
         specifier: workspace:*
         version: link:../../transports/security

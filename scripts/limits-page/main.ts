@@ -190,7 +190,10 @@ ${header}
 | Attributes of a message; a key; a value | ${count(pubsub.attributesMax)}; ${size(pubsub.attributeKeyBytesMax)}; ${size(pubsub.attributeValueBytesMax)} | INVALID_ARGUMENT |
 | An ordering key; a filter; labels | ${size(pubsub.orderingKeyBytesMax)}; ${size(pubsub.filterBytesMax)}; ${count(pubsub.labelsMax)} | INVALID_ARGUMENT |
 | Ack ids of a request; any request but Publish | ${count(pubsub.elementsMax)}; ${size(grpc.adminRequestBytesMax)} | INVALID_ARGUMENT |
-| Topics, subscriptions and snapshots per cluster | ${count(pubsub.resourcesMax)} each | RESOURCE_EXHAUSTED |
+| A REST request's body; its JSON values | ${size(pubsub.restBodyBytesMax)}; ${count(pubsub.restJsonValuesMax)} | INVALID_ARGUMENT |
+| A schema's definition; an IAM policy as JSON | ${size(pubsub.schemaBytesMax)}; ${count(pubsub.policyLengthMax)} characters | INVALID_ARGUMENT |
+| Revisions of a schema | ${pubsub.schemaRevisionsMax}, of ${size(pubsub.schemaTotalBytesMax)} in all | FAILED_PRECONDITION |
+| Topics, subscriptions, snapshots and schemas per cluster | ${count(pubsub.resourcesMax)} each | RESOURCE_EXHAUSTED |
 | Outstanding messages of a stream | ${count(pubsub.outstandingMessagesMax)} | Deliveries wait |
 | Push requests per node † | ${count(pubsub.pushWindowMax)} per subscription, ${count(pubsub.pushesMax)} or one per subscription in all, and ${size(pubsub.pushBytesMax)} | Pushes wait |
 
@@ -268,7 +271,7 @@ ${header}
 | Request body; its JSON values; attribute prefixes of a receive | ${count(sqs.sqsRequestBytesMax)} bytes; ${count(sqs.sqsJsonValuesMax)}; ${sqs.sqsAttributePrefixesMax} | \`InvalidParameterValue\` |
 | Form parameters | ${count(sqs.sqsFormParametersMax)} | \`MalformedQueryString\` |
 
-The schema registry's listener has these too:
+The schema registry's listener and Pub/Sub's REST API have these too:
 
 ${header}
 | Request line and headers | ${size(hostHttp.httpHeadBytesMax)} and ${hostHttp.httpFieldsMax} fields, within ${time(hostHttp.httpHeadMsMax)} | An error, and the connection closes |

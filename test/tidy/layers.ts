@@ -202,7 +202,7 @@ export const packageRules: Readonly<Record<string, PackageRule>> = {
   "gateway-pubsub": {
     directory: "gateways/pubsub",
     job: "the gateway over Google Pub/Sub",
-    mayImport: [...protocolImports, "transport-grpc"],
+    mayImport: [...protocolImports, "schemas", "transport-grpc"],
   },
   "gateway-pulsar": {
     directory: "gateways/pulsar",

@@ -63,7 +63,8 @@ export async function listenForProtocols(
         const network = await ports.loadNetwork();
         const admit = host.admitGuest.bind(host);
         const options = { ...ports, address, network, pool, gatekeeper, tls, limits, unavailable, admit };
-        const listener = await serveGrpcProtocol(gateway.startGrpc(context, { post: ports.post, gatekeeper }), options);
+        const { grpc, rest } = gateway.startGrpc(context, { post: ports.post, gatekeeper });
+        const listener = await serveGrpcProtocol(grpc, { ...options, onHttp1: host.share(name, rest) });
         listeners.push(listener);
         address = listener.address;
       }

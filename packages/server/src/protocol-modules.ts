@@ -2,14 +2,13 @@
 
 import type { ProtocolContext, StartProtocol } from "@varve/gateway";
 import type * as Exchanges from "@varve/gateway-exchanges";
-import type { PushPorts } from "@varve/gateway-pubsub";
+import type { PubSubServer, PushPorts } from "@varve/gateway-pubsub";
 import type { ConnectionHost } from "@varve/listener";
 import type { ProtocolName } from "@varve/model";
-import type { GrpcProtocol } from "@varve/transport-grpc";
 
 export type ProtocolModule =
   | { readonly start: StartProtocol }
-  | { readonly startGrpc: (context: ProtocolContext, ports: PushPorts) => GrpcProtocol };
+  | { readonly startGrpc: (context: ProtocolContext, ports: PushPorts) => PubSubServer };
 
 export interface ProtocolModules {
   readonly ConnectionHost: typeof ConnectionHost;

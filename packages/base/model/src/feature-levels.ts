@@ -71,6 +71,8 @@ export const featureLevels = {
   fifoPurges: 6,
   /** SNS topics and subscriptions in the catalog. */
   snsTopics: 6,
+  /** Pub/Sub's schemas and IAM policies in the catalog. */
+  pubsubSchemas: 6,
   /** Revoked locks, early accepts and the places of dead letters in a queue's state, and the calls that use them. */
   jobHandovers: 6,
   /** A bucket's manifest says where the catalog's began. */

@@ -3,6 +3,7 @@
 
 import type { ErrorReason } from "@varve/model";
 import type { OutgoingMessage } from "./outgoing-message.ts";
+import type { TcpEvents, TcpSocket } from "./tcp.ts";
 import type { ClientTls, ConnectionSecurity, ServerTls } from "./tls.ts";
 
 /** gRPC's status codes, by name. Source: grpc/doc/statuscodes.md. */
@@ -148,6 +149,11 @@ export interface ListenOptions {
   readonly tls?: ServerTls | undefined;
   /** Called once per connection, before its first stream. */
   readonly onConnection?: ((connection: IncomingConnection) => ConnectionOwner) | undefined;
+  /**
+   * Takes over a connection whose first bytes are those of HTTP/1.1, after its owner was told that it has closed.
+   * The simulator ignores it.
+   */
+  readonly onHttp1?: ((socket: TcpSocket) => TcpEvents) | undefined;
   /**
    * Limits the message bytes held for a connection until its owner reports it authenticated. Headers
    * get half as much again. HTTP/2's initial window makes 64 KiB the only exact value. The simulator ignores it.

@@ -63,6 +63,7 @@ export { checkReplySubject } from "./records/header-access.ts";
 export { type JsonInputOptions, parseJsonRecords } from "./records/json-input.ts";
 export { fieldJson, type RecordJsonOptions, recordJson } from "./records/json-output.ts";
 export { checkJson } from "./records/json-scanner.ts";
+export { hasTooManyJsonValues } from "./records/json-values.ts";
 export { produceRecords, type Submission, submitRecords } from "./records/produce.ts";
 export { RecordError } from "./records/record-error.ts";
 export { consumedBytes, producedBytes } from "./records/record-size.ts";

@@ -1,6 +1,7 @@
-// Serves Google Pub/Sub's gRPC API. Manual: docs/pubsub.md.
+// Serves Google Pub/Sub's gRPC and REST APIs. Manual: docs/pubsub.md.
 
 import type { BusCaller, ProtocolContext } from "@varve/gateway";
+import { type ProtocolServer, serveHttp } from "@varve/listener";
 import type { IncomingConnection, IncomingStream, MemoryShare, StreamStatus } from "@varve/runtime";
 import type { Session } from "@varve/security";
 import { type GrpcProtocol, type ServedContext, type ServedStream, UnaryCall } from "@varve/transport-grpc";
@@ -9,7 +10,10 @@ import { statusOf } from "./errors.ts";
 import { publishBytesMax } from "./limits.ts";
 import { publishPath, streamingPullPath, unaryMethods } from "./methods.ts";
 import type { PushPorts } from "./push/pushes.ts";
+import { RestService } from "./rest/service.ts";
 import { Services } from "./services.ts";
+import { decode } from "./wire/decode.ts";
+import { encode } from "./wire/encode.ts";
 
 export type { PushPorts };
 
@@ -24,8 +28,16 @@ const noMemory: StreamStatus = {
   message: "the node's memory for requests is in use; nothing was changed, so retry shortly",
 };
 
-export function startGrpc(context: ProtocolContext, ports: PushPorts): GrpcProtocol {
-  return new PubSubProtocol(new Services(context, ports));
+/** Both share a port. Closing `grpc` stops the background work. */
+export interface PubSubServer {
+  readonly grpc: GrpcProtocol;
+  readonly rest: ProtocolServer;
+}
+
+export function startGrpc(context: ProtocolContext, ports: PushPorts): PubSubServer {
+  const services = new Services(context, ports);
+  const rest = serveHttp(new RestService(services, context.config["gateway.allowed.hosts"]));
+  return { grpc: new PubSubProtocol(services), rest };
 }
 
 class PubSubProtocol implements GrpcProtocol {
@@ -68,7 +80,8 @@ class PubSubProtocol implements GrpcProtocol {
     onClosed: (stream: ServedStream) => void,
   ): ServedStream {
     const { fetches, limits, producePool } = context;
-    const { label, run } = unaryMethods.get(stream.method)!;
+    const method = unaryMethods.get(stream.method)!;
+    const { label } = method;
     const state = this.#stateOf(stream.connection);
     state.share ??= producePool.join();
     const { share } = state;
@@ -82,7 +95,8 @@ class PubSubProtocol implements GrpcProtocol {
       if (label === "pull" && fetches.unsentBytes > limits.fetchUnsentBytesMax) return noMemory;
       if (!share.take(request.length)) return noMemory;
       try {
-        const response = await run(this.#services, { caller, signal }, request);
+        const result = await method.handle(this.#services, { caller, signal }, decode(method.request, request));
+        const response = encode(method.response, result);
         if (!signal.aborted) unsentBytes = response.length;
         fetches.unsentBytes += unsentBytes;
         return response;

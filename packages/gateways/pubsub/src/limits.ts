@@ -13,7 +13,22 @@ export const orderingKeyBytesMax = 1_024;
 export const labelsMax = 64;
 export const filterBytesMax = 256;
 
-/** Topics, subscriptions and snapshots of a cluster, each. */
+export const schemaBytesMax = 307_200;
+export const schemaRevisionsMax = 20;
+/** A schema's revisions are one value of the catalog. */
+export const schemaTotalBytesMax = 1_048_576;
+/** Bindings of an IAM policy, and members of a binding. */
+export const policyEntriesMax = 1_500;
+/** Of a policy's bindings, as JSON. */
+export const policyLengthMax = 65_536;
+
+/** The largest Publish request in base64, with its attributes. */
+export const restBodyBytesMax = 16_777_216;
+/** A full Publish request has about 104,000. */
+export const restJsonValuesMax = 120_000;
+export const restParametersMax = 32;
+
+/** Topics, subscriptions, snapshots and schemas of a cluster, each. */
 export const resourcesMax = 10_000;
 export const pageSizeDefault = 100;
 export const pageSizeMax = 1_000;

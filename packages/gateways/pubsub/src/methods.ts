@@ -1,51 +1,25 @@
-// The unary methods of google.pubsub.v1.Publisher and Subscriber. All others are UNIMPLEMENTED.
+// The unary methods of google.pubsub.v1.Publisher and Subscriber, and the table of all services' methods.
 
 import type { Named, NamedRegistry } from "@varve/gateway";
 import { requireSettled } from "./delivery/acknowledger.ts";
 import { pull } from "./delivery/pull.ts";
 import { invalidArgument } from "./errors.ts";
+import { iamMethods } from "./iam-methods.ts";
+import { command, method, type UnaryMethod } from "./method.ts";
 import { type Collection, collectionPrefix } from "./names.ts";
 import { publish } from "./publish.ts";
 import { listPage } from "./resources/paging.ts";
 import type { Call, Topic, TopicLink } from "./resources/registries.ts";
 import { reads, topicMessage } from "./resources/topics.ts";
+import { schemaMethods } from "./schema-methods.ts";
 import type { Services } from "./services.ts";
-import { decode } from "./wire/decode.ts";
-import { encode } from "./wire/encode.ts";
 import * as wire from "./wire/messages.ts";
-import type { Decoded, Encodable, Schema } from "./wire/schema.ts";
-
-export interface UnaryMethod {
-  /** In metrics. */
-  readonly label: "admin" | "publish" | "pull" | "acknowledge";
-  run(services: Services, call: Call, request: Uint8Array): Promise<Uint8Array>;
-}
+import type { Decoded } from "./wire/schema.ts";
 
 type ListRequest = Decoded<typeof wire.listRequest>;
 
 export const publishPath = "/google.pubsub.v1.Publisher/Publish";
 export const streamingPullPath = "/google.pubsub.v1.Subscriber/StreamingPull";
-
-function method<Request extends Schema, Response extends Schema>(
-  request: Request,
-  response: Response,
-  handle: (services: Services, call: Call, request: Decoded<Request>) => Promise<Encodable<NoInfer<Response>>>,
-  label: UnaryMethod["label"] = "admin",
-): UnaryMethod {
-  return {
-    label,
-    run: async (services, call, bytes) => encode(response, await handle(services, call, decode(request, bytes))),
-  };
-}
-
-/** A method whose response is empty. */
-function command<Request extends Schema>(
-  request: Request,
-  handle: (services: Services, call: Call, request: Decoded<Request>) => Promise<void>,
-  label?: UnaryMethod["label"],
-): UnaryMethod {
-  return method(request, wire.empty, (...input) => handle(...input).then(() => ({})), label);
-}
 
 const publisher: Readonly<Record<string, UnaryMethod>> = {
   CreateTopic: method(wire.topic, wire.topic, ({ topics }, call, topic) =>
@@ -63,19 +37,21 @@ const publisher: Readonly<Record<string, UnaryMethod>> = {
     const { entries, nextPageToken } = await listPage(topics, call, { ...inProject(request, "topics"), matches });
     return { topics: entries.map(topicMessage), nextPageToken };
   }),
-  ListTopicSubscriptions: method(wire.listRequest, wire.nameList, (services, call, request) =>
-    readersOf(services, services.registries.subscriptions, call, request),
-  ),
-  ListTopicSnapshots: method(wire.listRequest, wire.nameList, (services, call, request) =>
-    readersOf(services, services.registries.snapshots, call, request),
-  ),
+  ListTopicSubscriptions: method(wire.listRequest, wire.subscriptionNames, async (services, call, request) => {
+    const { names, nextPageToken } = await readersOf(services, services.registries.subscriptions, call, request);
+    return { subscriptions: names, nextPageToken };
+  }),
+  ListTopicSnapshots: method(wire.listRequest, wire.snapshotNames, async (services, call, request) => {
+    const { names, nextPageToken } = await readersOf(services, services.registries.snapshots, call, request);
+    return { snapshots: names, nextPageToken };
+  }),
   DetachSubscription: command(wire.nameRequest, ({ subscriptions }, call, { name }) =>
     subscriptions.detach(call, name),
   ),
   Publish: method(
     wire.publishRequest,
     wire.publishResponse,
-    async ({ registries, topics }, call, request) => ({ messageIds: await publish(registries, topics, call, request) }),
+    async (services, call, request) => ({ messageIds: await publish(services, call, request) }),
     "publish",
   ),
 };
@@ -145,11 +121,23 @@ const subscriber: Readonly<Record<string, UnaryMethod>> = {
   Seek: command(wire.seekRequest, ({ snapshots }, call, request) => snapshots.seek(call, request)),
 };
 
-/** By path. */
-export const unaryMethods: ReadonlyMap<string, UnaryMethod> = new Map([
-  ...Object.entries(publisher).map(([name, one]) => [`/google.pubsub.v1.Publisher/${name}`, one] as const),
-  ...Object.entries(subscriber).map(([name, one]) => [`/google.pubsub.v1.Subscriber/${name}`, one] as const),
-]);
+const byService = Object.entries({
+  "google.pubsub.v1.Publisher": publisher,
+  "google.pubsub.v1.Subscriber": subscriber,
+  "google.pubsub.v1.SchemaService": schemaMethods,
+  "google.iam.v1.IAMPolicy": iamMethods,
+});
+
+export const methodsByName: ReadonlyMap<string, UnaryMethod> = new Map(
+  byService.flatMap(([, methods]) => Object.entries(methods)),
+);
+
+/** By gRPC's path. */
+export const unaryMethods: ReadonlyMap<string, UnaryMethod> = new Map(
+  byService.flatMap(([service, methods]) =>
+    Object.entries(methods).map(([name, one]) => [`/${service}/${name}`, one] as const),
+  ),
+);
 
 function inProject(request: ListRequest, collection: Collection): ListRequest & { readonly prefix: string } {
   return { ...request, prefix: collectionPrefix(request.parent, collection) };
@@ -161,7 +149,7 @@ async function readersOf<Attributes extends TopicLink & { readonly isDetached?: 
   registry: NamedRegistry<Attributes>,
   call: Call,
   request: ListRequest,
-): Promise<Encodable<typeof wire.nameList>> {
+): Promise<{ readonly names: readonly string[]; readonly nextPageToken: string }> {
   const topic = await topics.get(call, request.parent);
   const matches = (reader: Named<Attributes>) => reads(reader, topic) && !reader.attributes.isDetached;
   const { entries, nextPageToken } = await listPage(registry, call, { ...request, prefix: "", matches });

@@ -3,7 +3,7 @@
 import { invalidArgument, quoted } from "./errors.ts";
 import { retentionMsMax, retentionMsMin } from "./limits.ts";
 
-export type Collection = "topics" | "subscriptions" | "snapshots";
+export type Collection = "topics" | "subscriptions" | "snapshots" | "schemas";
 
 export interface ResourceName {
   readonly project: string;

@@ -3,22 +3,24 @@
 import { RecordRules } from "@varve/gateway";
 import { invalidArgument } from "./errors.ts";
 import { messageIdOf, toRecords } from "./records.ts";
-import type { Call, Registries } from "./resources/registries.ts";
-import type { Topics } from "./resources/topics.ts";
+import type { Call } from "./resources/registries.ts";
+import type { Services } from "./services.ts";
 import type { publishRequest } from "./wire/messages.ts";
 import type { Decoded } from "./wire/schema.ts";
 
 /** @returns the messages' ids. @throws if any message failed; others may have been stored. */
 export async function publish(
-  { gateway, topics: registry }: Registries,
-  topics: Topics,
+  { registries, topics, schemas }: Services,
   call: Call,
   request: Decoded<typeof publishRequest>,
 ): Promise<string[]> {
+  const { gateway, topics: registry } = registries;
   const topic = await topics.find(call, request.topic, true);
   registry.require(call.caller, "write", topic);
   if (request.messages.length === 0) throw invalidArgument("the request has no message");
-  const records = toRecords(request.messages, topic);
+  const { schemaSettings } = topic.attributes;
+  const messages = schemaSettings ? await schemas.validate(call, schemaSettings, request.messages) : request.messages;
+  const records = toRecords(messages, topic);
   // A record that failed alone would let later ones of its key overtake it.
   const { config } = await gateway.topic(topic.topic);
   const rules = new RecordRules(config, () => gateway.ports.clock.wallMs());

@@ -6,6 +6,7 @@ import { StreamDirectory } from "./delivery/stream-directory.ts";
 import { AllowedHosts } from "./push/allowed-hosts.ts";
 import { Pushes, type PushPorts } from "./push/pushes.ts";
 import { openRegistries, type Registries } from "./resources/registries.ts";
+import { Schemas } from "./resources/schemas.ts";
 import { Snapshots } from "./resources/snapshots.ts";
 import { Subscriptions } from "./resources/subscriptions.ts";
 import { Sweeper } from "./resources/sweeper.ts";
@@ -13,6 +14,7 @@ import { Topics } from "./resources/topics.ts";
 
 export class Services {
   readonly registries: Registries;
+  readonly schemas: Schemas;
   readonly topics: Topics;
   readonly subscriptions: Subscriptions;
   readonly snapshots: Snapshots;
@@ -28,7 +30,8 @@ export class Services {
     const registries = openRegistries(context);
     const allowedHosts = new AllowedHosts(context.config["pubsub.push.allowed.hosts"]);
     this.registries = registries;
-    this.topics = new Topics(registries);
+    this.schemas = new Schemas(registries);
+    this.topics = new Topics(registries, this.schemas);
     this.subscriptions = new Subscriptions(registries, this.topics, allowedHosts);
     this.snapshots = new Snapshots(registries, this.topics, this.subscriptions);
     this.streams = new StreamDirectory(context.gateway);

@@ -159,7 +159,8 @@ export const pubsub: QueueDriver = {
           headers: received.message.attributes ?? {},
           ack: () => client.ack(subscriptionOf(queue), [received]),
         })),
-      requestUnsupported: async () => void (await client.call("ListSchemas", { parent: "projects/test" })),
+      requestUnsupported: async () =>
+        void (await client.call("CreateTopic", { name: topicOf("encrypted"), kmsKeyName: "key" })),
       destroy: () => void client.close(),
     };
   },

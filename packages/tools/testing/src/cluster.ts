@@ -182,8 +182,8 @@ class ClusterInProcess implements TestCluster {
     const random = this.#world.random.stream("cluster");
     this.clusterId = uuidToText(Uint8Array.from({ length: 16 }, () => random.integer(0, 255)));
     const clients = this.#machine(clientHost);
-    this.#gateway = real.network && new Gateway(real.network, clients.ports.network);
     this.#tcpGateway = new TcpGateway(nodeTcp, clients.ports.tcp);
+    this.#gateway = real.network && new Gateway(real.network, clients.ports.network, this.#tcpGateway);
     const nodes = Array.from({ length: brokers }, (_, at) => at + 1);
     this.#nodes = nodes.map((node) => {
       const topology = {

@@ -12,34 +12,47 @@ import type {
   MessageNetwork,
   OutgoingStream,
   StreamEvents,
+  TcpNetwork,
 } from "@varve/runtime";
+import type { TcpGateway } from "./tcp-gateway.ts";
 
 const closeGraceMs = 0;
+
+/** The simulated network cannot share a port between gRPC and HTTP/1.1, so the latter gets one that is otherwise unused. */
+const http1AddressOf = (address: string): string => address.replace(/\d+$/, "1");
 
 export class Gateway {
   readonly #outside: MessageNetwork;
   readonly #inside: MessageNetwork;
+  readonly #tcp: TcpGateway;
   /** Real listeners, keyed by the simulated address that they forward to. */
   readonly #proxies = new Map<string, MessageListener>();
 
   /**
    * @param outside the real network.
    * @param inside the simulated network of a host that outlives the gateway.
+   * @param tcp forwards the connections that speak HTTP/1.1.
    */
-  constructor(outside: MessageNetwork, inside: MessageNetwork) {
+  constructor(outside: MessageNetwork, inside: MessageNetwork, tcp: TcpGateway) {
+    this.#tcp = tcp;
     this.#outside = outside;
     this.#inside = inside;
   }
 
   /** Wraps a node's network so that each listener on `addresses` also gets, and reports, a real address. */
-  networkOf(network: MessageNetwork, addresses: readonly string[]): MessageNetwork {
+  networkOf(network: MessageNetwork, tcp: TcpNetwork, addresses: readonly string[]): MessageNetwork {
     return {
       connect: (to: string, options: ConnectOptions) => network.connect(to, options),
       listen: async (options, accept) => {
         const listener = await network.listen(options, accept);
         if (!addresses.includes(options.address)) return listener;
         const proxy = this.#proxies.get(options.address) ?? (await this.#open(options));
-        return { address: proxy.address, close: (graceMs) => listener.close(graceMs) };
+        const http1 = options.onHttp1 && (await tcp.listen(http1AddressOf(options.address), options.onHttp1));
+        const close = (graceMs: number) => {
+          http1?.close();
+          return listener.close(graceMs);
+        };
+        return { address: proxy.address, close };
       },
     };
   }
@@ -61,7 +74,9 @@ export class Gateway {
       };
       return { isAuthenticated: true, closed };
     };
-    const proxy = await this.#outside.listen({ ...options, address: "127.0.0.1:0", onConnection }, (stream) =>
+    const onHttp1: ListenOptions["onHttp1"] =
+      options.onHttp1 && ((client) => this.#tcp.forward(client, http1AddressOf(options.address)));
+    const proxy = await this.#outside.listen({ ...options, address: "127.0.0.1:0", onConnection, onHttp1 }, (stream) =>
       this.#forward(stream, links.get(stream.connection)!),
     );
     this.#proxies.set(options.address, proxy);

@@ -121,7 +121,7 @@ export class TestNode {
     this.#incarnation = incarnation;
     const grpcProtocols = enabledProtocols(config).filter((name) => protocols[name].isGrpc);
     const proxied = [outsideAddress(config["node.id"]), ...grpcProtocols.map((name) => config[`${name}.listener`])];
-    const network: MessageNetwork = gateway?.networkOf(ports.network, proxied) ?? ports.network;
+    const network: MessageNetwork = gateway?.networkOf(ports.network, ports.tcp, proxied) ?? ports.network;
     const storage: { readonly disk: Disk; readonly openStore: OpenKeyValueStore } = disk ?? ports;
     const { signal } = new AbortController();
     const hooks = { fatal: (_: unknown, error: Error) => failed(error), serveGateway: this.http.prepare };

@@ -29,7 +29,7 @@ export class TcpGateway {
 
   /** @returns a real address for `target`. */
   async open(target: string, address = "127.0.0.1:0"): Promise<string> {
-    const listener = await this.#outside.listen(address, (client) => this.#forward(client, target));
+    const listener = await this.#outside.listen(address, (client) => this.forward(client, target));
     this.#listeners.set(listener.address, listener);
     this.#targets.set(listener.address, target);
     return listener.address;
@@ -50,7 +50,8 @@ export class TcpGateway {
     for (const client of this.#clients) client.destroy();
   }
 
-  #forward(client: TcpSocket, target: string): TcpEvents {
+  /** Connects a real socket to a simulated address. */
+  forward(client: TcpSocket, target: string): TcpEvents {
     this.#clients.add(client);
     const brokerEvents: TcpEvents = {
       data: (chunk) => withBroker((broker) => relay(chunk, broker, client)),

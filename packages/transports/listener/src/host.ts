@@ -98,6 +98,16 @@ export class ConnectionHost {
     return listener.address;
   }
 
+  /**
+   * Serves a protocol on the sockets that another server has accepted. `drain` closes `server`.
+   * @returns what takes such a socket.
+   */
+  share(protocol: ProtocolName, server: ProtocolServer): (socket: HostSocket) => TcpEvents {
+    const services = this.#servicesOf(protocol, server);
+    this.#protocols.set(protocol, services);
+    return (socket) => this.#accept(services, socket, { transport: "tcp", tlsOffer: "none" });
+  }
+
   /** Serves a socket whose WebSocket handshake is complete, for a protocol that is listening. */
   acceptWebSocket(protocol: ProtocolName, socket: HostSocket, client: WebSocketClient): TcpEvents {
     const services = this.#protocols.get(protocol);

@@ -132,6 +132,8 @@ export interface NamedRegistry<Attributes> extends NamedPulls, NamedWrites {
   list(caller: BusCaller, query: CatalogQuery, signal: AbortSignal): Promise<Listing<Named<Attributes>>>;
   /** Throws an audited denial. The methods that take a caller check their access, and audit their changes. */
   require(caller: BusCaller, access: NamedAccess, entry: Named<Attributes>): void;
+  /** As `require`, without an audit or an error. */
+  allows(caller: BusCaller, access: NamedAccess, entry: Named<Attributes>): boolean;
   /** The `share.owner` of the entry's group. A protocol that takes jobs itself passes it as `ifOwner`. */
   ownerOf(entry: Named<Attributes>): string;
   /** False once the entry's topic was deleted, as far as this node knows. */

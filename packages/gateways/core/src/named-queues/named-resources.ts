@@ -2,7 +2,7 @@
 
 import type { CatalogApi, CatalogTable } from "@varve/api";
 import type { BusCaller } from "../bus/contract.ts";
-import { requireAccess } from "./access.ts";
+import { hasAccess, requireAccess } from "./access.ts";
 import { audited } from "./audit.ts";
 import { Backlog } from "./backlog.ts";
 import type { Named, NamedAccess, NamedRegistry, NamedResources } from "./contract.ts";
@@ -57,6 +57,7 @@ function namedRegistry<Attributes>(
     watch: (listener) => entries.watch(listener),
     list: (caller, query, signal) => entries.list(caller, query, signal),
     require: (caller, access, entry) => requireAccess(caller, access, storedOf(entry)),
+    allows: (caller, access, entry) => hasAccess(caller, access, storedOf(entry)),
     ownerOf: (entry) => ownerOf(host, entry),
     hasTopic: (entry) => entries.topics.known(entry) !== undefined,
     create: (caller, name, spec, signal) => entries.create(caller, name, spec, signal),

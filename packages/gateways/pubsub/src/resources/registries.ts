@@ -1,14 +1,42 @@
-// What the gateway stores about topics, subscriptions and snapshots. Format: docs/formats/pubsub.md.
+// What the gateway stores about topics, subscriptions, snapshots and schemas. Format: docs/formats/pubsub.md.
 
 import type { CatalogTable } from "@varve/api";
-import type { BusCaller, Gateway, Named, NamedRegistry, ProtocolContext } from "@varve/gateway";
-import { type AclResource, ClusterError } from "@varve/model";
+import type { BusCaller, Gateway, JsonTable, Named, NamedRegistry, ProtocolContext } from "@varve/gateway";
+import { type AclResource, ClusterError, featureLevels, requireFeature } from "@varve/model";
 import { allPermissions, type Principal, unlimited } from "@varve/security";
 import { notFound } from "../errors.ts";
 import { resourcesMax } from "../limits.ts";
 import type { Labels } from "../names.ts";
+import type { binding } from "../wire/iam-messages.ts";
+import type { Decoded } from "../wire/schema.ts";
+import type { Encoding, Revision } from "./schema-revisions.ts";
 
-export interface TopicAttributes {
+export interface StoredPolicy {
+  /** Counts the changes, and is the etag. */
+  readonly revision: number;
+  readonly bindings: readonly Decoded<typeof binding>[];
+}
+
+export interface WithPolicy {
+  /** Only echoed. */
+  readonly policy?: StoredPolicy | undefined;
+}
+
+export interface StoredSchema extends WithPolicy {
+  /** The latest first. Never empty. */
+  readonly revisions: readonly Revision[];
+}
+
+export interface SchemaSettings {
+  readonly schema: string;
+  readonly encoding: Encoding;
+  /** Both are empty for no bound. */
+  readonly firstRevisionId: string;
+  readonly lastRevisionId: string;
+}
+
+export interface TopicAttributes extends WithPolicy {
+  readonly schemaSettings?: SchemaSettings | undefined;
   readonly labels: Labels;
   readonly retentionMs?: number | undefined;
   /** The longest retention that a subscription has needed. */
@@ -37,7 +65,7 @@ export interface PushSettings {
   readonly owner: Principal;
 }
 
-export interface SubscriptionAttributes extends TopicLink {
+export interface SubscriptionAttributes extends TopicLink, WithPolicy {
   readonly labels: Labels;
   readonly ackDeadlineSeconds: number;
   readonly retainsAcked: boolean;
@@ -56,7 +84,7 @@ export interface SubscriptionAttributes extends TopicLink {
   readonly push?: PushSettings | undefined;
 }
 
-export interface SnapshotAttributes extends TopicLink {
+export interface SnapshotAttributes extends TopicLink, WithPolicy {
   readonly labels: Labels;
   readonly expiresAtMs: number;
   readonly owner: Principal;
@@ -77,6 +105,7 @@ export interface Registries {
   readonly topics: NamedRegistry<TopicAttributes>;
   readonly subscriptions: NamedRegistry<SubscriptionAttributes>;
   readonly snapshots: NamedRegistry<SnapshotAttributes>;
+  readonly schemas: JsonTable<StoredSchema>;
 }
 
 export interface Call {
@@ -98,7 +127,13 @@ export function openRegistries({ gateway, catalog }: ProtocolContext): Registrie
     topics: named.registry("pubsub", table("topics")),
     subscriptions: named.registry("pubsub", table("subscriptions")),
     snapshots: named.registry("pubsub", table("snapshots")),
+    schemas: named.table({ ...table("schemas"), entriesMax: resourcesMax }),
   };
+}
+
+/** @throws {ClusterError} while an older node, which would not validate messages or keep a policy, may be running. */
+export function requireNewForms({ gateway }: Registries, feature: string): void {
+  requireFeature(feature, featureLevels.pubsubSchemas, gateway.node.featureLevel);
 }
 
 /** For the gateway's own bookkeeping, after the caller's permission for the whole operation was checked. */

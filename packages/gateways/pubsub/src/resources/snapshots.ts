@@ -7,6 +7,7 @@ import { applyMask, labelMap, parseLabels, parseName } from "../names.ts";
 import type * as messages from "../wire/messages.ts";
 import type { Decoded } from "../wire/schema.ts";
 import { ackAgain, ackedRanges } from "./ack-state.ts";
+import { warnOfInertFields } from "./inert-fields.ts";
 import { type Call, missing, principalOf, type Registries, type Snapshot } from "./registries.ts";
 import type { Subscriptions } from "./subscriptions.ts";
 import { type Topics, topicNameOf } from "./topics.ts";
@@ -59,6 +60,7 @@ export class Snapshots {
     const spec = { topic: { topic, topicId }, group, attributes };
     const { entry, isNew } = await snapshots.create(caller, name, spec, signal);
     if (!isNew) throw alreadyExists(name);
+    warnOfInertFields(this.#registries, request);
     // If the node dies before this, the snapshot only keeps more than it needs.
     await snapshots.reset(caller, entry, { offsets }, signal);
     return entry;

@@ -43,7 +43,7 @@ export function parseSubscription(
   message: SubscriptionMessage,
 ): Omit<SubscriptionAttributes, keyof TopicLink | "deadLetter" | "push"> {
   const { bigqueryConfig, cloudStorageConfig, bigtableConfig, expirationPolicy, retryPolicy, filter } = message;
-  if (bigqueryConfig?.destination || cloudStorageConfig?.destination || bigtableConfig?.destination)
+  if (bigqueryConfig?.table || cloudStorageConfig?.bucket || bigtableConfig?.table)
     throw unimplemented("export subscriptions");
   if (message.messageTransforms) throw unimplemented("message transforms");
   if (message.enableExactlyOnceDelivery && message.pushConfig?.pushEndpoint)
@@ -128,5 +128,6 @@ export function subscriptionMessage({ name, attributes }: Subscription, topic: T
     cloudStorageConfig: undefined,
     bigtableConfig: undefined,
     messageTransforms: false,
+    tags: false,
   };
 }

@@ -7,6 +7,7 @@ import { applyMask, parseName } from "../names.ts";
 import type { AllowedHosts } from "../push/allowed-hosts.ts";
 import type * as messages from "../wire/messages.ts";
 import type { Decoded } from "../wire/schema.ts";
+import { warnOfInertFields } from "./inert-fields.ts";
 import {
   type Call,
   missing,
@@ -33,12 +34,14 @@ import type { Topics } from "./topics.ts";
 class Conflict extends Error {}
 
 export class Subscriptions {
+  readonly #registries: Registries;
   readonly #registry: Registries["subscriptions"];
   readonly #clock: Clock;
   readonly #topics: Topics;
   readonly #pushHosts: AllowedHosts;
 
   constructor(registries: Registries, topics: Topics, pushHosts: AllowedHosts) {
+    this.#registries = registries;
     this.#registry = registries.subscriptions;
     this.#clock = registries.gateway.ports.clock;
     this.#topics = topics;
@@ -77,6 +80,7 @@ export class Subscriptions {
     const spec = { topic: { topic: topic.topic, topicId: topic.topicId }, group, attributes };
     const { entry, isNew } = await this.#registry.create(call.caller, name, spec, call.signal);
     if (!isNew) throw alreadyExists(name);
+    warnOfInertFields(this.#registries, message);
     try {
       if (fields.retainsAcked) await this.#topics.retain(call, topic, fields.retentionMs);
     } catch (error) {
@@ -161,6 +165,7 @@ export class Subscriptions {
     const before = subscriptionMessage(current, topic);
     const after = change(before);
     const fields = parseSubscription(after);
+    warnOfInertFields(this.#registries, after);
     let { push, deadLetter } = current.attributes;
     if (after.pushConfig !== before.pushConfig) {
       push = this.#parsePush(call, after.pushConfig);

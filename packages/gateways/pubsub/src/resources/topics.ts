@@ -8,6 +8,8 @@ import { retentionMsDefault, topicMessageBytesMax } from "../limits.ts";
 import { applyMask, deletedTopicName, labelMap, parseLabels, parseName, parseRetention } from "../names.ts";
 import * as messages from "../wire/messages.ts";
 import type { Decoded } from "../wire/schema.ts";
+import { encodings } from "../wire/schema-messages.ts";
+import { warnOfInertFields } from "./inert-fields.ts";
 import { listPage } from "./paging.ts";
 import {
   type Call,
@@ -19,6 +21,8 @@ import {
   type TopicLink,
   unchecked,
 } from "./registries.ts";
+import { encodingNameOf, encodingOf } from "./schema-revisions.ts";
+import type { Schemas } from "./schemas.ts";
 
 type TopicMessage = Decoded<typeof messages.topic>;
 
@@ -38,8 +42,10 @@ const mutableFields = [
 export class Topics {
   readonly #registries: Registries;
   readonly #topics: Registries["topics"];
+  readonly #schemas: Schemas;
 
-  constructor(registries: Registries) {
+  constructor(registries: Registries, schemas: Schemas) {
+    this.#schemas = schemas;
     this.#registries = registries;
     this.#topics = registries.topics;
   }
@@ -69,6 +75,7 @@ export class Topics {
     const { caller, signal } = call;
     const { name } = message;
     const attributes = { ...parseTopic(message), retentionMsMin: 0, generation: 0 };
+    if (attributes.schemaSettings) await this.#schemas.checkSettings(call, attributes.schemaSettings);
     const config = {
       "max.message.bytes": topicMessageBytesMax,
       "message.timestamp.type": "LogAppendTime",
@@ -76,17 +83,24 @@ export class Topics {
     } as const;
     const spec = { topic: { name: parseName(name, "topics").id, config }, attributes };
     const { entry, isNew } = await this.#topics.create(caller, name, spec, signal);
+    warnOfInertFields(this.#registries, message);
     if (isNew) return entry;
     if (entry.attributes.deletedBy === undefined) throw alreadyExists(name);
     return this.#createAgain(call, entry, attributes);
   }
 
   async update(call: Call, { topic, updateMask }: Decoded<typeof messages.updateTopicRequest>): Promise<Topic> {
-    const { name } = await this.find(call, topic?.name ?? "");
-    return this.#change(call, name, (current) => ({
+    const found = await this.find(call, topic?.name ?? "");
+    this.#topics.require(call.caller, "alter", found);
+    const change = (current: Topic) => ({
       ...current.attributes,
       ...parseTopic(applyMask(topicMessage(current), topic!, updateMask, mutableFields)),
-    }));
+    });
+    const { schemaSettings } = change(found);
+    if (schemaSettings && JSON.stringify(schemaSettings) !== JSON.stringify(found.attributes.schemaSettings))
+      await this.#schemas.checkSettings(call, schemaSettings);
+    warnOfInertFields(this.#registries, topic);
+    return this.#change(call, found.name, change);
   }
 
   /** Makes the topic keep acked messages for at least this long, which needs `alter-configs` if it does not yet. */
@@ -192,6 +206,7 @@ export function topicNameOf(topic: Topic | undefined): string {
 }
 
 export function topicMessage({ name, attributes }: Topic): TopicMessage {
+  const { schemaSettings: settings } = attributes;
   return {
     name,
     labels: labelMap(attributes.labels),
@@ -199,24 +214,27 @@ export function topicMessage({ name, attributes }: Topic): TopicMessage {
     messageRetentionDuration: attributes.retentionMs,
     state: messages.activeState,
     kmsKeyName: "",
-    schemaSettings: undefined,
+    schemaSettings: settings && { ...settings, encoding: encodings.indexOf(encodingNameOf(settings.encoding)) },
     ingestionDataSourceSettings: false,
     messageTransforms: false,
+    tags: false,
   };
 }
 
-function parseTopic(message: TopicMessage): Pick<TopicAttributes, "labels" | "retentionMs" | "storagePolicy"> {
+function parseTopic(
+  message: TopicMessage,
+): Pick<TopicAttributes, "labels" | "retentionMs" | "storagePolicy" | "schemaSettings"> {
   if (message.kmsKeyName !== "") throw unimplemented("kms_key_name");
-  if (message.schemaSettings?.schema) throw unimplemented("Pub/Sub's schemas");
   if (message.ingestionDataSourceSettings) throw unimplemented("import topics");
   if (message.messageTransforms) throw unimplemented("message transforms");
   if (message.messageStoragePolicy?.allowedPersistenceRegions.some(({ length }) => length > regionLengthMax))
     throw invalidArgument(`a region of message_storage_policy may have at most ${regionLengthMax} characters`);
-  const retentionMs = message.messageRetentionDuration;
+  const { messageRetentionDuration: retentionMs, schemaSettings: settings } = message;
   return {
     labels: parseLabels(message.labels),
     retentionMs: retentionMs ? parseRetention(retentionMs) : undefined,
     storagePolicy: message.messageStoragePolicy,
+    schemaSettings: settings?.schema ? { ...settings, encoding: encodingOf(settings.encoding) } : undefined,
   };
 }
 

@@ -8,19 +8,24 @@ export const empty = {} as const;
 export const nameRequest = { name: [1, "string"] } as const;
 /** `parent` is a project or a topic. */
 export const listRequest = { parent: [1, "string"], pageSize: [2, "int"], pageToken: [3, "string"] } as const;
-export const nameList = { names: [1, "strings"], nextPageToken: [2, "string"] } as const;
-const fieldMask = { paths: [1, "strings", 100] } as const;
+export const subscriptionNames = { subscriptions: [1, "strings"], nextPageToken: [2, "string"] } as const;
+export const snapshotNames = { snapshots: [1, "strings"], nextPageToken: [2, "string"] } as const;
+export const fieldMask = { paths: [1, "strings", 100] } as const;
 
 export const topic = {
   name: [1, "string"],
   labels: [2, "map", labelsMax as number],
   messageStoragePolicy: [3, { allowedPersistenceRegions: [1, "strings", 100], enforceInTransit: [2, "bool"] }],
   kmsKeyName: [5, "string"],
-  schemaSettings: [6, { schema: [1, "string"] }],
+  schemaSettings: [
+    6,
+    { schema: [1, "string"], encoding: [2, "int"], firstRevisionId: [3, "string"], lastRevisionId: [4, "string"] },
+  ],
   messageRetentionDuration: [8, "time"],
   state: [9, "int"],
   ingestionDataSourceSettings: [10, "present"],
   messageTransforms: [13, "present"],
+  tags: [14, "present"],
 } as const;
 export const updateTopicRequest = {
   topic: [1, topic as typeof topic],
@@ -48,8 +53,6 @@ export const pushConfig = {
   pubsubWrapper: [4, "present"],
   noWrapper: [5, { writeMetadata: [1, "bool"] }],
 } as const;
-/** Of BigQuery, Cloud Storage or Bigtable. An empty one means none. */
-const exportConfig = { destination: [1, "string"] } as const;
 
 export const subscription = {
   name: [1, "string"],
@@ -67,11 +70,12 @@ export const subscription = {
   detached: [15, "bool"],
   enableExactlyOnceDelivery: [16, "bool"],
   topicMessageRetentionDuration: [17, "time"],
-  bigqueryConfig: [18, exportConfig as typeof exportConfig],
+  bigqueryConfig: [18, { table: [1, "string"] }],
   state: [19, "int"],
-  cloudStorageConfig: [22, exportConfig as typeof exportConfig],
+  cloudStorageConfig: [22, { bucket: [1, "string"] }],
   messageTransforms: [25, "present"],
-  bigtableConfig: [27, exportConfig as typeof exportConfig],
+  tags: [26, "present"],
+  bigtableConfig: [27, { table: [1, "string"] }],
 } as const;
 export const updateSubscriptionRequest = {
   subscription: [1, subscription as typeof subscription],
@@ -140,6 +144,7 @@ export const createSnapshotRequest = {
   name: [1, "string"],
   subscription: [2, "string"],
   labels: [3, "map", labelsMax as number],
+  tags: [4, "present"],
 } as const;
 export const updateSnapshotRequest = {
   snapshot: [1, snapshot as typeof snapshot],

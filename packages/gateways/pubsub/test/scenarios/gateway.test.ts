@@ -6,6 +6,7 @@ import { expiryScenarios } from "./expiry.ts";
 import { pushScenarios } from "./push.ts";
 import { resourceScenarios } from "./resources.ts";
 import { Scene } from "./scene.ts";
+import { schemaScenarios } from "./schemas.ts";
 import { seekScenarios } from "./seek.ts";
 import { streamScenarios } from "./streams.ts";
 
@@ -13,6 +14,7 @@ const scene = await Scene.start();
 
 describe("resources", () => resourceScenarios(scene));
 describe("delivery", () => deliveryScenarios(scene));
+describe("schemas", () => schemaScenarios(scene));
 describe("seek", () => seekScenarios(scene));
 describe("expiry", () => expiryScenarios(scene));
 describe("push", () => pushScenarios(scene));

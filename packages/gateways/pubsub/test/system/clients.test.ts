@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Message, PubSub, type Subscription } from "@google-cloud/pubsub";
+import { type Message, PubSub, type Subscription, v1 } from "@google-cloud/pubsub";
 import { startCluster } from "@varve/testing";
 import { loadHttp2Network } from "@varve/transport-grpc";
 import { Kafka, logLevel, Partitioners } from "kafkajs";
@@ -54,7 +54,41 @@ test("ordered messages arrive in order through another node, under flow control"
   expect(even.map(({ data }) => Number(data.toString()))).toEqual(numbers.filter((number) => number % 2 === 0));
   expect(new Set(messages.map(({ id }) => id))).toEqual(new Set(ids));
   await expect(first.createTopic("orders")).rejects.toMatchObject({ code: 6 });
-  await expect(topic.iam.getPolicy()).rejects.toMatchObject({ code: 12 });
+});
+
+test("an IAM policy is stored, and a schema rejects a message", async () => {
+  const schema = await first.createSchema("point", "AVRO", '{"type":"array","items":"int"}');
+  const schemaSettings = { schema: await schema.getName(), encoding: "JSON" } as const;
+  const [topic] = await first.createTopic({ name: "points", schemaSettings });
+  await topic.publishMessage({ json: [1, 2] });
+  await expect(topic.publishMessage({ json: ["x"] })).rejects.toMatchObject({ code: 3 });
+
+  const [{ etag }] = await topic.iam.getPolicy();
+  const bindings = [{ role: "roles/pubsub.publisher", members: ["user:alice@example.com"] }];
+  await topic.iam.setPolicy({ etag, bindings });
+  expect((await second.topic("points").iam.getPolicy())[0]).toMatchObject({ bindings });
+  await expect(topic.iam.setPolicy({ etag, bindings: [] })).rejects.toMatchObject({ code: 10 });
+  await expect.poll(() => cluster.log.join("\n")).toContain("stored but not enforced");
+});
+
+test("the client's REST transport publishes, pulls and acks on the same port", async () => {
+  const [apiEndpoint, port] = cluster.protocolAddresses.pubsub[2]!.split(":");
+  // With a client of its own, the library looks for no credentials.
+  const authClient = first.auth.fromAPIKey("dummy") as never;
+  const options = { fallback: true, protocol: "http", apiEndpoint, port: Number(port), authClient } as const;
+  const [publisher, subscriber] = [new v1.PublisherClient(options), new v1.SubscriberClient(options)];
+  const [topic, subscription] = ["projects/shop/topics/rest", "projects/shop/subscriptions/rest"];
+  await publisher.createTopic({ name: topic });
+  await subscriber.createSubscription({ name: subscription, topic, retryPolicy: { minimumBackoff: { seconds: 2 } } });
+  const message = { data: Buffer.of(0, 255, 254), attributes: { color: "red" } };
+  await publisher.publish({ topic, messages: [message] });
+  const [{ receivedMessages }] = await subscriber.pull({ subscription, maxMessages: 5 });
+  expect(receivedMessages).toMatchObject([{ message }]);
+  await subscriber.acknowledge({ subscription, ackIds: [receivedMessages![0]!.ackId!] });
+  const update = { topic: { name: topic, messageRetentionDuration: { seconds: 900 } } };
+  await publisher.updateTopic({ ...update, updateMask: { paths: ["message_retention_duration"] } });
+  expect((await first.topic("rest").getMetadata())[0].messageRetentionDuration).toMatchObject({ seconds: "900" });
+  expect((await publisher.listTopicSubscriptions({ topic }))[0]).toEqual([subscription]);
 });
 
 test("the client confirms an exactly-once ack, and reports one that has lost its message", async () => {
@@ -149,6 +183,8 @@ test("a test cluster serves the client too", async () => {
   const [message] = (await once(subscription, "message")) as [Message];
   expect(message.data.toString()).toBe("hello");
   message.ack();
+  const listing = await fetch(`http://${local.protocolAddresses.pubsub[0]}/v1/projects/shop/topics`);
+  expect(await listing.json()).toMatchObject({ topics: [{ name: "projects/shop/topics/greetings" }] });
   await subscription.close();
   await client.close();
 });

@@ -7,6 +7,7 @@ import {
   type ConnectionOwner,
   type IncomingConnection,
   type IncomingStream,
+  type ListenOptions,
   type Logger,
   MemoryPool,
   type MessageListener,
@@ -96,6 +97,7 @@ export interface GrpcProtocolOptions
   readonly unavailable: () => string | undefined;
   /** Counts a connection against the limit of all gateways. @returns what frees its place, or why it has none. */
   readonly admit: (hasAuthenticated: () => boolean, evict: () => void) => (() => void) | string;
+  readonly onHttp1?: ListenOptions["onHttp1"];
 }
 
 /** As `serveGrpc`, with only the protocol's methods. Draining also closes `protocol`. */
@@ -115,7 +117,7 @@ export async function serveGrpcProtocol(protocol: GrpcProtocol, options: GrpcPro
 }
 
 type ServerOptions = GrpcListenerOptions &
-  Partial<Pick<GrpcProtocolOptions, "unavailable" | "admit">> & { readonly protocol?: GrpcProtocol };
+  Partial<Pick<GrpcProtocolOptions, "unavailable" | "admit" | "onHttp1">> & { readonly protocol?: GrpcProtocol };
 
 /** A pool whose shares match the credit that produce streams are granted. */
 export function requestPool(poolBytesMax: number): MemoryPool {
@@ -200,7 +202,7 @@ class GrpcServer implements GrpcListener {
 
   /** @throws if an address is in use, after closing the endpoints already bound. */
   async listen(): Promise<void> {
-    const { network, logger, protocol } = this.#options;
+    const { network, logger, protocol, onHttp1 } = this.#options;
     const { streamsPerConnectionMax } = this.#host.context.limits;
     const sessionless = [securityMethods.Login.path, healthMethods.Check.path, healthMethods.Watch.path];
     const methods = protocol?.methods ?? [...sessionMethods(), ...this.#host.gateway.methods, ...sessionless];
@@ -210,7 +212,7 @@ class GrpcServer implements GrpcListener {
       for (const endpoint of this.#endpoints) {
         const { address, gatekeeper, tls } = endpoint;
         const onConnection = (connection: IncomingConnection) => this.#connected(connection, gatekeeper);
-        endpoint.listener = await network.listen({ ...common, address, tls, onConnection }, (stream) =>
+        endpoint.listener = await network.listen({ ...common, address, tls, onConnection, onHttp1 }, (stream) =>
           this.#accept(stream),
         );
         if (protocol === undefined) logger.info("gRPC listener started", { address: endpoint.listener.address });

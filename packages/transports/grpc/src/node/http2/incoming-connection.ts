@@ -41,6 +41,8 @@ export interface ListenerSettings {
 
 export interface IncomingConnectionOptions extends ListenOptions, ListenerSettings {
   readonly accept: Accept;
+  /** Gets the socket, with its input unread, if the client speaks HTTP/1.1. */
+  readonly handOver?: (() => void) | undefined;
 }
 
 const disconnected: StreamStatus = { status: "UNAVAILABLE", message: "the server closed the connection" };
@@ -61,6 +63,7 @@ export class Http2IncomingConnection implements IncomingConnection {
   #loginWindow: LoginWindow | undefined;
   #hasBulkStream = false;
   #isClosed = false;
+  #isHandedOver = false;
 
   constructor(socket: Socket, security: ConnectionSecurity, options: IncomingConnectionOptions) {
     this.address = formatAddress(socket.remoteAddress, socket.remotePort);
@@ -70,14 +73,10 @@ export class Http2IncomingConnection implements IncomingConnection {
     this.#options = options;
     this.#idleTimer = setTimeout(() => this.#streams.size === 0 && this.drain(), idleConnectionMs).unref();
     // "close" follows every error.
-    socket.on("error", ignore).once("readable", this.#onFirstBytes);
-    socket.on("close", () => {
-      clearTimeout(this.#idleTimer);
-      this.#owner?.closed();
-    });
+    socket.on("error", ignore).once("readable", this.#onFirstBytes).on("close", this.#release);
     watchLiveness(
       {
-        socket: () => (socket.destroyed ? undefined : socket),
+        socket: () => (socket.destroyed || this.#isHandedOver ? undefined : socket),
         isPinged: () => true,
         ping: () => this.#session?.ping(),
         drop: () => socket.destroy(),
@@ -100,12 +99,25 @@ export class Http2IncomingConnection implements IncomingConnection {
     setTimeout(() => this.#socket.destroy(), lingerMsMax).unref();
   }
 
+  readonly #release = (): void => {
+    clearTimeout(this.#idleTimer);
+    this.#owner?.closed();
+  };
+
   /** The client's first bytes choose the framing. */
   readonly #onFirstBytes = (): void => {
     const socket = this.#socket;
     const first: Buffer | null = socket.read();
     // A port probe closes without sending anything.
     if (first === null || socket.destroyed) return void socket.destroy();
+    const { handOver } = this.#options;
+    if (handOver !== undefined && isHttp1(first)) {
+      this.#isHandedOver = true;
+      this.#isClosed = true;
+      socket.off("close", this.#release).unshift(first);
+      this.#release();
+      return handOver();
+    }
     const isOwn = asksForOwnFraming(first);
     socket.unshift(isOwn ? first.subarray(clientPreface.length) : first);
     this.#startSession(isOwn);
@@ -199,6 +211,12 @@ export class Http2IncomingConnection implements IncomingConnection {
     const { receiveWindowBytes, onWidened } = this.#options;
     this.#session!.widen(receiveWindowBytes, receiveWindowBytes * streamsPerConnectionWindow, onWidened);
   }
+}
+
+/** Whether the bytes start like the name of a method, other than the PRI of HTTP/2's preface. */
+function isHttp1(first: Buffer): boolean {
+  const start = first.toString("latin1", 0, 3);
+  return /^[A-Z]+$/.test(start) && !"PRI".startsWith(start);
 }
 
 /** Both types have a `message`, but only a status has a string there. */

@@ -11,7 +11,7 @@ import {
   type StreamStatus,
   splitAddress,
 } from "@varve/runtime";
-import { type TlsAcceptor, tlsAcceptor } from "@varve/runtime/node";
+import { adoptSocket, type TlsAcceptor, tlsAcceptor } from "@varve/runtime/node";
 import { initialWindowBytes } from "../session.ts";
 import { explainMsMax } from "../settings.ts";
 import { tlsFailure } from "../trailers.ts";
@@ -41,9 +41,10 @@ export class Http2Listener implements MessageListener {
     };
     this.#options = { ...options, ...settings, accept: admit };
     const explain = (socket: Socket, cause: string): void => this.#explain(socket, cause);
+    // A proxy for gRPC may offer both, so HTTP/2 comes first.
+    const alpn = options.onHttp1 === undefined ? ["h2"] : ["h2", "http/1.1"];
     this.#acceptor =
-      options.tls &&
-      tlsAcceptor(options.tls, { alpn: ["h2"], explain }, (socket, security) => this.#serve(socket, security));
+      options.tls && tlsAcceptor(options.tls, { alpn, explain }, (socket, security) => this.#serve(socket, security));
   }
 
   /**
@@ -115,7 +116,13 @@ export class Http2Listener implements MessageListener {
   #serve(socket: Socket, security: ConnectionSecurity): void {
     // The peer reset the connection while it was in the backlog.
     if (socket.remoteAddress === undefined) return void socket.destroy();
-    this.#connections.set(socket, new Http2IncomingConnection(socket, security, this.#options));
+    const { onHttp1 } = this.#options;
+    const handOver = () => {
+      this.#connections.delete(socket);
+      adoptSocket(socket, security, onHttp1!);
+    };
+    const options = onHttp1 === undefined ? this.#options : { ...this.#options, handOver };
+    this.#connections.set(socket, new Http2IncomingConnection(socket, security, options));
     socket.on("close", () => this.#connections.delete(socket));
   }
 
