@@ -69,6 +69,7 @@ catalog:
   protobufjs: 7.6.5
   protobufjs-cli: 1.3.3
   publint: 0.3.25
+  rascal: 21.0.1
   re2js: 2.10.0
   redis: 6.4.0
   reflect-metadata: 0.2.2
@@ -96,6 +97,7 @@ allowBuilds:
   node: true
   protobufjs: false
   classic-level: false
+  core-js-pure: false
   esbuild: false
   cpu-features: false
   ssh2: false

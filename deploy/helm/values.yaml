@@ -60,8 +60,9 @@ gateway:
   enabled: false
 
 # Any of mqtt (port 1883), nats (4222), redis (6379), zeromq (5555), amqp (5672), stomp (61613), sqs (9324),
-# pubsub (8085), pulsar (6650) and registry (18081), on the bootstrap Service and the external ones, where pulsar has
-# port 6652. zeromq has no TLS, and needs `insecure`. The setting gateway.routes chooses the topics of subjects.
+# pubsub (8085), pulsar (6650), registry (18081) and management (15672), on the bootstrap Service and the external
+# ones, where pulsar has port 6652. zeromq has no TLS, and needs `insecure`. The setting gateway.routes chooses the
+# topics of subjects.
 protocols: []
 
 # A Service per node for clients outside Kubernetes, with port 7072 for the SDK, 9094 for Kafka and 6652 for Pulsar.

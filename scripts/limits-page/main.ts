@@ -1,5 +1,6 @@
 // Prints docs/reference/limits.md: the limits that a user can reach, with their values from the source.
 
+import { amqpConfigTable } from "../../packages/base/model/src/config/amqp-config.ts";
 import * as model from "../../packages/base/model/src/index.ts";
 import * as record from "../../packages/base/record/src/decompressed-size.ts";
 import { schemaLimits as schemas } from "../../packages/base/schemas/src/limits.ts";
@@ -22,6 +23,7 @@ import * as cluster from "../../packages/controller/src/limits.ts";
 import * as amqpBoth from "../../packages/gateways/amqp/src/limits.ts";
 import * as amqp10 from "../../packages/gateways/amqp/src/v10/limits.ts";
 import * as amqp from "../../packages/gateways/amqp/src/v091/limits.ts";
+import * as management from "../../packages/gateways/amqp-management/src/limits.ts";
 import { loneFrameMatchBytes } from "../../packages/gateways/core/src/bus/message.ts";
 import { catchUpMs } from "../../packages/gateways/core/src/commands/log-ends.ts";
 import * as gateway from "../../packages/gateways/core/src/limits.ts";
@@ -202,7 +204,7 @@ ${header}
 [Declarations](#exchanges-and-bindings) have limits too.
 
 ${header}
-| Message body | ${count(exchanges.bodyBytesMax)} bytes, also in STOMP, and for a whole message in AMQP 1.0; less if a topic's \`max.message.bytes\` is lower | 406 |
+| Message body | \`amqp.message.bytes\`, at most ${count(amqpConfigTable["amqp.message.bytes"].max)} bytes, also in STOMP, and for a whole message in AMQP 1.0; less if a topic's \`max.message.bytes\` is lower | 406 |
 | Properties and headers of a delivery | One frame of the consumer's \`frame_max\` | 406, and the message stays in its queue |
 | Frame; nesting of tables and arrays | ${size(amqp.frameBytesMax)}; ${amqp.tableDepthMax} | 501; 502 |
 | Channels; consumers per connection | ${count(amqp.channelsMax)}; ${count(amqp.connectionConsumersMax)}. Each counts as a subscription of ${size(amqpBoth.endpointBytes)}. | 530; 506 without memory |
@@ -210,6 +212,14 @@ ${header}
 | Messages of a transaction | ${size(amqpBoth.transactionBytesMax)} | 406 |
 | Commands that wait for slow ones, per connection | ${size(amqp.backlogBytesMax)} | The connection is paused |
 | Those commands, transactions and incomplete messages on a node † | ${size(amqpBoth.nodeBufferBytesMax)} | 506 |
+
+## RabbitMQ management
+
+${header}
+| Request | ${size(management.requestBytesMax)} | 413 |
+| Items of a page; of a listing without pages, or of exported definitions | ${count(management.pageSizeMax)}; ${count(management.listedItemsMax)} | 400 |
+| One user's requests in progress on a node | ${count(management.requestsPerUserMax)} | 429 |
+| Policies per virtual host; characters of a pattern, with its repeats written out | ${count(exchanges.policiesPerHostMax)}; ${count(exchanges.patternSizeMax)} | 400 |
 
 ## Registered records
 

@@ -40,7 +40,7 @@ const exchangeImports = [...protocolImports, "gateway-exchanges"] as const;
 // biome-ignore format: keeps the list compact
 const protocolGateways = [
   "gateway-mqtt", "gateway-nats", "gateway-redis", "gateway-zeromq", "gateway-exchanges", "gateway-amqp", "gateway-stomp",
-  "gateway-sqs", "gateway-pubsub", "gateway-pulsar", "gateway-schema-registry",
+  "gateway-sqs", "gateway-pubsub", "gateway-pulsar", "gateway-schema-registry", "gateway-amqp-management",
 ] as const;
 
 /** By name without the scope, from the bottom. A package may import only from rows before its own. */
@@ -197,6 +197,11 @@ export const packageRules: Readonly<Record<string, PackageRule>> = {
     mayImport: protocolImports,
   },
   "gateway-amqp": { directory: "gateways/amqp", job: "the gateway over AMQP", mayImport: exchangeImports },
+  "gateway-amqp-management": {
+    directory: "gateways/amqp-management",
+    job: "RabbitMQ's management HTTP API",
+    mayImport: exchangeImports,
+  },
   "gateway-stomp": { directory: "gateways/stomp", job: "the gateway over STOMP", mayImport: exchangeImports },
   "gateway-sqs": { directory: "gateways/sqs", job: "the gateway over Amazon SQS", mayImport: protocolImports },
   "gateway-pubsub": {

@@ -5,7 +5,10 @@ advertised.listener: {}
 advertised.pulsar.external.listener: {}
 advertised.pulsar.listener: {}
 allow.everyone.if.no.acl.found: {"pattern":"^(true|false|1|0)$","form":"true or false"}
+amqp.auto.create.queues: {"pattern":"^(true|false|1|0)$","form":"true or false"}
+amqp.auto.create.virtual.hosts: {"pattern":"^(true|false|1|0)$","form":"true or false"}
 amqp.listener: {}
+amqp.message.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"1024","max":"12000000"}
 audit.log.file: {}
 auto.balance.enable: {"pattern":"^(true|false|1|0)$","form":"true or false"}
 auto.balance.join.delay.ms: {"pattern":"^(-?([0-9]+|(([0-9]+ *ms|[0-9]+([.][0-9]+)? *[smhdw]) *)+))$","form":"a whole number of milliseconds or a duration such as 30s, 1h30m or 7d","min":"1000","max":"2592000000"}
@@ -82,6 +85,7 @@ log.roll.hours: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"1","max
 log.roll.jitter.ms: {"pattern":"^(-?([0-9]+|(([0-9]+ *ms|[0-9]+([.][0-9]+)? *[smhdw]) *)+))$","form":"a whole number of milliseconds or a duration such as 30s, 1h30m or 7d","min":"0","max":"9223372036854775807"}
 log.roll.ms: {"pattern":"^(-?([0-9]+|(([0-9]+ *ms|[0-9]+([.][0-9]+)? *[smhdw]) *)+))$","form":"a whole number of milliseconds or a duration such as 30s, 1h30m or 7d","min":"1","max":"9223372036854775807"}
 log.segment.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"4096","max":"2147483647"}
+management.listener: {}
 memory.pool.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"16777216","max":"68719476736"}
 message.max.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"61","max":"12582912"}
 min.insync.replicas: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"1","max":"32767"}

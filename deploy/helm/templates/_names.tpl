@@ -56,7 +56,7 @@ varve/{{ .Release.Namespace }}/{{ include "varve.name" . }}
 
 {{/* The ports of the enabled protocol gateways by name, as JSON. */}}
 {{- define "varve.protocolPorts" -}}
-{{- $standard := dict "mqtt" 1883 "nats" 4222 "redis" 6379 "zeromq" 5555 "amqp" 5672 "stomp" 61613 "sqs" 9324 "pubsub" 8085 "pulsar" 6650 "registry" 18081 -}}
+{{- $standard := dict "mqtt" 1883 "nats" 4222 "redis" 6379 "zeromq" 5555 "amqp" 5672 "stomp" 61613 "sqs" 9324 "pubsub" 8085 "pulsar" 6650 "registry" 18081 "management" 15672 -}}
 {{- $ports := dict -}}
 {{- range .Values.protocols }}{{ $_ := set $ports . (get $standard .) }}{{ end -}}
 {{- toJson $ports -}}

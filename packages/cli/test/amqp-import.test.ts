@@ -77,15 +77,15 @@ test("everything that is not carried over is named, without secrets", () => {
     users: [{ name: "app", password_hash: "secret" }],
     permissions: [{ user: "app", vhost: "/" }],
     parameters: [{ component: "shovel", name: "east", value: { "src-uri": "amqp://app:secret@east" } }],
-    exchanges: [{ name: "amq.topic" }, { name: "hash", type: "x-consistent-hash" }],
+    exchanges: [{ name: "amq.topic" }, { name: "dice", type: "x-random" }],
     queues: [
-      { name: "log", type: "stream" },
+      { name: "log", type: "mqtt_qos0" },
       { name: "events", durable: false, auto_delete: true },
       { name: "a" },
       { name: "a" },
     ],
     bindings: [
-      { source: "hash", destination: "a" },
+      { source: "dice", destination: "a" },
       { source: "amq.topic", destination: "log" },
       { source: "amq.topic", destination: "a", arguments: [] },
     ],
@@ -94,15 +94,27 @@ test("everything that is not carried over is named, without secrets", () => {
     "user app",
     "permission app",
     "parameter east",
-    "exchange hash",
+    "exchange dice",
     "queue log",
     "queue events",
     "queue a",
-    "binding hash -> queue a",
+    "binding dice -> queue a",
     "binding amq.topic -> queue log",
   ]);
   expect(JSON.stringify(omissions)).not.toContain("secret");
   expect(declarations).toMatchObject({ exchanges: [], queues: [{ name: "a" }], bindings: [{ destination: "a" }] });
+});
+
+test("streams and consistent-hash exchanges are carried over", () => {
+  const { declarations, omissions } = plan({
+    exchanges: [{ name: "hash", type: "x-consistent-hash" }],
+    queues: [{ name: "log", type: "stream", arguments: { "x-max-age": "7D" } }],
+  });
+  expect(omissions).toEqual([]);
+  expect(declarations).toMatchObject({
+    exchanges: [{ type: "x-consistent-hash" }],
+    queues: [{ arguments: { "x-queue-type": "stream", "x-max-age": "7D" } }],
+  });
 });
 
 test("what an export of RabbitMQ 4 leaves unsaid is named", () => {

@@ -18,6 +18,7 @@ test.each([
     "redis=0, all, zeromq=off, sqs=off, pubsub=off, pulsar=off",
     { mqtt: "auto", nats: "auto", redis: 0, amqp: "auto", stomp: "auto", registry: "auto" },
   ],
+  ["amqp,management", { amqp: "auto", management: "auto" }],
   ["none", {}],
 ])("--enable %s", (text, choice) => {
   expect(parseProtocolChoice(text)).toEqual(choice);
@@ -26,7 +27,7 @@ test.each([
 test.each([
   [
     "jms",
-    'takes mqtt, nats, redis, zeromq, amqp, stomp, sqs, pubsub, pulsar, registry or all, or none alone, not "jms"',
+    'takes mqtt, nats, redis, zeromq, amqp, stomp, sqs, pubsub, pulsar, registry, management or all, or none alone, not "jms"',
   ],
   ["", 'not ""'],
   ["mqtt,none", 'not "none"'],

@@ -28,6 +28,7 @@ const protocolLoaders: { readonly [Name in ProtocolName]: () => Promise<Protocol
   pubsub: () => import("@varve/gateway-pubsub"),
   pulsar: () => import("@varve/gateway-pulsar"),
   registry: () => import("@varve/gateway-schema-registry"),
+  management: () => import("@varve/gateway-amqp-management"),
 };
 
 export async function loadProtocolModules(names: readonly ProtocolName[]): Promise<ProtocolModules> {

@@ -2,6 +2,7 @@
 
 export * from "./address.ts";
 export * from "./amqp-headers.ts";
+export * from "./amqp-policies.ts";
 export * from "./appended.ts";
 export * from "./byte-reader.ts";
 export * from "./byte-writer.ts";

@@ -3,7 +3,7 @@
 
 /** Their messages have subjects, which routes and filters match. */
 export type SubjectProtocolName = "mqtt" | "nats" | "redis" | "zeromq" | "amqp" | "stomp";
-export type ProtocolName = SubjectProtocolName | "sqs" | "pubsub" | "pulsar" | "registry";
+export type ProtocolName = SubjectProtocolName | "sqs" | "pubsub" | "pulsar" | "registry" | "management";
 
 export interface ProtocolDescriptor {
   /** Also the prefix of its settings. */
@@ -16,6 +16,8 @@ export interface ProtocolDescriptor {
   readonly separator: string;
   /** Its clients name topics themselves, so it has no default topic, and routes do not apply. */
   readonly lacksSubjects?: boolean;
+  /** `varve up --enable all` does not open it, since it is newer than that choice and its port may be taken. */
+  readonly isLeftOutOfAll?: boolean;
   /** The protocol has no TLS, so its listener is in plaintext on any cluster. */
   readonly lacksTls?: boolean;
   /** The protocol is a set of gRPC services, so it listens on the message network. */
@@ -55,6 +57,14 @@ export const protocols: { readonly [Name in ProtocolName]: ProtocolDescriptor } 
   },
   pulsar: { name: "pulsar", title: "Pulsar", defaultPort: 6650, separator: "/", lacksSubjects: true },
   registry: { name: "registry", title: "Schema registry", defaultPort: 18081, separator: "/", lacksSubjects: true },
+  management: {
+    name: "management",
+    title: "RabbitMQ management",
+    defaultPort: 15672,
+    separator: "/",
+    lacksSubjects: true,
+    isLeftOutOfAll: true,
+  },
 };
 
 export const protocolNames: readonly ProtocolName[] = Object.keys(protocols) as ProtocolName[];

@@ -1,19 +1,19 @@
 // Splits a RabbitMQ export into Varve's declarations and what cannot be carried over.
 
 import type { AmqpDeclarations } from "@varve/client";
+import {
+  type AmqpPolicy,
+  type AmqpPolicyTarget,
+  foreignPolicyKeysOf,
+  matchingPolicies,
+  policyArguments,
+  policyCovers,
+  policyKeysWithoutEffect,
+} from "@varve/model";
 import { CommandError } from "../process/failure.ts";
 import { printable } from "../terminal/table.ts";
 import type { Fields, JsonObject } from "./definitions-file.ts";
-import {
-  covers,
-  foreignKeysOf,
-  keysWithoutEffect,
-  matchingPolicies,
-  type Policy,
-  type PolicyTarget,
-  policyArguments,
-  policyOf,
-} from "./policies.ts";
+import { policyOf } from "./policies.ts";
 import { bindingName } from "./text.ts";
 
 export interface Omission {
@@ -30,7 +30,7 @@ export interface ImportPlan {
 }
 
 const predeclaredExchanges = ["", "amq.direct", "amq.fanout", "amq.headers", "amq.match", "amq.topic"];
-const exchangeTypes = ["direct", "fanout", "topic", "headers", "x-delayed-message"];
+const exchangeTypes = ["direct", "fanout", "topic", "headers", "x-delayed-message", "x-consistent-hash"];
 
 /** @param onlyHost also takes the entries that name no virtual host. @throws {CommandError} for a malformed entry. */
 export function planImport(file: Fields, onlyHost: string | undefined): ImportPlan {
@@ -44,10 +44,10 @@ class Planner {
   /** The keys of the exchanges, queues and bindings so far, each with whether it is carried over. */
   readonly #seen = new Map<string, boolean>();
   readonly #defaultTypes = new Map<string, string>();
-  readonly #policies = new Map<string, Policy[]>();
-  readonly #appliedPolicies = new Set<Policy>();
+  readonly #policies = new Map<string, AmqpPolicy[]>();
+  readonly #appliedPolicies = new Set<AmqpPolicy>();
   /** For each policy that RabbitMQ passes over for some queue: why, and what the import does. */
-  readonly #foreignNotes = new Map<Policy, Map<PolicyTarget, string>>();
+  readonly #foreignNotes = new Map<AmqpPolicy, Map<AmqpPolicyTarget, string>>();
   readonly #quorumQueues = new Set<string>();
   readonly #hosts = new Set<string>();
   readonly #limitedHosts = new Set<string>();
@@ -170,10 +170,10 @@ class Planner {
     if (names.length > 0) this.#omit("alternate exchange", host, names.join(", "), "amq.* exchanges take no policy");
   }
 
-  #reviewPolicy(policy: Policy): void {
+  #reviewPolicy(policy: AmqpPolicy): void {
     const omit = (reason: string) =>
       this.#omit(policy.isOperator ? "operator policy" : "policy", policy.virtualHost, policy.name, reason);
-    const keys = keysWithoutEffect(policy);
+    const keys = policyKeysWithoutEffect(policy);
     const notes = [...(this.#foreignNotes.get(policy)?.values() ?? [])];
     if (policy.pattern === undefined)
       omit("its pattern is not a JavaScript regular expression; rewrite it in the file");
@@ -182,15 +182,15 @@ class Planner {
       omit([`only these keys, which have no equivalent: ${keys.join(", ")}`, ...notes].join("; "));
   }
 
-  #policyArguments(host: string, target: PolicyTarget, name: string, declared: JsonObject): JsonObject {
+  #policyArguments(host: string, target: AmqpPolicyTarget, name: string, declared: JsonObject): JsonObject {
     const policies = this.#policies.get(host) ?? [];
     const matches = matchingPolicies(policies, target, name);
     for (const policy of matches) this.#appliedPolicies.add(policy);
     for (const policy of policies) {
-      const keys = foreignKeysOf(policy, target);
-      if (keys.length === 0 || !covers(policy, target, name)) continue;
+      const keys = foreignPolicyKeysOf(policy, target);
+      if (keys.length === 0 || !policyCovers(policy, target, name)) continue;
       const cause = `RabbitMQ passes it over for ${target} queues because of ${keys.join(", ")}`;
-      const notes = this.#foreignNotes.get(policy) ?? new Map<PolicyTarget, string>();
+      const notes = this.#foreignNotes.get(policy) ?? new Map<AmqpPolicyTarget, string>();
       if (matches.includes(policy))
         notes.set(target, `${cause}, but the import applies it to those that have no other`);
       else if (!notes.has(target)) notes.set(target, cause);
@@ -216,7 +216,8 @@ class Planner {
     const routing = type === "x-delayed-message" ? String(common.arguments["x-delayed-type"] ?? type) : type;
     let problem: string | undefined;
     if (name.startsWith("amq.")) problem = "it belongs to RabbitMQ itself";
-    else if (!exchangeTypes.includes(routing)) problem = `Varve has no exchange type ${routing}`;
+    else if (!exchangeTypes.includes(routing) || (routing === "x-consistent-hash" && routing !== type))
+      problem = `Varve has no exchange type ${routing}`;
     if (!this.#admit("exchange", virtualHost, name, problem)) return [];
     const policy = this.#policyArguments(virtualHost, "exchange", name, common.arguments);
     return [{ ...common, type, isInternal: entry.flag("internal", false), policy }];
@@ -231,12 +232,12 @@ class Planner {
     const named = [entry.object("arguments").text("x-queue-type", "undefined"), entry.text("type", "undefined")];
     const type = (named.find((each) => each !== "undefined") ?? defaultType).replace(/^rabbit_|_queue$/g, "");
     let problem: string | undefined;
-    if (type === "stream") problem = "streams are topics in Varve; run varve topic create";
-    else if (type !== "classic" && type !== "quorum") problem = `Varve has no queue type ${type}`;
+    if (type !== "classic" && type !== "quorum" && type !== "stream") problem = `Varve has no queue type ${type}`;
     else if (name.startsWith("amq.") || (common.isAutoDelete && !common.isDurable))
       problem = "it is temporary; its client declares it again";
     if (!this.#admit("queue", virtualHost, name, problem)) return [];
-    const policy = this.#policyArguments(virtualHost, type as PolicyTarget, name, common.arguments);
+    if (type === "stream") return [{ ...common, arguments: { ...common.arguments, "x-queue-type": type }, policy: {} }];
+    const policy = this.#policyArguments(virtualHost, type as AmqpPolicyTarget, name, common.arguments);
     if (type === "quorum") this.#quorumQueues.add(keyOf("queue", virtualHost, name));
     return [{ ...common, policy }];
   }

@@ -1,40 +1,10 @@
-// Works out which arguments RabbitMQ's policies and operator policies give a queue or an exchange.
+// Reads a policy of a RabbitMQ export.
 
-import type { Fields, JsonObject } from "./definitions-file.ts";
-
-export type PolicyTarget = "exchange" | "classic" | "quorum";
-
-export interface Policy {
-  readonly virtualHost: string;
-  readonly name: string;
-  readonly isOperator: boolean;
-  /** Undefined if it uses syntax that JavaScript lacks. */
-  readonly pattern: RegExp | undefined;
-  readonly applyTo: string;
-  readonly priority: number;
-  readonly definition: JsonObject;
-}
-
-const scopes: Readonly<Record<PolicyTarget, readonly string[]>> = {
-  exchange: ["all", "exchanges"],
-  classic: ["all", "queues", "classic_queues"],
-  quorum: ["all", "queues", "quorum_queues"],
-};
-const streamKeys = ["max-age", "stream-max-segment-size-bytes", "stream-filter-size-bytes", "initial-cluster-size"];
-const quorumKeys = ["delivery-limit", "dead-letter-strategy", "target-group-size"];
-const mirroringKeys = ["ha-mode", "ha-params", "ha-sync-mode"];
-/** RabbitMQ passes over a whole policy that has a key of another queue type. */
-const foreignKeys: Readonly<Record<PolicyTarget, readonly string[]>> = {
-  exchange: [],
-  classic: [...streamKeys, ...quorumKeys, "max-in-memory-length", "max-in-memory-bytes"],
-  quorum: [...streamKeys, "max-priority", "queue-mode", ...mirroringKeys],
-};
-const limitKeys = ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit", "consumer-timeout"];
-const queueKeys = [...limitKeys, "overflow", "dead-letter-exchange", "dead-letter-routing-key", "dead-letter-strategy"];
-const exchangeKey = "alternate-exchange";
+import type { AmqpPolicy } from "@varve/model";
+import type { Fields } from "./definitions-file.ts";
 
 /** @param body the policy itself, or the value of an operator policy's parameter. */
-export function policyOf(virtualHost: string, name: string, body: Fields, isOperator: boolean): Policy {
+export function policyOf(virtualHost: string, name: string, body: Fields, isOperator: boolean): AmqpPolicy {
   return {
     virtualHost,
     name,
@@ -44,54 +14,6 @@ export function policyOf(virtualHost: string, name: string, body: Fields, isOper
     priority: body.number("priority", 0),
     definition: body.object("definition").values,
   };
-}
-
-export function keysWithoutEffect({ definition }: Policy): string[] {
-  return Object.keys(definition).filter((key) => key !== exchangeKey && !queueKeys.includes(key));
-}
-
-export function covers({ applyTo, pattern }: Policy, target: PolicyTarget, name: string): boolean {
-  return scopes[target].includes(applyTo) && pattern?.test(name) === true;
-}
-
-export function foreignKeysOf({ definition }: Policy, target: PolicyTarget): string[] {
-  return foreignKeys[target].filter((key) => key in definition);
-}
-
-/**
- * Of one virtual host: the matching operator policy and policy with the highest priority, in that order.
- * A policy for mirrored queues applies to a quorum queue that has no other, since every queue is replicated here.
- */
-export function matchingPolicies(policies: readonly Policy[], target: PolicyTarget, name: string): Policy[] {
-  const isForeign = (policy: Policy) => Number(foreignKeysOf(policy, target).length > 0);
-  const matches = policies
-    .filter((policy) => covers(policy, target, name))
-    .filter((policy) => foreignKeysOf(policy, target).every((key) => mirroringKeys.includes(key)))
-    .sort((one, other) => isForeign(one) - isForeign(other) || other.priority - one.priority);
-  return [true, false].flatMap((isOperator) => matches.find((policy) => policy.isOperator === isOperator) ?? []);
-}
-
-/** The arguments that the matching policies add or override. The lowest limit applies. */
-export function policyArguments(matches: readonly Policy[], target: PolicyTarget, declared: JsonObject): JsonObject {
-  const added: Record<string, unknown> = {};
-  for (const key of target === "exchange" ? [exchangeKey] : queueKeys) {
-    const name = target === "exchange" ? key : `x-${key}`;
-    const own = declared[name];
-    const values = matches.flatMap(({ definition }) => definition[key] ?? []);
-    if (values.length === 0) continue;
-    const policyWins = key === "overflow" && target === "quorum";
-    const value = limitKeys.includes(key) ? lowest([own, ...values]) : policyWins ? values[0] : (own ?? values[0]);
-    if (value !== own) added[name] = value;
-  }
-  if ((added["x-dead-letter-exchange"] ?? declared["x-dead-letter-exchange"]) === undefined)
-    delete added["x-dead-letter-routing-key"];
-  return added;
-}
-
-/** A negative limit is none. A value that is no number is passed on, so that the broker rejects it. */
-function lowest(values: readonly unknown[]): unknown {
-  const rank = (value: unknown) => (typeof value !== "number" ? -1 : value < 0 ? Number.MAX_VALUE : value);
-  return values.filter((value) => value !== undefined).sort((one, other) => rank(one) - rank(other))[0];
 }
 
 /** Translates PCRE's anchors and a leading `(?i)`. JavaScript would misread its other extensions as letters. */

@@ -5,7 +5,7 @@ export const listFlags = {
     kind: "text",
     value: "name",
     about:
-      "Only this protocol: grpc, kafka, http, mqtt, nats, redis, zeromq, amqp, stomp, sqs, pubsub, pulsar or registry",
+      "Only this protocol: grpc, kafka, http, mqtt, nats, redis, zeromq, amqp, stomp, sqs, pubsub, pulsar, registry or management",
   },
   "of-user": { kind: "text", value: "name", about: "Only the connections of this user" },
   node: { kind: "count", value: "id", min: 0, max: 2_147_483_647, about: "Only the connections to this node" },

@@ -50,7 +50,7 @@ export const upFlags = {
     value: "protocol[=port],…",
     isList: true,
     about:
-      "Serve mqtt, nats, redis, zeromq, amqp, stomp, sqs, pubsub, pulsar, registry, all or none, from the standard or given port; each further node takes the next one; later starts keep the choice",
+      "Serve mqtt, nats, redis, zeromq, amqp, stomp, sqs, pubsub, pulsar, registry, all of these, management or none, from the standard or given port; each further node takes the next one; later starts keep the choice",
   },
   route: {
     kind: "text",

@@ -1,7 +1,7 @@
 // Parses the --enable flag.
 
 import type { ProtocolChoice } from "@varve/local-cluster";
-import { type ProtocolName, protocolNames } from "@varve/model";
+import { type ProtocolName, protocolNames, protocols } from "@varve/model";
 import { UsageError } from "../definition/command.ts";
 
 /**
@@ -22,7 +22,7 @@ export function parseProtocolChoice(text: string): ProtocolChoice {
   }
   return Object.fromEntries(
     protocolNames.flatMap((name) => {
-      const port = named.get(name) ?? (items.includes("all") ? "auto" : "off");
+      const port = named.get(name) ?? (items.includes("all") && !protocols[name].isLeftOutOfAll ? "auto" : "off");
       return port === "off" ? [] : [[name, port]];
     }),
   );

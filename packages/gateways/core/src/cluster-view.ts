@@ -20,7 +20,9 @@ export interface LocalReplica {
 
 export interface TopicLeaders {
   readonly topicId: TopicId;
-  readonly partitions: Iterable<readonly [number, { readonly leader: NodeId | undefined }]>;
+  readonly partitions: Iterable<
+    readonly [number, { readonly leader: NodeId | undefined; readonly replicas: readonly NodeId[] }]
+  >;
 }
 
 export interface ClusterView {

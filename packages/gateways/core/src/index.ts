@@ -53,7 +53,7 @@ export { otherRegistriesOn } from "./queues/storage/topic-claims.ts";
 export { Suspects } from "./queues/suspects.ts";
 export { takeOne } from "./queues/take-one.ts";
 export { acknowledgeJobs, takeJobs } from "./queues/takes.ts";
-export { compileBoundedFilter } from "./reading/bounded-filter.ts";
+export { compileBoundedFilter, expandedSize } from "./reading/bounded-filter.ts";
 export { type Cursor, decodeCursor, encodeCursor } from "./reading/cursor.ts";
 export { type Page, type PageQuery, readPage } from "./reading/page.ts";
 export { locateRange, type RangeQuery, type ReadRange, type Start } from "./reading/range.ts";

@@ -8,7 +8,7 @@ import type { Policy } from "./topology/values.ts";
 
 export interface ExchangeSpec {
   readonly name: string;
-  /** direct, fanout, topic, headers, or x-delayed-message with `x-delayed-type`. */
+  /** direct, fanout, topic, headers, x-consistent-hash, or x-delayed-message with `x-delayed-type`. */
   readonly type: string;
   readonly isDurable: boolean;
   readonly isAutoDelete: boolean;
@@ -40,6 +40,16 @@ export interface BindingSpec {
   readonly selector?: string | undefined;
 }
 
+export type QueueType = "classic" | "quorum" | "stream";
+
+export interface QueueDescription extends QueueSpec {
+  readonly type: QueueType;
+  /** The node that owns it or leads its messages, if there is one now. */
+  readonly nodeId: number | undefined;
+  /** The nodes that store its messages. */
+  readonly replicas: readonly number[];
+}
+
 export interface QueueCounts {
   readonly name: string;
   /** Without those that await their ack. */
@@ -54,6 +64,8 @@ export interface Delivery {
   readonly count: number;
   /** It was delivered before, or may have been. */
   readonly isRedelivered: boolean;
+  /** Only from a stream. */
+  readonly streamOffset?: number | undefined;
   /**
    * "release" and "return" put it back ahead of later messages. So does "abandon", for a consumer that has closed,
    * which counts as a last delivery only if the consumer held nothing else. A second call is ignored.
@@ -90,6 +102,10 @@ export interface ConsumerOptions {
   readonly followsGroups?: boolean | undefined;
   /** Reads the ready messages, and later ones, without taking them. `settle` does nothing. */
   readonly isBrowser?: boolean | undefined;
+  /** RabbitMQ's. A stream reads those that start with `x-stream-`; `x-priority` is given as `priority`. */
+  readonly arguments?: HeaderTable | undefined;
+  /** Of a stream, the messages that it gets. */
+  readonly matches?: ((message: Message) => boolean) | undefined;
 }
 
 /** It gets no message until its first `wake`, so that the protocol can respond first. */
@@ -120,12 +136,25 @@ export interface Sender {
   commit(messages: readonly Message[]): Promise<readonly ("stored" | "unroutable")[]>;
 }
 
+/** A client's connection, as the management API lists it. */
+export interface ClientConnection {
+  readonly protocol: "AMQP 0-9-1" | "AMQP 1-0";
+  readonly user: string;
+  readonly remoteAddress: string;
+  readonly isTls: boolean;
+  readonly properties: HeaderTable;
+  /** Or sessions, in AMQP 1.0. */
+  channels(): number;
+}
+
 export interface SessionOptions {
+  /** With it, `amqp.auto.create.virtual.hosts` applies, and the management API lists the session. */
+  readonly connection?: ClientConnection | undefined;
   /** Pauses the connection while it is over its quota or has too much in flight. */
   hold(): () => void;
   /** Its messages wait for a full disk, or with `undefined` no longer do. */
   blocked?(reason: string | undefined): void;
-  /** This node was fenced, so the session's exclusive queues and claims are gone. Close the connection. */
+  /** Close the connection: this node was fenced, or an administrator has ended the session. */
   lost(error: ExchangeError): void;
 }
 
@@ -140,6 +169,8 @@ export interface HostSession {
   declareQueue(queue: QueueSpec): Promise<QueueCounts>;
   /** Also succeeds for a reply address. */
   checkQueue(name: string): Promise<QueueCounts>;
+  /** From this node's copy, without a check of ACLs. Call it after a call that has found the queue. */
+  describeQueue(name: string): QueueDescription | undefined;
   /** Takes any queue of that name as it is, or creates a lasting one that keeps groups and priorities. */
   ensureQueue(name: string): Promise<void>;
   /** Succeeds if there is none. @returns its messages. */
@@ -148,8 +179,8 @@ export interface HostSession {
   purgeQueue(name: string): Promise<number>;
   bind(binding: BindingSpec): Promise<void>;
   unbind(binding: BindingSpec): Promise<void>;
-  /** The bindings whose destination is the queue. */
-  bindingsOf(queue: string): Promise<readonly BindingSpec[]>;
+  /** The bindings whose destination is the queue, or the exchange. */
+  bindingsOf(name: string, kind?: BindingSpec["destinationKind"]): Promise<readonly BindingSpec[]>;
   sender(): Sender;
   consume(queue: string, subscriber: Subscriber, options: ConsumerOptions): Promise<Consumer>;
   /** One message without waiting, and how many are left. @param timedOut as `Subscriber.timedOut`. */
@@ -172,9 +203,9 @@ export interface HostSession {
 
 /** The model on one node, which its protocols share. */
 export interface Exchanges {
-  /** A virtual host needs no creation. Waits until this node knows the declarations. */
+  /** By default a virtual host needs no creation. Waits until this node knows the declarations. */
   open(caller: BusCaller, virtualHost: string, options: SessionOptions): Promise<HostSession>;
-  /** Whether it has an exchange or queue that a client has named. Always true for `/`. */
+  /** Whether it was created, or has an exchange or queue that a client has named. Always true for `/`. */
   hasVirtualHost(name: string): Promise<boolean>;
   /** The largest body that a protocol reads. A queue's topic may take less. */
   readonly messageBytesMax: number;

@@ -27,3 +27,10 @@ export class ExchangeError extends Error {
     this.kind = kind;
   }
 }
+
+/** A redeclaration differs from the queue or exchange that exists. */
+export class InequivalentError extends ExchangeError {
+  constructor(message: string) {
+    super("precondition", message);
+  }
+}

@@ -2,8 +2,8 @@
 
 /** Of a virtual host, an exchange, a queue or a routing key, as UTF-8. AMQP 0-9-1 can carry no more. */
 export const nameBytesMax = 255;
-/** A queue's topic takes a batch of just under 8 MiB, which leaves space for the properties and headers. */
-export const bodyBytesMax = 8_000_000;
+/** The largest `amqp.message.bytes`, and space for the properties and headers. A dead letter needs still more. */
+export const queueBatchBytesMax = 12_320_768;
 /** Of one stored declaration, with its arguments and selector. */
 export const declarationBytesMax = 16_384;
 
@@ -31,6 +31,10 @@ export const clusterBytesMax = 201_326_592;
 export const copyKeyStepsMax = 500_000;
 /** Of one message's headers, counted each time that the selector of a binding names one. */
 export const selectorCharactersMax = 8_000_000;
+
+export const policiesPerHostMax = 2_000;
+/** Of a policy's or a listing's regular expression, with its repeats written out. */
+export const patternSizeMax = 1_024;
 
 /** The topics and share groups that one node creates at a time. */
 export const creationsInFlightMax = 64;

@@ -161,7 +161,7 @@ describe("declarations", () => {
     { "x-expires": 0n },
     { "x-max-priority": 256n },
     { "x-overflow": "drop-tail" },
-    { "x-queue-type": "stream" },
+    { "x-queue-type": "ring" },
     { "x-dead-letter-routing-key": "k" },
   ])("the bad argument %o is rejected by name", (table) => {
     expect(() => queueRulesOf("/", queue(table))).toThrow(`invalid arg '${Object.keys(table)[0]}' for queue 'q'`);

@@ -32,8 +32,8 @@ export function registryClient(tcp: TcpNetwork, address: string): RegistryCall {
     socket?.write([Buffer.from(`${line} HTTP/1.1\r\n${fields.join("")}\r\n${text}`)], () => {});
     await promise;
     const [head = "", content = ""] = Buffer.concat(chunks).toString().split("\r\n\r\n");
-    if (Buffer.byteLength(content) !== Number(/content-length: (\d+)/i.exec(head)?.[1]))
-      return { status: 0, head, json: {} };
+    const length = head.startsWith("HTTP/1.1 204") ? 0 : Number(/content-length: (\d+)/i.exec(head)?.[1]);
+    if (Buffer.byteLength(content) !== length) return { status: 0, head, json: {} };
     return { status: Number(head.split(" ")[1]), head, json: /^[[{"\d]/.test(content) ? JSON.parse(content) : content };
   };
 }

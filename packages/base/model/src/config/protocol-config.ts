@@ -1,6 +1,7 @@
 // Settings that all protocol gateways have. The listeners derive from the protocol table.
 
 import { type ProtocolName, protocolNames, protocols } from "../protocols.ts";
+import { amqpConfigTable } from "./amqp-config.ts";
 import { mqttConfigTable } from "./mqtt-config.ts";
 import type { Table } from "./property.ts";
 import { pubsubConfigTable } from "./pubsub-config.ts";
@@ -72,11 +73,13 @@ sharedTable satisfies Table;
 
 export const protocolConfigTable: ListenerTable &
   typeof sharedTable &
+  typeof amqpConfigTable &
   typeof mqttConfigTable &
   typeof pubsubConfigTable &
   typeof zeromqConfigTable = {
   ...listenerTable,
   ...sharedTable,
+  ...amqpConfigTable,
   ...mqttConfigTable,
   ...pubsubConfigTable,
   ...zeromqConfigTable,

@@ -93,6 +93,7 @@ export class Consuming {
       source: undefined,
       failure: undefined,
     };
+    if (method.noLocal) this.#context.warnIgnored("consumer flag", "no-local");
     account.take(endpointBytes);
     consumer.source = await this.#openSource(queue, consumer, optionsOf(method)).catch((error) => {
       account.release(endpointBytes);
@@ -186,7 +187,7 @@ export class Consuming {
 
   #deliver(consumer: ChannelConsumer, message: Message, delivery: Delivery): void {
     const { output } = this.#context;
-    const properties = propertiesOfMessage(message, delivery.count - 1);
+    const properties = propertiesOfMessage(message, delivery.count - 1, delivery.streamOffset);
     const error = output.checkProperties(properties);
     if (error !== undefined) {
       this.stop();
@@ -217,5 +218,5 @@ export class Consuming {
 
 function optionsOf({ exclusive, arguments: table }: Fields<"basic.consume">): ConsumerOptions {
   const priority = Number(table.find(([name]) => name === "x-priority")?.[1]);
-  return { isExclusive: exclusive, priority: Number.isFinite(priority) ? priority : undefined };
+  return { isExclusive: exclusive, priority: Number.isFinite(priority) ? priority : undefined, arguments: table };
 }

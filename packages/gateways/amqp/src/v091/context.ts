@@ -21,6 +21,7 @@ export interface ConnectionContext {
   readonly user: string;
   readonly messageBytesMax: number;
   readonly client: ClientTraits;
+  warnIgnored(kind: string, name: string): void;
   newConsumerTag(): string;
   /** Logs an error that is a bug. @returns what to tell the client. */
   explain(error: unknown): AmqpError;

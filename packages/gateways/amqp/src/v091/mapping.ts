@@ -80,9 +80,10 @@ function routingKeysIn(headers: HeaderTable, name: string): string[] {
 }
 
 /** @param earlierDeliveries becomes `x-delivery-count`, as on RabbitMQ's quorum queues. */
-export function propertiesOfMessage(message: Message, earlierDeliveries: number): Uint8Array {
+export function propertiesOfMessage(message: Message, earlierDeliveries: number, streamOffset?: number): Uint8Array {
   const { original, deaths, properties } = message;
-  const added = deaths === undefined && earlierDeliveries === 0 ? noHeaders : historyOf(deaths, earlierDeliveries);
+  const isPlain = deaths === undefined && earlierDeliveries === 0 && streamOffset === undefined;
+  const added = isPlain ? noHeaders : historyOf(deaths, earlierDeliveries, streamOffset);
   const sent = original?.protocol === "amqp091" ? checked(original.bytes) : undefined;
   // Only the record's header proves a user id.
   if (original === undefined || sent === undefined || sent.properties.userId !== properties.userId)
@@ -92,9 +93,14 @@ export function propertiesOfMessage(message: Message, earlierDeliveries: number)
   return changeProperties(original.bytes, { dropsExpiration, addedHeaders: added });
 }
 
-function historyOf(deaths: readonly Death[] | undefined, earlierDeliveries: number): HeaderTable {
+function historyOf(
+  deaths: readonly Death[] | undefined,
+  earlierDeliveries: number,
+  streamOffset: number | undefined,
+): HeaderTable {
   const headers = deathHeaders(deaths ?? []);
   if (earlierDeliveries > 0) headers.push(["x-delivery-count", BigInt(earlierDeliveries)]);
+  if (streamOffset !== undefined) headers.push(["x-stream-offset", BigInt(streamOffset)]);
   return headers;
 }
 

@@ -1,7 +1,7 @@
 // One AMQP 0-9-1 connection: splits its frames among the channels, and handles the class `connection`.
 
 import { type BusCaller, holderOf, SubscriptionAccount } from "@varve/gateway";
-import { awaitAcks, ExchangeError } from "@varve/gateway-exchanges";
+import { awaitAcks, ExchangeError, type HeaderTable } from "@varve/gateway-exchanges";
 import { type CloseReason, type Connection, type ConnectionHandler, FrameError } from "@varve/listener";
 import { failureOf, InvariantError } from "@varve/model";
 import { endpointBytes, handshakeMsMax } from "../limits.ts";
@@ -40,6 +40,8 @@ export class Amqp091Session implements ConnectionHandler {
   #state: "connection.start-ok" | "connection.tune-ok" | "connection.open" | "open" | "ending" = "connection.start-ok";
   #client: ClientTraits = traitsOf([]);
   #user = "";
+  /** Kept until the connection is open. */
+  #clientProperties: HeaderTable = [];
   /** `connection.update-secret` replaces its session. */
   #caller: { -readonly [Key in keyof BusCaller]: BusCaller[Key] } | undefined;
   #context: ConnectionContext | undefined;
@@ -176,6 +178,7 @@ export class Amqp091Session implements ConnectionHandler {
     const connectionName = fieldOf(method.properties, "connection_name");
     if (typeof connectionName === "string") this.#connection.labels.clientId = connectionName.slice(0, 255);
     this.#client = traitsOf(method.properties);
+    this.#clientProperties = method.properties;
     const session = await this.#connection.login(credentials).catch((error) => {
       const { code, message } = failureOf(error);
       if (code !== "SASL_AUTHENTICATION_FAILED") throw new AmqpError("CONNECTION_FORCED", message);
@@ -209,6 +212,14 @@ export class Amqp091Session implements ConnectionHandler {
     const client = this.#client;
     let blockedSenders = 0;
     const opening = exchanges.open(caller, virtualHost || "/", {
+      connection: {
+        protocol: "AMQP 0-9-1",
+        user: this.#user,
+        remoteAddress: connection.remoteAddress,
+        isTls: connection.isTls,
+        properties: this.#clientProperties,
+        channels: () => this.#channels.size,
+      },
       hold: () => connection.hold(),
       blocked(reason) {
         if (!client.takesBlocked) return;
@@ -218,6 +229,7 @@ export class Amqp091Session implements ConnectionHandler {
       },
       lost: (error) => this.#fail(new AmqpError("CONNECTION_FORCED", error.message), 0),
     });
+    this.#clientProperties = [];
     const host = await opening.catch((error) => {
       if (!(error instanceof ExchangeError)) throw error;
       throw new AmqpError(error.kind === "unavailable" ? "CONNECTION_FORCED" : "NOT_ALLOWED", error.message);
@@ -235,6 +247,7 @@ export class Amqp091Session implements ConnectionHandler {
       user: this.#user,
       messageBytesMax: exchanges.messageBytesMax,
       client,
+      warnIgnored: (kind, name) => context.gateway.ignoredOptions.warn("amqp", kind, name),
       newConsumerTag: () => `amq.ctag-${context.gateway.nodeId}-${connection.id}-${++consumerTags}`,
       explain: (error) => this.#explain(error),
       fail: (error, failedMethod) => this.#fail(error, failedMethod),

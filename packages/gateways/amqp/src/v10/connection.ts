@@ -1,12 +1,13 @@
 // One AMQP 1.0 connection: protocol headers, the login, open and close, heartbeats, and the dispatch to its sessions.
 
 import { type BusCaller, holderOf, SubscriptionAccount } from "@varve/gateway";
-import { awaitAcks } from "@varve/gateway-exchanges";
+import { awaitAcks, type HeaderTable, rabbitMqVersion } from "@varve/gateway-exchanges";
 import { type CloseReason, type Connection, type ConnectionHandler, FrameError } from "@varve/listener";
 import { ClusterError, InvariantError } from "@varve/model";
 import { stepBudgetMs, type Timer, turn } from "@varve/runtime";
 import { handshakeMsMax } from "../limits.ts";
 import type { AmqpNode } from "../node.ts";
+import { isKind } from "./codec/decoder.ts";
 import { codes } from "./codec/descriptors.ts";
 import { map, symbol, symbols, typed } from "./codec/encoder.ts";
 import type { Fields } from "./codec/fields.ts";
@@ -25,6 +26,7 @@ import {
 } from "./codec/frames.ts";
 import { AmqpError, amqpErrorOf, closeConditions } from "./errors.ts";
 import { clientIdleMsMin, frameBytesMax, idleMsMax, sessionsMax } from "./limits.ts";
+import { tableOf } from "./mapping/incoming.ts";
 import { originOf } from "./mapping/original.ts";
 import type { Peer } from "./peer.ts";
 import { credentialsOf, mechanismsFrame, outcomeFrame } from "./sasl.ts";
@@ -46,6 +48,7 @@ export class Amqp10Session implements ConnectionHandler {
   #peer: Peer | undefined;
   #lastTask: Promise<void> | undefined;
   #heartbeat: Timer | undefined;
+  #clientProduct: unknown;
   #hasSentOpen = false;
   #hasSentLately = false;
   #isBehind = false;
@@ -186,7 +189,13 @@ export class Amqp10Session implements ConnectionHandler {
     connection.labels.clientId = containerId;
     const session = this.#login ?? (await connection.login({ kind: "none" }));
     const virtualHost = hostname.startsWith(virtualHostPrefix) ? hostname.slice(virtualHostPrefix.length) : "/";
-    const host = await exchanges.open({ protocol: "amqp", session, clientId: containerId }, virtualHost, {
+    const properties = propertiesOf(open);
+    this.#clientProduct = properties.find(([name]) => name === "product")?.[1];
+    const caller = { protocol: "amqp" as const, session, clientId: containerId };
+    const { remoteAddress, isTls } = connection;
+    const channels = () => this.#sessions.size;
+    const host = await exchanges.open(caller, virtualHost, {
+      connection: { protocol: "AMQP 1-0", user: session.principal.user, remoteAddress, isTls, properties, channels },
       hold: () => connection.hold(),
       lost: (error) => this.#end(new AmqpError("amqp:connection:forced", error.message)),
     });
@@ -207,11 +216,23 @@ export class Amqp10Session implements ConnectionHandler {
       transactions: new Transactions(sender, buffers, ports.entropy.u32()),
       buffers,
       account: new SubscriptionAccount(subscriptionMemory, session.principal),
+      managementReplies: new Map(),
+      createsQueues: context.config["amqp.auto.create.queues"],
       labels: connection.labels,
       clock: ports.clock,
       entropy: ports.entropy,
       isWritable: () => !this.#isBehind && !this.#isEnding,
       isDraining: () => this.#isDraining,
+      renewLogin: async (token) => {
+        const renewed = await connection.login({ kind: "token", token });
+        if (renewed.user !== caller.session.principal.user) {
+          const problem = "the token belongs to another user";
+          this.#end(new AmqpError("amqp:unauthorized-access", problem));
+          throw new ClusterError("SASL_AUTHENTICATION_FAILED", problem);
+        }
+        caller.session = renewed;
+      },
+      warnIgnored: (kind, name) => context.gateway.ignoredOptions.warn("amqp", kind, name),
       send: (bytes) => this.#send(bytes),
       exclusive: (task) => this.#exclusive(task),
     };
@@ -292,7 +313,10 @@ export class Amqp10Session implements ConnectionHandler {
   /** @param isRejection tells the client that a close with the cause follows. */
   #sendOpen(isRejection = false): void {
     const { clusterId, version } = this.#node.context;
-    const properties = [symbol("product"), "Varve", symbol("version"), version];
+    // RabbitMQ's own clients leave any other product, and that for Python does not name itself.
+    const mayNeedRabbitMq = typeof this.#clientProduct !== "string" || /rabbitmq/i.test(this.#clientProduct);
+    const [product, release] = mayNeedRabbitMq ? ["RabbitMQ", rabbitMqVersion] : ["Varve", version];
+    const properties = [symbol("product"), product, symbol("version"), release, symbol("varve:version"), version];
     const rejection = isRejection ? [symbol("amqp:connection-establishment-failed"), true] : [];
     this.#hasSentOpen = true;
     this.#send(
@@ -328,4 +352,10 @@ export class Amqp10Session implements ConnectionHandler {
     this.#hasSentLately = false;
     this.#heartbeat = this.#node.context.gateway.ports.clock.setTimer(intervalMs, () => this.#beat(intervalMs));
   }
+}
+
+/** They are only shown, so another type than a map is no error. */
+function propertiesOf(open: Fields): HeaderTable {
+  const properties = open.any(9);
+  return isKind(properties, "map") ? tableOf(properties.entries) : [];
 }

@@ -17,6 +17,9 @@ export const publisherCredit = 2_000;
 /** Deliveries of one session that await their outcome. */
 export const unsettledMax = 100_000;
 
+/** Of one request to `/management`. */
+export const managementRequestBytesMax = 32_768;
+
 /** Open transactions of one connection. */
 export const transactionsMax = 4_096;
 

@@ -32,6 +32,10 @@ export interface Peer {
   readonly buffers: BufferMemory;
   /** Pays for sessions and links. */
   readonly account: SubscriptionAccount;
+  /** By link name, where the responses of `/management` go. */
+  readonly managementReplies: Map<string, { add(payload: Uint8Array): void }>;
+  /** Whether an address of the form `/queues/NAME` creates its queue. */
+  readonly createsQueues: boolean;
   readonly labels: { subscriptions: number };
   readonly clock: Clock;
   readonly entropy: Entropy;
@@ -39,6 +43,9 @@ export interface Peer {
   isWritable(): boolean;
   /** The node is stopping, and starts no further delivery. */
   isDraining(): boolean;
+  /** Replaces the login with a token of the same user. @throws {ClusterError} */
+  renewLogin(token: string): Promise<void>;
+  warnIgnored(kind: string, name: string): void;
   send(bytes: Uint8Array): void;
   /** Runs the task after earlier ones, and reads no further frame until it ends. If it throws, the connection closes. */
   exclusive(task: () => Promise<void> | void): void;

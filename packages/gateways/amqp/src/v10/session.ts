@@ -135,6 +135,7 @@ export class Session implements LinkSession {
     const { handle } = attach;
     if (handle >= linksMax) throw new AmqpError("amqp:connection:framing-error", `handle ${handle} exceeds handle-max`);
     if (this.#slots.has(handle)) throw new AmqpError("amqp:session:handle-in-use", `handle ${handle} is in use`);
+    for (const name of attach.ignoredProperties) peer.warnIgnored("link property", name);
     const link = attach.isReceiver ? new OutgoingLink(this, attach) : new IncomingLink(this, attach);
     const slot: Slot = { link, bytes: endpointBytes + 4 * frameBytes, stopped: undefined };
     // A rejected link keeps its handle too, so only the end of the connection can bound these.

@@ -8,6 +8,7 @@ import { startProtocolCluster } from "../../../../../test/support/processes/prot
 import { testStompFrames } from "../../../stomp/test/system/frames.ts";
 import { testStomp } from "../../../stomp/test/system/scenarios.ts";
 import { openStomp, patience } from "../../../stomp/test/system/stomp-client.ts";
+import { testRabbitMqExtensions } from "./v10/rabbitmq.ts";
 import { RheaClient } from "./v10/rhea-client.ts";
 import { testAmqp10 } from "./v10/scenarios.ts";
 import { testAmqp091 } from "./v091/scenarios.ts";
@@ -18,6 +19,7 @@ afterAll(cluster.stop);
 
 describe("AMQP 0-9-1", () => describeServers(testAmqp091, cluster));
 describe("AMQP 1.0", () => testAmqp10(cluster));
+describe("AMQP 1.0 for RabbitMQ's clients", () => testRabbitMqExtensions(cluster));
 describe("STOMP", () => {
   testStomp(cluster);
   testStompFrames(cluster);

@@ -74,6 +74,11 @@ export class Subscription {
     else sink.end(this.#ending.error);
   }
 
+  /** The offset that it looks at next in a partition of its first topic. */
+  offsetIn(partition: number): number | undefined {
+    return this.#options.tracks.all[0]?.offsets[partition];
+  }
+
   resume(): void {
     this.#dueMs ??= this.#host.clock.monotonicMs();
     this.#host.scheduler.schedule(this.#options.tracks.holder, this);

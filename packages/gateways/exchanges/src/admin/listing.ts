@@ -18,10 +18,8 @@ import { ignoredExchangeArguments, ignoredQueueArguments } from "../topology/arg
 import type { Declarations } from "../topology/declarations.ts";
 import type { BindingEntry, Entry, ExchangeEntry, QueueEntry } from "../topology/entries.ts";
 import { modelOf } from "../topology/model.ts";
-import { isSecretName } from "../topology/names.ts";
+import { type Declared, isShown } from "../topology/visibility.ts";
 import { argumentsJson } from "./json-arguments.ts";
-
-type Declared = ExchangeEntry | QueueEntry | BindingEntry;
 
 export async function listDeclarations(
   context: ProtocolContext,
@@ -67,21 +65,6 @@ export async function listDeclarations(
     bindings: listed.filter((entry) => entry.kind === "binding").map(listedBinding),
     next: limit > 0 && found.length > limit ? formatCursor(found[limit - 1]![0]) : undefined,
   };
-}
-
-/** A server-named queue shows only to its user or with `read`, since its name lets anyone send to it. */
-function isShown(state: Declarations, caller: BusCaller, entry: Declared | undefined): boolean {
-  if (entry === undefined) return false;
-  if (entry.kind === "binding") {
-    const source = state.byId(entry.sourceId);
-    const isPredeclared = source?.version === 0;
-    return (isPredeclared || isShown(state, caller, source)) && isShown(state, caller, state.byId(entry.destinationId));
-  }
-  if (entry.kind === "queue" && entry.isCreating) return false;
-  const { principal, permissions } = caller.session;
-  const resource = { type: "topic", name: entry.resource } as const;
-  if (entry.kind === "exchange" || !isSecretName(entry.name)) return permissions.allows("describe", resource);
-  return entry.user === principal.user || permissions.allows("read", resource);
 }
 
 /** Keeps the values of the smallest keys, in bounded memory. */
@@ -145,7 +128,7 @@ function listedQueue(state: Declarations, queue: QueueEntry): ListedQueue {
     isExclusive: queue.isExclusive,
     ignoredArguments: ignoredQueueArguments(queue.arguments),
     topic: storage.kind === "topic" ? storage.topic : undefined,
-    groupId: storage.kind === "exclusive" ? undefined : storage.groupId,
+    groupId: storage.kind === "exclusive" || queue.rules.stream !== undefined ? undefined : storage.groupId,
     consumers: storage.kind === "exclusive" ? undefined : state.consumersOf(queue.id),
     nodeId: queue.owner?.nodeId,
   };

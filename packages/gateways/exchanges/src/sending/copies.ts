@@ -144,7 +144,7 @@ export class Copier implements LengthLimitHost {
       const priority = Math.min(message.properties.priority ?? defaultPriority, maxPriority) - defaultPriority;
       const expiresAtMs = expiryOf(message, dueMs, this.#ttlMsOf(message, queue, deliverAtMs !== undefined));
       const rules = { expiresAtMs, priority, deliverAtMs };
-      const target = this.#queues.of(queue);
+      const target = this.#targetOf(queue);
       dependsOnTime ||= expiresAtMs !== undefined;
       if (route.queues.length > 1 && readsLists(queue) && target.limit === undefined) {
         const kind = `${expiresAtMs} ${priority}`;
@@ -201,6 +201,13 @@ export class Copier implements LengthLimitHost {
       this.#common.set(topic, target);
     }
     return target;
+  }
+
+  #targetOf(queue: Queue): Target {
+    const known = this.#queues.of(queue);
+    if (known.queue?.rules === queue.rules) return known;
+    // A policy has changed its rules. The same destination keeps the order of its messages.
+    return this.#queues.set(queue, { ...this.#newTarget(queue), destination: known.destination });
   }
 
   #newTarget(queue: Queue): Target {

@@ -48,6 +48,10 @@ class TrackedDelivery implements Delivery {
     return this.inner.isRedelivered;
   }
 
+  get streamOffset(): number | undefined {
+    return this.inner.streamOffset;
+  }
+
   settle(verdict: DeliveryEnd, stored?: Stored): void {
     this.owner.settle(this, verdict, stored);
   }

@@ -6,11 +6,19 @@ import type { BindingSpec, ExchangeSpec } from "../contract.ts";
 import { ExchangeError } from "../errors.ts";
 import { selectorOf } from "../message/selector.ts";
 import { isBusExchange, unwrap } from "../topology/access.ts";
-import { checkHeadersBinding, exchangeRulesOf, requireEquivalentExchange } from "../topology/arguments.ts";
+import {
+  checkHeadersBinding,
+  exchangeRulesOf,
+  hashType,
+  ignoredExchangeArguments,
+  requireEquivalentExchange,
+} from "../topology/arguments.ts";
 import { bindingSpecOf, type ExchangeEntry, exchangeSpecOf, keys, type QueueEntry } from "../topology/entries.ts";
 import type { Model } from "../topology/model.ts";
 import { checkName, describe, notFound, reservedPrefix } from "../topology/names.ts";
+import { policyFor } from "../topology/policies.ts";
 import { collect, dropExchange } from "../topology/removal.ts";
+import { checkWeight } from "../topology/routing/consistent-hash.ts";
 import { storeTable } from "../topology/values.ts";
 import type { Draft } from "../topology/writer.ts";
 
@@ -32,6 +40,7 @@ export async function declareExchange(
   signal: AbortSignal,
 ): Promise<void> {
   await model.writer.change(decideExchange(model, session, spec), signal);
+  model.warnIgnored("exchange argument", ignoredExchangeArguments(spec));
 }
 
 export function decideExchange(
@@ -56,7 +65,8 @@ export function decideExchange(
     unwrap(access.check(caller, "create", target));
     if (alternate !== undefined)
       unwrap(access.check(caller, "read", target) ?? access.checkWrite(caller, virtualHost, alternate));
-    draft.add(keys.exchange(virtualHost, name), value);
+    if (spec.type === hashType) model.requireManagementLevel(`an ${hashType} exchange`);
+    draft.add(keys.exchange(virtualHost, name), { ...value, applied: policyFor(state, virtualHost, spec) });
   };
 }
 
@@ -92,6 +102,11 @@ export async function deleteExchange(
 
 export async function bind(model: Model, session: Declarer, spec: BindingSpec, signal: AbortSignal): Promise<void> {
   await model.writer.change(decideBinding(model, session, spec), signal);
+  if (model.state.exchange(session.virtualHost, spec.source)?.routing !== "headers")
+    model.warnIgnored(
+      "binding argument",
+      spec.arguments.map(([name]) => name),
+    );
 }
 
 export function decideBinding(model: Model, session: Declarer, spec: BindingSpec): (draft: Draft) => void {
@@ -104,6 +119,7 @@ export function decideBinding(model: Model, session: Declarer, spec: BindingSpec
     if (destination === undefined) throw notFound(spec.destinationKind, virtualHost, spec.destination);
     const { routing, id: sourceId } = source;
     if (routing === "headers") checkHeadersBinding(spec.arguments);
+    if (routing === hashType) checkWeight(spec.routingKey);
     const key = bindingKey(source, destination, spec);
     if (model.state.versionOf(key) > 0) return;
     const { user } = caller.session.principal;

@@ -2,15 +2,17 @@
 
 import type { BusCaller, Gateway, ProtocolContext } from "@varve/gateway";
 import { untilAborted } from "@varve/runtime";
+import { serveExclusiveFigures } from "../admin/queue-figures.ts";
 import type { Exchanges, HostSession, SessionOptions } from "../contract.ts";
 import { ExchangeError } from "../errors.ts";
-import { bodyBytesMax } from "../limits.ts";
 import { Senders } from "../sending/senders.ts";
 import { ExclusiveStore } from "../stores/exclusive-store.ts";
 import { FinishedRecords } from "../stores/group/finished-records.ts";
 import { modelOf } from "../topology/model.ts";
 import { checkName, defaultVirtualHost } from "../topology/names.ts";
+import { isHostShown } from "../topology/visibility.ts";
 import { Claims } from "./claims.ts";
+import { Directory } from "./directory.ts";
 import { LocalConsumers } from "./local-consumers.ts";
 import { Queues } from "./queues.ts";
 import { Session, type SessionNode } from "./session.ts";
@@ -25,7 +27,7 @@ export function exchangesOf(context: ProtocolContext): Exchanges {
 }
 
 class NodeExchanges implements Exchanges {
-  readonly messageBytesMax: number = bodyBytesMax;
+  readonly messageBytesMax: number;
   readonly #node: SessionNode;
 
   constructor(context: ProtocolContext) {
@@ -38,16 +40,28 @@ class NodeExchanges implements Exchanges {
       stores: { group: model.groupStore },
     });
     const queues = new Queues(model, new ExclusiveStore({ context, topology: model, deadLetter: senders.deadLetter }));
-    this.#node = { model, senders, queues, localConsumers, claims: new Claims(model, queues), closing: new Set() };
+    const [claims, directory] = [new Claims(model, queues), new Directory(context.gateway)];
+    this.#node = { model, senders, queues, localConsumers, claims, directory, closing: new Set() };
+    this.messageBytesMax = context.config["amqp.message.bytes"];
+    serveExclusiveFigures(model, queues.exclusiveStore, claims);
     void new FinishedRecords(model).run();
   }
 
   async open(caller: BusCaller, virtualHost: string, options: SessionOptions): Promise<HostSession> {
     if (virtualHost === "") throw new ExchangeError("precondition", "a virtual host needs a name");
     checkName("a virtual host's name", virtualHost);
-    await this.#node.model.whenCurrent();
-    await this.#node.model.proofs.prepare();
-    return new Session(this.#node, caller, virtualHost, options);
+    const { model, directory } = this.#node;
+    const { connection } = options;
+    await model.whenCurrent();
+    const isOpen = connection === undefined || model.context.config["amqp.auto.create.virtual.hosts"];
+    if (!isOpen && !isHostShown(model.state, caller, virtualHost)) {
+      const problem = `vhost ${virtualHost} not found, or user '${connection.user}' has no ACL in it`;
+      throw new ExchangeError("not-found", problem);
+    }
+    await model.proofs.prepare();
+    const session = new Session(this.#node, caller, virtualHost, options);
+    if (connection !== undefined) directory.add(session, connection);
+    return session;
   }
 
   async hasVirtualHost(name: string): Promise<boolean> {

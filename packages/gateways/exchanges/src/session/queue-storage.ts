@@ -3,14 +3,15 @@
 import type { BusCaller } from "@varve/gateway";
 import { featureLevels } from "@varve/model";
 import { sleep } from "@varve/runtime";
-import type { QueueSpec } from "../contract.ts";
+import type { QueueDescription, QueueSpec } from "../contract.ts";
 import { ExchangeError } from "../errors.ts";
 import { exclusiveTopic } from "../stores/exclusive-store.ts";
 import { retrying } from "../stores/group/failures.ts";
 import { placeOf } from "../stores/group/layout.ts";
 import { unwrap } from "../topology/access.ts";
+import { queueTypeOf } from "../topology/arguments.ts";
 import type { Queue, QueueRules, QueueStorage } from "../topology/contract.ts";
-import { exclusiveStorage, keys } from "../topology/entries.ts";
+import { exclusiveStorage, keys, type QueueEntry, queueSpecOf } from "../topology/entries.ts";
 import type { Model } from "../topology/model.ts";
 import { describe, hashedTopicNameOf, serverNamePrefix, sharedGroupIdOf, topicNameOf } from "../topology/names.ts";
 
@@ -47,15 +48,28 @@ export function storageOf(
   );
 }
 
-/** @throws {ExchangeError} "denied" */
-export function requireCreatable(
-  { access }: Model,
-  caller: BusCaller,
-  { virtualHost, name, storage, rules }: Queue,
-): void {
+export function descriptionOf({ context: { gateway } }: Model, queue: QueueEntry): QueueDescription {
+  const topic = queue.storage.kind === "exclusive" ? exclusiveTopic : placeOf(queue).topic;
+  const [[, first] = []] = gateway.cluster.leadersOf(topic)?.partitions ?? [];
+  const place = { nodeId: queue.owner?.nodeId ?? first?.leader, replicas: first?.replicas ?? [] };
+  return { ...queueSpecOf(queue), type: queueTypeOf(queue), ...place };
+}
+
+/** @throws {ExchangeError} "denied", "precondition" */
+export function requireCreatable(model: Model, caller: BusCaller, { virtualHost, name, storage, rules }: Queue): void {
+  const { access, context } = model;
   const resource = storage.kind === "topic" ? storage.topic : topicNameOf(virtualHost, name);
   const target = { kind: "queue", virtualHost, name, resource } as const;
   unwrap(access.check(caller, "create", target));
+  if (rules.stream !== undefined) {
+    model.requireManagementLevel("a stream");
+    const subject = `${describe("queue", virtualHost, name)} cannot adopt the topic ${resource}`;
+    const topic = context.gateway.topicOf(resource);
+    if (topic !== undefined && topic.partitionCount > 1)
+      throw new ExchangeError("precondition", `${subject}, since a stream has one partition`);
+    if (topic !== undefined && Object.values(rules.stream).some((value) => value !== undefined))
+      throw new ExchangeError("precondition", `${subject} with limits; change the topic's retention instead`);
+  }
   // On an existing topic these drop records that workers wait for, as a purge would.
   const dropsJobs =
     storage.kind === "topic" &&

@@ -6,14 +6,24 @@ import { Semaphore, type Timer } from "@varve/runtime";
 import type { QueueSpec } from "../contract.ts";
 import { ExchangeError } from "../errors.ts";
 import { creationsInFlightMax } from "../limits.ts";
-import type { QueueStore } from "../stores/contract.ts";
+import type { QueueStore, TemporaryStore } from "../stores/contract.ts";
 import { unwrap } from "../topology/access.ts";
-import { defaultDeliveryLimitOf, implicitRules, queueRulesOf, requireEquivalentQueue } from "../topology/arguments.ts";
+import { defaultDeliveryLimitOf, ignoredQueueArguments, requireEquivalentQueue } from "../topology/arguments.ts";
 import type { Queue } from "../topology/contract.ts";
-import { type Entry, keys, type QueueEntry, type QueueValue, queueSpecOf, queueValueOf } from "../topology/entries.ts";
+import {
+  type Entry,
+  keys,
+  type QueueEntry,
+  type QueueValue,
+  queueSpecOf,
+  queueValueOf,
+  rulesOf,
+} from "../topology/entries.ts";
 import type { Model } from "../topology/model.ts";
 import { checkName, describe, notFound, serverNamePrefix } from "../topology/names.ts";
+import { policyFor } from "../topology/policies.ts";
 import { dropQueue, expirySlackMs, isAbandoned } from "../topology/removal.ts";
+import { argumentOf } from "../topology/values.ts";
 import type { Draft } from "../topology/writer.ts";
 import {
   collectExchanges,
@@ -38,9 +48,20 @@ export function closedError(): ExchangeError {
   return new ExchangeError("unavailable", "the connection has closed");
 }
 
+/** Adds what a new queue gets from its virtual host: the default type, a policy, and the default delivery limit. */
+function withHostDefaults({ state, context }: Model, given: Omit<NewQueue, "id" | "user" | "storage" | "rules">) {
+  const { virtualHost, isDurable, isExclusive, isAutoDelete } = given;
+  const isUntyped =
+    isDurable && !isExclusive && !isAutoDelete && argumentOf(given.arguments, "x-queue-type") === undefined;
+  const isQuorum = isUntyped && state.virtualHost(virtualHost)?.defaultQueueType === "quorum";
+  const spec = isQuorum ? { ...given, arguments: [...given.arguments, ["x-queue-type", "quorum"] as const] } : given;
+  const defaultDeliveryLimit = defaultDeliveryLimitOf(spec, context.gateway.cluster.featureLevel());
+  return { ...spec, defaultDeliveryLimit, applied: policyFor(state, virtualHost, spec) };
+}
+
 export class Queues {
   readonly #model: Model;
-  readonly #exclusiveStore: QueueStore;
+  readonly exclusiveStore: TemporaryStore;
   readonly #creations = new Semaphore(creationsInFlightMax);
   /** When the last creation succeeded. Monotonic. */
   #createdMs = Number.NEGATIVE_INFINITY;
@@ -49,14 +70,15 @@ export class Queues {
   /** When this node last stored a use of a queue with `x-expires`. Monotonic. */
   readonly #usedMs = new WeakMap<QueueEntry, number>();
 
-  constructor(model: Model, exclusiveStore: QueueStore) {
+  constructor(model: Model, exclusiveStore: TemporaryStore) {
     this.#model = model;
-    this.#exclusiveStore = exclusiveStore;
+    this.exclusiveStore = exclusiveStore;
     model.mirror.listeners.add((before, after) => this.#changed(before, after));
   }
 
-  storeOf({ storage }: Queue): QueueStore {
-    return storage.kind === "exclusive" ? this.#exclusiveStore : this.#model.groupStore;
+  storeOf({ storage, rules }: Queue): QueueStore {
+    if (rules.stream !== undefined) return this.#model.streamStore;
+    return storage.kind === "exclusive" ? this.exclusiveStore : this.#model.groupStore;
   }
 
   /** Waits while the queue is being created, or has lost its owner and is about to be deleted. */
@@ -96,13 +118,17 @@ export class Queues {
     const { caller, virtualHost } = session;
     checkName("a queue's name", given.name);
     const name = given.name || serverNamePrefix + uuidToText(model.context.gateway.ports.entropy.bytes(16));
-    const defaultDeliveryLimit = defaultDeliveryLimitOf(given, model.context.gateway.cluster.featureLevel());
-    const spec = { ...queueSpecOf(given), name, defaultDeliveryLimit };
-    const rules = isImplicit ? implicitRules : queueRulesOf(virtualHost, spec);
+    const named = { ...queueSpecOf(given), name, virtualHost, isImplicit: isImplicit || undefined };
+    rulesOf(named);
+    // Classic and quorum are both replicated, which is all that a client wants of either.
+    model.warnIgnored(
+      "queue argument",
+      ignoredQueueArguments(given.arguments).filter((key) => key !== "x-queue-type"),
+    );
     for (;;) {
       const current = await this.find(virtualHost, name, signal);
       if (current !== undefined) {
-        if (!isImplicit) this.#requireEquivalent(session, spec, current);
+        if (!isImplicit) this.#requireEquivalent(session, named, current);
         if (!(await this.use(current, signal))) continue;
         await model.leases.spread(signal);
         return { queue: current, isNew: false };
@@ -110,7 +136,8 @@ export class Queues {
       if (isImplicit && name.startsWith(serverNamePrefix)) throw notFound("queue", virtualHost, name);
       requireUnreserved("queue", given.name);
       const { user } = caller.session.principal;
-      const wanted = { ...spec, id: model.newId(), virtualHost, user, rules, isImplicit: isImplicit || undefined };
+      const spec = withHostDefaults(model, named);
+      const wanted = { ...spec, id: model.newId(), user, rules: rulesOf(spec) };
       await model.mirror.until(() => !this.#isTopicBusy(wanted), signal);
       using _permit = isInMemory(wanted) ? undefined : await this.#admitCreation(signal);
       if (model.state.entries.has(keys.queue(virtualHost, name))) continue;
@@ -285,7 +312,7 @@ export class Queues {
 
   async #createInMemory(queue: NewQueue, signal: AbortSignal): Promise<void> {
     const key = keys.queue(queue.virtualHost, queue.name);
-    await this.#exclusiveStore.create(queue, signal);
+    await this.exclusiveStore.create(queue, signal);
     const owner: CatalogOwnership = { ...this.#model.owner(), onFenced: "delete" };
     await this.#model.writer.store((draft) => {
       if (draft.state.versionOf(key) === 0) draft.add(key, queueValueOf(queue), owner);
@@ -294,7 +321,7 @@ export class Queues {
 
   /** The entry comes first, so that the reaper knows of any storage that a crash leaves. */
   async #createStored(queue: NewQueue, signal: AbortSignal): Promise<void> {
-    const { state, writer, groupStore } = this.#model;
+    const { state, writer, groupStore, streamStore } = this.#model;
     const { id, storage } = queue;
     const key = keys.queue(queue.virtualHost, queue.name);
     const owner: CatalogOwnership = { ...this.#model.owner(), onFenced: "release" };
@@ -308,7 +335,7 @@ export class Queues {
     }, signal);
     const creating = state.entries.get(key);
     if (creating?.kind !== "queue" || creating.id !== id) return;
-    const topic = await groupStore.create(queue, signal);
+    const topic = await (queue.rules.stream === undefined ? groupStore : streamStore).create(queue, signal);
     const ready = queueValueOf(
       storage.kind === "topic" && topic !== undefined
         ? { ...queue, topicId: topic.topicId, storage: { ...storage, ownsTopic: topic.isNew } }
@@ -330,7 +357,7 @@ export class Queues {
   }
 
   #removeFromMemory(queue: Queue): void {
-    void this.#model.tasks.runWithRetries("remove a queue", (signal) => this.#exclusiveStore.remove(queue, signal));
+    void this.#model.tasks.runWithRetries("remove a queue", (signal) => this.exclusiveStore.remove(queue, signal));
   }
 
   #changed(before: Entry | undefined, after: Entry | undefined): void {

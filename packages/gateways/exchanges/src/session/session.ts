@@ -10,6 +10,7 @@ import type {
   ExchangeSpec,
   HostSession,
   QueueCounts,
+  QueueDescription,
   QueueSpec,
   Sender,
   SessionOptions,
@@ -20,6 +21,7 @@ import type { Message } from "../message/message.ts";
 import { requireNoUserId, selectorOf } from "../message/selector.ts";
 import type { Senders } from "../sending/senders.ts";
 import { newReplyAddress, replyQueueOf } from "../stores/exclusive-store.ts";
+import { streamConsumerArguments } from "../stores/stream/query.ts";
 import { bindingSpecOf, type QueueEntry } from "../topology/entries.ts";
 import type { Model } from "../topology/model.ts";
 import { notFound, replyName, replyPrefix } from "../topology/names.ts";
@@ -28,8 +30,10 @@ import { noArguments } from "../topology/values.ts";
 import type { Claims } from "./claims.ts";
 import { type ConsumerHost, SessionConsumer } from "./consumer.ts";
 import { Deliveries } from "./deliveries.ts";
+import type { Directory } from "./directory.ts";
 import { bind, checkExchange, type Declarer, declareExchange, deleteExchange, unbind } from "./exchange-changes.ts";
 import type { LocalConsumers } from "./local-consumers.ts";
+import { descriptionOf } from "./queue-storage.ts";
 import { closedError, type Queues } from "./queues.ts";
 
 /** What the sessions of a node share. */
@@ -39,6 +43,7 @@ export interface SessionNode {
   readonly claims: Claims;
   readonly localConsumers: LocalConsumers;
   readonly senders: Senders;
+  readonly directory: Directory;
   /** The work of closed sessions that has not finished. */
   readonly closing: Set<Promise<void>>;
 }
@@ -104,6 +109,11 @@ export class Session implements HostSession, Declarer, ConsumerHost {
     });
   }
 
+  describeQueue(name: string): QueueDescription | undefined {
+    const queue = this.#node.model.state.queue(this.virtualHost, name);
+    return queue && descriptionOf(this.#node.model, queue);
+  }
+
   ensureQueue(name: string): Promise<void> {
     const spec = { name, isDurable: true, isExclusive: false, isAutoDelete: false, arguments: noArguments };
     return this.#run("create the queue", async (signal) => {
@@ -135,10 +145,11 @@ export class Session implements HostSession, Declarer, ConsumerHost {
     return this.#run("unbind", (signal) => unbind(this.#node.model, this, binding, signal));
   }
 
-  bindingsOf(name: string): Promise<readonly BindingSpec[]> {
+  bindingsOf(name: string, kind: BindingSpec["destinationKind"] = "queue"): Promise<readonly BindingSpec[]> {
     const { model, queues } = this.#node;
     return this.#run("list the bindings", async (signal) => {
-      const { id } = await queues.require(this, name, "describe", signal);
+      await (kind === "queue" ? queues.require(this, name, "describe", signal) : checkExchange(model, this, name));
+      const id = model.state[kind](this.virtualHost, name)?.id ?? "";
       return [...model.state.bindingsTo(id)].filter((binding) => model.state.isLive(binding)).map(bindingSpecOf);
     });
   }
@@ -153,20 +164,28 @@ export class Session implements HostSession, Declarer, ConsumerHost {
       // Before the claim, whose end would delete an auto-delete queue.
       if (options.selector !== undefined) selectorOf(options.selector);
       const queue = await queues.require(this, name, "read", signal);
+      const isStream = queue.rules.stream !== undefined;
+      const honoured = isStream ? streamConsumerArguments : ["x-priority"];
+      model.warnIgnored(
+        "consumer argument",
+        options.arguments?.map(([key]) => key).filter((key) => !honoured.includes(key)) ?? [],
+      );
       const hasUsers = model.context.config["access.control"] !== "off";
       if (hasUsers && queue.storage.kind !== "exclusive") requireNoUserId(options.selector ?? "");
       if (this.isClosed) throw closedError();
       // The next sole consumer must get the messages of this one, or of a failed node, before later ones.
       const isSole = !options.isBrowser && (queue.rules.isSingleActiveConsumer || options.isExclusive === true);
       const awaitReturns =
-        isSole && queue.storage.kind !== "exclusive"
+        isSole && queue.storage.kind !== "exclusive" && !isStream
           ? (within: AbortSignal) => model.groupStore.awaitReturns(queue, within)
           : undefined;
       const leave = async (hasConsumed: boolean) => {
         if (isSole) await this.settled();
         await claims.leave(queue, consumer, hasConsumed);
       };
-      const consumer: SessionConsumer = new SessionConsumer(this, queue, subscriber, options, leave, awaitReturns);
+      // The consumers of a stream do not compete, so none may yield to another.
+      const own = isStream ? { ...options, priority: 0 } : options;
+      const consumer: SessionConsumer = new SessionConsumer(this, queue, subscriber, own, leave, awaitReturns);
       await consumer.start(async () => {
         await claims.join(queue, consumer, signal);
         return queues.storeOf(queue).consume(this.caller, queue, consumer, options, signal);
@@ -203,7 +222,7 @@ export class Session implements HostSession, Declarer, ConsumerHost {
     return this.#run("start the consumer", async (signal) => {
       const address = newReplyAddress(model.context.gateway.ports.entropy);
       const queue = replyQueueOf(this.virtualHost, address)!;
-      const store = queues.storeOf(queue);
+      const store = queues.exclusiveStore;
       const leave = () => model.tasks.runWithRetries("remove a queue", (removing) => store.remove(queue, removing));
       const consumer = new SessionConsumer(this, queue, subscriber, {}, leave);
       consumer.setActive(true);
@@ -226,6 +245,7 @@ export class Session implements HostSession, Declarer, ConsumerHost {
   close(): Promise<void> {
     if (this.#closed !== undefined) return this.#closed;
     const { queues, closing } = this.#node;
+    this.#node.directory.remove(this);
     const cancels = [...this.consumers].map((consumer) => consumer.cancel());
     const discards = [...this.exclusiveIds].map((id) => queues.discard(id));
     this.deliveries.abandonAll();
@@ -237,9 +257,13 @@ export class Session implements HostSession, Declarer, ConsumerHost {
   }
 
   lose(): void {
+    this.end("this node lost contact with its cluster, so the connection's exclusive queues and consumers ended");
+  }
+
+  /** Has the protocol close the connection. */
+  end(message: string): void {
     if (this.#isLost) return;
     this.#isLost = true;
-    const message = "this node lost contact with its cluster, so the connection's exclusive queues and consumers ended";
     this.clock.defer(() => {
       if (!this.isClosed) this.#options.lost(new ExchangeError("unavailable", message));
     });

@@ -5,14 +5,22 @@ import type { Consumer, ConsumerOptions, Delivery, Subscriber } from "../contrac
 import type { Death, Message } from "../message/message.ts";
 import type { Queue } from "../topology/contract.ts";
 
+export interface QueueFigures {
+  readonly ready: number;
+  readonly unacked: number;
+  /** Of a queue in a node's memory, whose consumers no other node knows. */
+  readonly consumers?: number | undefined;
+  /** Since the queue was created. Undefined if its store does not count them. */
+  readonly totals?: { readonly published: number; readonly delivered?: number; readonly acked?: number } | undefined;
+}
+
 /** Promises reject with an `ExchangeError`. */
 export interface QueueStore {
   /** Idempotent. Once it resolves, every later copy for the queue is kept. */
   create(queue: Queue, signal: AbortSignal): Promise<unknown>;
-  /** Idempotent. Called after the queue's consumers were cancelled, which other nodes may still be doing. */
-  remove(queue: Queue, signal: AbortSignal): Promise<void>;
   /** Ready messages. It counts every message that was confirmed before the call. */
   depth(queue: Queue, signal: AbortSignal): Promise<number>;
+  figures(queue: Queue, signal: AbortSignal): Promise<QueueFigures>;
   purge(queue: Queue, signal: AbortSignal): Promise<number>;
   consume(
     caller: BusCaller,
@@ -27,6 +35,12 @@ export interface QueueStore {
     queue: Queue,
     signal: AbortSignal,
   ): Promise<{ message: Message; delivery: Delivery } | undefined>;
+}
+
+/** The store of queues that have no topic of their own. */
+export interface TemporaryStore extends QueueStore {
+  /** Idempotent. Called after the queue's consumers were cancelled, which other nodes may still be doing. */
+  remove(queue: Queue, signal: AbortSignal): Promise<void>;
 }
 
 /**

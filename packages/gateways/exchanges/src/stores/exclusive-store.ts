@@ -9,7 +9,7 @@ import { ExchangeError } from "../errors.ts";
 import type { Message } from "../message/message.ts";
 import { selectorOf } from "../message/selector.ts";
 import type { Queue, Topology } from "../topology/contract.ts";
-import type { DeadLetter, QueueStore } from "./contract.ts";
+import type { DeadLetter, QueueFigures, TemporaryStore } from "./contract.ts";
 import { CommonLog } from "./exclusive/common-log.ts";
 import { ExclusiveQueue } from "./exclusive/exclusive-queue.ts";
 import type { QueueHost } from "./exclusive/host.ts";
@@ -31,7 +31,7 @@ export interface ExclusiveStoreOptions {
 const drainMsMax = 30_000;
 const logIntervalMs = 10_000;
 
-export class ExclusiveStore implements QueueStore {
+export class ExclusiveStore implements TemporaryStore {
   readonly #queues = new Map<string, ExclusiveQueue>();
   readonly #host: QueueHost;
 
@@ -104,6 +104,10 @@ export class ExclusiveStore implements QueueStore {
   async depth(queue: Queue, signal: AbortSignal): Promise<number> {
     if (this.#queues.has(queue.id)) await this.#await(this.#host.log.caughtUp(signal));
     return this.#queues.get(queue.id)?.depth() ?? 0;
+  }
+
+  async figures(queue: Queue, signal: AbortSignal): Promise<QueueFigures> {
+    return { ready: await this.depth(queue, signal), unacked: this.#queues.get(queue.id)?.unsettled ?? 0 };
   }
 
   async purge(queue: Queue, signal: AbortSignal): Promise<number> {

@@ -20,6 +20,7 @@ import { ExchangeError } from "../errors.ts";
 import type { Message } from "../message/message.ts";
 import { selectorFilterOf, selectorOf } from "../message/selector.ts";
 import type { Queue, Topology } from "../topology/contract.ts";
+import type { QueueFigures } from "./contract.ts";
 import { Browser } from "./group/browser.ts";
 import { GroupConsumer, JobDelivery } from "./group/consumer.ts";
 import { dropHead } from "./group/drop-head.ts";
@@ -91,6 +92,21 @@ export class GroupStore {
     });
   }
 
+  /** Gives the queue's group the settings of its rules, after a policy has changed them. */
+  configure(queue: Queue, signal: AbortSignal): Promise<void> {
+    const { busTopics, queueGroups, node, ports } = this.#gateway;
+    const { groupId } = placeOf(queue);
+    return retrying(ports.clock, signal, async () => {
+      if (queue.rules.deadLetterExchange !== undefined)
+        await untilAborted(busTopics.ensure(layout.stagingTopic, layout.stagingTopicConfig), signal);
+      const found = await queueGroups.find(groupId, signal);
+      // A missing group gets them when it is restored.
+      if (!found.hasSettings || !(await this.#topology.isDeclared(queue, signal))) return;
+      const set = layout.isForeign(found) ? layout.requestedSettingsOf(queue) : layout.settingsOf(queue);
+      await (await node.client()).raw.jobs.configureIfOwner(groupId, found.owner, new Map(Object.entries(set)), signal);
+    });
+  }
+
   /** Only for a temporary queue. The reaper removes the storage of a lasting one. */
   remove(queue: Queue, signal: AbortSignal): Promise<void> {
     const { ports, queueGroups } = this.#gateway;
@@ -101,6 +117,11 @@ export class GroupStore {
 
   depth(queue: Queue, signal: AbortSignal): Promise<number> {
     return this.#use(queue, signal, ({ raw }) => new Sizes(raw.jobs, placeOf(queue), signal).count());
+  }
+
+  figures(queue: Queue, signal: AbortSignal): Promise<QueueFigures> {
+    const hasLetters = queue.rules.deadLetterExchange !== undefined;
+    return this.#use(queue, signal, ({ raw }) => new Sizes(raw.jobs, placeOf(queue), signal).figures(hasLetters));
   }
 
   /** The ready messages, as a length limit counts them. */
@@ -223,7 +244,7 @@ export class GroupStore {
       groupId,
       topic,
       from: "earliest",
-      settings: new Map(Object.entries(layout.settingsOf(queue))),
+      settings: new Map(Object.entries(layout.settingsOf(this.#topology.queueById(queue.id) ?? queue))),
       exists: () => this.#topology.isDeclared(queue, signal),
       // A temporary queue's group id is never reused, and its reaper may have finished.
       orphaned: async () => isShared && this.remove(queue, signal),

@@ -1,15 +1,16 @@
 // Parses the arguments of declarations, and compares a redeclaration by RabbitMQ's rules and in its words.
 
 import { featureLevels } from "@varve/model";
-import type { ExchangeSpec, QueueSpec } from "../contract.ts";
-import { ExchangeError } from "../errors.ts";
+import type { ExchangeSpec, QueueSpec, QueueType } from "../contract.ts";
+import { ExchangeError, InequivalentError } from "../errors.ts";
 import type { HeaderTable, HeaderValue } from "../message/message.ts";
-import type { QueueRules } from "./contract.ts";
-import { describe } from "./names.ts";
+import type { QueueRules, StreamRules } from "./contract.ts";
+import { describe, isSecretName } from "./names.ts";
 import { argumentOf, type Policy, valuesEqual, valueText } from "./values.ts";
 
 const routingTypes = ["direct", "fanout", "topic", "headers"] as const;
-export type RoutingType = (typeof routingTypes)[number];
+export const hashType = "x-consistent-hash";
+export type RoutingType = (typeof routingTypes)[number] | typeof hashType;
 export const delayedType = "x-delayed-message";
 
 /** RabbitMQ's limit: ten years. */
@@ -29,9 +30,13 @@ const effectiveQueueArguments = [
   "x-max-priority",
   "x-single-active-consumer",
 ];
+const streamArguments = ["x-max-age", "x-max-length-bytes", "x-stream-max-segment-size-bytes"];
+const hashArguments = ["hash-header", "hash-property"];
+const hashProperties = ["message_id", "correlation_id", "timestamp"] as const;
+const ageUnitsMs = { s: 1_000, m: 60_000, h: 3_600_000, D: 86_400_000, M: 2_592_000_000, Y: 31_536_000_000 };
 /** It has an effect too, but a redeclaration need not repeat it. */
 const consumerTimeoutArgument = "x-consumer-timeout";
-/** RabbitMQ ignores a difference in any other but `x-queue-type`, whose choices are the same here. */
+/** RabbitMQ ignores a difference in any other but `x-queue-type`, whose classic and quorum are the same here. */
 const comparedQueueArguments = [
   ...effectiveQueueArguments,
   "x-max-in-memory-length",
@@ -74,6 +79,14 @@ class ArgumentReader {
     throw this.invalid(name, "expected a string of at most 255 characters");
   }
 
+  ageMs(name: string): number | undefined {
+    const text = this.text(name);
+    if (text === undefined) return undefined;
+    const ageMs = ageMsOf(text);
+    if (ageMs !== undefined && ageMs > 0) return ageMs;
+    throw this.invalid(name, "expected a positive number and one of the units s, m, h, D, M and Y");
+  }
+
   choice<Choice extends string | boolean>(name: string, choices: readonly Choice[]): Choice | undefined {
     const value = argumentOf(this.#table, name) as Choice | undefined;
     if (value === undefined || choices.includes(value)) return value;
@@ -100,14 +113,15 @@ export function defaultDeliveryLimitOf(queue: QueueSpec, featureLevel: number): 
 /** @throws {ExchangeError} "precondition" */
 export function queueRulesOf(
   virtualHost: string,
-  queue: Pick<QueueSpec, "name" | "arguments" | "policy"> & { readonly defaultDeliveryLimit?: number | undefined },
+  queue: QueueSpec & { readonly defaultDeliveryLimit?: number | undefined },
 ): QueueRules {
   if (queue.arguments.length === 0 && queue.policy === undefined) return defaultRules;
   const read = new ArgumentReader(queue.arguments, describe("queue", virtualHost, queue.name), queue.policy);
-  // A stream's consumers each get every message, so a queue cannot stand in for it. RabbitMQ exports
-  // "undefined" for the default type.
-  if (read.text("x-queue-type") !== "undefined") read.choice("x-queue-type", ["classic", "quorum"]);
-  const deliveryLimit = read.integer("x-delivery-limit", -1) ?? queue.defaultDeliveryLimit;
+  // RabbitMQ exports "undefined" for the default type.
+  if (read.text("x-queue-type") !== "undefined") read.choice("x-queue-type", ["classic", "quorum", "stream"]);
+  if (queueTypeOf(queue) === "stream") return { ...defaultRules, stream: streamRulesOf(read, queue) };
+  const ownLimit = read.integer("x-delivery-limit", -1);
+  const deliveryLimit = ownLimit ?? queue.defaultDeliveryLimit;
   const rules: QueueRules = {
     messageTtlMs: read.integer("x-message-ttl", 0, durationMsMax),
     expiresMs: read.integer("x-expires", 1, durationMsMax),
@@ -118,7 +132,7 @@ export function queueRulesOf(
     deadLetterRoutingKey: read.text("x-dead-letter-routing-key"),
     keepsDeadLetters: read.unchecked("x-dead-letter-strategy") === "at-least-once",
     deliveryLimit: deliveryLimit === -1 ? undefined : deliveryLimit,
-    isLimitByDefault: queue.defaultDeliveryLimit !== undefined,
+    isLimitByDefault: ownLimit === undefined && queue.defaultDeliveryLimit !== undefined,
     consumerTimeoutMs: timeoutOf(read.unchecked(consumerTimeoutArgument)),
     maxPriority: read.integer("x-max-priority", 0, 255) ?? 0,
     isSingleActiveConsumer: read.choice("x-single-active-consumer", [true, false]) ?? false,
@@ -129,6 +143,31 @@ export function queueRulesOf(
   return rules;
 }
 
+/** @param text as in `7D`. */
+export function ageMsOf(text: string): number | undefined {
+  const [, count, unit] = /^(\d+)([smhDMY])$/.exec(text) ?? [];
+  const ageMs = Number(count) * ageUnitsMs[unit as keyof typeof ageUnitsMs];
+  return Number.isSafeInteger(ageMs) ? ageMs : undefined;
+}
+
+export function queueTypeOf({ arguments: table }: Pick<QueueSpec, "arguments">): QueueType {
+  const type = argumentOf(table, "x-queue-type");
+  return type === "quorum" || type === "stream" ? type : "classic";
+}
+
+function streamRulesOf(read: ArgumentReader, queue: QueueSpec): StreamRules {
+  if (!queue.isDurable || queue.isExclusive || queue.isAutoDelete || isSecretName(queue.name))
+    throw read.invalid("x-queue-type", "a stream must be named and durable, and neither exclusive nor auto-delete");
+  for (const name of [...effectiveQueueArguments, consumerTimeoutArgument])
+    if (!streamArguments.includes(name) && read.unchecked(name) !== undefined)
+      throw read.invalid(name, "a stream does not take it");
+  return {
+    maxAgeMs: read.ageMs("x-max-age"),
+    maxBytes: read.integer("x-max-length-bytes", 0),
+    segmentBytes: read.integer("x-stream-max-segment-size-bytes", 0),
+  };
+}
+
 function timeoutOf(value: HeaderValue | undefined): number | undefined {
   const isNumeric = typeof value === "bigint" || typeof value === "number" || typeof value === "string";
   return isNumeric && Number(value) >= 1 ? Math.min(Math.ceil(Number(value)), durationMsMax) : undefined;
@@ -137,6 +176,9 @@ function timeoutOf(value: HeaderValue | undefined): number | undefined {
 export interface ExchangeRules {
   readonly routing: RoutingType;
   readonly alternate: string | undefined;
+  /** What a consistent-hash exchange hashes in place of the routing key. */
+  readonly hashHeader?: string | undefined;
+  readonly hashProperty?: (typeof hashProperties)[number] | undefined;
 }
 
 /** @throws {ExchangeError} "invalid" for an unknown type; "precondition" */
@@ -152,9 +194,15 @@ export function exchangeRulesOf(virtualHost: string, exchange: ExchangeSpec): Ex
     if (routing === undefined) throw read.invalid("x-delayed-type", `an ${delayedType} exchange needs it`);
     return { routing, alternate };
   }
+  if (exchange.type === hashType) {
+    const [hashHeader, hashProperty] = [read.text("hash-header"), read.choice("hash-property", hashProperties)];
+    if (hashHeader !== undefined && hashProperty !== undefined)
+      throw read.invalid("hash-property", "it cannot be combined with hash-header");
+    return { routing: hashType, alternate, hashHeader, hashProperty };
+  }
   const routing = routingTypes.find((type) => type === exchange.type);
   if (routing !== undefined) return { routing, alternate };
-  const known = [...routingTypes, delayedType].join(", ");
+  const known = [...routingTypes, delayedType, hashType].join(", ");
   throw new ExchangeError("invalid", `unknown exchange type '${exchange.type.slice(0, 255)}'; the types are ${known}`);
 }
 
@@ -164,14 +212,22 @@ export function checkHeadersBinding(table: HeaderTable): void {
 }
 
 export function ignoredQueueArguments(table: HeaderTable): string[] {
+  const isStream = queueTypeOf({ arguments: table }) === "stream";
+  const effective = isStream ? ["x-queue-type", ...streamArguments] : effectiveQueueArguments;
   const isIgnored = ([name, value]: HeaderTable[number]) =>
-    name === consumerTimeoutArgument ? timeoutOf(value) === undefined : !effectiveQueueArguments.includes(name);
+    name === consumerTimeoutArgument ? timeoutOf(value) === undefined : !effective.includes(name);
   return table.filter(isIgnored).map(([name]) => name);
 }
 
 export function ignoredExchangeArguments({ type, arguments: table }: ExchangeSpec): string[] {
-  const effective = type === delayedType ? ["alternate-exchange", "x-delayed-type"] : ["alternate-exchange"];
-  return table.map(([name]) => name).filter((name) => !effective.includes(name));
+  return table.map(([name]) => name).filter((name) => !exchangeArgumentsOf(type).includes(name));
+}
+
+function exchangeArgumentsOf(type: string): string[] {
+  return [
+    "alternate-exchange",
+    ...(type === delayedType ? ["x-delayed-type"] : type === hashType ? hashArguments : []),
+  ];
 }
 
 /** @throws {ExchangeError} "precondition" */
@@ -179,7 +235,10 @@ export function requireEquivalentQueue(virtualHost: string, received: QueueSpec,
   const compare = comparer(describe("queue", virtualHost, current.name));
   if (!current.isExclusive) compare("durable", received.isDurable, current.isDurable);
   compare("auto_delete", received.isAutoDelete, current.isAutoDelete);
-  for (const name of comparedQueueArguments)
+  const isStream = queueTypeOf(current) === "stream";
+  if (isStream || queueTypeOf(received) === "stream")
+    compare("x-queue-type", queueTypeOf(received), queueTypeOf(current));
+  for (const name of isStream ? streamArguments : comparedQueueArguments)
     compare(name, argumentOf(received.arguments, name), argumentOf(current.arguments, name));
 }
 
@@ -190,7 +249,7 @@ export function requireEquivalentExchange(virtualHost: string, received: Exchang
   compare("durable", received.isDurable, current.isDurable);
   compare("auto_delete", received.isAutoDelete, current.isAutoDelete);
   compare("internal", received.isInternal, current.isInternal);
-  for (const name of current.type === delayedType ? ["alternate-exchange", "x-delayed-type"] : ["alternate-exchange"])
+  for (const name of exchangeArgumentsOf(current.type))
     compare(name, argumentOf(received.arguments, name), argumentOf(current.arguments, name));
 }
 
@@ -200,6 +259,6 @@ function comparer(subject: string) {
   return (name: string, received: HeaderValue | undefined, current: HeaderValue | undefined): void => {
     if (valuesEqual(received, current)) return;
     const difference = `received ${show(received)} but current is ${show(current)}`;
-    throw new ExchangeError("precondition", `inequivalent arg '${name}' for ${subject}: ${difference}`);
+    throw new InequivalentError(`inequivalent arg '${name}' for ${subject}: ${difference}`);
   };
 }

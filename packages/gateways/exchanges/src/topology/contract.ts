@@ -19,6 +19,13 @@ export type QueueStorage =
   /** An exclusive or reply queue: its owner's node reads a common topic and tracks the acks. */
   | { readonly kind: "exclusive" };
 
+/** A stream is a topic without a share group. Each consumer reads all of it from an offset. */
+export interface StreamRules {
+  readonly maxAgeMs: number | undefined;
+  readonly maxBytes: number | undefined;
+  readonly segmentBytes: number | undefined;
+}
+
 /** The arguments that have an effect. */
 export interface QueueRules {
   readonly messageTtlMs?: number | undefined;
@@ -43,6 +50,7 @@ export interface QueueRules {
   readonly consumerTimeoutMs?: number | undefined;
   /** How long the queue may be unused. */
   readonly expiresMs?: number | undefined;
+  readonly stream?: StreamRules | undefined;
 }
 
 export interface Queue {

@@ -6,10 +6,12 @@ import {
   type Entry,
   type ExchangeEntry,
   keys,
+  type PolicyEntry,
   predeclaredExchange,
   type QueueEntry,
+  type VirtualHostEntry,
 } from "./entries.ts";
-import { isSecretName } from "./names.ts";
+import { defaultVirtualHost, isSecretName } from "./names.ts";
 import { BindingIndex } from "./routing/binding-index.ts";
 import { addTo, removeFrom } from "./set-map.ts";
 import { UsageTable } from "./usage.ts";
@@ -37,6 +39,7 @@ export class Declarations {
   readonly #bySource = new Map<string, BindingIndex>();
   readonly #byDestination = new Map<string, Set<BindingEntry>>();
   readonly #claims = new Map<string, Set<ClaimEntry>>();
+  readonly #policies = new Map<string, Set<PolicyEntry>>();
 
   get entries(): ReadonlyMap<string, Entry> {
     return this.#entries;
@@ -58,10 +61,27 @@ export class Declarations {
 
   /** Server-named queues do not count, since any user may declare one anywhere. */
   hasVirtualHost(name: string): boolean {
+    if (name === defaultVirtualHost || this.virtualHost(name) !== undefined) return true;
     const host = this.#hosts.get(name);
     if (host === undefined) return false;
     for (const queue of host.queues.keys()) if (!isSecretName(queue)) return true;
     return host.exchanges.size > 0;
+  }
+
+  /** Undefined for one that exists only by use. */
+  virtualHost(name: string): VirtualHostEntry | undefined {
+    return this.#entries.get(keys.virtualHost(name)) as VirtualHostEntry | undefined;
+  }
+
+  /** Without the predeclared exchanges. */
+  *declaredIn(virtualHost: string): Iterable<ExchangeEntry | QueueEntry> {
+    const host = this.#hosts.get(virtualHost);
+    yield* host?.exchanges.values() ?? none;
+    yield* host?.queues.values() ?? none;
+  }
+
+  policiesOf(virtualHost: string): ReadonlySet<PolicyEntry> {
+    return this.#policies.get(virtualHost) ?? none;
   }
 
   exchange(virtualHost: string, name: string): ExchangeEntry | undefined {
@@ -136,6 +156,7 @@ export class Declarations {
   #index(entry: Entry): void {
     this.usage.count("user" in entry ? entry : undefined, entry.bytes, 1);
     if (entry.kind === "claim") addTo(this.#claims, entry.queueId, entry);
+    else if (entry.kind === "policy") addTo(this.#policies, entry.virtualHost, entry);
     else if (entry.kind === "binding") {
       const index = this.#bySource.get(entry.sourceId) ?? new BindingIndex(entry.routing);
       this.#bySource.set(entry.sourceId, index);
@@ -154,6 +175,7 @@ export class Declarations {
   #unindex(entry: Entry): void {
     this.usage.count("user" in entry ? entry : undefined, entry.bytes, -1);
     if (entry.kind === "claim") removeFrom(this.#claims, entry.queueId, entry);
+    else if (entry.kind === "policy") removeFrom(this.#policies, entry.virtualHost, entry);
     else if (entry.kind === "binding") {
       const index = this.#bySource.get(entry.sourceId)!;
       index.remove(entry);

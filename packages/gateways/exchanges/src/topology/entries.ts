@@ -5,9 +5,9 @@ import { topicClaimKey } from "@varve/gateway";
 import type { NodeId } from "@varve/model";
 import type { BindingSpec, ExchangeSpec, QueueSpec } from "../contract.ts";
 import { type ExchangeRules, exchangeRulesOf, implicitRules, queueRulesOf, type RoutingType } from "./arguments.ts";
-import type { Queue, QueueStorage } from "./contract.ts";
+import type { Queue, QueueRules, QueueStorage } from "./contract.ts";
 import { topicNameOf } from "./names.ts";
-import { loadTable, noArguments, storeTable } from "./values.ts";
+import { loadTable, noArguments, type Policy, storeTable } from "./values.ts";
 
 export const keys = {
   exchange: (virtualHost: string, name: string): string => `exchange\0${virtualHost}\0${name}`,
@@ -20,6 +20,8 @@ export const keys = {
   removed: (queueId: string): string => `removed\0${queueId}`,
   lease: (nodeId: NodeId): string => `lease\0${nodeId}`,
   secret: "secret\0",
+  virtualHost: (virtualHost: string): string => `vhost\0${virtualHost}`,
+  policy: (virtualHost: string, name: string): string => `policy\0${virtualHost}\0${name}`,
 } as const;
 
 interface Declared {
@@ -28,8 +30,32 @@ interface Declared {
   readonly user: string;
 }
 
+export interface VirtualHostValue extends Declared {
+  readonly description: string;
+  readonly tags: readonly string[];
+  /** For a lasting queue that names no type. */
+  readonly defaultQueueType: "classic" | "quorum";
+}
+
+export interface PolicyValue extends Declared {
+  readonly name: string;
+  readonly pattern: string;
+  readonly applyTo: string;
+  readonly priority: number;
+  /** By RabbitMQ's keys, such as `message-ttl`. */
+  readonly definition: Policy;
+}
+
+/** What a policy has given a queue or an exchange. The reaper keeps it current. */
+export interface AppliedPolicy {
+  readonly name: string;
+  /** The arguments that it adds or lowers. */
+  readonly overrides: Policy;
+}
+
 export interface ExchangeValue extends Declared, ExchangeSpec {
   readonly id: string;
+  readonly applied?: AppliedPolicy | undefined;
 }
 
 export interface QueueValue extends Declared, QueueSpec {
@@ -37,6 +63,7 @@ export interface QueueValue extends Declared, QueueSpec {
   readonly storage: QueueStorage;
   /** Of its topic, once that exists. */
   readonly topicId?: string | undefined;
+  readonly applied?: AppliedPolicy | undefined;
   /** Created by its first use. */
   readonly isImplicit?: boolean | undefined;
   /** Applies in place of `x-delivery-limit`. */
@@ -116,7 +143,11 @@ export type BindingEntry = Stored<"binding"> & BindingValue;
 export type ClaimEntry = Stored<"claim"> & ClaimValue;
 /** A deleted queue whose storage is yet to be removed. */
 export type RemovedEntry = Stored<"removed"> & QueueValue & Queue;
+export type VirtualHostEntry = Stored<"vhost"> & VirtualHostValue;
+export type PolicyEntry = Stored<"policy"> & PolicyValue;
 export type Entry =
+  | VirtualHostEntry
+  | PolicyEntry
   | ExchangeEntry
   | QueueEntry
   | BindingEntry
@@ -129,6 +160,8 @@ export type Entry =
   | (Stored<"secret"> & SecretValue);
 
 export type Value =
+  | VirtualHostValue
+  | PolicyValue
   | ExchangeValue
   | QueueValue
   | BindingValue
@@ -143,7 +176,20 @@ export const exclusiveStorage: QueueStorage = { kind: "exclusive" };
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
-const kinds = ["exchange", "queue", "binding", "claim", "hold", "removed", "use", "topic", "lease", "secret"] as const;
+const kinds = [
+  "exchange",
+  "queue",
+  "binding",
+  "claim",
+  "hold",
+  "removed",
+  "use",
+  "topic",
+  "lease",
+  "secret",
+  "vhost",
+  "policy",
+] as const;
 
 export function encodeValue(value: Value): Uint8Array {
   const stored = "arguments" in value ? { ...value, arguments: storeTable(value.arguments) } : value;
@@ -163,7 +209,7 @@ export function decodeEntry({ key, value, version, owner }: CatalogEntry): Entry
   if (kind !== "exchange") return entry;
   return {
     ...entry,
-    ...exchangeRulesOf(entry.virtualHost, entry),
+    ...exchangeRulesOf(entry.virtualHost, withApplied(entry)),
     resource: topicNameOf(entry.virtualHost, entry.name),
   };
 }
@@ -189,10 +235,11 @@ function queueEntryOf(stored: Stored<"queue" | "removed">, value: QueueValue): Q
     policy: value.policy,
     storage: storage.kind === "exclusive" ? exclusiveStorage : storage,
     topicId: value.topicId,
+    applied: value.applied,
     isImplicit: value.isImplicit,
     defaultDeliveryLimit: value.defaultDeliveryLimit,
     isCreating: value.isCreating,
-    rules: value.isImplicit ? implicitRules : queueRulesOf(virtualHost, value),
+    rules: rulesOf(value),
     resource: storage.kind === "topic" ? storage.topic : topicNameOf(virtualHost, name),
   };
 }
@@ -219,10 +266,22 @@ function bindingEntryOf(key: string, version: number, bytes: number, value: Bind
   };
 }
 
+/** @throws {ExchangeError} "precondition" */
+export function rulesOf(queue: Omit<QueueValue, "id" | "user" | "storage">): QueueRules {
+  if (queue.isImplicit && queue.applied === undefined) return implicitRules;
+  const rules = queueRulesOf(queue.virtualHost, withApplied(queue));
+  const { maxPriority, defaultPriority } = implicitRules;
+  return queue.isImplicit ? { ...rules, maxPriority, defaultPriority } : rules;
+}
+
+function withApplied<Spec extends Pick<QueueValue, "policy" | "applied">>(spec: Spec): Spec {
+  return spec.applied === undefined ? spec : { ...spec, policy: { ...spec.policy, ...spec.applied.overrides } };
+}
+
 /** Without the fields that are not stored. */
 export function queueValueOf(queue: QueueValue): QueueValue {
-  const { id, virtualHost, user, storage, topicId, isImplicit, defaultDeliveryLimit } = queue;
-  return { ...queueSpecOf(queue), id, virtualHost, user, storage, topicId, isImplicit, defaultDeliveryLimit };
+  const { id, virtualHost, user, storage, topicId, applied, isImplicit, defaultDeliveryLimit } = queue;
+  return { ...queueSpecOf(queue), id, virtualHost, user, storage, topicId, applied, isImplicit, defaultDeliveryLimit };
 }
 
 export function queueSpecOf(queue: QueueSpec): QueueSpec {

@@ -3,11 +3,13 @@
 import { type CatalogOwner, exchangesTable } from "@varve/api";
 import type { ConsumerRecord } from "@varve/client";
 import type { BusCaller, Gateway, ProtocolContext, QueueTopics } from "@varve/gateway";
+import { featureLevels } from "@varve/model";
 import { ExchangeError } from "../errors.ts";
 import { nameBytesMax } from "../limits.ts";
 import type { Message } from "../message/message.ts";
 import type { MessageRecord } from "../message/record.ts";
 import { GroupStore } from "../stores/group-store.ts";
+import { StreamStore } from "../stores/stream-store.ts";
 import { Access, isBusExchange } from "./access.ts";
 import type { Queue, Route, Topology } from "./contract.ts";
 import type { Declarations } from "./declarations.ts";
@@ -42,6 +44,7 @@ export class Model implements Topology {
   readonly access: Access;
   readonly topics: QueueTopics;
   readonly groupStore: GroupStore;
+  readonly streamStore: StreamStore;
 
   constructor(context: ProtocolContext) {
     const { gateway, catalog } = context;
@@ -56,6 +59,7 @@ export class Model implements Topology {
     this.access = new Access(this.state, gateway.routes);
     this.topics = gateway.queueTopics("amqp");
     this.groupStore = new GroupStore({ context, topology: this });
+    this.streamStore = new StreamStore(gateway, this);
   }
 
   /** @throws {ExchangeError} "unavailable" while this node is fenced. */
@@ -68,6 +72,18 @@ export class Model implements Topology {
   isOwner(owner: CatalogOwner | undefined): boolean {
     const own = this.context.catalog.owner;
     return owner !== undefined && owner.nodeId === own?.nodeId && owner.epoch === own.epoch;
+  }
+
+  /** @throws {ExchangeError} "precondition" while a node may not know the stored form. */
+  requireManagementLevel(feature: string): void {
+    const level = featureLevels.amqpManagement;
+    if (this.context.gateway.cluster.featureLevel() < level)
+      throw new ExchangeError("precondition", `${feature} needs feature level ${level}; upgrade every node`);
+  }
+
+  /** Warns once by name about each. */
+  warnIgnored(kind: string, names: readonly string[]): void {
+    for (const name of names) this.context.gateway.ignoredOptions.warn("amqp", kind, name);
   }
 
   /** 24 hexadecimal digits. */

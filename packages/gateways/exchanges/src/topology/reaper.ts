@@ -1,5 +1,5 @@
-// Deletes what has ended, and removes the storage of deleted queues. It runs on the leader of the table's
-// shard, and finds all its work in the entries, so a successor finishes it.
+// Deletes what has ended, removes the storage of deleted queues, and applies policies. It runs on the leader of the
+// table's shard, and finds all its work in the entries, so a successor finishes it.
 
 import type { HostedTable } from "@varve/api";
 import { Cleaner, lateAcquireMs, type ProtocolContext } from "@varve/gateway";
@@ -10,6 +10,7 @@ import { retryMs } from "../limits.ts";
 import { type Entry, keys, type QueueEntry } from "./entries.ts";
 import { removeLasting } from "./lasting-storage.ts";
 import { type Model, modelOf } from "./model.ts";
+import { applyPolicy, awaitsPolicy } from "./policies.ts";
 import { collect, dropQueue, expirySlackMs } from "./removal.ts";
 import { Draft } from "./writer.ts";
 
@@ -19,6 +20,7 @@ const removalRetryMs = 1_000;
 const removalMsMax = 10_000;
 const topicCheckMs = 2_000;
 const changeGoal = "delete what has ended";
+const policyGoal = "apply a policy";
 const removalGoal = "remove a deleted queue's storage";
 
 /** Runs until the shard unloads. */
@@ -36,6 +38,7 @@ class Reaper {
   /** By an entry's key its deletion, by a queue's id its expiry, and by `topic ID` the check of its topic. */
   readonly #changes: Cleaner;
   readonly #removals: Cleaner;
+  readonly #policies: Cleaner;
 
   constructor(model: Model, table: HostedTable) {
     this.#model = model;
@@ -49,6 +52,7 @@ class Reaper {
       return new Cleaner({ clock: model.context.gateway.ports.clock, signal: this.#signal, inFlightMax, failed });
     };
     this.#changes = cleanerOf(changeGoal, changesInFlightMax, retryMs);
+    this.#policies = cleanerOf(policyGoal, removalsInFlightMax, retryMs);
     this.#removals = cleanerOf(removalGoal, removalsInFlightMax, removalRetryMs);
   }
 
@@ -76,6 +80,7 @@ class Reaper {
     const mark = (marked: Entry | undefined) => marked && this.#dirty.add(marked.key);
     mark(after);
     if (entry.kind === "claim") mark(state.byId(entry.queueId));
+    else if (entry.kind === "policy") for (const declared of state.declaredIn(entry.virtualHost)) mark(declared);
     else if (entry.kind === "use") mark(state.byId(entry.id));
     else if (before?.kind === "binding") mark(state.byId(before.sourceId));
     else if (before?.kind === "queue" || before?.kind === "exchange") {
@@ -102,6 +107,7 @@ class Reaper {
         const entry = state.entries.get(key);
         if (entry?.kind === "queue") this.#watch(entry);
         else if (entry?.kind === "removed") this.#removeLater(key, false);
+        if (awaitsPolicy(state, entry)) this.#policies.schedule(key, () => this.#applyPolicy(key));
       };
       await forEachInSlices(context.gateway.ports.clock, dirty, review, () => this.#signal.aborted);
     }
@@ -135,6 +141,14 @@ class Reaper {
       await this.#dropIf(id, () => true);
     };
     this.#changes.schedule(`topic ${id}`, check, topicCheckMs);
+  }
+
+  #applyPolicy(key: string): Promise<void> {
+    const model = this.#model;
+    return model.tasks.run(policyGoal, async (signal) => {
+      while (awaitsPolicy(model.state, model.state.entries.get(key)))
+        await applyPolicy(model, key, AbortSignal.any([signal, this.#table.signal]));
+    });
   }
 
   #dropIf(id: string, holds: () => boolean): Promise<unknown> {

@@ -2,10 +2,11 @@
 
 import { ExchangeError } from "../errors.ts";
 import { clusterBytesMax, clusterEntriesMax, declarationBytesMax, type Usage, usagePerUserMax } from "../limits.ts";
-import type { BindingValue, ExchangeValue, QueueValue } from "./entries.ts";
+import { hashType } from "./arguments.ts";
+import type { BindingValue, ExchangeValue, PolicyValue, QueueValue, VirtualHostValue } from "./entries.ts";
 import { wordsOf } from "./routing/topic-trie.ts";
 
-export type Declaration = ExchangeValue | QueueValue | BindingValue;
+export type Declaration = ExchangeValue | QueueValue | BindingValue | VirtualHostValue | PolicyValue;
 
 const trieNodeBytes = 128;
 const selectorCharactersPerComparison = 32;
@@ -24,6 +25,7 @@ function usageOf(declaration: Declaration, bytes: number): Usage {
   if (!("sourceId" in declaration)) return usage;
   usage.comparisons = Math.ceil((declaration.selector?.length ?? 0) / selectorCharactersPerComparison);
   if (declaration.routing === "headers") usage.comparisons += Math.max(1, declaration.arguments.length);
+  if (declaration.routing === hashType) usage.comparisons += 1;
   if (declaration.routing === "topic") {
     const words = wordsOf(declaration.routingKey);
     usage.bytes += words.length * trieNodeBytes;

@@ -1,5 +1,6 @@
 // Compares and stores the values of argument tables.
 
+import { digestOf } from "@varve/gateway";
 import type { HeaderTable, HeaderValue } from "../message/message.ts";
 
 /** Strings, booleans and null are themselves. Other values are a type letter and the content. */
@@ -21,6 +22,15 @@ export function storeTable(table: HeaderTable): StoredTable {
   return table
     .map(([name, value]) => [name, storeValue(value)] as const)
     .sort(([one], [other]) => Number(one > other) - Number(one < other));
+}
+
+/** Tells apart, in an address, the bindings that have the same ends and key. Empty for a plain one. */
+export function bindingDigestOf(binding: {
+  readonly arguments: HeaderTable;
+  readonly selector?: string | undefined;
+}): string {
+  const { arguments: table, selector } = binding;
+  return table.length === 0 && selector === undefined ? "" : digestOf([storeTable(table), selector ?? null]);
 }
 
 export function loadTable(table: StoredTable): HeaderTable {

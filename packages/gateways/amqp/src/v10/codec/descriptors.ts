@@ -37,6 +37,9 @@ export const codes = {
   amqpSequence: 0x76,
   amqpValue: 0x77,
   footer: 0x78,
+  sqlFilter: 0x120,
+  propertiesFilter: 0x173,
+  applicationPropertiesFilter: 0x174,
   noLocalFilter: 0x468c_0000_0003,
   selectorFilter: 0x468c_0000_0004,
 } as const;
@@ -44,11 +47,11 @@ export const codes = {
 const codesByName = new Map<string, number>(
   Object.entries(codes).map(([key, code]) => {
     const name = key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-    return [`${name.endsWith("-filter") ? "apache.org" : "amqp"}:${name}`, code];
+    return [`${code > 0xffff_ffff ? "apache.org" : "amqp"}:${name}`, code];
   }),
 );
 
 /** A descriptor may be a symbol such as `amqp:open:list` in place of its code. @returns -1 for an unknown one. */
 export function codeOfSymbol(symbol: string): number {
-  return codesByName.get(symbol.slice(0, symbol.lastIndexOf(":"))) ?? -1;
+  return codesByName.get(symbol) ?? codesByName.get(symbol.slice(0, symbol.lastIndexOf(":"))) ?? -1;
 }

@@ -38,6 +38,19 @@ export function encoded(value: Uint8Array): Field {
   return { type: "encoded", value };
 }
 
+/** An array, which typed clients tell from a list. */
+export function strings(values: readonly string[]): Field {
+  const items = values.map((value) => utf8.encode(value)).flatMap((bytes) => [uint32Bytes(bytes.length), bytes]);
+  const content = concat([uint32Bytes(values.length), Uint8Array.of(0xb1), ...items]);
+  return encoded(concat([Uint8Array.of(0xf0), uint32Bytes(content.length), content]));
+}
+
+function uint32Bytes(value: number): Uint8Array {
+  const bytes = new Uint8Array(4);
+  writeUint32(bytes, 0, value);
+  return bytes;
+}
+
 export function described(code: number, value: Field): Field {
   return { type: "described", code, value };
 }

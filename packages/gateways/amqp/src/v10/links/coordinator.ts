@@ -52,7 +52,7 @@ export class Coordinator implements Target {
     if (queues.length === 0) return reportEnd(transaction.commit());
     this.#peer.exclusive(async () => {
       try {
-        for (const queue of queues) await requireQueue(this.#peer.host, queue);
+        for (const queue of queues) await requireQueue(this.#peer.host, queue, this.#peer.createsQueues);
       } catch (error) {
         transaction.fail(amqpErrorOf(error));
       }

@@ -6,10 +6,11 @@ import type { Fields } from "../codec/fields.ts";
 import { rejected } from "../codec/frames.ts";
 import { AmqpError, amqpErrorOf } from "../errors.ts";
 import { publisherCredit } from "../limits.ts";
+import { ManagementTarget } from "../management/target.ts";
 import type { StopCause } from "../peer.ts";
 import type { Transaction } from "../transactions.ts";
 import { Coordinator } from "./coordinator.ts";
-import type { Attach, Link, LinkSession } from "./link.ts";
+import { type Attach, type Link, type LinkSession, pairedProperties } from "./link.ts";
 import { PublishTarget, type Target } from "./target.ts";
 
 interface IncomingDelivery {
@@ -45,10 +46,11 @@ export class IncomingLink implements Link {
     this.#deliveryCount = initialDeliveryCount;
   }
 
-  async open({ name, source, target, senderSettleMode }: Attach): Promise<void> {
+  async open({ name, source, target, senderSettleMode, isManagement }: Attach): Promise<void> {
     const { peer } = this.#session;
     const sourceField = composite(codes.source, [source?.text(0)]);
-    this.#target = target?.code === codes.coordinator ? new Coordinator(peer) : new PublishTarget(peer);
+    if (isManagement) this.#target = new ManagementTarget(peer, name);
+    else this.#target = target?.code === codes.coordinator ? new Coordinator(peer) : new PublishTarget(peer);
     this.#session.send(codes.attach, [
       name,
       this.handle,
@@ -61,6 +63,9 @@ export class IncomingLink implements Link {
       null,
       null,
       typed("ulong", peer.messageBytesMax),
+      null,
+      null,
+      isManagement ? pairedProperties : null,
     ]);
     this.#grantCredit();
   }

@@ -1,6 +1,6 @@
 // What a session and its links need from each other, and the client's attach (AMQP 1.0, 2.7.3).
 
-import type { Field } from "../codec/encoder.ts";
+import { type Field, map, symbol } from "../codec/encoder.ts";
 import type { Fields } from "../codec/fields.ts";
 import type { AmqpError } from "../errors.ts";
 import { lookUp } from "../mapping/sections.ts";
@@ -28,6 +28,9 @@ export interface LinkSession {
   failLink(link: Link, error: AmqpError): void;
 }
 
+export const managementAddress = "/management";
+export const pairedProperties: Field = map([symbol("paired"), true]);
+
 export const settleModes = { unsettled: 0, settled: 1, mixed: 2 } as const;
 
 export interface Attach {
@@ -45,11 +48,20 @@ export interface Attach {
   readonly desiredCapabilities: readonly unknown[];
   /** The property `rabbitmq:priority`. */
   readonly priority: number | undefined;
+  /** The property `paired`, which RabbitMQ's client for Python sets on every link. */
+  readonly isPaired: boolean;
+  /** One of the two links to `/management`, which share their name. */
+  readonly isManagement: boolean;
+  /** The names of its other properties. */
+  readonly ignoredProperties: readonly string[];
 }
 
 /** @throws {AmqpError} */
 export function readAttach(attach: Fields): Attach {
-  const priority = lookUp(attach.entries(13), "rabbitmq:priority");
+  const properties = attach.entries(13);
+  const priority = lookUp(properties, "rabbitmq:priority");
+  const isPaired = lookUp(properties, "paired") === true;
+  const names = properties.flatMap(([name]) => (typeof name === "string" ? name : []));
   return {
     name: attach.text(0) ?? attach.missing(0),
     handle: attach.uint(1),
@@ -62,5 +74,8 @@ export function readAttach(attach: Fields): Attach {
     messageBytesMax: attach.unsigned(10) || Number.POSITIVE_INFINITY,
     desiredCapabilities: attach.multiple(12),
     priority: typeof priority === "number" || typeof priority === "bigint" ? Number(priority) : undefined,
+    isPaired,
+    isManagement: isPaired && attach.composite(attach.flag(2) ? 5 : 6)?.any(0) === managementAddress,
+    ignoredProperties: names.filter((name) => name !== "rabbitmq:priority" && name !== "paired"),
   };
 }

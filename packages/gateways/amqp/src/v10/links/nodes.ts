@@ -7,6 +7,8 @@ import { amqpErrorOf, hasKind } from "../errors.ts";
 import { hexOf } from "../mapping/incoming.ts";
 import type { Peer, StopCause } from "../peer.ts";
 
+/** With it, a dynamic source that takes settled messages is an address of direct reply-to. */
+export const directReplyCapability = "rabbitmq:volatile-queue";
 const knownCapabilities = ["queue", "topic", "temporary-queue", "temporary-topic", "shared", "global"];
 
 export function capabilitiesField(capabilities: readonly Value[]): Field {
@@ -45,10 +47,15 @@ export async function deleteTemporary(host: HostSession, queue: string | undefin
   await host.deleteQueue(queue, { ifUnused: false, ifEmpty: false }).catch(amqpErrorOf);
 }
 
-/** Creates a lasting queue on first use. Another connection's temporary queue takes messages too. */
-export async function requireQueue(host: HostSession, queue: string): Promise<void> {
+/** Whether the address creates its queue on first use. */
+export function mayCreate(peer: Peer, address: string, queue: string): boolean {
+  return !isServerNamed(queue) && (peer.createsQueues || !address.startsWith("/queues/"));
+}
+
+/** Another connection's temporary queue takes messages too. */
+export async function requireQueue(host: HostSession, queue: string, creates: boolean): Promise<void> {
   try {
-    await (isServerNamed(queue) ? host.checkQueue(queue) : host.ensureQueue(queue));
+    await (creates ? host.ensureQueue(queue) : host.checkQueue(queue));
   } catch (error) {
     if (!hasKind(error, "locked")) throw error;
   }

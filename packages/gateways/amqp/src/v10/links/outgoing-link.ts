@@ -11,7 +11,7 @@ import { toPayload } from "../mapping/outgoing.ts";
 import { lookUp } from "../mapping/sections.ts";
 import { type DeliveringLink, verdictOf } from "../outgoing-deliveries.ts";
 import type { StopCause } from "../peer.ts";
-import { type Attach, type Link, type LinkSession, settleModes } from "./link.ts";
+import { type Attach, type Link, type LinkSession, pairedProperties, settleModes } from "./link.ts";
 import { Source } from "./source.ts";
 
 export class OutgoingLink implements Link, DeliveringLink, Subscriber {
@@ -19,6 +19,8 @@ export class OutgoingLink implements Link, DeliveringLink, Subscriber {
   defaultVerdict: Verdict = "release";
   readonly #session: LinkSession;
   readonly #messageBytesMax: number;
+  /** RabbitMQ's client for Python fails on a message without annotations. */
+  readonly #addsRoute: boolean;
   #source: Source | undefined;
   /** Undefined before the link is open, and after it has stopped. */
   #consumer: Consumer | undefined;
@@ -30,10 +32,11 @@ export class OutgoingLink implements Link, DeliveringLink, Subscriber {
   /** The current look at the queue, for a drain. A later flow replaces it. */
   #look: { wasBlocked: boolean } | undefined;
 
-  constructor(session: LinkSession, { handle, messageBytesMax }: Attach) {
+  constructor(session: LinkSession, { handle, messageBytesMax, isPaired, isManagement }: Attach) {
     this.#session = session;
     this.handle = handle;
     this.#messageBytesMax = messageBytesMax;
+    this.#addsRoute = isPaired && !isManagement;
   }
 
   async open(attach: Attach): Promise<void> {
@@ -61,6 +64,8 @@ export class OutgoingLink implements Link, DeliveringLink, Subscriber {
       0,
       null,
       symbols(attach.desiredCapabilities.includes("SHARED-SUBS") ? ["SHARED-SUBS"] : []),
+      null,
+      attach.isManagement ? pairedProperties : null,
     ]);
   }
 
@@ -110,7 +115,7 @@ export class OutgoingLink implements Link, DeliveringLink, Subscriber {
   deliver(message: Message, delivery: Delivery): void {
     const { peer, outgoing } = this.#session;
     if (this.#source!.isNoLocal && isFrom(message, peer.origin)) return delivery.settle("accept");
-    const payload = toPayload(message, delivery);
+    const payload = toPayload(message, delivery, this.#addsRoute);
     if (payload.length > this.#messageBytesMax) {
       delivery.settle("return");
       const description = `a message of ${payload.length} bytes exceeds the receiver's max-message-size`;

@@ -14,16 +14,19 @@ import { codes } from "../codec/descriptors.ts";
 import { composite, described, type Field, map, symbol, symbols } from "../codec/encoder.ts";
 import type { Fields } from "../codec/fields.ts";
 import { AmqpError, amqpErrorOf, hasKind } from "../errors.ts";
+import { ManagementReplies } from "../management/replies.ts";
 import type { Peer, StopCause } from "../peer.ts";
-import type { Attach } from "./link.ts";
+import { type Attach, managementAddress, settleModes } from "./link.ts";
 import {
   addressOf,
   capabilitiesField,
   createDynamic,
   declareTemporary,
   deleteTemporary,
-  isServerNamed,
+  directReplyCapability,
+  mayCreate,
 } from "./nodes.ts";
+import { type StreamFilters, streamFiltersOf } from "./stream-filters.ts";
 
 export interface OpenSource {
   readonly consumer: Consumer;
@@ -34,6 +37,9 @@ export interface OpenSource {
 interface Filters {
   selector?: { readonly key: string; readonly text: string };
   noLocalKey?: string;
+  /** The others, by key. */
+  others?: [string, Value][];
+  stream?: StreamFilters;
 }
 
 interface Terminus {
@@ -66,7 +72,16 @@ export class Source {
     const { source, priority } = attach;
     if (source === undefined) return this.#recover(attach, subscriber);
     const { host } = this.#peer;
+    if (attach.isManagement) {
+      const consumer = new ManagementReplies(this.#peer, attach.name, subscriber);
+      return { consumer, field: composite(codes.source, [managementAddress]) };
+    }
     const [isDynamic, capabilities, filters] = [source.flag(4), source.multiple(10), filtersOf(source)];
+    if (isDynamic && capabilities.includes(directReplyCapability) && attach.senderSettleMode === settleModes.settled) {
+      const { address, consumer } = await host.consumeReplies(subscriber);
+      const terminus = { address: `/queues/${address}`, isDynamic, isTopic: false, filters: {}, capabilities };
+      return { consumer, field: this.#field(terminus) };
+    }
     const [isDurable, isCopy] = [(source.unsigned(1) ?? 0) > 0 && !isDynamic, source.text(6) === "copy"];
     const selector = filters.selector?.text;
     if (selector !== undefined) selectorOf(selector);
@@ -78,8 +93,11 @@ export class Source {
     let consumer: Consumer;
     if (address.kind === "queue") {
       this.isBrowser = isCopy;
-      if (!isServerNamed(address.name)) await host.ensureQueue(address.name);
-      consumer = await host.consume(address.name, subscriber, { selector, isBrowser: isCopy, priority });
+      if (mayCreate(this.#peer, text, address.name)) await host.ensureQueue(address.name);
+      if (filters.others !== undefined && host.describeQueue(address.name)?.type === "stream")
+        filters.stream = streamFiltersOf(filters.others);
+      const options = { selector, isBrowser: isCopy, priority, ...filters.stream?.options };
+      consumer = await host.consume(address.name, subscriber, options);
     } else {
       this.isNoLocal = filters.noLocalKey !== undefined;
       const topic = { source: address.exchange, routingKey: bindingKeyOf(address), selector };
@@ -97,6 +115,8 @@ export class Source {
         consumer = await host.consume(this.#temporaryQueue, subscriber, {});
       }
     }
+    for (const [key] of filters.others ?? [])
+      if (!filters.stream?.applied.has(key)) this.#peer.warnIgnored("filter", key);
     const isTopic = address.kind !== "queue";
     return { consumer, field: this.#field({ address: text, isDynamic, isTopic, filters, capabilities }) };
   }
@@ -186,9 +206,9 @@ export class Source {
     return `${prefix}.${this.#peer.containerId.replace(/[.\\]/g, "\\$&")}.${name}`;
   }
 
-  #field({ address, isDynamic, isTopic, filters: { selector, noLocalKey }, capabilities }: Terminus): Field {
+  #field({ address, isDynamic, isTopic, filters: { selector, noLocalKey, stream }, capabilities }: Terminus): Field {
     const isDurable = this.#durableQueue !== undefined;
-    const filters = [];
+    const filters = [...(stream?.applied ?? [])].flatMap(([key, filter]) => [symbol(key), filter]);
     if (selector !== undefined) filters.push(symbol(selector.key), described(codes.selectorFilter, selector.text));
     if (this.isNoLocal) filters.push(symbol(noLocalKey), described(codes.noLocalFilter, []));
     return composite(codes.source, [
@@ -214,11 +234,13 @@ function bindingOf(queue: string, topic: Topic): BindingSpec {
 function filtersOf(source: Fields): Filters {
   const filters: Filters = {};
   for (const [key, filter] of source.entries(7)) {
-    if (typeof key !== "string" || !isKind(filter, "described")) continue;
-    if (filter.code === codes.noLocalFilter) filters.noLocalKey = key;
-    if (filter.code !== codes.selectorFilter) continue;
-    if (typeof filter.value !== "string") throw new AmqpError("amqp:invalid-field", "a selector must be a string");
-    if (filter.value.trim() !== "") filters.selector = { key, text: filter.value };
+    if (typeof key !== "string") continue;
+    if (!isKind(filter, "described") || (filter.code !== codes.noLocalFilter && filter.code !== codes.selectorFilter)) {
+      filters.others ??= [];
+      filters.others.push([key, filter]);
+    } else if (filter.code === codes.noLocalFilter) filters.noLocalKey = key;
+    else if (typeof filter.value !== "string") throw new AmqpError("amqp:invalid-field", "a selector must be a string");
+    else if (filter.value.trim() !== "") filters.selector = { key, text: filter.value };
   }
   return filters;
 }

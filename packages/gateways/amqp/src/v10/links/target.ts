@@ -10,7 +10,15 @@ import { namesTopic, toMessage } from "../mapping/incoming.ts";
 import { propertyFields, readSections, type Sections } from "../mapping/sections.ts";
 import type { Peer, StopCause } from "../peer.ts";
 import type { Transaction } from "../transactions.ts";
-import { addressOf, capabilitiesField, createDynamic, deleteTemporary, isServerNamed, requireQueue } from "./nodes.ts";
+import {
+  addressOf,
+  capabilitiesField,
+  createDynamic,
+  deleteTemporary,
+  isServerNamed,
+  mayCreate,
+  requireQueue,
+} from "./nodes.ts";
 
 export type Report = (outcome: Field | AmqpError) => void;
 
@@ -28,6 +36,7 @@ interface Route {
   readonly routingKey: string;
   /** A topic may have no subscriber, but RabbitMQ's addresses report a message that matched no queue. */
   readonly isMandatory: boolean;
+  readonly address: string;
 }
 
 /** The queues that an anonymous link remembers having created or found. */
@@ -57,7 +66,8 @@ export class PublishTarget implements Target {
       this.#route = route;
       const denial = sender.check(route.exchange, route.routingKey);
       if (denial !== undefined) throw denial;
-      if (route.exchange === "" && !isDynamic) await requireQueue(host, route.routingKey);
+      if (route.exchange === "" && !isDynamic)
+        await requireQueue(host, route.routingKey, mayCreate(this.#peer, text, route.routingKey));
       this.#knownQueues.add(route.routingKey);
     }
     return composite(codes.target, [text, null, null, null, isDynamic, null, capabilitiesField(capabilities)]);
@@ -90,7 +100,7 @@ export class PublishTarget implements Target {
     if (isReady) return store();
     peer.exclusive(async () => {
       try {
-        await requireQueue(peer.host, routingKey);
+        await requireQueue(peer.host, routingKey, mayCreate(peer, route.address, routingKey));
         if (this.#knownQueues.size >= knownQueuesMax) this.#knownQueues.clear();
         this.#knownQueues.add(routingKey);
         store();
@@ -121,6 +131,7 @@ function relayRouteOf({ properties, annotations }: Sections): Route {
 }
 
 function routeOf(text: string, address: Address): Route {
-  if (address.kind === "queue") return { exchange: "", routingKey: address.name, isMandatory: true };
-  return { exchange: address.exchange, routingKey: address.routingKey, isMandatory: text.startsWith("/exchanges/") };
+  if (address.kind === "queue") return { exchange: "", routingKey: address.name, isMandatory: true, address: text };
+  const { exchange, routingKey } = address;
+  return { exchange, routingKey, isMandatory: text.startsWith("/exchanges/"), address: text };
 }

@@ -111,11 +111,11 @@ function headersOf({ annotations, applicationProperties }: Sections): HeaderTabl
   return headers;
 }
 
-function tableOf(entries: Entries): [string, HeaderValue][] {
+export function tableOf(entries: Entries): [string, HeaderValue][] {
   return entries.map(([key, value]) => [idOf(key) ?? "", headerValueOf(value)]);
 }
 
-function headerValueOf(value: Value): HeaderValue {
+export function headerValueOf(value: Value): HeaderValue {
   if (typeof value === "number") return BigInt(value);
   if (typeof value !== "object" || value === null || value instanceof Uint8Array) return value;
   if (Array.isArray(value)) return { kind: "list", items: value.map(headerValueOf) };

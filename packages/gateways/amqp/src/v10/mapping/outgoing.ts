@@ -15,9 +15,15 @@ import { restoreOriginal } from "./original.ts";
 import { jmsDestinations, propertyFields } from "./sections.ts";
 
 const deathsAnnotation = "x-opt-deaths";
+const offsetAnnotation = "x-stream-offset";
 const utf8 = new TextEncoder();
 
-export function toPayload(message: Message, delivery: Pick<Delivery, "count" | "isRedelivered">): Uint8Array {
+/** @param addsRoute annotates also a message from AMQP 1.0 with its exchange and routing key, as RabbitMQ does. */
+export function toPayload(
+  message: Message,
+  delivery: Pick<Delivery, "count" | "isRedelivered" | "streamOffset">,
+  addsRoute = false,
+): Uint8Array {
   const { isPersistent = true, priority, ttlMs } = message.properties;
   const header = composite(codes.header, [
     isPersistent,
@@ -27,12 +33,25 @@ export function toPayload(message: Message, delivery: Pick<Delivery, "count" | "
     delivery.count - 1,
   ]);
   const restored = restoreOriginal(message, encode([header]));
-  if (restored === undefined) return encode([header, ...sectionsOf(message)]);
-  return message.deaths?.length ? withDeaths(restored, message.deaths) : restored;
+  const { deaths } = message;
+  if (restored !== undefined && !addsRoute && !deaths?.length && delivery.streamOffset === undefined) return restored;
+  const added = new Map<string, Field>();
+  if (addsRoute && restored !== undefined)
+    added.set("x-exchange", message.exchange).set("x-routing-key", message.routingKey);
+  if (deaths?.length) added.set(deathsAnnotation, deaths.map(deathField));
+  if (delivery.streamOffset !== undefined) added.set(offsetAnnotation, long(delivery.streamOffset));
+  return restored === undefined ? encode([header, ...sectionsOf(message, added)]) : withAnnotations(restored, added);
 }
 
-function sectionsOf(message: Message): Field[] {
-  const { exchange, routingKey, properties, deaths } = message;
+/** Typed clients cast a stream's offset to 64 bits, whatever its value. */
+function long(value: number): Field {
+  const bytes = Uint8Array.of(0x81, 0, 0, 0, 0, 0, 0, 0, 0);
+  new DataView(bytes.buffer).setBigInt64(1, BigInt(value));
+  return encoded(bytes);
+}
+
+function sectionsOf(message: Message, added: ReadonlyMap<string, Field>): Field[] {
+  const { exchange, routingKey, properties } = message;
   const isTopic = exchange !== "";
   const annotations = [symbol("x-exchange"), exchange, symbol("x-routing-key"), routingKey];
   annotations.push(symbol("x-opt-jms-dest"), jmsDestinationOf(isTopic));
@@ -41,12 +60,13 @@ function sectionsOf(message: Message): Field[] {
       symbol("x-opt-jms-reply-to"),
       jmsDestinationOf(/^(\/topic\/|\/exchanges?\/|topic:\/\/)/.test(properties.replyTo)),
     );
-  if (deaths?.length) annotations.push(symbol(deathsAnnotation), deaths.map(deathField));
+  for (const [name, value] of added) annotations.push(symbol(name), value);
   const applicationProperties: Field[] = [];
   // A map has each key once, and application properties hold no list or map.
   for (const [name, value] of new Map(message.headers)) {
     if (!isCompound(value)) applicationProperties.push(name, fieldOf(value));
-    else if (/^x-(?!opt-|exchange$|routing-key$)[!-~]+$/.test(name)) annotations.push(symbol(name), fieldOf(value));
+    else if (/^x-(?!opt-|exchange$|routing-key$)[!-~]+$/.test(name) && !added.has(name))
+      annotations.push(symbol(name), fieldOf(value));
   }
   const sections = [
     described(codes.messageAnnotations, map(annotations)),
@@ -82,8 +102,8 @@ function bodyTextOf({ body, original, properties: { contentType, contentEncoding
   return hasControls ? undefined : textOf(body);
 }
 
-/** Adds the deaths to the annotations, and removes the expiry time. All other values keep their bytes. */
-function withDeaths(payload: Uint8Array, deaths: readonly Death[]): Uint8Array {
+/** Sets annotations, and removes the expiry time of a dead letter. All other values keep their bytes. */
+function withAnnotations(payload: Uint8Array, added: ReadonlyMap<string, Field>): Uint8Array {
   const decoder = new Decoder(payload);
   const takeSection = (code: number): Uint8Array[] | undefined => {
     const start = decoder.position;
@@ -97,12 +117,12 @@ function withDeaths(payload: Uint8Array, deaths: readonly Death[]): Uint8Array {
   };
   const header = takeSection(codes.header)!.map(encoded);
   const others = (takeSection(codes.messageAnnotations) ?? []).filter(
-    (_, at, items) => new Decoder(items[at - (at % 2)]!).value() !== deathsAnnotation,
+    (_, at, items) => !added.has(new Decoder(items[at - (at % 2)]!).value() as string),
   );
-  const annotations = [...others.map(encoded), symbol(deathsAnnotation), deaths.map(deathField)];
+  const annotations = [...others.map(encoded), ...[...added].flatMap(([name, value]) => [symbol(name), value])];
   const sections = [composite(codes.header, header), described(codes.messageAnnotations, map(annotations))];
   const properties = takeSection(codes.properties)?.map((item, at) =>
-    at === propertyFields.absoluteExpiryTime ? null : encoded(item),
+    at === propertyFields.absoluteExpiryTime && added.has(deathsAnnotation) ? null : encoded(item),
   );
   if (properties !== undefined) sections.push(composite(codes.properties, properties));
   return concat([encode(sections), payload.subarray(decoder.position)]);
@@ -135,7 +155,7 @@ function isCompound(value: HeaderValue): boolean {
   return typeof value === "object" && value !== null && "kind" in value && value.kind !== "timestamp";
 }
 
-function fieldOf(value: HeaderValue): Field {
+export function fieldOf(value: HeaderValue): Field {
   if (typeof value === "number") return typed("double", value);
   if (typeof value !== "object" || value === null || value instanceof Uint8Array) return value;
   if (value.kind === "timestamp") return typed("timestamp", value.ms);

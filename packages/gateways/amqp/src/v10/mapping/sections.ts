@@ -18,6 +18,8 @@ export const propertyFields = {
   absoluteExpiryTime: 8,
   creationTime: 9,
   groupId: 10,
+  groupSequence: 11,
+  replyToGroupId: 12,
 } as const;
 
 /** The values of the annotations `x-opt-jms-dest` and `x-opt-jms-reply-to`. */

@@ -2,7 +2,7 @@
 
 import type { TailProtocol } from "@varve/rest-api";
 
-type OtherProtocol = "grpc" | "kafka" | "http" | "sqs" | "pubsub" | "pulsar" | "registry";
+type OtherProtocol = "grpc" | "kafka" | "http" | "sqs" | "pubsub" | "pulsar" | "registry" | "management";
 
 export const protocolTitles: Readonly<Record<TailProtocol | OtherProtocol, string>> = {
   grpc: "gRPC",
@@ -18,6 +18,7 @@ export const protocolTitles: Readonly<Record<TailProtocol | OtherProtocol, strin
   pubsub: "Pub/Sub",
   pulsar: "Pulsar",
   registry: "Schema registry",
+  management: "RabbitMQ management",
 };
 
 /** Another node may be of a later release, with more protocols. */

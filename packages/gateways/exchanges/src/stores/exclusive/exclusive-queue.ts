@@ -63,6 +63,10 @@ export class ExclusiveQueue {
     return this.#backlog.ready + (this.#overflow?.count ?? 0);
   }
 
+  get unsettled(): number {
+    return this.#unsettled;
+  }
+
   /** @returns how many ready messages it removed. */
   purge(): number {
     const depth = this.depth();

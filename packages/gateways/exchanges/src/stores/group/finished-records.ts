@@ -101,7 +101,7 @@ export class FinishedRecords {
     yield* replicasOf(sharedTopic, gateway.topicOf(sharedTopic)?.topicId, undefined);
     for (const topic of [stagingTopic, waitingTopic]) yield* replicasOf(topic, gateway.topicOf(topic)?.topicId, topic);
     for (const queue of this.#model.state.storedQueues)
-      if (queue.storage.kind === "topic" && queue.storage.ownsTopic)
+      if (queue.storage.kind === "topic" && queue.storage.ownsTopic && queue.rules.stream === undefined)
         yield* replicasOf(queue.storage.topic, queue.topicId, placeOf(queue).groupId);
   }
 

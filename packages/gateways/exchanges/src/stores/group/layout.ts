@@ -1,7 +1,6 @@
 // The topics and group settings that hold queues. This is a stored format: docs/formats/amqp-queues.md.
 
 import type { ConsumerRecord, TopicSpec } from "@varve/client";
-import { producerBounds } from "@varve/client/tooling";
 import { type FoundGroup, transientTopicConfig } from "@varve/gateway";
 import {
   amqpCommonTopics,
@@ -11,7 +10,8 @@ import {
   queueConfigTable,
   topicConfigTable,
 } from "@varve/model";
-import type { Queue } from "../../topology/contract.ts";
+import { queueBatchBytesMax } from "../../limits.ts";
+import type { Queue, StreamRules } from "../../topology/contract.ts";
 
 type TopicConfig = NonNullable<TopicSpec["config"]>;
 type Settings = { readonly [Key in QueueConfigKey]?: string };
@@ -25,7 +25,7 @@ export const waitingTopic: string = amqpCommonTopics.waitingLetters;
 
 /** Whatever the cluster's defaults are, it takes records without a key and keeps unfinished ones. */
 export const queueTopicConfig: TopicConfig = {
-  "max.message.bytes": producerBounds.batchBytesMax.default,
+  "max.message.bytes": queueBatchBytesMax,
   "cleanup.policy": "delete",
   "retention.strict": "false",
 };
@@ -35,6 +35,17 @@ export const stagingTopicConfig: TopicConfig = {
   ...commonTopicConfig,
   "max.message.bytes": topicConfigTable["max.message.bytes"].max,
 };
+
+/** A stream keeps its messages until its own limits remove them. */
+export function streamTopicConfigOf({ maxAgeMs, maxBytes, segmentBytes }: StreamRules): TopicConfig {
+  const { min, max } = topicConfigTable["segment.bytes"];
+  return {
+    ...queueTopicConfig,
+    "retention.ms": maxAgeMs ?? -1,
+    ...(maxBytes !== undefined && { "retention.bytes": maxBytes }),
+    ...(segmentBytes !== undefined && { "segment.bytes": Math.min(Math.max(segmentBytes, min), max) }),
+  };
+}
 
 /** How long the messages that a dead node had delivered wait. */
 export const messageLockMs = 8_000;

@@ -23,6 +23,11 @@ export class PerQueue<State> {
     return this.#states.get(queue.id) ?? this.#add(queue);
   }
 
+  set({ id }: Queue, state: State): State {
+    this.#states.set(id, state);
+    return state;
+  }
+
   #add(queue: Queue): State {
     if (this.#states.size >= this.#sweepSize) {
       for (const id of this.#states.keys()) if (this.#topology.queueById(id) === undefined) this.#states.delete(id);

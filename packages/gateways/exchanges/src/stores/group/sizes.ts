@@ -7,6 +7,7 @@
 import type { JobState, QueuePartitionStatus } from "@varve/api";
 import type { RawJobs, TopicPartition } from "@varve/client";
 import { ClusterError, type Offset, offsetZero } from "@varve/model";
+import type { QueueFigures } from "../contract.ts";
 import type { GroupPlace } from "./layout.ts";
 
 export interface QueueSize {
@@ -24,6 +25,9 @@ const pageJobs = 10_000;
 const sharedPagesMax = 100;
 
 type Partition = TopicPartition & { readonly status: QueuePartitionStatus };
+type Counter = {
+  [Key in keyof QueuePartitionStatus]-?: QueuePartitionStatus[Key] extends number ? Key : never;
+}[keyof QueuePartitionStatus];
 
 export class Sizes {
   readonly #jobs: RawJobs;
@@ -38,6 +42,28 @@ export class Sizes {
 
   async count(): Promise<number> {
     return sum(await Promise.all((await this.#partitions()).map((partition) => this.#countIn(partition))));
+  }
+
+  /** @param hasLetters its expired messages count among its dead letters. */
+  async figures(hasLetters: boolean): Promise<QueueFigures> {
+    const partitions = await this.#partitions();
+    const ready = sum(await Promise.all(partitions.map((partition) => this.#countIn(partition))));
+    const total = (...fields: Counter[]) =>
+      sum(partitions.flatMap(({ status }) => fields.map((field) => status[field])));
+    const ended = total(
+      "accepted",
+      "cancelled",
+      "purged",
+      "dropped",
+      "removed",
+      hasLetters ? "deadLettered" : "expired",
+    );
+    const totals = {
+      published: ready + total("locked", "delayed") + ended,
+      delivered: total("locked", "accepted", "failedDeliveries"),
+      acked: total("accepted"),
+    };
+    return { ready, unacked: total("locked"), totals };
   }
 
   /** For a length limit, where a count that is too high drops messages. */

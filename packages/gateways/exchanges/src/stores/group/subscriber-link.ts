@@ -87,8 +87,12 @@ export abstract class SubscriberLink {
     return undefined;
   }
 
-  protected send(record: ConsumerRecord, message: Message, delivery: Delivery): void {
+  protected charge(record: ConsumerRecord): void {
     if (this.#quota.bytesPerSecond !== Infinity) this.#quota.charge(consumedBytes(record));
+  }
+
+  protected send(record: ConsumerRecord, message: Message, delivery: Delivery): void {
+    this.charge(record);
     try {
       this.options.subscriber.deliver(message, delivery);
     } catch (error) {

@@ -4,12 +4,13 @@ import { ExchangeError } from "../../errors.ts";
 import { copyKeyStepsMax, selectorCharactersMax } from "../../limits.ts";
 import type { Message } from "../../message/message.ts";
 import { replyQueueOf } from "../../stores/exclusive-store.ts";
-import { delayedType } from "../arguments.ts";
+import { delayedType, hashType } from "../arguments.ts";
 import type { Queue, Route } from "../contract.ts";
 import type { Declarations } from "../declarations.ts";
 import type { ExchangeEntry } from "../entries.ts";
 import { replyPrefix } from "../names.ts";
 import { argumentOf } from "../values.ts";
+import { pickByHash } from "./consistent-hash.ts";
 
 /** That of RabbitMQ's plugin, which routes a message with a longer delay at once. */
 const delayMsMax = 2 ** 32 - 1;
@@ -28,7 +29,12 @@ export function route(state: Declarations, virtualHost: string, message: Message
   for (const exchange of exchanges.values()) {
     if (exchange.type === delayedType) delayMs = delayOf(message);
     let isRouted = false;
-    for (const { destinationId, isRestricted } of state.bindingsFrom(exchange.id)?.match(message, budget) ?? []) {
+    let matches = state.bindingsFrom(exchange.id)?.match(message, budget) ?? [];
+    if (exchange.routing === hashType) {
+      const live = [...matches].filter((binding) => state.isLive(binding));
+      matches = pickByHash(exchange, message, live);
+    }
+    for (const { destinationId, isRestricted } of matches) {
       const destination = state.byId(destinationId);
       if (destination === undefined || (isRestricted && exchange.name !== message.exchange)) continue;
       isRouted = true;

@@ -1,0 +1,50 @@
+// What a route gets and returns.
+
+import type { BusCaller, ProtocolContext } from "@varve/gateway";
+import type { Management } from "@varve/gateway-exchanges";
+import { RestError } from "@varve/listener";
+import type { Fields } from "./fields.ts";
+
+export interface Call {
+  readonly context: ProtocolContext;
+  readonly session: BusCaller["session"];
+  readonly management: Management;
+  readonly query: ReadonlyMap<string, string>;
+  readonly headers: ReadonlyMap<string, string>;
+  readonly body: Fields;
+  /** Aborts when the client leaves. */
+  readonly signal: AbortSignal;
+}
+
+/** A response without a body. */
+export class Status {
+  readonly code: 201 | 204;
+  readonly location: string | undefined;
+
+  constructor(isCreated = false, location?: string) {
+    this.code = isCreated ? 201 : 204;
+    this.location = location;
+  }
+}
+
+export interface Route {
+  /** The query parameters that it takes. A GET also takes `columns`. */
+  readonly query?: readonly string[];
+  /** Each `*` in the path is passed as an argument. @returns the response's JSON, or a `Status`. */
+  handle(call: Call, ...segments: string[]): unknown;
+}
+
+/** By method and path below `/api`. */
+export type Routes = Readonly<Record<string, Route | Route["handle"]>>;
+
+/** @throws {RestError} 404 */
+export function found<Item>(item: Item | undefined): Item {
+  if (item === undefined) throw new RestError(404, "Not Found");
+  return item;
+}
+
+export function flagOf({ query }: Call, name: string): boolean {
+  const text = query.get(name)?.toLowerCase() ?? "false";
+  if (text !== "true" && text !== "false") throw new RestError(400, `${name} must be true or false`);
+  return text === "true";
+}

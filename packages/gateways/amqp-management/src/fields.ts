@@ -1,0 +1,98 @@
+// Typed access to a JSON object of a request. Each method throws a `RestError` with 400 for a bad field.
+
+import { type HeaderTable, parseArguments } from "@varve/gateway-exchanges";
+import { RestError } from "@varve/listener";
+
+type JsonObject = Readonly<Record<string, unknown>>;
+
+/** Clients repeat the path's names in the body. */
+const identityFields = ["name", "vhost"];
+
+export class Fields {
+  readonly #values: JsonObject;
+
+  /** An empty body is an empty object. */
+  static parse(body: Uint8Array): Fields {
+    let value: unknown;
+    try {
+      value = JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(body) || "{}");
+    } catch {
+      throw new RestError(400, "the body is not valid JSON");
+    }
+    return new Fields(value, "the body");
+  }
+
+  constructor(value: unknown, what: string) {
+    if (typeof value !== "object" || value === null || Array.isArray(value))
+      throw new RestError(400, `${what} must be a JSON object`);
+    this.#values = value as JsonObject;
+  }
+
+  /** Rejects any other field that asks for something. Typed clients send false, "" or nothing for the rest. */
+  only(...names: string[]): this {
+    for (const [name, value] of Object.entries(this.#values)) {
+      const isEmpty = !value || (typeof value === "object" && Object.keys(value).length === 0);
+      if (!isEmpty && !names.includes(name) && !identityFields.includes(name))
+        throw new RestError(
+          400,
+          `the field '${name.slice(0, 100)}' is not supported; the fields are ${names.join(", ")}`,
+        );
+    }
+    return this;
+  }
+
+  text(name: string): string | undefined {
+    const value = this.#values[name] ?? undefined;
+    if (value === undefined || typeof value === "string") return value;
+    throw new RestError(400, `${name} must be a string`);
+  }
+
+  required(name: string): string {
+    const value = this.text(name);
+    if (value === undefined) throw new RestError(400, `the field '${name}' is missing`);
+    return value;
+  }
+
+  /** RabbitMQ also takes "true" and "false". */
+  flag(name: string, absent = false): boolean {
+    const value = this.#values[name] ?? absent;
+    if (typeof value === "boolean" || value === "true" || value === "false") return value === true || value === "true";
+    throw new RestError(400, `${name} must be true or false`);
+  }
+
+  number(name: string, absent: number): number {
+    const value = this.#values[name] ?? absent;
+    if (typeof value === "number") return value;
+    throw new RestError(400, `${name} must be a number`);
+  }
+
+  /** A list, or one string with commas. */
+  words(name: string): string[] | undefined {
+    const value = this.#values[name] ?? undefined;
+    if (value === undefined) return undefined;
+    const words = typeof value === "string" ? value.split(",") : value;
+    if (!Array.isArray(words) || words.some((word) => typeof word !== "string"))
+      throw new RestError(400, `${name} must be a list of strings`);
+    return words.map((word) => word.trim()).filter(Boolean);
+  }
+
+  /** The JSON of an object. Erlang writes an empty one as `[]`. */
+  json(name: string): string {
+    try {
+      return JSON.stringify(this.#values[name] ?? {}).replace(/^\[\]$/, "{}");
+    } catch {
+      throw new RestError(400, `${name} is nested too deeply`);
+    }
+  }
+
+  /** @throws {ExchangeError} */
+  get arguments(): HeaderTable {
+    return parseArguments(this.json("arguments"));
+  }
+
+  list(name: string): Fields[] {
+    const value = this.#values[name] ?? [];
+    if (!Array.isArray(value)) throw new RestError(400, `${name} must be a list`);
+    return value.map((item) => new Fields(item, `each of ${name}`));
+  }
+}

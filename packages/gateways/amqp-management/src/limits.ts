@@ -1,0 +1,15 @@
+// The limits of the management API. docs/reference/limits.md lists them.
+
+export const requestBytesMax = 1_048_576;
+/** RabbitMQ's. */
+export const pageSizeMax = 500;
+export const defaultPageSize = 100;
+/** Of a listing without pages, and of exported definitions. */
+export const listedItemsMax = 10_000;
+/** The requests of one user that a node works on at a time. */
+export const requestsPerUserMax = 64;
+export const columnsMax = 100;
+/** The queues that one listing counts at a time. */
+export const countsInFlightMax = 16;
+/** A rate is the average since a request that was at least this long ago. */
+export const rateIntervalMs = 5_000;

@@ -1,0 +1,42 @@
+// What clients ask before they start: the version, the features, the nodes and their own user.
+
+import { nodeNameOf, rabbitMqVersion } from "@varve/gateway-exchanges";
+import { featureLevels } from "@varve/model";
+import type { Call, Routes } from "../call.ts";
+
+export const clusterRoutes: Routes = {
+  "GET /overview": overview,
+  "GET /cluster-name": ({ context }: Call) => ({ name: context.clusterId }),
+  "GET /whoami": ({ session }: Call) => ({ name: session.principal.user, tags: [] }),
+  "GET /nodes": ({ context }: Call) =>
+    context.gateway.links.liveNodes().map((nodeId) => ({ name: nodeNameOf(nodeId), running: true })),
+  "GET /feature-flags": ({ context }: Call) => {
+    const flags = { quorum_queue: featureLevels.protocolGateways, stream_queue: featureLevels.amqpManagement };
+    const level = context.gateway.cluster.featureLevel();
+    return Object.entries(flags).map(([name, needed]) => ({
+      name,
+      state: level >= needed ? "enabled" : "disabled",
+      stability: "stable",
+    }));
+  },
+};
+
+/** The totals count what the caller may see. */
+async function overview({ context, management }: Call): Promise<object> {
+  const queues = await management.list("queue", undefined);
+  return {
+    product_name: "Varve",
+    product_version: context.version,
+    rabbitmq_version: rabbitMqVersion,
+    management_version: rabbitMqVersion,
+    cluster_name: context.clusterId,
+    node: nodeNameOf(context.gateway.nodeId),
+    disable_stats: false,
+    object_totals: {
+      queues: queues.length,
+      exchanges: (await management.list("exchange", undefined)).length,
+      consumers: queues.reduce((sum, queue) => sum + management.consumersOf(queue), 0),
+      connections: (await management.connections.list({}, 0, 0)).selected,
+    },
+  };
+}

@@ -1,0 +1,101 @@
+// The AMQP connections of this node, which the management API of any node lists and closes.
+
+import type { BusCaller, Gateway } from "@varve/gateway";
+import type { NodeId } from "@varve/model";
+import { argumentsJson } from "../admin/json-arguments.ts";
+import type { ClientConnection } from "../contract.ts";
+import { nodeNameOf } from "../rabbitmq.ts";
+import { serveJson } from "../topology/node-calls.ts";
+
+export const connectionsService = "amqp.connections";
+/** In one response. */
+export const connectionsPerCallMax = 500;
+/** Of larger client properties, only the connection's name is kept. */
+const propertiesLengthMax = 2_048;
+
+export interface ListedConnection extends Omit<ClientConnection, "properties" | "channels"> {
+  readonly name: string;
+  readonly nodeId: NodeId;
+  readonly virtualHost: string;
+  readonly connectedAtMs: number;
+  readonly channels: number;
+  readonly propertiesJson: string;
+}
+
+/** Absent fields select all connections. */
+export interface ConnectionSelection {
+  readonly name?: string | undefined;
+  readonly virtualHost?: string | undefined;
+  /** As it is listed. Without a login, that is any name that the client gave. */
+  readonly user?: string | undefined;
+  /** The user whose ACLs apply to it. */
+  readonly principal?: string | undefined;
+}
+
+export interface ConnectionsRequest extends ConnectionSelection {
+  readonly skip: number;
+  readonly limit: number;
+  /** Closes all selected connections, and tells their clients this. */
+  readonly closeWith?: string | undefined;
+}
+
+export interface ConnectionsResponse {
+  readonly selected: number;
+  /** Oldest first. */
+  readonly connections: readonly ListedConnection[];
+}
+
+interface Member {
+  readonly caller: BusCaller;
+  readonly virtualHost: string;
+  end(message: string): void;
+}
+
+export class Directory {
+  readonly #gateway: Gateway;
+  readonly #members = new Map<Member, Omit<ListedConnection, "channels"> & Pick<ClientConnection, "channels">>();
+  #added = 0;
+
+  constructor(gateway: Gateway) {
+    this.#gateway = gateway;
+    serveJson(gateway.links, connectionsService, (request: ConnectionsRequest) => this.#respond(request));
+  }
+
+  add(member: Member, { properties, ...connection }: ClientConnection): void {
+    const { nodeId, ports } = this.#gateway;
+    const whole = argumentsJson(properties);
+    const named = properties.filter(
+      ([key, value]) => key === "connection_name" && typeof value === "string" && value.length <= 255,
+    );
+    this.#members.set(member, {
+      ...connection,
+      name: `${connection.remoteAddress} -> ${nodeNameOf(nodeId)} (${++this.#added})`,
+      nodeId,
+      virtualHost: member.virtualHost,
+      connectedAtMs: ports.clock.wallMs(),
+      propertiesJson: whole.length <= propertiesLengthMax ? whole : argumentsJson(named),
+    });
+  }
+
+  remove(member: Member): void {
+    this.#members.delete(member);
+  }
+
+  #respond(request: ConnectionsRequest): ConnectionsResponse {
+    const { skip, closeWith } = request;
+    const limit = Math.min(request.limit, connectionsPerCallMax);
+    const connections: ListedConnection[] = [];
+    let selected = 0;
+    for (const [member, listed] of this.#members) {
+      const { name = listed.name, virtualHost = listed.virtualHost, user = listed.user } = request;
+      if (name !== listed.name || virtualHost !== listed.virtualHost || user !== listed.user) continue;
+      if (request.principal !== undefined && request.principal !== member.caller.session.principal.user) continue;
+      if (selected++ >= skip && connections.length < limit)
+        connections.push({ ...listed, channels: listed.channels() });
+      if (closeWith === undefined) continue;
+      this.#members.delete(member);
+      member.end(closeWith);
+    }
+    return { selected, connections };
+  }
+}

@@ -1,0 +1,29 @@
+// Calls between nodes whose requests and responses are JSON.
+
+import type { NodeLinks } from "@varve/gateway";
+import type { NodeId } from "@varve/model";
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+export function serveJson<Request>(
+  links: NodeLinks,
+  service: string,
+  handle: (request: Request, signal: AbortSignal) => unknown,
+): void {
+  links.serve(service, async (_from, request, signal) =>
+    encoder.encode(JSON.stringify(await handle(JSON.parse(decoder.decode(request)), signal))),
+  );
+}
+
+/** As `NodeLinks.call`. */
+export async function callJson<Response>(
+  links: NodeLinks,
+  nodeId: NodeId,
+  service: string,
+  request: object,
+  signal: AbortSignal,
+): Promise<Response | undefined> {
+  const response = await links.call(nodeId, service, encoder.encode(JSON.stringify(request)), signal);
+  return response && JSON.parse(decoder.decode(response));
+}

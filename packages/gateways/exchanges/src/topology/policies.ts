@@ -1,0 +1,69 @@
+// Finds the policy of a queue or an exchange, and stores its effect in the entry.
+
+import { type AmqpPolicy, matchingPolicies, policyArguments } from "@varve/model";
+import { argumentsJson } from "../admin/json-arguments.ts";
+import type { ExchangeSpec, QueueSpec } from "../contract.ts";
+import { queueTypeOf } from "./arguments.ts";
+import type { Declarations } from "./declarations.ts";
+import {
+  type AppliedPolicy,
+  type Entry,
+  type ExchangeEntry,
+  exchangeSpecOf,
+  type PolicyEntry,
+  type QueueEntry,
+  queueValueOf,
+  rulesOf,
+} from "./entries.ts";
+import type { Model } from "./model.ts";
+import { compilePattern } from "./pattern.ts";
+import type { Policy } from "./values.ts";
+
+const compiled = new WeakMap<PolicyEntry, AmqpPolicy>();
+
+function compile(entry: PolicyEntry): AmqpPolicy {
+  const policy = compiled.get(entry) ?? { ...entry, isOperator: false, pattern: compilePattern(entry.pattern) };
+  compiled.set(entry, policy);
+  return policy;
+}
+
+/** What the host's policies give it now. A stream takes none. */
+export function policyFor(
+  state: Declarations,
+  virtualHost: string,
+  spec: QueueSpec | ExchangeSpec,
+): AppliedPolicy | undefined {
+  const policies = state.policiesOf(virtualHost);
+  if (policies.size === 0) return undefined;
+  const target = "type" in spec ? "exchange" : queueTypeOf(spec);
+  if (target === "stream") return undefined;
+  // Of equal priorities the first name wins, on every node.
+  const sorted = [...policies].sort((one, other) => (one.name < other.name ? -1 : 1));
+  const matches = matchingPolicies(sorted.map(compile), target, spec.name);
+  if (matches[0] === undefined) return undefined;
+  const declared = { ...JSON.parse(argumentsJson(spec.arguments)), ...spec.policy };
+  return { name: matches[0].name, overrides: policyArguments(matches, target, declared) as Policy };
+}
+
+/** Whether the policies have changed for it. An exclusive queue keeps those of its declaration. */
+export function awaitsPolicy(state: Declarations, entry: Entry | undefined): entry is QueueEntry | ExchangeEntry {
+  if (entry?.kind !== "exchange" && (entry?.kind !== "queue" || entry.isExclusive || entry.isCreating)) return false;
+  return JSON.stringify(entry.applied) !== JSON.stringify(policyFor(state, entry.virtualHost, entry));
+}
+
+/** The group changes first, so that the entry shows only a policy that is in force. Safe to repeat. */
+export async function applyPolicy(
+  { state, groupStore, writer }: Model,
+  key: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const entry = state.entries.get(key);
+  if (!awaitsPolicy(state, entry)) return;
+  const { id, virtualHost, user } = entry;
+  const applied = policyFor(state, virtualHost, entry);
+  if (entry.kind === "queue") await groupStore.configure({ ...entry, rules: rulesOf({ ...entry, applied }) }, signal);
+  const value = entry.kind === "queue" ? queueValueOf(entry) : { ...exchangeSpecOf(entry), id, virtualHost, user };
+  await writer.store((draft) => {
+    if (state.versionOf(key) === entry.version) draft.put(key, { ...value, applied });
+  }, signal);
+}
