@@ -156,6 +156,23 @@ describe("compatibility", () => {
     expect(compareSchemas(file(reader), file(writer)).map(({ rule, path }) => `${rule} ${path}`)).toEqual(expected);
   });
 
+  test("a message may move to another package, and is compared with each counterpart", () => {
+    const dependencies = Object.entries({ old: "int32", same: "int64", other: "string" }).map(([name, type]) => ({
+      name,
+      text: `syntax = "proto3"; package ${name}; message O { message C { ${type} n = 1; } } message C { ${type} n = 1; }`,
+    }));
+    const withTypes = (first: string, second: string) =>
+      parse(
+        proto3(`import "old"; import "same"; import "other"; message A { ${first} a = 1; ${second} b = 2; }`),
+        dependencies,
+      );
+    const rulesOf = (first: string, second: string) =>
+      compareSchemas(withTypes(first, second), withTypes("old.O.C", "old.O.C")).map(({ rule }) => rule);
+    expect(rulesOf("same.O.C", "old.O.C")).toEqual([]);
+    expect(rulesOf("same.O.C", "other.O.C")).toEqual(["FIELD_SCALAR_KIND_CHANGED"]);
+    expect(rulesOf("same.C", "old.O.C")).toEqual(["FIELD_NAMED_TYPE_CHANGED"]);
+  });
+
   test("follows fields into references", () => {
     const withType = (type: string) =>
       parse(proto3('import "c.proto"; message A { C c = 1; }'), [

@@ -23,8 +23,9 @@ class Comparison {
   readonly #writer: ProtoSchema;
   readonly #findings = new Findings();
   readonly #budget = new Budget();
-  /** The writer's messages and their counterparts. It grows with the imported messages that fields use. */
-  readonly #pairs = new Map<ProtoMessage, ProtoMessage>();
+  /** The reader's messages and their counterparts. It grows with the imported messages that fields use. */
+  readonly #pairs: (readonly [read: ProtoMessage, written: ProtoMessage])[] = [];
+  readonly #readersOf = new Map<ProtoMessage, Set<ProtoMessage>>();
 
   constructor(reader: ProtoSchema, writer: ProtoSchema) {
     this.#reader = reader;
@@ -38,8 +39,15 @@ class Comparison {
       return [{ rule: "PACKAGE_CHANGED", path: "package", message: problem }];
     }
     this.#pairMessages(reader, writer);
-    for (const [written, read] of this.#pairs) this.#compareMessages(read, written);
+    for (const [read, written] of this.#pairs) this.#compareMessages(read, written);
     return this.#findings.all;
+  }
+
+  #pair(read: ProtoMessage, written: ProtoMessage): void {
+    const readers = this.#readersOf.get(written) ?? new Set();
+    if (readers.has(read)) return;
+    this.#readersOf.set(written, readers.add(read));
+    this.#pairs.push([read, written]);
   }
 
   #pairMessages(reader: ProtoScope, writer: ProtoScope): void {
@@ -48,7 +56,7 @@ class Comparison {
       const read = byName.get(written.name);
       if (read === undefined) this.#findings.add("MESSAGE_REMOVED", written.fullName, "the reader lacks this message");
       else {
-        this.#pairs.set(written, read);
+        this.#pair(read, written);
         this.#pairMessages(read, written);
       }
     }
@@ -101,9 +109,22 @@ class Comparison {
       if (read.type !== written.type && !isSameGroup) report("FIELD_SCALAR_KIND_CHANGED");
       else if (isNumeric && (read.label === "repeated") !== (written.label === "repeated"))
         report("FIELD_NUMERIC_LABEL_CHANGED");
-    } else if (readKind !== "map" && readType.fullName !== writtenType.fullName) report("FIELD_NAMED_TYPE_CHANGED");
-    else if (!this.#pairs.has(writtenType)) this.#pairs.set(writtenType, readType);
+    } else if (readKind !== "map" && !this.#haveOneName(readType, writtenType)) report("FIELD_NAMED_TYPE_CHANGED");
+    else this.#pair(readType, writtenType);
   }
+
+  /** A message may move to another package, since its encoding has no names. */
+  #haveOneName(read: ProtoMessage, written: ProtoMessage): boolean {
+    if (read.fullName === written.fullName) return true;
+    this.#budget.spend(read.fullName.length + written.fullName.length);
+    return nameInPackage(this.#reader, read) === nameInPackage(this.#writer, written);
+  }
+}
+
+function nameInPackage({ types }: ProtoSchema, { fullName }: ProtoMessage): string {
+  let end = fullName.lastIndexOf(".");
+  while (end > 0 && types.has(fullName.slice(0, end))) end = fullName.lastIndexOf(".", end - 1);
+  return fullName.slice(end + 1);
 }
 
 function messageOf(schema: ProtoSchema, field: ProtoField): ProtoMessage | undefined {
