@@ -302,6 +302,8 @@ ${header}
 | Key_Shared messages that wait for a slow consumer | ${count(pulsar.pulsarLookAheadMax)}, of ${size(pulsar.pulsarLookAheadBytesMax)} | The other consumers wait too |
 | Subscriptions in the cluster | ${count(pulsar.pulsarSubscriptionsMax)} | \`NotAllowedError\` |
 | A schema; its versions per topic | ${size(pulsar.pulsarSchemaBytesMax)}; ${count(pulsar.pulsarSchemaVersionsMax)}, of ${size(pulsar.pulsarTopicSchemasBytesMax)} | \`NotAllowedError\` |
+| A request to the admin API; a tenant's description | ${size(pulsar.pulsarAdminBodyBytesMax)}; ${size(pulsar.pulsarTenantBytesMax)} | 413 |
+| Created tenants and namespaces | ${count(pulsar.pulsarNamespacesMax)} | 412 |
 | Silence of a client | ${time(2 * pulsar.pulsarKeepAliveMs)} | Connection closed |
 
 ## AMQP 1.0

@@ -110,6 +110,7 @@ producer.id.expiration.ms: {"pattern":"^(-?([0-9]+|(([0-9]+ *ms|[0-9]+([.][0-9]+
 pubsub.listener: {}
 pubsub.push.allowed.hosts: {}
 pulsar.external.listener: {}
+pulsar.http.listener: {}
 pulsar.listener: {}
 pulsar.shared.batches: {"pattern":"^(true|false|1|0)$","form":"true or false"}
 redis.listener: {}

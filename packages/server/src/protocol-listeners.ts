@@ -38,7 +38,7 @@ export async function listenForProtocols(
 ): Promise<ProtocolListeners> {
   const { config } = context;
   const names = enabledProtocols(config);
-  const { ConnectionHost, gateways } = ports.protocols ?? (await loadProtocolModules(names));
+  const { ConnectionHost, gateways } = ports.protocols ?? (await loadProtocolModules(names, config));
   const connectionsMax = connectionLimits(config, ports).gateways;
   const unavailable = () => unavailableCause(image());
   const tls = ports.security?.tls?.clients;

@@ -4,7 +4,7 @@ import type { ProtocolContext, StartProtocol } from "@varve/gateway";
 import type * as Exchanges from "@varve/gateway-exchanges";
 import type { PubSubServer, PushPorts } from "@varve/gateway-pubsub";
 import type { ConnectionHost } from "@varve/listener";
-import type { ProtocolName } from "@varve/model";
+import type { ProtocolName, ServerConfig } from "@varve/model";
 
 export type ProtocolModule =
   | { readonly start: StartProtocol }
@@ -17,7 +17,10 @@ export interface ProtocolModules {
   readonly exchanges?: Pick<typeof Exchanges, "exchangeApiOf" | "reapExchanges"> | undefined;
 }
 
-const protocolLoaders: { readonly [Name in ProtocolName]: () => Promise<ProtocolModule> } = {
+/** The settings that need further code. */
+type ModuleConfig = Partial<Pick<ServerConfig, "pulsar.http.listener">>;
+
+const protocolLoaders: { readonly [Name in ProtocolName]: (config: ModuleConfig) => Promise<ProtocolModule> } = {
   mqtt: () => import("@varve/gateway-mqtt"),
   nats: () => import("@varve/gateway-nats"),
   redis: () => import("@varve/gateway-redis"),
@@ -26,14 +29,20 @@ const protocolLoaders: { readonly [Name in ProtocolName]: () => Promise<Protocol
   stomp: () => import("@varve/gateway-stomp"),
   sqs: () => import("@varve/gateway-sqs"),
   pubsub: () => import("@varve/gateway-pubsub"),
-  pulsar: () => import("@varve/gateway-pulsar"),
+  async pulsar(config) {
+    const pulsar = await import("@varve/gateway-pulsar");
+    return config["pulsar.http.listener"] ? pulsar.loadWithAdmin() : pulsar;
+  },
   registry: () => import("@varve/gateway-schema-registry"),
   management: () => import("@varve/gateway-amqp-management"),
 };
 
-export async function loadProtocolModules(names: readonly ProtocolName[]): Promise<ProtocolModules> {
+export async function loadProtocolModules(
+  names: readonly ProtocolName[],
+  config: ModuleConfig = {},
+): Promise<ProtocolModules> {
   const { ConnectionHost } = await import("@varve/listener");
-  const loaded = await Promise.all(names.map(async (name) => [name, await protocolLoaders[name]()] as const));
+  const loaded = await Promise.all(names.map(async (name) => [name, await protocolLoaders[name](config)] as const));
   const hasExchanges = names.includes("amqp") || names.includes("stomp");
   const exchanges = hasExchanges ? await import("@varve/gateway-exchanges") : undefined;
   return { ConnectionHost, gateways: Object.fromEntries(loaded), exchanges };

@@ -69,7 +69,7 @@ export class Stage implements Time {
   /** After each test, it closes the raw clients, and checks what they received and what the nodes logged. */
   static async start(nodes: number, config: StageConfig, enabled = subjectProtocols): Promise<Stage> {
     const stage = new Stage(nodes, config, enabled);
-    stage.#modules = await loadProtocolModules(enabled);
+    stage.#modules = await loadProtocolModules(enabled, stage.#plans[0]!.config);
     const { world } = stage;
     afterEach(() => stage.#endTest());
     afterAll(() => world[Symbol.dispose]());

@@ -61,6 +61,8 @@ export const featureLevels = {
   accessKeys: 5,
   /** The topic settings of the Pulsar gateway. */
   pulsarSettings: 6,
+  /** The catalog tables of Pulsar's tenants, namespaces and exclusive producers. */
+  pulsarAdmin: 6,
   /** The schema registry's settings `compatibilityPolicy` and `protobufMapEntries`. */
   registrySettings: 6,
   /** The size limit that a gateway gives its topic, which waits for queues. */

@@ -20,10 +20,10 @@ interface Slot<Value> {
 export class Endpoints<Value extends Endpoint> {
   readonly #slots = new Map<Long, Slot<Value>>();
   readonly #account: SubscriptionAccount;
-  readonly #disconnected: (id: Long, partition: LedPartition, cause: string) => void;
+  readonly #disconnected: (id: Long, opened: Opened<Value>, cause: string) => void;
 
   /** @param disconnected tells the client. */
-  constructor(account: SubscriptionAccount, disconnected: (id: Long, partition: LedPartition, cause: string) => void) {
+  constructor(account: SubscriptionAccount, disconnected: (id: Long, opened: Opened<Value>, cause: string) => void) {
     this.#account = account;
     this.#disconnected = disconnected;
   }
@@ -67,7 +67,7 @@ export class Endpoints<Value extends Endpoint> {
   disconnect(id: Long, cause: string): void {
     const opened = this.get(id);
     void this.close(id);
-    if (opened !== undefined) this.#disconnected(id, opened.partition, cause);
+    if (opened !== undefined) this.#disconnected(id, opened, cause);
   }
 
   async close(id: Long): Promise<void> {

@@ -16,6 +16,7 @@ export const serverErrors = {
   IncompatibleSchema: 18,
   ConsumerAssignError: 19,
   NotAllowedError: 22,
+  ProducerFenced: 25,
 } as const;
 
 export type ServerError = keyof typeof serverErrors;

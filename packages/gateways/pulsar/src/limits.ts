@@ -45,3 +45,9 @@ export const pulsarSchemaBytesMax = 262_144;
 export const pulsarTopicSchemasBytesMax = 2_097_152;
 /** A connection gets a ping this often, and is closed after two intervals without input. */
 export const pulsarKeepAliveMs = 30_000;
+/** The body of a request to the admin API. */
+export const pulsarAdminBodyBytesMax = 1_048_576;
+/** Tenants and namespaces that the admin API has created, in the cluster. */
+export const pulsarNamespacesMax = 10_000;
+/** The roles and clusters of a tenant, as JSON. */
+export const pulsarTenantBytesMax = 8_192;

@@ -1,6 +1,6 @@
 // What all Pulsar connections of a node share.
 
-import type { Gateway, LocalBroker } from "@varve/gateway";
+import type { Gateway, LocalBroker, ProtocolContext } from "@varve/gateway";
 import type { Subscriptions } from "./consuming/subscriptions.ts";
 import type { Lookup } from "./lookup.ts";
 import type { Producers } from "./producing/producers.ts";
@@ -10,6 +10,7 @@ import type { Topics } from "./topics.ts";
 export interface PulsarNode {
   readonly gateway: Gateway;
   readonly broker: LocalBroker;
+  readonly catalog: ProtocolContext["catalog"];
   /** The name and release that clients are told. */
   readonly server: string;
   /** The setting `pulsar.shared.batches`. */

@@ -1,12 +1,13 @@
 // Keeps each topic's schema versions in the catalog, and checks a new one by the topic's strategy.
 
 import { type CatalogTable, catalogKeySeparator, SchemaError } from "@varve/api";
-import type { JsonTable, Row } from "@varve/gateway";
+import type { JsonTable } from "@varve/gateway";
 import { bytesOfSubject, readInt64, subjectOfBytes, type TopicConfig, writeInt64 } from "@varve/model";
 import { type Clock, turn } from "@varve/runtime";
 import { type AvroType, compareAvro, parseSchema } from "@varve/schemas";
 import { notAllowed, PulsarError } from "./errors.ts";
 import { pulsarSchemaBytesMax, pulsarSchemaVersionsMax, pulsarTopicSchemasBytesMax } from "./limits.ts";
+import { allRows } from "./rows.ts";
 import type { Place } from "./topics.ts";
 import type { Property, Schema } from "./wire/metadata.ts";
 
@@ -28,6 +29,12 @@ export interface StoredSchema {
 export interface VersionedSchema {
   readonly schema: Schema;
   readonly version: Uint8Array;
+}
+
+export interface DatedSchema {
+  readonly schema: Schema;
+  readonly number: number;
+  readonly createdAtMs: number;
 }
 
 /** JSON, PROTOBUF and AVRO, whose definitions are all Avro schemas. */
@@ -77,6 +84,11 @@ export class Schemas {
     await this.#findOrCheck(place, this.#storedFormOf(schema), await this.#versions(place, signal), true);
   }
 
+  /** Checks as `add` does, but registers nothing. @throws {PulsarError} IncompatibleSchema */
+  async test(place: Place, schema: Schema, signal: AbortSignal): Promise<void> {
+    await this.#findOrCheck(place, this.#storedFormOf(schema), await this.#versions(place, signal), false);
+  }
+
   /** @returns the schema's version, or undefined for a compatible new one. @throws {PulsarError} IncompatibleSchema */
   async #findOrCheck(
     { config }: Place,
@@ -109,14 +121,13 @@ export class Schemas {
     const lowest = wanted?.length === 8 ? 0 : place.config["pulsar.schema.min.version"];
     const row = number < lowest ? undefined : await this.#table.get(keyOf(place, number), signal);
     if (row === undefined) throw new PulsarError("TopicNotFound", `topic ${place.topic} has no such schema`);
-    const { type, definition, properties } = row.value;
-    const schema = {
-      name: place.topic,
-      type,
-      definition: bytesOfSubject(atob(definition)),
-      properties: [...properties],
-    };
-    return { schema, version: encodeVersion(number) };
+    return { schema: schemaOf(place, row.value), version: encodeVersion(number) };
+  }
+
+  /** By their number, also those that count as deleted. */
+  async all(place: Place, signal: AbortSignal): Promise<DatedSchema[]> {
+    const versions = await this.#versions(place, signal);
+    return versions.map((one, number) => ({ schema: schemaOf(place, one), number, createdAtMs: one.createdAtMs }));
   }
 
   #storedFormOf({ type, definition, properties = [] }: Schema): StoredSchema {
@@ -126,25 +137,20 @@ export class Schemas {
   }
 
   async #versions(place: Place, signal: AbortSignal): Promise<StoredSchema[]> {
-    return (await this.#rows(prefixOf(place), signal)).map(({ value }) => value);
+    return (await allRows(this.#table, prefixOf(place), signal)).map(({ value }) => value);
   }
 
   /** Deletes the versions of deleted topics with this name. */
   async #removePredecessors(place: Place, signal: AbortSignal): Promise<void> {
-    for (const { key, value, version } of await this.#rows(place.topic + catalogKeySeparator, signal)) {
+    for (const { key, value, version } of await allRows(this.#table, place.topic + catalogKeySeparator, signal)) {
       if (!key.startsWith(prefixOf(place)) && value.createdAtMs < this.#clock.wallMs() - staleRowMs)
         await this.#table.delete(key, version, signal);
     }
   }
+}
 
-  async #rows(prefix: string, signal: AbortSignal): Promise<Row<StoredSchema>[]> {
-    const rows: Row<StoredSchema>[] = [];
-    for (;;) {
-      const { items, more } = await this.#table.list({ prefix, after: rows.at(-1)?.key }, signal);
-      rows.push(...items);
-      if (!more) return rows;
-    }
-  }
+function schemaOf({ topic }: Place, { type, definition, properties }: StoredSchema): Schema {
+  return { name: topic, type, definition: bytesOfSubject(atob(definition)), properties: [...properties] };
 }
 
 function prefixOf({ topic, topicId }: Place): string {

@@ -21,6 +21,8 @@ import { type Command, protocolVersion } from "./wire/commands.ts";
 import { decodeFrame, encodeCommand, type Frame, frameBytesOf } from "./wire/frames.ts";
 
 const logIntervalMs = 10_000;
+/** With any other, a client logs in as if it had no credentials. */
+const authMethods = ["", "none", "basic", "token", "tls"];
 
 export class PulsarSession implements ConnectionHandler {
   readonly #node: PulsarNode;
@@ -96,6 +98,9 @@ export class PulsarSession implements ConnectionHandler {
       const session = await connection.login(credentialsOf(command));
       if (this.#ended !== undefined) return;
       this.#commands = this.#commandsOf(session, command.clientVersion);
+      const { authMethod = "" } = command;
+      if (!authMethods.includes(authMethod))
+        this.#node.gateway.ignoredOptions.warn("pulsar", "authentication method", authMethod);
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
       const isUnavailable = error.code === "BROKER_NOT_AVAILABLE";

@@ -27,8 +27,9 @@ export function countPartitions({ node, client, requests }: CommandContext, comm
 
 export function lookUp(
   { node, client, requests, isTls, isExternal }: CommandContext,
-  { topic, requestId }: Command<"lookup">,
+  { topic, requestId, listenerName }: Command<"lookup">,
 ): void {
+  if (listenerName) node.gateway.ignoredOptions.warn("pulsar", "client option", "listenerName");
   requests.run(
     async (signal) => {
       const place = await node.topics.locate(client.caller, topic);

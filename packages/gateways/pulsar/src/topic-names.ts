@@ -29,7 +29,7 @@ export interface TopicCatalog {
 }
 
 const scheme = "persistent://";
-const defaultNamespace = "public/default";
+export const defaultNamespace = "public/default";
 
 /** @returns the topic that has the name, or else the one to create for it. @throws {PulsarError} */
 export function resolveTopicName(text: string, catalog: TopicCatalog): TopicName {
@@ -72,6 +72,12 @@ function topicFor(fullName: string, plain: string, catalog: TopicCatalog): strin
 export function ownerOf(known: KnownTopic | undefined): string | undefined {
   const name = known?.config["pulsar.topic.name"];
   return name ? qualified(name) : undefined;
+}
+
+/** Undefined unless the topic's settings name one. */
+export function namespaceOf(known: KnownTopic | undefined): string | undefined {
+  const owner = ownerOf(known);
+  return owner?.slice(scheme.length).split("/", 2).join("/") ?? (known?.config["pulsar.namespace"] || undefined);
 }
 
 /** Whether another Pulsar name could stand for the same topic. */

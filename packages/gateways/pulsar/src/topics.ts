@@ -1,6 +1,6 @@
 // Finds and lists the topics of Pulsar's clients, and creates them on first use.
 
-import type { BusCaller, Gateway, KnownTopic, LocalBroker } from "@varve/gateway";
+import type { BusCaller, Gateway, KnownTopic, LocalBroker, NewTopic } from "@varve/gateway";
 import { type AclOperation, ClusterError, clusterResource, failureOf } from "@varve/model";
 import { sleep, untilAborted } from "@varve/runtime";
 import { gatewayNodePrincipal } from "@varve/security";
@@ -18,6 +18,18 @@ import {
 
 export interface Place extends TopicName, KnownTopic {}
 
+export interface ListedTopic {
+  readonly topic: string;
+  /** Its full Pulsar name. */
+  readonly name: string;
+  readonly known: KnownTopic;
+}
+
+type NewConfig = NewTopic["config"];
+
+/** The settings that a namespace gives to a new topic. */
+export type NamespaceConfig = (namespace: string, signal: AbortSignal) => Promise<NewConfig>;
+
 /** A producer waits this long for the controller to record its namespace. */
 const namespaceWaitMs = 1_000;
 
@@ -27,12 +39,20 @@ export function requireAccess({ session }: BusCaller, operation: AclOperation, t
   if (denial !== undefined) throw new ClusterError(denial.code, denial.message);
 }
 
+export function mayCreate({ session: { permissions } }: BusCaller, topic: string): boolean {
+  return (
+    permissions.allows("create", { type: "topic", name: topic }) || permissions.isGranted("create", clusterResource)
+  );
+}
+
 export class Topics {
   readonly #gateway: Gateway;
   readonly #catalog: TopicCatalog;
   readonly #shared: SharedTopics;
+  readonly #namespaceConfig: NamespaceConfig | undefined;
 
-  constructor(gateway: Gateway, broker: LocalBroker) {
+  constructor(gateway: Gateway, broker: LocalBroker, namespaceConfig: NamespaceConfig | undefined) {
+    this.#namespaceConfig = namespaceConfig;
     this.#gateway = gateway;
     this.#shared = new SharedTopics(gateway.ports.logger);
     this.#catalog = { topicOf: gateway.topicOf, topicNames: () => broker.topicNames() };
@@ -78,27 +98,33 @@ export class Topics {
   /** Creates a missing topic with one partition, if the caller wants to and may. @throws as `get` */
   async open(caller: BusCaller, name: TopicName, creates: boolean, signal: AbortSignal): Promise<Place> {
     const { topic, partition } = name;
-    const { permissions } = caller.session;
-    const mayCreate =
-      permissions.allows("create", { type: "topic", name: topic }) || permissions.isGranted("create", clusterResource);
-    if (partition !== undefined || !creates || !mayCreate) return this.get(caller, name);
+    if (partition !== undefined || !creates || !mayCreate(caller, topic)) return this.get(caller, name);
     requireAccess(caller, "describe", topic);
-    const place = placeIn(await untilAborted(this.#create(name), signal), name);
+    const ensure = (config: NewConfig) => this.#gateway.busTopics.ensure(topic, config);
+    const place = placeIn(await untilAborted(this.#create(name, ensure, signal), signal), name);
     this.#shared.noteUse(place);
     return place;
   }
 
-  /** Below the feature level of its settings, names share their plain topic, as they do on the older nodes. */
-  async #create(name: TopicName): Promise<KnownTopic> {
+  /** Check `mayCreate` first. @returns false if the topic exists. */
+  async createNew(name: TopicName, partitions: number, signal: AbortSignal): Promise<boolean> {
     const { busTopics } = this.#gateway;
-    const config = { "max.message.bytes": pulsarBatchBytesMax };
-    if (!isShareable(name)) return busTopics.ensure(name.topic, config);
+    const ensure = (config: NewConfig) => busTopics.ensureCurrent(name.topic, config, signal, partitions);
+    return (await this.#create(name, ensure, signal)).isNew === true;
+  }
+
+  /** Below the feature level of its settings, names share their plain topic, as they do on the older nodes. */
+  async #create<Topic>(name: TopicName, ensure: (config: NewConfig) => Promise<Topic>, signal: AbortSignal) {
+    const isMissing = this.#gateway.topicOf(name.topic) === undefined;
+    const policies = isMissing ? await this.#namespaceConfig?.(name.namespace, signal) : undefined;
+    const config = { "max.message.bytes": pulsarBatchBytesMax, ...policies };
+    if (!isShareable(name)) return ensure(config);
     try {
-      return await busTopics.ensure(name.topic, { ...config, "pulsar.topic.name": name.fullName });
+      return await ensure({ ...config, "pulsar.topic.name": name.fullName });
     } catch (error) {
       if (!isBelowFeatureLevel(error)) throw error;
       if (name.isRenamed) throw notAllowed(`the name ${name.fullName} needs every node to be upgraded`);
-      return busTopics.ensure(name.topic, config);
+      return ensure(config);
     }
   }
 
@@ -124,17 +150,26 @@ export class Topics {
   }
 
   /** The topics that the caller may describe. A partitioned one is listed as its partitions. */
-  list({ session }: BusCaller, namespace: string): string[] {
-    const names: string[] = [];
+  list(caller: BusCaller, namespace: string): string[] {
+    return this.described(caller, namespace).flatMap(({ name, known: { partitionCount: length } }) =>
+      length === 1 ? name : Array.from({ length }, (_, partition) => `${name}-partition-${partition}`),
+    );
+  }
+
+  /** Those that the caller may describe. */
+  described({ session }: BusCaller, namespace: string): ListedTopic[] {
+    const { permissions } = session;
+    return [...this.inNamespace(namespace)].filter(({ topic: name }) =>
+      permissions.allows("describe", { type: "topic", name }),
+    );
+  }
+
+  *inNamespace(namespace: string): Generator<ListedTopic, void> {
     for (const topic of this.#catalog.topicNames()) {
       const known = this.#gateway.topicOf(topic);
       const name = known && listedName(topic, known, namespace);
-      if (name === undefined || !session.permissions.allows("describe", { type: "topic", name: topic })) continue;
-      const count = known?.partitionCount ?? 0;
-      for (let partition = 0; partition < count; partition += 1)
-        names.push(count === 1 ? name : `${name}-partition-${partition}`);
+      if (known !== undefined && name !== undefined) yield { topic, name, known };
     }
-    return names;
   }
 }
 

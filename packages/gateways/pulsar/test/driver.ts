@@ -18,8 +18,10 @@ export const errors = {
   consumerBusy: 5,
   notReady: 6,
   checksum: 9,
+  producerBusy: 16,
   incompatibleSchema: 18,
   notAllowed: 22,
+  fenced: 25,
 } as const;
 export const subscriptionTypes = { exclusive: 0, shared: 1, failover: 2, keyShared: 3 } as const;
 
@@ -148,7 +150,7 @@ export const pulsar: QueueDriver = {
         const headers = Object.fromEntries(frame.metadata!.nested(4).map((one) => [one.text(1), one.text(2)]));
         return [{ payload: frame.payload.toString(), headers, ack: () => acknowledge(connection, entryOf(frame)) }];
       },
-      requestUnsupported: async (queue) => void (await client.producer(queue, { 10: 1 })),
+      requestUnsupported: async (queue) => void (await client.consumer(queue, 0, { 8: 0 })),
       destroy: () => client.destroy(),
     };
   },

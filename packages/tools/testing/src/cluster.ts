@@ -92,7 +92,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
   if (superUser && (config?.["feature.level.max"] ?? Number.POSITIVE_INFINITY) < featureLevels.security) {
     throw new RangeError(`superUser needs a feature.level.max of at least ${featureLevels.security}`);
   }
-  const protocols = enable.length > 0 ? await loadProtocolModules(enable) : undefined;
+  const protocols = enable.length > 0 ? await loadProtocolModules(enable, config) : undefined;
   const directory = disk === "folder" ? await mkdtemp(join(tmpdir(), "varve-")) : undefined;
   const cluster = new ClusterInProcess(options, {
     directory,

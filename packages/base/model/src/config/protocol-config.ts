@@ -59,6 +59,13 @@ const sharedTable = {
     restart: true,
     about: "As advertised.pulsar.listener, for pulsar.external.listener.",
   },
+  "pulsar.http.listener": {
+    type: "text",
+    default: "",
+    restart: true,
+    about:
+      "host:port of Pulsar's admin API, which also serves clients with an http:// service URL. Empty turns it off.",
+  },
   "gateway.connections": {
     type: "count",
     default: 100_000,
@@ -102,6 +109,7 @@ export interface ExtraListener {
 
 export function extraListeners(config: {
   readonly "pulsar.external.listener": string;
+  readonly "pulsar.http.listener": string;
   readonly "zeromq.queue.listeners": readonly string[];
 }): ExtraListener[] {
   const listeners = config["zeromq.queue.listeners"].map((item): ExtraListener => {
@@ -109,8 +117,9 @@ export function extraListeners(config: {
     const [name, address] = [item.slice(0, Math.max(0, at)), item.slice(at + 1)];
     return { protocol: "zeromq", key: "zeromq.queue.listeners", name, address };
   });
-  const address = config["pulsar.external.listener"];
-  if (address !== "")
-    listeners.push({ protocol: "pulsar", key: "pulsar.external.listener", name: "external", address });
+  for (const name of ["external", "http"] as const) {
+    const key = `pulsar.${name}.listener` as const;
+    if (config[key] !== "") listeners.push({ protocol: "pulsar", key, name, address: config[key] });
+  }
   return listeners;
 }

@@ -24,7 +24,7 @@ export class ConsumerCommands {
 
   constructor(context: CommandContext) {
     this.#context = context;
-    this.consumers = new Endpoints(context.account, (consumerId, partition, cause) => {
+    this.consumers = new Endpoints(context.account, (consumerId, { partition }, cause) => {
       context.logDisconnect(partition, cause);
       context.client.reply("closeConsumer", { consumerId, requestId: -1 });
     });
@@ -132,6 +132,13 @@ export class ConsumerCommands {
       throw notAllowed(`a consumer's name has at most ${pulsarNameLengthMax} characters`);
     if (!isDurable && (type !== "Exclusive" || command.keySharing !== undefined))
       throw notAllowed("a reader or a non-durable subscription must be Exclusive, without key hash ranges");
+    const ignored = {
+      readCompacted: command.readsCompacted,
+      replicateSubscriptionState: command.isReplicated,
+      subscriptionProperties: command.subscriptionProperties,
+    };
+    for (const [option, value] of Object.entries(ignored))
+      if (value) node.gateway.ignoredOptions.warn("pulsar", "consumer option", option);
     const topicName = node.topics.resolve(command.topic);
     requireAccess(client.caller, "read", topicName.topic);
     const place = await node.topics.open(client.caller, topicName, command.mayCreateTopic ?? true, signal);

@@ -9,6 +9,7 @@ import { KeyedMutex } from "../keyed-mutex.ts";
 import type { LedPartition } from "../led-partition.ts";
 import { pulsarNameLengthMax, pulsarSubscriptionsMax, pulsarUnackedMax } from "../limits.ts";
 import type { Place } from "../topics.ts";
+import type { SubscriptionType } from "../wire/commands.ts";
 import { Consumer, type ConsumerRequest } from "./consumer.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import { QueuePartition } from "./queue-partition.ts";
@@ -26,6 +27,14 @@ export interface SubscriptionAttributes {
   readonly unsubscribed: readonly number[];
 }
 
+export interface ConnectedConsumer {
+  readonly subscription: string;
+  readonly type: SubscriptionType;
+  readonly consumerName: string;
+  readonly availablePermits: number;
+  readonly unackedMessages: number;
+}
+
 type Subscription = Named<SubscriptionAttributes>;
 
 interface Running {
@@ -38,12 +47,12 @@ interface Running {
 const settings: GroupSettings = { "share.partition.max.record.locks": String(pulsarUnackedMax) };
 
 export class Subscriptions {
-  readonly #registry: NamedRegistry<SubscriptionAttributes>;
+  readonly registry: NamedRegistry<SubscriptionAttributes>;
   readonly #running = new Map<string, Running>();
   readonly #mutex = new KeyedMutex();
 
   constructor(registry: NamedRegistry<SubscriptionAttributes>) {
-    this.#registry = registry;
+    this.registry = registry;
   }
 
   /** Creates the subscription in all partitions, unless it exists. */
@@ -59,11 +68,56 @@ export class Subscriptions {
     const { topic, topicId } = place;
     const group = { name: `${topic}.${name}`, from, settings };
     const spec = { topic: { topic, topicId }, group, attributes: { unsubscribed: [] } };
-    let { entry, isNew } = await this.#registry.create(caller, `${topic}/${name}`, spec, signal);
-    if (!isNew && !(await this.#registry.repair(entry.name, signal)))
-      ({ entry } = await this.#registry.create(caller, entry.name, spec, signal));
+    let { entry, isNew } = await this.registry.create(caller, `${topic}/${name}`, spec, signal);
+    if (!isNew && !(await this.registry.repair(entry.name, signal)))
+      ({ entry } = await this.registry.create(caller, entry.name, spec, signal));
     if (entry.topicId === topicId) return entry;
     throw new PulsarError("ServiceNotReady", `topic ${topic} was created again`);
+  }
+
+  /** It checks no ACL. */
+  async find({ topic, topicId }: Place, name: string, signal: AbortSignal): Promise<Subscription | undefined> {
+    const entry = await this.registry.get(`${topic}/${name}`, signal);
+    return entry?.topicId === topicId ? entry : undefined;
+  }
+
+  /** The topic's subscriptions that the caller may describe, by the names that clients gave them. */
+  async list(caller: BusCaller, { topic, topicId }: Place, signal: AbortSignal): Promise<Map<string, Subscription>> {
+    const prefix = `${topic}/`;
+    const found = new Map<string, Subscription>();
+    for (let after: string | undefined; ; ) {
+      const { items, more } = await this.registry.list(caller, { prefix, after }, signal);
+      for (const entry of items) if (entry.topicId === topicId) found.set(entry.name.slice(prefix.length), entry);
+      if (!more) return found;
+      after = items.at(-1)?.name;
+    }
+  }
+
+  connectedTo(partition: LedPartition): ConnectedConsumer[] {
+    const prefix = partition.keyOf("");
+    const connected: ConnectedConsumer[] = [];
+    for (const [key, { dispatcher }] of this.#running) {
+      if (!key.startsWith(prefix)) continue;
+      const { type, consumers } = dispatcher.assignment;
+      for (const { name: consumerName, outbox, unacked } of consumers) {
+        const counts = { availablePermits: outbox.credit, unackedMessages: unacked.size };
+        connected.push({ subscription: key.slice(prefix.length), type, consumerName, ...counts });
+      }
+    }
+    return connected;
+  }
+
+  /** Disconnects the consumers of a subscription's partition, and moves it to `offset` if that is given. */
+  interrupt(partition: LedPartition, name: string, offset: number | undefined, signal: AbortSignal): Promise<void> {
+    const key = partition.keyOf(name);
+    return this.#mutex.run(key, async () => {
+      const running = this.#running.get(key);
+      running?.dispatcher.fail("the admin API is changing the subscription");
+      await running?.ended;
+      if (offset === undefined) return;
+      const subscription = await this.find(partition.place, name, signal);
+      if (subscription !== undefined) await this.#reset(partition, subscription, offset, signal);
+    });
   }
 
   subscribe(request: ConsumerRequest, signal: AbortSignal): Promise<Consumer> {
@@ -76,7 +130,7 @@ export class Subscriptions {
         running.dispatcher.fail("the partition's leader has changed");
       if (running === undefined || running.dispatcher.signal.aborted) running = await this.#start(key, request, signal);
       const { subscription, dispatcher } = running;
-      const authorize = () => this.#registry.require(client.caller, "read", subscription);
+      const authorize = () => this.registry.require(client.caller, "read", subscription);
       const consumer: Consumer = new Consumer(request, dispatcher, {
         authorize,
         seek: (offset, within) => this.#mutex.run(key, () => this.#seek(key, consumer, running, offset, within)),
@@ -99,7 +153,7 @@ export class Subscriptions {
     await this.#running.get(key)?.ended;
     const from = command.isFromEarliest ? "earliest" : "latest";
     const subscription = await this.ensure(caller, place, command.subscription, from, signal);
-    this.#registry.require(caller, "read", subscription);
+    this.registry.require(caller, "read", subscription);
     const groupId = subscription.groupId!;
     if (subscription.attributes.unsubscribed.includes(id.partition)) {
       await this.#reset(partition, subscription, from === "latest" ? from : 0, signal);
@@ -110,7 +164,7 @@ export class Subscriptions {
         signal,
       );
     }
-    const queue = new QueuePartition(partition, groupId, this.#registry.ownerOf(subscription));
+    const queue = new QueuePartition(partition, groupId, this.registry.ownerOf(subscription));
     let unsentFrom = Number.POSITIVE_INFINITY;
     try {
       await queue.hold(signal);
@@ -155,8 +209,8 @@ export class Subscriptions {
     const { caller } = consumer.outbox.client;
     const { id, place, gateway } = dispatcher.partition;
     const { partitionCount } = gateway.topicOf(place.topic) ?? place;
-    this.#registry.require(caller, "delete", subscription);
-    if (partitionCount > 1) this.#registry.require(caller, "alter", subscription);
+    this.registry.require(caller, "delete", subscription);
+    if (partitionCount > 1) this.registry.require(caller, "alter", subscription);
     if (dispatcher.assignment.consumers.length > 1 && !isForced)
       throw new PulsarError("ConsumerBusy", "the subscription has other consumers");
     void consumer.close();
@@ -165,7 +219,7 @@ export class Subscriptions {
       await running.ended;
       const add = (partitions: readonly number[]) => [...new Set([...partitions, id.partition])];
       if (partitionCount === 1 || (await this.#update(caller, subscription, add, signal)) >= partitionCount)
-        await this.#registry.delete(caller, subscription.name, signal);
+        await this.registry.delete(caller, subscription.name, signal);
     } catch (error) {
       // After an error the client takes its consumer for connected.
       consumer.disconnect("it could not unsubscribe");
@@ -189,11 +243,11 @@ export class Subscriptions {
     const changed = ({ attributes }: Subscription) => ({
       attributes: { unsubscribed: change(attributes.unsubscribed) },
     });
-    return (await this.#registry.update(caller, name, changed, signal))?.attributes.unsubscribed.length ?? 0;
+    return (await this.registry.update(caller, name, changed, signal))?.attributes.unsubscribed.length ?? 0;
   }
 
   async #reset({ broker, id }: LedPartition, subscription: Subscription, to: number | "latest", signal: AbortSignal) {
-    const owner = this.#registry.ownerOf(subscription);
+    const owner = this.registry.ownerOf(subscription);
     await broker.queues.resetQueue(subscription.groupId!, id, to as Offset | "latest", owner, signal);
   }
 }

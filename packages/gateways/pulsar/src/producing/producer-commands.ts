@@ -1,24 +1,27 @@
 // Serves one connection's commands for producers.
 
-import { uuidToText } from "@varve/model";
+import { featureLevels, uuidToText } from "@varve/model";
 import type { CommandContext } from "../command-context.ts";
 import { Endpoints } from "../endpoints.ts";
-import { notAllowed } from "../errors.ts";
+import { notAllowed, PulsarError } from "../errors.ts";
 import { LedPartition } from "../led-partition.ts";
 import { pulsarNameLengthMax } from "../limits.ts";
 import { requireAccess } from "../topics.ts";
-import type { Command } from "../wire/commands.ts";
-import type { Producer } from "./producer.ts";
+import { accessModes, type Command } from "../wire/commands.ts";
+import type { Long } from "../wire/protobuf.ts";
+import type { Claim } from "./claim.ts";
 
 export class ProducerCommands {
-  readonly producers: Endpoints<Producer>;
+  readonly producers: Endpoints<Claim>;
   readonly #context: CommandContext;
 
   constructor(context: CommandContext) {
     this.#context = context;
-    this.producers = new Endpoints(context.account, (producerId, partition, cause) => {
+    this.producers = new Endpoints(context.account, (producerId, { endpoint, partition }, cause) => {
       context.logDisconnect(partition, cause);
-      context.client.reply("closeProducer", { producerId, requestId: -1 });
+      const { waitingRequest, isFenced } = endpoint;
+      if (waitingRequest === undefined) context.client.reply("closeProducer", { producerId, requestId: -1 });
+      else waitingRequest.fail(new PulsarError(isFenced ? "ProducerFenced" : "ServiceNotReady", cause));
     });
   }
 
@@ -28,12 +31,19 @@ export class ProducerCommands {
     const { caller } = client;
     const { producerId, requestId, epoch = 0, isNamedByUser = true, accessMode = 0, initialSubscription } = command;
     requests.serve(requestId, async (signal) => {
-      if (accessMode !== 0) throw notAllowed("Varve supports only the producer access mode Shared");
+      const mode = accessModes[accessMode];
+      if (mode === undefined) throw notAllowed(`the producer access mode ${accessMode} is unknown`);
+      if (mode !== "Shared" && node.catalog.featureLevel < featureLevels.pulsarAdmin)
+        throw notAllowed(`the producer access mode ${mode} needs feature level ${featureLevels.pulsarAdmin}`);
       const name = command.name || `varve-${uuidToText(gateway.ports.entropy.bytes(16))}`;
       if (name.length > pulsarNameLengthMax)
         throw notAllowed(`a producer's name has at most ${pulsarNameLengthMax} characters`);
       let schemaVersion: Uint8Array | undefined;
-      const { lastSequenceId } = await this.producers.open(producerId, async (disconnect) => {
+      const respond = ({ producer, topicEpoch }: Claim) => {
+        const state = { lastSequenceId: producer?.lastSequenceId, isReady: producer !== undefined };
+        client.reply("producerSuccess", { requestId, name, schemaVersion, topicEpoch, ...state });
+      };
+      const claim = await this.producers.open(producerId, async (disconnect) => {
         const topicName = node.topics.resolve(command.topic);
         requireAccess(caller, "write", topicName.topic);
         const place = await node.topics.open(caller, topicName, true, signal);
@@ -44,15 +54,39 @@ export class ProducerCommands {
           await node.subscriptions.ensure(caller, place, initialSubscription, "earliest", signal);
         const maySkip = isNamedByUser && !client.reordersSends;
         const request = { client, partition, name, isNamedByUser, maySkip, epoch, disconnect };
-        return { endpoint: await node.producers.open(request, signal), partition };
+        const topicEpoch = mode === "Shared" ? undefined : command.topicEpoch;
+        const promoted = (waiter: Claim) => this.#promote(producerId, waiter, respond);
+        const { claim, mustWait } = node.producers.claim({ ...request, mode, topicEpoch, promoted });
+        const fail = (error: PulsarError) => client.reply("error", { requestId, ...error.fields });
+        if (mustWait) claim.waitingRequest = { fail };
+        else await node.producers.start(claim, signal);
+        return { endpoint: claim, partition };
       });
-      client.reply("producerSuccess", { requestId, name, lastSequenceId, schemaVersion });
+      respond(claim);
     });
+  }
+
+  /** Sends the final response to a producer that has waited for exclusive access. */
+  #promote(producerId: Long, claim: Claim, respond: (claim: Claim) => void): void {
+    const { node, requests } = this.#context;
+    requests.run(
+      async (signal) => {
+        await node.producers.start(claim, signal);
+        claim.waitingRequest = undefined;
+        respond(claim);
+      },
+      (error) => {
+        // Otherwise the client has closed it, or has been told.
+        if (this.producers.get(producerId)?.endpoint !== claim) return;
+        void this.producers.close(producerId);
+        claim.waitingRequest?.fail(error);
+      },
+    );
   }
 
   /** Ignores the sends of a producer that the node has closed. The client repeats them. @throws {FrameError} */
   send(command: Command<"send">, rest: Uint8Array): void {
-    this.producers.get(command.producerId)?.endpoint.send(command, rest);
+    this.producers.get(command.producerId)?.endpoint.producer?.send(command, rest);
   }
 
   close({ producerId, requestId }: Command<"closeProducer">): void {

@@ -1,32 +1,30 @@
-// A node's producers. A name has one producer per partition at a time.
+// A node's producers. A name has one producer per partition at a time, and an exclusive producer is alone.
 
 import { FairPool, type Gateway } from "@varve/gateway";
-import type { Client, Disconnect } from "../client.ts";
 import { PulsarError } from "../errors.ts";
 import { KeyedMutex } from "../keyed-mutex.ts";
 import type { LedPartition } from "../led-partition.ts";
 import { pulsarNodeSendBytesMax } from "../limits.ts";
+import type { Claim, ClaimRequest } from "./claim.ts";
+import { PartitionAccess } from "./partition-access.ts";
 import { Producer } from "./producer.ts";
 import { ProducerLog } from "./producer-log.ts";
-
-export interface ProducerRequest {
-  readonly client: Client;
-  readonly partition: LedPartition;
-  readonly name: string;
-  readonly isNamedByUser: boolean;
-  readonly maySkip: boolean;
-  readonly epoch: number;
-  readonly disconnect: Disconnect;
-}
+import type { TopicEpochs } from "./topic-epochs.ts";
 
 export class Producers {
   readonly #memory = new FairPool("bytes of unacknowledged Pulsar messages", pulsarNodeSendBytesMax);
   /** A closed producer stays until its last write has ended. */
   readonly #byName = new Map<string, Producer>();
   readonly #mutex = new KeyedMutex();
+  readonly #epochMutex = new KeyedMutex();
   readonly #countDuplicates: (messages: number) => void;
 
-  constructor({ ports }: Gateway) {
+  /** By partition and leader epoch. The log itself rejects the writes of an earlier leader epoch. */
+  readonly #access = new Map<string, PartitionAccess>();
+  readonly #epochs: TopicEpochs;
+
+  constructor({ ports }: Gateway, epochs: TopicEpochs) {
+    this.#epochs = epochs;
     const duplicates = ports.metrics.counter({
       name: "varve_pulsar_duplicates_total",
       help: "Pulsar messages that were confirmed but not stored, because of their sequence id.",
@@ -34,8 +32,49 @@ export class Producers {
     this.#countDuplicates = (messages) => duplicates.add(messages);
   }
 
-  /** @throws {PulsarError} ProducerBusy */
-  open(request: ProducerRequest, signal: AbortSignal): Promise<Producer> {
+  /** @throws as `PartitionAccess.claim` */
+  claim(request: ClaimRequest): { readonly claim: Claim; readonly mustWait: boolean } {
+    const key = accessKeyOf(request.partition);
+    const access: PartitionAccess =
+      this.#access.get(key) ?? new PartitionAccess(() => this.#access.get(key) === access && this.#access.delete(key));
+    this.#access.set(key, access);
+    const claim = access.claim(request);
+    return { claim, mustWait: access.waiting.has(claim) };
+  }
+
+  /** Gives an admitted claim its producer, or else closes it. @throws {PulsarError} ProducerBusy, ProducerFenced */
+  async start(claim: Claim, signal: AbortSignal): Promise<Producer> {
+    const { mode, partition, topicEpoch } = claim.request;
+    const requireOpen = () => {
+      if (claim.isFenced) throw new PulsarError("ProducerFenced", `another producer has taken ${partition.name}`);
+      if (claim.isClosed) throw new PulsarError("ServiceNotReady", "it was closed before it was ready");
+    };
+    let producer: Producer | undefined;
+    try {
+      if (mode !== "Shared") {
+        // A claim that is closed meanwhile must not raise the epoch after its successor has.
+        claim.topicEpoch = await this.#epochMutex.run(partition.keyOf(""), async () => {
+          await this.#access.get(accessKeyOf(partition))?.drained();
+          requireOpen();
+          return this.#epochs.acquire(partition, topicEpoch, signal);
+        });
+      }
+      producer = await this.#open(claim.request, signal);
+      requireOpen();
+      claim.producer = producer;
+      return producer;
+    } catch (error) {
+      await Promise.all([producer?.close(), claim.close()]);
+      throw error;
+    }
+  }
+
+  /** Those that may send. */
+  connectedTo(partition: LedPartition): ClaimRequest[] {
+    return [...(this.#access.get(accessKeyOf(partition))?.admitted ?? [])].map(({ request }) => request);
+  }
+
+  #open(request: ClaimRequest, signal: AbortSignal): Promise<Producer> {
     const { partition, epoch } = request;
     const key = partition.keyOf(request.name);
     return this.#mutex.run(key, async () => {
@@ -56,4 +95,8 @@ export class Producers {
       return producer;
     });
   }
+}
+
+function accessKeyOf(partition: LedPartition): string {
+  return partition.keyOf(String(partition.epoch));
 }

@@ -48,7 +48,7 @@ const topics = {
     22,
     message({ count: [1, "int"], requestId: id(2), hasFailed: [3, "bool"], error: [4, "int"], message: [5, "string"] }),
   ],
-  lookup: [23, message({ topic: text(1), requestId: id(2) })],
+  lookup: [23, message({ topic: text(1), requestId: id(2), listenerName: [7, "string"] })],
   lookupResponse: [
     24,
     message({
@@ -95,12 +95,20 @@ const producing = {
       epoch: [8, "int"],
       isNamedByUser: [9, "bool"],
       accessMode: [10, "int"],
+      topicEpoch: [11, "int"],
       initialSubscription: [13, "string"],
     }),
   ],
   producerSuccess: [
     17,
-    message({ requestId: id(1), name: text(2), lastSequenceId: [3, "long"], schemaVersion: [4, "bytes"] }),
+    message({
+      requestId: id(1),
+      name: text(2),
+      lastSequenceId: [3, "long"],
+      schemaVersion: [4, "bytes"],
+      topicEpoch: [5, "int"],
+      isReady: [6, "bool"],
+    }),
   ],
   send: [
     6,
@@ -127,11 +135,14 @@ const consuming = {
       priority: [7, "int"],
       isDurable: [8, "bool"],
       start: [9, messageId],
+      readsCompacted: [11, "bool"],
       schema: [12, schema],
       isFromEarliest: [13, "bool"],
+      isReplicated: [14, "bool"],
       mayCreateTopic: [15, "bool"],
       rollbackSeconds: [16, "int"],
       keySharing: [17, keySharing],
+      subscriptionProperties: [18, empty, "repeated"],
       epoch: [19, "long"],
     }),
   ],
@@ -188,4 +199,7 @@ export type Envelope = Decoded<typeof envelope>;
 export const lookupOutcomes = { connect: 1, failed: 2 } as const;
 /** By their number. */
 export const subscriptionTypes = ["Exclusive", "Shared", "Failover", "Key_Shared"] as const;
+/** By their number. */
+export const accessModes = ["Shared", "Exclusive", "WaitForExclusive", "ExclusiveWithFencing"] as const;
+export type AccessMode = (typeof accessModes)[number];
 export type SubscriptionType = (typeof subscriptionTypes)[number];

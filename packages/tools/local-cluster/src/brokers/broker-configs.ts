@@ -21,7 +21,13 @@ const ownListeners = [
   "cluster.listener",
   "pulsar.listener",
   "pulsar.external.listener",
+  "pulsar.http.listener",
 ] as const;
+
+/** The listener's setting, and that of its advertised address. */
+function withAdvertised(key: (typeof ownListeners)[number]) {
+  return key === "pulsar.http.listener" ? [key] : [key, `advertised.${key}` as const];
+}
 
 /** The listeners on which any broker can serve any client. */
 export function sharedListeners(node: ServerConfig): readonly `${ProtocolName}.listener`[] {
@@ -52,12 +58,10 @@ export function brokerConfig(node: ServerConfig, position: number, sharesPorts: 
   if (position === 1) return first;
   const offset = (position - 1) * node["broker.port.step"];
   const shift = (address: string) => address.replace(/(?<=:)0*[1-9]\d*$/, (port) => String(Number(port) + offset));
-  const shifted = ownListeners
-    .flatMap((key) => [key, `advertised.${key}` as const])
-    .map((key) => {
-      const value = node[key];
-      return [key, typeof value === "string" ? shift(value) : value.map(shift)];
-    });
+  const shifted = ownListeners.flatMap(withAdvertised).map((key) => {
+    const value = node[key];
+    return [key, typeof value === "string" ? shift(value) : value.map(shift)];
+  });
   return {
     ...first,
     ...Object.fromEntries(shifted),
@@ -102,7 +106,9 @@ function* portProblems(node: ServerConfig, positions: readonly number[]): Genera
     const config = brokerConfig(node, position, true);
     for (const key of ownListeners) {
       const owner = `${key} of broker ${config["node.id"]}`;
-      const beyond = [config[key], config[`advertised.${key}`]].flat().find((address) => portOf(address) > 65_535);
+      const beyond = withAdvertised(key)
+        .flatMap((one) => config[one])
+        .find((address) => portOf(address) > 65_535);
       if (beyond !== undefined) return yield `${owner} would be ${beyond}; lower the port or broker.port.step`;
       for (const address of [config[key]].flat()) {
         const other = taken.find((one) => overlaps(one.address, address));

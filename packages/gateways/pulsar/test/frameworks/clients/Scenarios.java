@@ -359,9 +359,20 @@ public class Scenarios {
     return observed;
   }
 
+  public static Object accessModes(String topic) throws Exception {
+    var owner = producer(topic).accessMode(ProducerAccessMode.Exclusive).create();
+    var rival = errorOf(() -> producer(topic).accessMode(ProducerAccessMode.Exclusive).create());
+    var waiter = producer(topic).accessMode(ProducerAccessMode.WaitForExclusive).createAsync();
+    Thread.sleep(500);
+    var hasWaited = !waiter.isDone();
+    owner.close();
+    var successor = waiter.get();
+    producer(topic).accessMode(ProducerAccessMode.ExclusiveWithFencing).create();
+    return List.of(rival, hasWaited, errorOf(() -> successor.send("stale")));
+  }
+
   public static Object unsupported(String topic) {
     return List.of(
-        errorOf(() -> producer(topic).accessMode(ProducerAccessMode.Exclusive).create()),
         errorOf(() -> producer("non-persistent://public/default/" + topic).create()),
         !errorOf(() -> PulsarClient.builder().serviceUrl(firstUrl).enableTransaction(true).build()).equals("none"));
   }

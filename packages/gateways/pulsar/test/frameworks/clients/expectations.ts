@@ -17,6 +17,7 @@ const common = {
   ackTimeout: "[0, 1]",
   delay: "[[later, now], true, [never, later, now]]",
   readers: "[false, true, false, [b, c, d, e], [e], [], [d, e], [e], [d, e]]",
+  accessModes: "[ProducerFencedException, true, ProducerFencedException]",
   tableView: "[a=3]",
   partitioned: "[[partitioned-partition-0, partitioned-partition-1, partitioned-partition-2], [d]]",
   pattern: "[[a], [b]]",
@@ -28,13 +29,13 @@ export const expectations = {
     ...common,
     seek: "[[b, c, d], [d], [c, d], [a, b, c, d], [c, d]]",
     unsubscribe: "[BrokerMetadataException, [new]]",
-    unsupported: "[none, none, true]",
+    unsupported: "[none, true]",
   },
   Varve: {
     ...common,
     seek: "[[b, c, d], [c, d], [c, d], [a, b, c, d], [c, d]]",
     unsubscribe: "[ConsumerBusyException, [new]]",
-    unsupported: "[NotAllowedException, NotAllowedException, true]",
+    unsupported: "[NotAllowedException, true]",
   },
 };
 

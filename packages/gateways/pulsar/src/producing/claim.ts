@@ -1,0 +1,59 @@
+// One producer's claim on a partition, from its request to its close. It may have to wait before it can send.
+
+import type { Client, Disconnect, Endpoint } from "../client.ts";
+import type { PulsarError } from "../errors.ts";
+import type { LedPartition } from "../led-partition.ts";
+import type { AccessMode } from "../wire/commands.ts";
+import type { Producer } from "./producer.ts";
+
+export interface ClaimRequest {
+  readonly client: Client;
+  readonly partition: LedPartition;
+  readonly name: string;
+  readonly isNamedByUser: boolean;
+  readonly maySkip: boolean;
+  readonly epoch: number;
+  readonly disconnect: Disconnect;
+  readonly mode: AccessMode;
+  /** The epoch of an exclusive producer that reconnects. */
+  readonly topicEpoch: number | undefined;
+  /** Called for a claim that has waited, once the partition is its own. */
+  readonly promoted: (claim: Claim) => void;
+}
+
+export class Claim implements Endpoint {
+  readonly request: ClaimRequest;
+  /** Resolves once it is closed, and its last write has ended. */
+  readonly ended: Promise<void>;
+  topicEpoch: number | undefined;
+  /** Set once it may send. */
+  producer: Producer | undefined;
+  /** Its client's request, from the response that says to wait until the final one. */
+  waitingRequest: { fail(error: PulsarError): void } | undefined;
+  /** A producer with ExclusiveWithFencing has displaced it. */
+  isFenced = false;
+  isClosed = false;
+  readonly #end = Promise.withResolvers<void>();
+  readonly #closing: () => void;
+
+  constructor(request: ClaimRequest, closing: () => void) {
+    this.request = request;
+    this.topicEpoch = request.topicEpoch;
+    this.ended = this.#end.promise;
+    this.#closing = closing;
+  }
+
+  close(): Promise<void> {
+    if (this.isClosed) return this.ended;
+    this.isClosed = true;
+    this.#end.resolve(this.producer?.close());
+    this.#closing();
+    return this.ended;
+  }
+
+  /** Closes it at once, also if its connection is still opening it. */
+  evict(cause: string): void {
+    this.request.disconnect(cause);
+    void this.close();
+  }
+}
