@@ -70,14 +70,20 @@ export interface Handshake {
   readonly options: ClientOptions;
   readonly name: string;
   readonly credentials: Credentials;
+  /** The fields that are set, but have no effect. */
+  readonly ignored?: readonly string[];
 }
 
 const nameLengthMax = 256;
+/** They describe the client, and ask for nothing. */
+const descriptiveFields = ["lang", "version", "tls_required"];
 
 /** @throws {FrameError} */
 export function parseConnect(json: Uint8Array): Handshake {
   const fields = parseObject(json);
+  const known = new Set(descriptiveFields);
   const read = <Value extends string | number | boolean>(name: string, absent: Value): Value => {
+    known.add(name);
     const value = fields[name] ?? absent;
     if (typeof value !== typeof absent) throw new FrameError(`${errorTexts.parser}: ${name} is not a ${typeof absent}`);
     return value as Value;
@@ -101,7 +107,8 @@ export function parseConnect(json: Uint8Array): Handshake {
       : token !== ""
         ? { kind: "token", token }
         : { kind: "none" };
-  return { options, name: read<string>("name", "").slice(0, nameLengthMax), credentials };
+  const name = read<string>("name", "").slice(0, nameLengthMax);
+  return { options, name, credentials, ignored: Object.keys(fields).filter((key) => fields[key] && !known.has(key)) };
 }
 
 function parseObject(json: Uint8Array): Readonly<Record<string, unknown>> {

@@ -190,6 +190,7 @@ export class NatsSession implements ConnectionHandler, SequenceOwner<Publication
       if (code === "BROKER_NOT_AVAILABLE") return connection.close(message, "unavailable");
       return this.#fail(errorTexts.authorization, code === "THROTTLING_QUOTA_EXCEEDED" ? "quota" : "denied", message);
     }
+    for (const field of handshake.ignored ?? []) this.#node.gateway.ignoredOptions.warn("nats", "CONNECT field", field);
     this.#options = options;
     this.#origin = options.wantsEcho ? undefined : [originHeader, `${this.#node.identity.serverId}.${connection.id}`];
     if (options.isVerbose && handshake !== withoutConnect) this.send(ok);

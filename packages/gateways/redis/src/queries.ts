@@ -118,6 +118,12 @@ export function client(state: ClientState, caller: BusCaller, command: Command):
   }
 }
 
+/** Redis would filter these listings by the further arguments. */
+export function warnOfIgnoredFilter({ gateway }: RedisNode, command: Command): void {
+  if (command.length > 2 && keyword(command, 1) === "list")
+    gateway.ignoredOptions.warn("redis", `${keyword(command, 0).toUpperCase()} LIST filter`, keyword(command, 2));
+}
+
 export function hello({ connection, version }: ClientState): Reply {
   const fields = { server: "redis", version: redisVersion, proto: version, id: connection.id };
   return { map: Object.entries({ ...fields, mode: "standalone", role: "master", modules: [] }) };

@@ -240,10 +240,12 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
       case "quit":
         return this.#closeInOrder(okReply);
       case "client":
+        queries.warnOfIgnoredFilter(this.#node, command);
         return this.#reply(queries.client(this, sequence.caller!, command));
       case "cluster":
         throw new ReplyError(errorTexts.noCluster);
       case "command":
+        queries.warnOfIgnoredFilter(this.#node, command);
         return this.#reply(queries.describeCommands(command));
       case "config":
         return this.#reply(queries.config(command));

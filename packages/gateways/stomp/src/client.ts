@@ -1,6 +1,6 @@
 // What the parts of a logged-in connection share.
 
-import type { BusCaller, FairPool, GatewayPorts, SubscriptionAccount } from "@varve/gateway";
+import type { BusCaller, FairPool, Gateway, GatewayPorts, SubscriptionAccount } from "@varve/gateway";
 import type { Exchanges, HostSession } from "@varve/gateway-exchanges";
 import type { Connection } from "@varve/listener";
 import type { Version } from "./codec.ts";
@@ -10,6 +10,7 @@ import type { Steps } from "./steps.ts";
 export interface StompNode {
   readonly ports: GatewayPorts;
   readonly exchanges: Exchanges;
+  readonly ignoredOptions: Gateway["ignoredOptions"];
   /** The `server` header. */
   readonly server: string;
   readonly transactionMemory: FairPool;

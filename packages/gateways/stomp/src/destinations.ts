@@ -28,6 +28,11 @@ const numberArguments = [
   "x-message-ttl", "x-expires", "x-max-length", "x-max-length-bytes", "x-max-priority", "x-delivery-limit",
 ];
 const textArguments = ["x-dead-letter-exchange", "x-dead-letter-routing-key", "x-overflow", "x-queue-type"];
+/** Those that `queueSpecOf` reads. */
+// biome-ignore format: keeps the list compact
+export const queueHeaders: readonly string[] = [
+  "durable", "exclusive", "auto-delete", "x-single-active-consumer", ...numberArguments, ...textArguments,
+];
 
 /** @param isTopic what a bare name is. @throws {StompError | ExchangeError} */
 export function parseDestination(text: string, isTopic: boolean): Destination {

@@ -10,6 +10,7 @@ export const start: StartProtocol = (context) => {
   const node: StompNode = {
     ports: context.gateway.ports,
     exchanges: exchangesOf(context),
+    ignoredOptions: context.gateway.ignoredOptions,
     server: `Varve/${context.version}`,
     transactionMemory: new FairPool("bytes of open transactions", stompNodeTransactionBytesMax),
     subscriptionMemory: context.gateway.subscriptionMemory,

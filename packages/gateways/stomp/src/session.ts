@@ -10,6 +10,7 @@ import { Commands } from "./commands.ts";
 import { closingError, invalidFrame, StompError, stompErrorOf } from "./errors.ts";
 import { type Handshake, parseConnect, versions, virtualHostOf } from "./handshake.ts";
 import { Heartbeat } from "./heartbeat.ts";
+import { warnOfIgnoredHeaders } from "./ignored-headers.ts";
 import { stompConnectMsMax, stompHeadBytesMax } from "./limits.ts";
 import { type StepOwner, Steps } from "./steps.ts";
 
@@ -150,8 +151,12 @@ export class StompSession implements ConnectionHandler, StepOwner {
     const { command, headers } = frame;
     if (command === "CONNECT" || command === "STOMP") {
       if (this.#commands !== undefined) throw invalidFrame("the connection has sent CONNECT already");
-      const handshake = parseConnect(headers.has("accept-version") ? headers : trimmed(frame).headers);
-      this.#steps.alone(undefined, () => this.#connect(handshake));
+      const connect = headers.has("accept-version") ? frame : trimmed(frame);
+      const handshake = parseConnect(connect.headers);
+      this.#steps.alone(undefined, async () => {
+        await this.#connect(handshake);
+        if (this.#commands !== undefined) warnOfIgnoredHeaders(this.#node, connect);
+      });
     } else if (command === "DISCONNECT") this.#disconnect(receipt);
     else if (this.#commands === undefined) throw invalidFrame(`${command} came before CONNECT`);
     else this.#commands.handle(this.#parser.version === "1.0" ? trimmed(frame) : frame, receipt);

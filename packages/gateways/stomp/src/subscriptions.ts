@@ -6,16 +6,12 @@ import type { Frame, Headers } from "./codec.ts";
 import { type Destination, isPlain, parseDestination, queueSpecOf } from "./destinations.ts";
 import { invalidFrame, overLimit, quoted } from "./errors.ts";
 import { flag, required } from "./headers.ts";
+import { durableNameHeaders, warnOfIgnoredHeaders } from "./ignored-headers.ts";
 import { stompSubscriptionBytes, stompSubscriptionsMax } from "./limits.ts";
 import { Subscription, type SubscriptionOptions } from "./subscription.ts";
 
 type Source = Pick<BindingSpec, "source" | "routingKey" | "selector">;
 
-/** ActiveMQ's, Artemis's, and the older spellings of both. */
-// biome-ignore format: keeps the list compact
-const durableNameHeaders = [
-  "activemq.subscriptionName", "durable-subscription-name", "activemq.subcriptionName", "durable-subscriber-name",
-];
 const temporary: QueueSpec = { name: "", isDurable: false, isExclusive: true, isAutoDelete: false, arguments: [] };
 const noHeaders: Headers = new Map();
 /** Of an id or a destination, which stay in memory. */
@@ -42,6 +38,7 @@ export class Subscriptions {
     const text = required(frame, "destination");
     const id = this.#client.version === "1.0" ? headers.get("id") : required(frame, "id");
     if (this.#byId.has(id ?? text)) throw invalidFrame(`the subscription ${quoted(id ?? text)} exists already`);
+    warnOfIgnoredHeaders(this.#client.node, frame);
     const durableName = this.#durableName(headers);
     const destination = parseDestination(
       text,

@@ -5,12 +5,21 @@ import { parseTarget, RestError } from "@varve/listener";
 import { Budget, isJsonArray, isJsonObject, type Json, type JsonObject, readJson } from "@varve/schemas";
 import { requestStepsMax } from "../limits.ts";
 
+/** `subject` only selects a context, and there is one. */
+// biome-ignore format: keeps the list compact
+const parameters = new Set([
+  "offset", "limit", "deleted", "deletedOnly", "latestOnly", "subjectPrefix", "subject", "permanent", "normalize",
+  "verbose", "defaultToGlobal", "force",
+]);
+const schemaFields = new Set(["schema", "schemaType", "references", "metadata", "ruleSet", "id", "version", "subject"]);
+
 export class RestRequest {
   /** Decoded one by one, so a subject may hold %2F. */
   readonly segments: readonly string[];
   readonly #query: ReadonlyMap<string, string>;
   readonly #body: Uint8Array;
   #json: JsonObject | undefined;
+  #hasSchema = false;
 
   constructor(target: string, body: Uint8Array) {
     ({ segments: this.segments, query: this.#query } = parseTarget(target));
@@ -47,7 +56,23 @@ export class RestRequest {
     return value > 0 ? value : undefined;
   }
 
+  /** The parameters, and the fields beside a schema, that are set but have no effect. Call it after the route. */
+  ignored(): (readonly [kind: string, name: string])[] {
+    const isApplied = (name: string, value: string) =>
+      parameters.has(name) || /^(false)?$/i.test(value) || (name === "format" && value === "serialized");
+    const isSet = (value: Json | undefined) =>
+      typeof value === "object" ? Object.keys(value ?? {}).length > 0 : value;
+    const fields = this.#hasSchema ? Object.keys(this.json) : [];
+    return [
+      ...[...this.#query].filter((pair) => !isApplied(...pair)).map(([name]) => ["parameter", name] as const),
+      ...fields
+        .filter((name) => !schemaFields.has(name) && isSet(this.json[name]))
+        .map((name) => ["field", name] as const),
+    ];
+  }
+
   get schema(): SchemaDefinition {
+    this.#hasSchema = true;
     const { schema: text, schemaType, references, metadata, ruleSet } = this.json;
     if (typeof text !== "string" || text === "") throw invalid('the request needs a "schema", as a string');
     const listed = references ?? [];

@@ -8,8 +8,8 @@ export interface Call {
   readonly request: RestRequest;
   readonly signal: AbortSignal;
   readonly featureLevel: number;
-  /** Logs the text, and sends it in a `Warning` header. */
-  warn(text: string): void;
+  /** Logs each of these settings once, and names them in a `Warning` header. */
+  warn(ignored: readonly string[]): void;
 }
 
 /** A response body that is not wrapped in JSON. */

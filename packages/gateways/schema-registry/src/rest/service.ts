@@ -37,6 +37,7 @@ const codeOfError: { readonly [Code in ErrorCode]?: number } = {
 };
 
 export function registryService(context: ProtocolContext): HttpService {
+  const { ignoredOptions } = context.gateway;
   const logins = new HttpLogins();
   const routes = new RouteTable<Routes[string]>({
     "GET /": () => ({}),
@@ -54,12 +55,14 @@ export function registryService(context: ProtocolContext): HttpService {
         const api = new CallerApi(registryOf(context), await logins.sessionOf(http));
         const request = new RestRequest(http.target, http.body);
         const warning: { warning?: string } = {};
-        const warn = (text: string): void => {
-          context.gateway.ports.logger.warn("a schema registry request is applied in part", { cause: text });
-          warning.warning = `299 - ${JSON.stringify(text)}`;
+        const warn = (ignored: readonly string[]): void => {
+          for (const name of ignored) ignoredOptions.warn("registry", "setting", name);
+          const names = ignored.join(", ").replace(/[^\w, ]/g, "?");
+          warning.warning = `299 - "these settings have no effect: ${names.slice(0, 200)}"`;
         };
         const { featureLevel } = context.catalog;
         const result = await dispatch(routes, http.method, { api, request, signal: http.signal, featureLevel, warn });
+        for (const [kind, name] of request.ignored()) ignoredOptions.warn("registry", kind, name);
         const ok = response(200, result instanceof RawText ? result.text : JSON.stringify(result), http.headers);
         return { ...ok, headers: { ...ok.headers, ...warning } };
       } catch (error) {

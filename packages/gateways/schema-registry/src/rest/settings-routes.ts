@@ -64,13 +64,7 @@ async function putConfig(
   const applied = Object.entries(set).flatMap(([key, value]) => (value === undefined ? [] : key));
   const known = new Set([...applied, ...unsupported, "compatibilityLevel"]);
   const ignored = Object.keys(json).filter((key) => json[key] && !known.has(key));
-  if (ignored.length > 0)
-    warn(
-      `these settings have no effect: ${ignored
-        .join(", ")
-        .replace(/[^\w, ]/g, "?")
-        .slice(0, 200)}`,
-    );
+  if (ignored.length > 0) warn(ignored);
   return set;
 }
 
