@@ -92,3 +92,14 @@ test.each([30, 0])(
     ]);
   },
 );
+
+test("the rest of a group that did not fit a receive waits for its first message", async () => {
+  const queue = await newQueue(true, "60");
+  for (const MessageBody of ["a1", "b1", "b2"])
+    await queue.call(1, "SendMessage", { MessageBody, MessageGroupId: MessageBody[0] });
+  const { Messages } = await queue.call(2, "ReceiveMessage", { MaxNumberOfMessages: 2 });
+  expect(bodiesOf(Messages)).toEqual(["a1", "b1"]);
+  expect(await queue.receive()).toEqual([]);
+  await queue.remove(Messages[1]);
+  expect(bodiesOf(await queue.receive())).toEqual(["b2"]);
+});
