@@ -13,7 +13,7 @@ export type ProtocolModule =
 export interface ProtocolModules {
   readonly ConnectionHost: typeof ConnectionHost;
   readonly gateways: { readonly [Name in ProtocolName]?: ProtocolModule };
-  /** Loaded with AMQP or STOMP. Another node loads it when it has to run their reaper. */
+  /** Loaded with AMQP, STOMP or the management API. Another node loads it when it has to run their reaper. */
   readonly exchanges?: Pick<typeof Exchanges, "exchangeApiOf" | "reapExchanges"> | undefined;
 }
 
@@ -43,7 +43,7 @@ export async function loadProtocolModules(
 ): Promise<ProtocolModules> {
   const { ConnectionHost } = await import("@varve/listener");
   const loaded = await Promise.all(names.map(async (name) => [name, await protocolLoaders[name](config)] as const));
-  const hasExchanges = names.includes("amqp") || names.includes("stomp");
+  const hasExchanges = names.includes("amqp") || names.includes("stomp") || names.includes("management");
   const exchanges = hasExchanges ? await import("@varve/gateway-exchanges") : undefined;
   return { ConnectionHost, gateways: Object.fromEntries(loaded), exchanges };
 }

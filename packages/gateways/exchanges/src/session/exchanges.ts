@@ -51,7 +51,8 @@ class NodeExchanges implements Exchanges {
     if (virtualHost === "") throw new ExchangeError("precondition", "a virtual host needs a name");
     checkName("a virtual host's name", virtualHost);
     const { model, directory } = this.#node;
-    const { connection } = options;
+    // The session does not keep the client's properties, which may pin a whole frame.
+    const { connection, ...hooks } = options;
     await model.whenCurrent();
     const isOpen = connection === undefined || model.context.config["amqp.auto.create.virtual.hosts"];
     if (!isOpen && !isHostShown(model.state, caller, virtualHost)) {
@@ -59,7 +60,7 @@ class NodeExchanges implements Exchanges {
       throw new ExchangeError("not-found", problem);
     }
     await model.proofs.prepare();
-    const session = new Session(this.#node, caller, virtualHost, options);
+    const session = new Session(this.#node, caller, virtualHost, hooks);
     if (connection !== undefined) directory.add(session, connection);
     return session;
   }

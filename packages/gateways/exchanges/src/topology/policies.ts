@@ -1,6 +1,7 @@
 // Finds the policy of a queue or an exchange, and stores its effect in the entry.
 
 import { type AmqpPolicy, matchingPolicies, policyArguments } from "@varve/model";
+import { forEachInSlices } from "@varve/runtime";
 import { argumentsJson } from "../admin/json-arguments.ts";
 import type { ExchangeSpec, QueueSpec } from "../contract.ts";
 import { queueTypeOf } from "./arguments.ts";
@@ -10,6 +11,7 @@ import {
   type Entry,
   type ExchangeEntry,
   exchangeSpecOf,
+  keys,
   type PolicyEntry,
   type QueueEntry,
   queueValueOf,
@@ -27,6 +29,24 @@ function compile(entry: PolicyEntry): AmqpPolicy {
   return policy;
 }
 
+function matchesName(policy: PolicyEntry, name: string): boolean {
+  return compile(policy).pattern!.test(name);
+}
+
+/**
+ * The keys of the entries that a change of one policy can affect. Testing all of them against every policy would
+ * cost the product of their numbers.
+ */
+export async function keysConcernedBy({ state, context }: Model, virtualHost: string, name: string): Promise<string[]> {
+  const policy = state.entries.get(keys.policy(virtualHost, name));
+  const concerned: string[] = [];
+  await forEachInSlices(context.gateway.ports.clock, [...state.declaredIn(virtualHost)], (entry) => {
+    if (entry.applied?.name === name || (policy?.kind === "policy" && matchesName(policy, entry.name)))
+      concerned.push(entry.key);
+  });
+  return concerned;
+}
+
 /** What the host's policies give it now. A stream takes none. */
 export function policyFor(
   state: Declarations,
@@ -38,7 +58,8 @@ export function policyFor(
   const target = "type" in spec ? "exchange" : queueTypeOf(spec);
   if (target === "stream") return undefined;
   // Of equal priorities the first name wins, on every node.
-  const sorted = [...policies].sort((one, other) => (one.name < other.name ? -1 : 1));
+  const named = [...policies].filter((policy) => matchesName(policy, spec.name));
+  const sorted = named.sort((one, other) => (one.name < other.name ? -1 : 1));
   const matches = matchingPolicies(sorted.map(compile), target, spec.name);
   if (matches[0] === undefined) return undefined;
   const declared = { ...JSON.parse(argumentsJson(spec.arguments)), ...spec.policy };

@@ -7,10 +7,10 @@ import { failureOf } from "@varve/model";
 import { forEachInSlices } from "@varve/runtime";
 import { ExchangeError } from "../errors.ts";
 import { retryMs } from "../limits.ts";
-import { type Entry, keys, type QueueEntry } from "./entries.ts";
+import { type Entry, keys, type PolicyEntry, type QueueEntry } from "./entries.ts";
 import { removeLasting } from "./lasting-storage.ts";
 import { type Model, modelOf } from "./model.ts";
-import { applyPolicy, awaitsPolicy } from "./policies.ts";
+import { applyPolicy, awaitsPolicy, keysConcernedBy } from "./policies.ts";
 import { collect, dropQueue, expirySlackMs } from "./removal.ts";
 import { Draft } from "./writer.ts";
 
@@ -80,7 +80,7 @@ class Reaper {
     const mark = (marked: Entry | undefined) => marked && this.#dirty.add(marked.key);
     mark(after);
     if (entry.kind === "claim") mark(state.byId(entry.queueId));
-    else if (entry.kind === "policy") for (const declared of state.declaredIn(entry.virtualHost)) mark(declared);
+    else if (entry.kind === "policy") void this.#markConcerned(entry);
     else if (entry.kind === "use") mark(state.byId(entry.id));
     else if (before?.kind === "binding") mark(state.byId(before.sourceId));
     else if (before?.kind === "queue" || before?.kind === "exchange") {
@@ -89,6 +89,11 @@ class Reaper {
       for (const binding of state.bindingsFrom(before.id)?.all ?? []) mark(binding);
     }
     if (!this.#isReviewing) void this.#reviewAll();
+  }
+
+  async #markConcerned({ virtualHost, name }: PolicyEntry): Promise<void> {
+    for (const key of await keysConcernedBy(this.#model, virtualHost, name)) this.#dirty.add(key);
+    if (!this.#isReviewing) await this.#reviewAll();
   }
 
   async #reviewAll(): Promise<void> {
