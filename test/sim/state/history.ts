@@ -3,7 +3,9 @@
 import { CommitUnknownError, type Pipeline, type Varve } from "@varve/client";
 import { Random } from "@varve/sim";
 import { startCluster, type TestCluster } from "@varve/testing";
-import { checkOutputs } from "./checker.ts";
+// `varve.table` would load it in real time, in the middle of a seed.
+import "../../../packages/client/src/state/table.ts";
+import { checkOutputs, checkTable } from "./checker.ts";
 import { createTopics, type PipelineId, pipelineIds, Shop, startPipelines } from "./workload.ts";
 
 const rounds = 7;
@@ -56,6 +58,8 @@ class History {
     const varve = await cluster.connect({ onWarning() {} });
     const shop = new Shop(varve, random.stream("shop"), cluster.now() - 86_400_000);
     await cluster.run(createTopics(varve, this.#ids));
+    const output = `${this.#ids[0]}.out`;
+    await using table = await cluster.run(varve.table(output));
     await cluster.run(shop.moveTime(0));
     await this.#join();
     await this.#join();
@@ -75,7 +79,8 @@ class History {
     await this.#drain();
     await cluster.pass(4_000);
     const { differences, sales, lateRecords } = await cluster.run(checkOutputs(varve, this.#ids));
-    if (differences.length > 0) throw new Error(differences.join("; "));
+    const wrong = [...differences, ...(await cluster.run(checkTable(varve, output, table)))];
+    if (wrong.length > 0) throw new Error(wrong.join("; "));
     this.#counts.sales += sales;
     this.#counts["late records"] += lateRecords;
     // Node keeps a composite signal with listeners alive, so a running pipeline would pin this seed's cluster.

@@ -62,13 +62,15 @@ function modulesLoadedBy(runner: string): readonly string[] {
   return execFileSync(process.execPath, args, { encoding: "utf8" }).split("\n");
 }
 
-/** Backup and mirror seeds simulate two clusters, so each kind has its own runner. It counts only for its package. */
+/** The seeds of backups, mirrors and pipelines with state have runners of their own. Each counts only for its directory. */
 function modulesThatSeedsLoad(): ReadonlySet<string> {
-  const ownModules = (directory: string) =>
-    modulesLoadedBy(`${directory}/test/scenarios/world.ts`).filter((path) => path.startsWith(`${directory}/`));
+  const ownModules = (directory: string, runner = `${directory}/test/scenarios/world.ts`) =>
+    modulesLoadedBy(runner).filter((path) => path.startsWith(`${directory}/`));
   return new Set([
     ...modulesLoadedBy("test/sim/run-seed.ts"),
-    ...["packages/backup", "packages/mirror"].flatMap(ownModules),
+    ...ownModules("packages/backup"),
+    ...ownModules("packages/mirror"),
+    ...ownModules("packages/client/src/state", "test/sim/state/history.ts"),
   ]);
 }
 

@@ -84,3 +84,10 @@ test("idle connections count against the limit that all gateways share", async (
   await stage.settle();
   expect(await listTopics(connect())).toBe("OK");
 });
+
+test("schemas wait for feature level 6", async () => {
+  await restart({});
+  const client = connect();
+  const schema = { parent: "projects/test", schemaId: "gated", schema: { type: "AVRO", definition: '"int"' } };
+  await expect(stage.run(client.call("CreateSchema", schema))).rejects.toThrow("feature level 6");
+});
