@@ -3,7 +3,14 @@
 
 import type { CopyReport, EpochEndOffset, SourceBatches, SourceBounds, SourcePartition } from "@varve/api";
 import type { LogCopy } from "@varve/broker";
-import { ClusterError, catalogTopicName, type Offset, offsetZero, queueTopicName } from "@varve/model";
+import {
+  ClusterError,
+  catalogTopicName,
+  internalTopicNames,
+  type Offset,
+  offsetZero,
+  queueTopicName,
+} from "@varve/model";
 import { type Partition, type Truncation, truncationFor } from "@varve/partition";
 import {
   attributesOf,
@@ -15,7 +22,7 @@ import {
   readBatchHeader,
 } from "@varve/record";
 import { sleep } from "@varve/runtime";
-import { alterMirror, type MirrorContext } from "../context.ts";
+import { alterMirror, describeSource, type MirrorContext } from "../context.ts";
 import { CopyError, continueLog, gapBatches, type LogEnd } from "./continue-log.ts";
 
 /** A failover takes less, and is no problem to report. */
@@ -169,13 +176,25 @@ export class PartitionCopy {
     const lacked = `the source lacks offsets ${from} to ${log.logEnd - 1}`;
     if (!this.#isReturning) throw new CopyError(`${lacked}, so it was truncated; ${startAgain}`);
     // An idle cluster writes leases and epochs too. Like a group's offsets, a queue's progress is the source's.
-    if (topicName === queueTopicName) return this.#truncate(truncation);
+    if (topicName === queueTopicName) {
+      const own = await this.#ownTopic();
+      this.log.check();
+      if (own === undefined) return this.#truncate(truncation);
+      throw new CopyError(`${lacked}, and the topic ${own}, whose queues would lose their progress; ${discard}`);
+    }
     if (topicName !== catalogTopicName) throw new CopyError(`${lacked}, which this cluster wrote; ${discard}`);
     const tables = await this.log.lastingTablesFrom(from);
     this.log.check();
     if (tables.length === 0) return this.#truncate(truncation);
     const effect = "until then, no schema, schedule, binding or session is copied";
     throw new CopyError(`${lacked}, in which this cluster changed its ${tables.join(", ")}; ${discard}; ${effect}`);
+  }
+
+  /** The name of a topic that only this cluster has. */
+  async #ownTopic(): Promise<string | undefined> {
+    const ids = new Set<string>((await describeSource(this.#context)).topics.map(({ topicId }) => topicId));
+    const topics = [...this.#context.host.metadata.image.topics.values()];
+    return topics.find(({ topicId, name }) => !ids.has(topicId) && !internalTopicNames.includes(name))?.name;
   }
 
   #truncate(truncation: Truncation): Promise<never> {

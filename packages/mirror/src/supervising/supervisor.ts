@@ -156,12 +156,12 @@ export class Supervisor {
     return topics;
   }
 
-  /** Also if it was recreated. */
+  /** Also if it was recreated, or its name is taken here. */
   #isPaused(topic: SourceTopic): boolean {
     const { host, mirror } = this.#context;
-    return (
-      topicByName(host.metadata.image, topic.name)?.config["mirror.name"] === mirror.name && !this.#isCopying(topic)
-    );
+    const local = topicByName(host.metadata.image, topic.name);
+    if (local?.config["mirror.name"] === mirror.name) return !this.#isCopying(topic);
+    return local !== undefined && local.topicId !== topic.topicId;
   }
 
   #isCopying(topic: SourceTopic): boolean {

@@ -147,6 +147,43 @@ test.each([false, true])(
   },
 );
 
+test("a return keeps the progress of a queue that only the old cluster has", async () => {
+  using sites = twoSiteWorld();
+  const { run, eventually } = sites;
+  const [old, standby] = [await sites.site("a"), await sites.site("b")];
+  const finish = async (name: string) => {
+    await run(old.varve.queue(name).add("run", name));
+    const done = [];
+    const worker = old.varve.queue(name).work({ run: (job) => void done.push(job.data) });
+    await eventually(() => expect(done).toEqual([name]));
+    worker.close();
+    await run(Promise.resolve(worker));
+  };
+  await finish("mail");
+  await run(standby.mirrors.create({ name: "dr", from: old.url }));
+  await run(standby.mirrors.promote("dr"));
+  await finish("pay");
+  await run(old.mirrors.create({ name: "back", from: standby.url }));
+  const paused = { name: "__share_group_state", state: "paused", problem: expect.stringMatching(/topic \S*pay,/) };
+  await eventually(async () => expect((await old.status()).topics).toContainEqual(expect.objectContaining(paused)));
+});
+
+test("a topic whose name is taken does not hold back the offsets of the others", async () => {
+  using sites = twoSiteWorld();
+  const { run, eventually } = sites;
+  const [source, target] = [await sites.site("a"), await sites.site("b")];
+  await run(source.admin.createTopic({ name: "t.orders", partitions: 1 }));
+  await run(source.varve.send("t.orders", values(10)));
+  await run(target.admin.createTopic({ name: "t.logs" }));
+  await run(target.mirrors.create({ name: "some", from: source.url, topics: "t.*" }));
+  await run(source.admin.createTopic({ name: "t.logs" }));
+  await run(source.admin.groups.seek("billing", { offset: 9 }, { topics: ["t.orders"] }));
+  await eventually(async () =>
+    expect(await run(target.admin.groups.offsets("billing"))).toMatchObject([{ offset: 9 }]),
+  );
+  expect((await target.status()).topics[0]).toMatchObject({ name: "t.logs", state: "failing" });
+});
+
 test("a promotion waits for a worker that is still finishing jobs in the source", async () => {
   using sites = twoSiteWorld();
   const [source, target] = [await sites.site("a"), await sites.site("b")];
