@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { connect, type Varve } from "@varve/client";
 import { drained } from "@varve/testing";
 import { rolldown } from "rolldown";
-import { startJava, whyNoKafka } from "../../test/peers/kafka/jvm.ts";
+import { compileJava, startJava, whyNoKafka } from "../../test/peers/kafka/jvm.ts";
 import { Subprocess } from "../../test/peers/subprocess.ts";
 import { spawnBroker } from "../broker-process.ts";
 import { interleaved, type OpenRow, type Row, type RunContext, shown } from "../row.ts";
@@ -116,8 +116,10 @@ async function open({ directory: parent }: RunContext, workload: Workload): Prom
     const whyNot = whyNoKafka();
     if (whyNot !== undefined) throw new Error(whyNot);
     const kafka = resources.use(await Cluster.start("Kafka", 1, directory, { properties: kafkaProperties }));
+    const classes = join(directory, "classes");
+    await compileJava(javaSource, classes);
     const java = (mode: string, id: string) =>
-      startJava(javaSource, argsOf(mode, kafka.bootstrap("kafka")[0]!, id), jvmOptions);
+      startJava("Aggregate", argsOf(mode, kafka.bootstrap("kafka")[0]!, id), jvmOptions, classes);
     await (await java("load", "load")).output();
     theirs = async (id) => measure(await java(kind, id));
   }
@@ -137,7 +139,7 @@ async function open({ directory: parent }: RunContext, workload: Workload): Prom
 function versusStreams(kind: "count" | "window", what: string): Row {
   return {
     name: `state-${kind}`,
-    about: `${what} of 10,000 keys, exactly once, against Kafka Streams with exactly_once_v2 on Kafka`,
+    about: `${what} of 10,000 keys in memory, exactly once, against Kafka Streams with exactly_once_v2 on Kafka`,
     pairs: 3,
     longSeconds: 3,
     measures: {

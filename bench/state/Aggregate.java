@@ -1,5 +1,5 @@
 // Kafka Streams' side of the state rows: `load|count|window BOOTSTRAP ID RECORDS KEYS DIRECTORY`.
-// It does what aggregate-process.ts does, with the default store and cache.
+// It does what aggregate-process.ts does, with stores in memory and the default cache.
 
 import java.time.Duration;
 import java.util.List;
@@ -16,6 +16,7 @@ import org.apache.kafka.streams.KeyValue;
 import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.kstream.TimeWindows;
+import org.apache.kafka.streams.state.BuiltInDslStoreSuppliers;
 
 public class Aggregate {
   static long records, seen, startNanos;
@@ -58,6 +59,7 @@ public class Aggregate {
     config.put("application.id", args[2]);
     config.put("bootstrap.servers", args[1]);
     config.put("state.dir", args[5]);
+    config.put("dsl.store.suppliers.class", BuiltInDslStoreSuppliers.InMemoryDslStoreSuppliers.class);
     config.put("processing.guarantee", "exactly_once_v2");
     config.put("default.key.serde", Serdes.StringSerde.class);
     config.put("default.value.serde", Serdes.StringSerde.class);

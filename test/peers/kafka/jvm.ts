@@ -3,7 +3,7 @@
 import { spawnSync } from "node:child_process";
 import { hash } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import { Subprocess } from "../subprocess.ts";
 
 const kafkaPom = readFileSync(join(import.meta.dirname, "pom.xml"));
@@ -51,15 +51,23 @@ export async function fetchJars(pom: Uint8Array): Promise<string> {
   return jars;
 }
 
-/** @param main A class in the jars, or the path of a Java source file. */
+/** Compiles a source file against Kafka's jars, so that its process need not load the compiler. */
+export async function compileJava(source: string, classes: string): Promise<void> {
+  const classPath = join(await fetchJars(kafkaPom), "*");
+  await new Subprocess("javac", ["-proc:none", "-cp", classPath, "-d", classes, source]).output();
+}
+
+/** @param main A class in the jars or in the directory `classes`, or the path of a Java source file. */
 export async function startJava(
   main: string,
   args: readonly string[],
   jvmOptions: readonly string[] = quickStart,
+  classes?: string,
 ): Promise<Subprocess> {
   const jars = await fetchJars(kafkaPom);
   const logging = `-Dlog4j2.configurationFile=${join(import.meta.dirname, "log4j2.xml")}`;
-  return new Subprocess("java", [...jvmOptions, logging, "-cp", join(jars, "*"), main, ...args]);
+  const classPath = [join(jars, "*"), classes ?? []].flat().join(delimiter);
+  return new Subprocess("java", [...jvmOptions, logging, "-cp", classPath, main, ...args]);
 }
 
 export type Properties = Readonly<Record<string, string | number | boolean>>;
