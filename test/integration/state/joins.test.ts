@@ -77,9 +77,25 @@ test.each(["compacted", "recreated"])(
     expect((await stage.read("prices")).map((row) => row.keyText())).not.toContain("tea");
     await stage.send("orders", { key: "tea", value: "o1" }, { key: "milk", value: "o2" });
     await cluster.run(startPricing(stage, { until: "end" }));
-    expect(await stage.lines("out")).toEqual(["o1=undefined", "o2=2"]);
+    await stage.send("orders", { key: "tea", value: "o3" }, { key: "other", value: "o4", timestamp: stage.startMs });
+    await cluster.pass(15_000);
+    await stage.send("prices", { key: "last", value: "5" });
+    await cluster.run(startPricing(stage, { until: "end" }));
+    expect(await stage.lines("out")).toEqual(["o1=undefined", "o2=2", "o3=undefined", "o4=4"]);
   },
 );
+
+test("rows stay after retention has deleted them from a table that is not compacted", async () => {
+  const stage = await startStage({ orders: 1, prices: 1, out: 1 });
+  await stage.send("prices", { key: "tea", value: "10" });
+  await stage.cluster.run(startPricing(stage, { until: "end" }));
+  await stage.cluster.run(stage.varve.admin.deleteRecords("prices", [{ partition: 0, before: 1 }]));
+  await stage.cluster.pass(86_400_000);
+  await stage.send("prices", { key: "milk", value: "2" });
+  await stage.send("orders", { key: "tea", value: "o1" });
+  await stage.cluster.run(startPricing(stage, { until: "end" }));
+  expect(await stage.lines("out")).toEqual(["o1=10"]);
+});
 
 test("groupBy joins by another key, across different partition counts", async () => {
   const stage = await startStage({ orders: 2, prices: 5, out: 1 });

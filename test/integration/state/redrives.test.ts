@@ -1,6 +1,6 @@
 // Dead letters that are redriven into the inputs of pipelines with state, and into compacted topics.
 
-import { aggregate, joinTable, rebuildState } from "@varve/client/state";
+import { aggregate, joinStreams, joinTable, rebuildState } from "@varve/client/state";
 import { expect, test } from "vitest";
 import { type Stage, startStage } from "./stage.ts";
 
@@ -51,6 +51,32 @@ test.each(cases)("a record that fails in %s counts once and in its own window, a
     await run(false);
     expect([...counts]).toEqual([[stage.startMs, 3]]);
   }
+});
+
+test("redriven records do not let the other input of a join run ahead", async () => {
+  const stage = await startStage({ left: 1, right: 1 });
+  const at = (second: number, value: string) => ({
+    key: `${second}`,
+    value,
+    timestamp: stage.startMs + second * 1_000,
+  });
+  const times = { withinMs: 1_000, graceMs: 5_000, idleMs: Number.POSITIVE_INFINITY, until: "end" } as const;
+  let pairs = 0;
+  const run = (isBroken: boolean) =>
+    stage.cluster.run(
+      joinStreams(stage.varve, { id: "join", left: "left", right: "right", ...times, ...failures }, (_, right) => {
+        rejecting(isBroken)(right);
+        pairs += 1;
+      }),
+    );
+  await stage.send("left", at(0, "good"), at(1, "good"));
+  await stage.send("right", at(0, "bad"), at(1, "bad"));
+  await run(true);
+  expect(await redrive(stage, "join")).toMatchObject({ redriven: 2 });
+  const later = Array.from({ length: 20 }, (_, index) => at(10 + 10 * index, "good"));
+  for (const topic of ["left", "right"]) await stage.send(topic, ...later);
+  await run(false);
+  expect(pairs).toBe(22);
 });
 
 test("a redrive into a compacted topic neither hides nor deletes the key's newer value", async () => {

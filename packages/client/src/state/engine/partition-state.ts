@@ -32,6 +32,8 @@ export interface TablePass {
   readonly pass: number;
   /** Once the table is read up to here, a row of an earlier pass is a deleted one. */
   readonly passEnd: number;
+  /** A row of a pass before this one is known to be deleted. */
+  readonly passMin: number;
 }
 
 /** A call of the application's handler that no single input record stands for. */

@@ -98,9 +98,10 @@ export class Processor {
     return undefined;
   }
 
-  /** The time by which inputs are merged. A record without a usable time goes first, so that it holds up no other. */
+  /** The time by which inputs are merged. A redriven record, or one without a usable time, goes first, so that it holds up no other. */
   async mergeTimeOf(record: ConsumerRecord): Promise<number> {
     const { operator, topics } = this;
+    if (redrivenOf(record, topics) !== undefined) return noTime;
     try {
       const raw = record.topic === topics.repartition ? originalOf(record).raw : record;
       const isComputed = operator.time !== undefined && raw.topic !== topics.table;

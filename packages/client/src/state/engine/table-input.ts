@@ -20,7 +20,8 @@ export async function alignTable(
   const { offsets, table, writtenMs = 0 } = state.header;
   let from = offsets[partitionKey(id)] ?? 0;
   if (table?.topicId !== id.topicId) {
-    state.setTable({ topicId: id.topicId, pass: (table?.pass ?? 0) + 1, passEnd: 0 });
+    const pass = (table?.pass ?? 0) + 1;
+    state.setTable({ topicId: id.topicId, pass, passEnd: 0, passMin: pass });
     from = 0;
   } else if (context.ports.clock.wallMs() - writtenMs > (await tombstoneMsOf(topics, topic, signal)) / 2) {
     const list = () => listPositions(context, [{ topic, partition, position: "latest" }], signal);
@@ -32,7 +33,8 @@ export async function alignTable(
         topic,
         partition,
       });
-      state.setTable({ topicId: id.topicId, pass: table.pass + 1, passEnd: end });
+      const passMin = from >= table.passEnd ? table.pass : table.passMin;
+      state.setTable({ topicId: id.topicId, pass: table.pass + 1, passEnd: end, passMin });
       from = 0;
     }
   }
@@ -42,11 +44,13 @@ export async function alignTable(
   input.dropIfMoved();
 }
 
-/** A user who may not read the topic's settings gets the default. */
+/** How long compaction keeps a tombstone. A user who may not read the topic's settings gets the default. */
 async function tombstoneMsOf(topics: StateTopics, topic: string, signal: AbortSignal): Promise<number> {
   try {
     const entries = await topics.retry(signal, () => topics.admin.describeConfigs(topic, { signal }));
-    return Number(entries.find(({ key }) => key === "delete.retention.ms")!.value);
+    const config = new Map(entries.map(({ key, value }) => [key, value]));
+    const isCompacted = config.get("cleanup.policy")!.includes("compact");
+    return isCompacted ? Number(config.get("delete.retention.ms")) : Number.POSITIVE_INFINITY;
   } catch (error) {
     if (toFailure(error).code !== "TOPIC_AUTHORIZATION_FAILED") throw error;
     return topicConfigTable["delete.retention.ms"].default;

@@ -8,6 +8,7 @@ import type { TypedPipelineTransaction } from "../../typed/transactions.ts";
 import { andThen } from "../../typed/values.ts";
 import type { Varve } from "../../varve.ts";
 import { keyOf } from "../engine/origin.ts";
+import type { PartitionState } from "../engine/partition-state.ts";
 import { invalidConfig } from "../errors.ts";
 import { type StatefulOptions, startOperator } from "../options.ts";
 import { readStored } from "./stored-record.ts";
@@ -18,6 +19,7 @@ export interface JoinTableOptions<Stream, Table> extends StatefulOptions<RecordO
   readonly table: Table;
 }
 
+type StoredRow = RecordJson & { readonly pass: number };
 type Handler<Item, Row> = (record: Item, row: Row | undefined, tx: TypedPipelineTransaction) => unknown;
 
 /**
@@ -38,17 +40,31 @@ export function joinTable<const Stream extends TopicRef, const Table extends Top
       signature: `join with the table ${topicName(table)}`,
       streams: [stream],
       table,
-      onTombstone: (state, raw) => state.put(`k${keyOf(raw)}`, null),
+      onTombstone(state, raw) {
+        if (!hasNewerRow(state, raw)) state.put(`k${keyOf(raw)}`, null);
+      },
       onRecord({ state, record, raw, groupKey, firstInputOffset, tx }) {
         const { pass, passEnd } = state.header.table!;
-        if (raw.topic === topicName(table))
-          return state.put(`k${keyOf(raw)}`, JSON.stringify({ ...raw.toJSON(), pass }));
-        const entry = groupKey === undefined && raw.key === null ? undefined : state.get(`k${groupKey ?? keyOf(raw)}`);
-        const stored = entry === undefined ? undefined : (JSON.parse(entry) as RecordJson & { readonly pass: number });
+        if (raw.topic === topicName(table)) {
+          if (!hasNewerRow(state, raw)) state.put(`k${keyOf(raw)}`, JSON.stringify({ ...raw.toJSON(), pass }));
+          return;
+        }
+        const stored = groupKey === undefined && raw.key === null ? undefined : rowOf(state, groupKey ?? keyOf(raw));
         if (stored === undefined || (stored.pass !== pass && firstInputOffset >= passEnd))
           return join(record, undefined, tx);
         return andThen(readStored(host, stored), (row) => join(record, row, tx));
       },
     };
   });
+}
+
+function rowOf(state: PartitionState, key: string): StoredRow | undefined {
+  const entry = state.get(`k${key}`);
+  const row = entry === undefined ? undefined : (JSON.parse(entry) as StoredRow);
+  return row !== undefined && row.pass >= state.header.table!.passMin ? row : undefined;
+}
+
+/** Only while the table is read again. */
+function hasNewerRow(state: PartitionState, raw: ConsumerRecord): boolean {
+  return raw.offset < state.header.table!.passEnd && raw.offset < (rowOf(state, keyOf(raw))?.offset ?? 0);
 }
