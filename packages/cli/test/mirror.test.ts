@@ -101,6 +101,14 @@ test("--schemas copies versions with their ids, and the registry opens with the 
   expect(await west.client.admin.schemas.register("Local", record("Local"))).toMatchObject({ id: 3 });
 }, 60_000);
 
+test("a failed TLS handshake with the source names the source's flags", async () => {
+  const { east, west } = await eastAndWest();
+  expect(await west.cli(`mirror create m --from varve://${east.address} --source-tls`)).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("--source-tls-ca FILE"),
+  });
+});
+
 test.each([
   ["create m", "--from is required"],
   ["create m --from kafka-1:9092", "must be kafka://HOST:PORT or varve://HOST:PORT"],

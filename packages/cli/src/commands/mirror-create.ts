@@ -14,6 +14,9 @@ import { counted, printable } from "../terminal/table.ts";
 
 type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof createFlags;
 
+const tlsAdvice =
+  "TLS to the source has its own flags: --source-tls, --source-tls-ca FILE for a private CA, and --source-tls-cert with --source-tls-key.";
+
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { flags, output, say, signal } = invocation;
   const spec = await specOf(invocation);
@@ -72,7 +75,12 @@ function withoutGeneralAdvice(error: unknown): never {
   const isOwn =
     error instanceof ClusterError &&
     ["INVALID_CONFIG", "POLICY_VIOLATION", "TOPIC_ALREADY_EXISTS"].includes(error.code);
-  throw isOwn
-    ? new CommandError(error.code === "INVALID_CONFIG" ? "usage" : "failed", error.message, { cause: error })
-    : error;
+  if (!isOwn) throw error;
+  const { code, message } = error;
+  const sourceProblem = /\bmirror \S+ cannot read \S+ (.*)/s.exec(message)?.[1];
+  const exit = code === "INVALID_CONFIG" && sourceProblem === undefined ? "usage" : "failed";
+  throw new CommandError(exit, message, {
+    cause: error,
+    help: /TLS|certificate/.test(sourceProblem ?? "") ? tlsAdvice : undefined,
+  });
 }
