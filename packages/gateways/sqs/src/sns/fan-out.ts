@@ -20,6 +20,13 @@ import type { SkipReason, Subscription, Topic } from "./topics.ts";
 
 type Copy = Omit<NewMessage, "delayMs">;
 
+interface Undelivered {
+  readonly reason: SkipReason | "too-large";
+  readonly copies: readonly Copy[];
+}
+
+const notTakenBy = (name: string) => `the subscribed queue ${name} did not take the message`;
+
 /** Resolves once every queue has its messages. @throws {SqsError | ClusterError}; other queues may then have them. */
 export async function fanOut(call: Call, topic: Topic, messages: readonly Published[]): Promise<void> {
   if (messages.length === 0) return;
@@ -52,26 +59,38 @@ function selector(
   };
 }
 
-async function deliver(call: Call, topic: Topic, { key, value }: Row<Subscription>, messages: readonly Published[]) {
+async function deliver(call: Call, topic: Topic, row: Row<Subscription>, messages: readonly Published[]) {
   if (messages.length === 0) return;
   const { node, caller } = call;
-  const { endpoint, attributes, owner } = value;
+  const { endpoint, attributes, owner } = row.value;
   // The subscriber's ACLs permit the copies, and the publisher's quota pays for them.
   const { principal, quotasOf } = caller.session;
-  const permissions = node.permissionsOf(owner);
+  // Those ACLs outlast the user, so that replacing a login loses no message.
+  const permissions = node.permissionsOf({ ...owner, userId: undefined });
   if (!permissions.allows("read", { type: "topic", name: topic.topic }))
-    return node.sns().reportSkipped(key, "denied", messages.length);
+    return node.sns().reportSkipped(row, "denied", messages.length);
   const sender: BusCaller = { ...caller, session: { principal, quotasOf, permissions } };
   const copies = messages.map((message) =>
     attributes.RawMessageDelivery === "true"
       ? copyOf(message, message.body, message.attributes)
-      : copyOf(message, utf8(envelopeOf(call, topic, key, message)), []),
+      : copyOf(message, utf8(envelopeOf(call, topic, row.key, message)), []),
   );
-  const sendTo = (name: string) => send({ ...call, caller: sender }, name, copies);
+  const name = nameOfArn(endpoint, "Endpoint");
   const deadLetterQueue = deadLetterQueueOf(attributes);
-  let reason = await sendTo(nameOfArn(endpoint, "Endpoint"));
-  if (reason !== undefined && deadLetterQueue !== undefined) reason = await sendTo(deadLetterQueue);
-  if (reason !== undefined) node.sns().reportSkipped(key, reason, messages.length);
+  const first = await send({ ...call, caller: sender }, name, copies);
+  const rest =
+    first && deadLetterQueue !== undefined
+      ? await send({ ...call, caller: sender }, deadLetterQueue, first.copies)
+      : first;
+  if (first === undefined || rest === undefined) return;
+  if (first.reason === "too-large") throw tooLarge(name, first.copies);
+  if (rest.reason === "too-large") throw tooLarge(deadLetterQueue!, rest.copies);
+  node.sns().reportSkipped(row, first.reason, messages.length);
+}
+
+function tooLarge(name: string, [copy]: readonly Copy[]): SqsError {
+  const size = `${copy!.sizeBytes} bytes, with its envelope unless delivery is raw`;
+  return invalidValue(`${notTakenBy(name)}: it has ${size}; raise the queue's MaximumMessageSize`);
 }
 
 function copyOf(
@@ -82,37 +101,36 @@ function copyOf(
   return { body, attributes, trace, groupId, deduplicationId, sizeBytes: body.length + attributeBytes(attributes) };
 }
 
-/** @returns why the queue cannot be a subscriber, if so. */
-async function send(call: Call, name: string, copies: readonly Copy[]): Promise<SkipReason | undefined> {
+/** @returns the copies that a repeat would not deliver either, if any. */
+async function send(call: Call, name: string, copies: readonly Copy[]): Promise<Undelivered | undefined> {
   const { node, caller, signal } = call;
   // This node's copy may be of a deleted queue that has a successor.
   for (const lookup of ["cached", "get"] as const) {
     const queue = await node.queues[lookup](name, signal);
-    if (queue === undefined || !node.queues.hasTopic(queue)) return "deleted";
-    if (!caller.session.permissions.allows("write", { type: "topic", name: queue.topic })) return "denied";
+    if (queue === undefined || !node.queues.hasTopic(queue)) return { reason: "deleted", copies };
+    if (!caller.session.permissions.allows("write", { type: "topic", name: queue.topic }))
+      return { reason: "denied", copies };
+    const fits = ({ sizeBytes }: Copy) => sizeBytes <= Number(queue.attributes.attributes.MaximumMessageSize);
     try {
       const results = await storeInQueue(
         call,
         queue,
-        copies.map((copy) => messageFor(queue, copy)),
+        copies.filter(fits).map((copy) => messageFor(queue, copy)),
       );
       for (const result of results) if (result instanceof SqsError) throw result;
-      return undefined;
+      return copies.every(fits) ? undefined : { reason: "too-large", copies: copies.filter((copy) => !fits(copy)) };
     } catch (thrown) {
       const error = sqsErrorOf(thrown);
       if (error.type === "QueueDoesNotExist") continue;
       // A full queue is no limit of the topic, and a repeat may succeed.
       const type = error.type === "OverLimit" ? "ServiceUnavailable" : error.type;
-      throw new SqsError(type, `the subscribed queue ${name} did not take the message: ${error.message}`);
+      throw new SqsError(type, `${notTakenBy(name)}: ${error.message}`);
     }
   }
   throw new SqsError("ServiceUnavailable", `the subscribed queue ${name} is being deleted`);
 }
 
-/** @throws {SqsError} */
 function messageFor({ name, attributes: { attributes } }: Queue, copy: Copy): NewMessage {
-  if (copy.sizeBytes > Number(attributes.MaximumMessageSize))
-    throw invalidValue(`it has ${copy.sizeBytes} bytes, and the queue allows ${attributes.MaximumMessageSize}`);
   const delayMs = Number(attributes.DelaySeconds) * 1_000;
   // As in SNS, a standard queue gets neither id of a FIFO topic's message.
   const losesIds = !isFifoName(name) && copy.deduplicationId !== undefined;

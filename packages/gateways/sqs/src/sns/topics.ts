@@ -1,7 +1,7 @@
 // SNS topics and subscriptions as the catalog stores them. Format: docs/formats/sqs.md.
 
 import type { CatalogTable } from "@varve/api";
-import type { Gateway, JsonTable, Named, NamedRegistry, NamedResources } from "@varve/gateway";
+import type { Gateway, JsonTable, Named, NamedRegistry, NamedResources, Row } from "@varve/gateway";
 import { featureLevels, requireFeature } from "@varve/model";
 import { ThrottledLogger } from "@varve/runtime";
 import type { Principal } from "@varve/security";
@@ -34,7 +34,7 @@ export interface Sns {
   /** @throws {ClusterError} until the cluster may store topics. */
   requireLevel(): void;
   /** Counts and logs the messages that a subscription did not get. */
-  reportSkipped(subscription: string, reason: SkipReason, count: number): void;
+  reportSkipped(subscription: Row<Subscription>, reason: SkipReason, count: number): void;
 }
 
 const tableOf = (name: string, entriesMax: number): CatalogTable => ({
@@ -44,6 +44,10 @@ const tableOf = (name: string, entriesMax: number): CatalogTable => ({
   bytesMax: 67_108_864,
 });
 const skipLogIntervalMs = 10_000;
+const skipCauses: Readonly<Record<SkipReason, string>> = {
+  deleted: "its queue is deleted; create the queue, or unsubscribe it",
+  denied: "its owner may not read the topic or write to the queue; subscribe again as a user who may",
+};
 
 export function openSns({ ports, node }: Gateway, named: NamedResources): Sns {
   const skipped = ports.metrics.counter({
@@ -57,12 +61,10 @@ export function openSns({ ports, node }: Gateway, named: NamedResources): Sns {
     topics: named.registry("sqs", tableOf("sns.topics", 2 * snsTopicsMax)),
     subscriptions: named.table(tableOf("sns.subscriptions", snsClusterSubscriptionsMax)),
     requireLevel: () => requireFeature("SNS", featureLevels.snsTopics, node.featureLevel),
-    reportSkipped(subscription, reason, count) {
+    reportSkipped({ key, value: { endpoint, owner } }, reason, count) {
       skipped.add(count, { reason });
-      log.warn("an SNS subscription gets no messages: its queue is deleted, or its owner lacks an ACL", {
-        subscription,
-        reason,
-      });
+      const fields = { subscription: key, endpoint, owner: owner.user, reason };
+      log.warn(`an SNS subscription gets no messages: ${skipCauses[reason]}`, fields);
     },
   };
 }

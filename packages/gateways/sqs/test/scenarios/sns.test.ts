@@ -93,9 +93,12 @@ test("a publisher needs only the topic, and a subscriber the topic and the queue
   await publisher.sns("Publish", { TopicArn, Message: "permitted" }, 3);
   await stage.run(security.deleteUser(subscriber.user));
   await stage.settle();
+  await publisher.sns("Publish", { TopicArn, Message: "without the login" }, 3);
+  await stage.run(security.deleteAcls({ principal: `User:${subscriber.user}` }));
+  await stage.settle();
   await publisher.sns("Publish", { TopicArn, Message: "revoked" }, 3);
-  expect(await bodiesIn(queue)).toEqual(["permitted"]);
-  expect(stage.logs()).toContainEqual(expect.objectContaining({ level: "warn", reason: "denied" }));
+  expect(await bodiesIn(queue)).toEqual(["permitted", "without the login"]);
+  expect(stage.logs()).toContainEqual(expect.objectContaining({ reason: "denied", owner: subscriber.user }));
 });
 
 test("a publish fails unless every queue has it, and its repeat gives each FIFO queue one copy", async () => {
@@ -120,6 +123,22 @@ test("a deleted queue's messages go to the subscription's dead-letter queue, unt
   await root.sns("Publish", { TopicArn, Message: "alive" }, 2);
   expect(await bodiesIn(letters)).toEqual(["dead"]);
   expect(await bodiesIn(queue)).toEqual(["alive"]);
+});
+
+test("a message that is too large for a queue goes to the dead-letter queue, or else fails its publish", async () => {
+  const [{ TopicArn }, letters] = [await newTopic(), await newQueue()];
+  const queue = await newQueue("", { MaximumMessageSize: "1024" });
+  await subscribe(TopicArn, queue, { RedrivePolicy: JSON.stringify({ deadLetterTargetArn: queueArn(letters) }) });
+  const large = "x".repeat(2_000);
+  const entries = [large, "small"].flatMap((text, at) => [
+    [`PublishBatchRequestEntries.member.${at + 1}.Id`, `m${at}`],
+    [`PublishBatchRequestEntries.member.${at + 1}.Message`, text],
+  ]);
+  await root.sns("PublishBatch", { TopicArn, ...Object.fromEntries(entries) });
+  expect(await bodiesIn(queue)).toEqual(["small"]);
+  expect(await bodiesIn(letters)).toEqual([large]);
+  await root.sqs("DeleteQueue", { QueueUrl: letters });
+  await expect(root.sns("Publish", { TopicArn, Message: large })).rejects.toThrow("MaximumMessageSize");
 });
 
 test("a topic that is created again has no subscriptions", async () => {
