@@ -3,23 +3,21 @@
 import { RecordRules } from "@varve/gateway";
 import { invalidArgument } from "./errors.ts";
 import { messageIdOf, toRecords } from "./records.ts";
-import type { Call } from "./resources/registries.ts";
+import type { Call, Topic } from "./resources/registries.ts";
 import type { Services } from "./services.ts";
 import type { publishRequest } from "./wire/messages.ts";
 import type { Decoded } from "./wire/schema.ts";
 
+type Request = Decoded<typeof publishRequest>;
+
 /** @returns the messages' ids. @throws if any message failed; others may have been stored. */
-export async function publish(
-  { registries, topics, schemas }: Services,
-  call: Call,
-  request: Decoded<typeof publishRequest>,
-): Promise<string[]> {
+export async function publish(services: Services, call: Call, request: Request): Promise<string[]> {
+  const { registries, topics } = services;
   const { gateway, topics: registry } = registries;
   const topic = await topics.find(call, request.topic, true);
   registry.require(call.caller, "write", topic);
   if (request.messages.length === 0) throw invalidArgument("the request has no message");
-  const { schemaSettings } = topic.attributes;
-  const messages = schemaSettings ? await schemas.validate(call, schemaSettings, request.messages) : request.messages;
+  const messages = topic.attributes.schemaSettings ? await validated(services, call, topic, request) : request.messages;
   const records = toRecords(messages, topic);
   // A record that failed alone would let later ones of its key overtake it.
   const { config } = await gateway.topic(topic.topic);
@@ -32,4 +30,17 @@ export async function publish(
     if (result instanceof Error) throw result;
     return messageIdOf(result);
   });
+}
+
+/** Only the topic's current settings may reject a message: another node may just have changed them. */
+async function validated({ topics, schemas }: Services, call: Call, cached: Topic, { messages }: Request) {
+  const validate = async ({ attributes: { schemaSettings } }: Topic) =>
+    schemaSettings ? schemas.validate(call, schemaSettings, messages) : messages;
+  try {
+    return await validate(cached);
+  } catch (error) {
+    const current = await topics.find(call, cached.name);
+    if (current.attributes === cached.attributes) throw error;
+    return validate(current);
+  }
 }

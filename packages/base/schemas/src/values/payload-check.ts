@@ -68,8 +68,10 @@ function checkAvroJson(type: AvroType, value: unknown, budget: Budget, depth: nu
     for (const [key, item] of Object.entries(value)) child(key, type.values, item);
   } else if (type.kind === "record" && isObject(value)) {
     budget.spend(type.fields.length);
-    const given = type.fields.filter((field) => Object.hasOwn(value, field.name));
-    if (given.length < Object.keys(value).length) throw new ValueError(`a field is not one of ${type.name}`);
+    const names = new Set(type.fields.map(({ name }) => name));
+    const unknown = Object.keys(value).find((name) => !names.has(name));
+    if (unknown !== undefined)
+      throw new ValueError(`${type.name} has no field ${JSON.stringify(unknown.slice(0, 64))}`);
     for (const field of type.fields)
       if (field.default === undefined || Object.hasOwn(value, field.name))
         child(field.name, field.type, getField(value, field.name));

@@ -81,6 +81,8 @@ export function schemaScenarios(scene: Scene): void {
     await scene.call("DeleteSchema", { name });
     await scene.stage.settle();
     expect(await publish(topic, old)).toMatch(/^FAILED_PRECONDITION/);
+    await scene.call("UpdateTopic", { topic: { name: topic }, updateMask: { paths: ["schema_settings"] } });
+    expect(await publish(topic, "any text")).toBe("OK");
   });
 
   test("revisions are listed in pages, rolled back and deleted", async () => {
