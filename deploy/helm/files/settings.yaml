@@ -92,6 +92,7 @@ min.insync.replicas: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"1"
 mirror.allowed.hosts: {}
 mqtt.copy.per.identifier: {"pattern":"^(true|false|1|0)$","form":"true or false"}
 mqtt.inflight.messages: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"1","max":"4096"}
+mqtt.keep.alive.max.ms: {"pattern":"^(-?([0-9]+|(([0-9]+ *ms|[0-9]+([.][0-9]+)? *[smhdw]) *)+))$","form":"a whole number of milliseconds or a duration such as 30s, 1h30m or 7d","min":"0","max":"65535000"}
 mqtt.listener: {}
 mqtt.retained.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"1024","max":"2147483648"}
 mqtt.retained.messages: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"1","max":"2500000"}

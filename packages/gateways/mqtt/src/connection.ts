@@ -158,7 +158,7 @@ export class MqttConnection implements ConnectionHandler, ClaimHolder {
       );
       this.#session = session;
       if (connection.isClosed) return session.end();
-      connection.setIdleTimeout(connect.keepAlive * 1_500);
+      connection.setIdleTimeout((properties.serverKeepAlive ?? connect.keepAlive) * 1_500);
       connection.send(encodeConnack(recipient, reasonCodes.success, isPresent, properties));
       session.begin();
       release();

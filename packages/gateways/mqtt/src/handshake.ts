@@ -62,6 +62,7 @@ export async function handshake(
   const connack = {
     ...connackProperties(connect, clientId, wantedMs, expiryMs),
     maximumPacketSize: node.publishBytesMax,
+    serverKeepAlive: serverKeepAliveOf(connect, node.keepAliveSecondsMax),
   };
   checkResponseSize(
     "CONNACK",
@@ -152,6 +153,12 @@ function credentialsOf({ username = "", password: bytes }: ConnectPacket): Crede
 function expiryMsOf({ version, cleanStart, properties }: ConnectPacket): number {
   if (version === 5) return (properties.sessionExpiryInterval ?? 0) * 1_000;
   return cleanStart ? 0 : Number.POSITIVE_INFINITY;
+}
+
+/** The seconds that replace the client's keep-alive. Before MQTT 5 a client cannot be told, so it keeps its own. */
+function serverKeepAliveOf({ version, keepAlive }: ConnectPacket, secondsMax: number): number | undefined {
+  if (version < 5 || secondsMax === 0) return undefined;
+  return keepAlive === 0 || keepAlive > secondsMax ? secondsMax : undefined;
 }
 
 interface Plan {

@@ -18,6 +18,8 @@ const anyTopic = parseTopicFilter("#")!.filter;
 export class MqttNode {
   readonly gateway: Gateway;
   readonly expiryMsMax: number;
+  /** 0 for no limit. */
+  readonly keepAliveSecondsMax: number;
   /** For a client that states no Receive Maximum. */
   readonly inFlightDefault: number;
   readonly copiesPerIdentifier: boolean;
@@ -43,6 +45,7 @@ export class MqttNode {
     const { metrics, logger, clock } = gateway.ports;
     this.gateway = gateway;
     this.expiryMsMax = config["mqtt.session.expiry.max.ms"];
+    this.keepAliveSecondsMax = Math.ceil(config["mqtt.keep.alive.max.ms"] / 1_000);
     this.inFlightDefault = config["mqtt.inflight.messages"];
     this.copiesPerIdentifier = config["mqtt.copy.per.identifier"];
     this.admission = new Admission(gateway.ports.clock);

@@ -12,6 +12,15 @@ export const mqttConfigTable = {
     about:
       "The longest that an MQTT session lasts without a connection. It applies to every persistent session of MQTT 3.1.1.",
   },
+  "mqtt.keep.alive.max.ms": {
+    type: "ms",
+    default: 0,
+    min: 0,
+    max: 65_535_000,
+    restart: true,
+    about:
+      "The keep-alive of MQTT 5 clients that ask for a longer one or none, rounded up to seconds; 0 for no limit. Earlier versions keep their own.",
+  },
   "mqtt.sessions.bytes": {
     type: "bytes",
     default: 200_000_000,

@@ -13,6 +13,7 @@ describe("a connection", () => {
         receiveMaximum: 1_024,
         topicAliasMaximum: 64,
       });
+      expect(assigned.connack.properties).not.toHaveProperty("serverKeepAlive");
       const scram = await dial(node, "a", { properties: { authenticationMethod: "SCRAM-SHA-256" } });
       expect(await scram.next("connack")).toMatchObject({ reasonCode: 0x8c });
       const long = await dial(node, "x".repeat(1_025), { protocolVersion: 4 });
@@ -187,6 +188,21 @@ describe("a connection", () => {
       expect(await reader.next("unsuback")).toMatchObject({ granted: [0, 0, 0x11] });
       await writer.publish("a/b", "4");
       expect(await reader.receiveAll()).toEqual([]);
+    }));
+
+  test("of MQTT 5 gets the maximum keep-alive in place of a longer one or none", () =>
+    inMqttCluster({ nodes: 1, config: { "mqtt.keep.alive.max.ms": 3_500 } }, async ({ connect, world, servers }) => {
+      const node = servers[0]!;
+      const equal = await connect(node, "equal", { keepalive: 4 });
+      expect(equal.connack.properties).not.toHaveProperty("serverKeepAlive");
+      const old = await connect(node, "old", { keepalive: 120, protocolVersion: 4 });
+      const limited = [await connect(node, "long", { keepalive: 120 }), await connect(node, "none", { keepalive: 0 })];
+      await world.runFor(5_000);
+      for (const client of limited)
+        expect(client).toMatchObject({ isClosed: false, connack: { properties: { serverKeepAlive: 4 } } });
+      await world.runFor(2_000);
+      for (const client of limited) expect(client).toMatchObject({ isClosed: true, packets: [{ reasonCode: 0x8d }] });
+      expect(old.isClosed).toBe(false);
     }));
 
   test("that stops reading is paused, and loses nothing", () =>
