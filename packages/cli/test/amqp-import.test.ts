@@ -105,14 +105,17 @@ test("everything that is not carried over is named, without secrets", () => {
   expect(declarations).toMatchObject({ exchanges: [], queues: [{ name: "a" }], bindings: [{ destination: "a" }] });
 });
 
-test("streams and consistent-hash exchanges are carried over", () => {
+test("streams, consistent-hash and local-random exchanges are carried over", () => {
   const { declarations, omissions } = plan({
-    exchanges: [{ name: "hash", type: "x-consistent-hash" }],
+    exchanges: [
+      { name: "hash", type: "x-consistent-hash" },
+      { name: "calls", type: "x-local-random" },
+    ],
     queues: [{ name: "log", type: "stream", arguments: { "x-max-age": "7D" } }],
   });
   expect(omissions).toEqual([]);
   expect(declarations).toMatchObject({
-    exchanges: [{ type: "x-consistent-hash" }],
+    exchanges: [{ type: "x-consistent-hash" }, { type: "x-local-random" }],
     queues: [{ arguments: { "x-queue-type": "stream", "x-max-age": "7D" } }],
   });
 });

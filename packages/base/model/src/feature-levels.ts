@@ -97,7 +97,7 @@ export const featureLevels = {
   extraBrokers: 6,
   /** AMQP dead letters wait for their targets in a topic of their own. */
   waitingLetters: 6,
-  /** AMQP's stream queues, consistent-hash exchanges, declared virtual hosts and policies. */
+  /** AMQP's stream queues, consistent-hash and local-random exchanges, declared virtual hosts and policies. */
   amqpManagement: 6,
   /** Flows, deduplication modes, retry options per job, limits per key, job logs, history and declared policies. */
   jobRules: 6,

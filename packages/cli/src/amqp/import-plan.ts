@@ -30,7 +30,9 @@ export interface ImportPlan {
 }
 
 const predeclaredExchanges = ["", "amq.direct", "amq.fanout", "amq.headers", "amq.match", "amq.topic"];
-const exchangeTypes = ["direct", "fanout", "topic", "headers", "x-delayed-message", "x-consistent-hash"];
+const routingTypes = ["direct", "fanout", "topic", "headers"];
+/** Not valid as the `x-delayed-type` of an exchange. */
+const undelayedTypes = ["x-delayed-message", "x-consistent-hash", "x-local-random"];
 
 /** @param onlyHost also takes the entries that name no virtual host. @throws {CommandError} for a malformed entry. */
 export function planImport(file: Fields, onlyHost: string | undefined): ImportPlan {
@@ -216,7 +218,7 @@ class Planner {
     const routing = type === "x-delayed-message" ? String(common.arguments["x-delayed-type"] ?? type) : type;
     let problem: string | undefined;
     if (name.startsWith("amq.")) problem = "it belongs to RabbitMQ itself";
-    else if (!exchangeTypes.includes(routing) || (routing === "x-consistent-hash" && routing !== type))
+    else if (!routingTypes.includes(routing) && !(routing === type && undelayedTypes.includes(type)))
       problem = `Varve has no exchange type ${routing}`;
     if (!this.#admit("exchange", virtualHost, name, problem)) return [];
     const policy = this.#policyArguments(virtualHost, "exchange", name, common.arguments);

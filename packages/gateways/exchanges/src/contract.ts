@@ -8,7 +8,7 @@ import type { Policy } from "./topology/values.ts";
 
 export interface ExchangeSpec {
   readonly name: string;
-  /** direct, fanout, topic, headers, x-consistent-hash, or x-delayed-message with `x-delayed-type`. */
+  /** direct, fanout, topic, headers, x-consistent-hash, x-local-random, or x-delayed-message with `x-delayed-type`. */
   readonly type: string;
   readonly isDurable: boolean;
   readonly isAutoDelete: boolean;

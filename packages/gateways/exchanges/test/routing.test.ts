@@ -33,7 +33,10 @@ class Host {
 
   route(exchange: string, routingKey: string, headers: Table = {}, more: Partial<Message> = {}) {
     const message = { body: new Uint8Array(), exchange, routingKey, properties: {}, ...more };
-    const found = route(this.state, "/", { ...message, headers: Object.entries(headers) });
+    const found = route(this.state, { serves: () => true, randomUint32: () => 0 }, "/", {
+      ...message,
+      headers: Object.entries(headers),
+    });
     if (found instanceof ExchangeError) throw found;
     return found;
   }

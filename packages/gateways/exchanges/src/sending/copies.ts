@@ -176,6 +176,7 @@ export class Copier implements LengthLimitHost {
       copies.push({ target, key: fieldOfSubject(key), headers });
     }
     const { queues } = route;
+    if (route.isRandom) return { copies, queues };
     // The proof of a user id signs the body.
     if (isDeadLetter || dependsOnTime || userId !== undefined || message.body.length > reusedBodyBytesMax)
       return { copies, queues };

@@ -10,7 +10,9 @@ import {
   checkHeadersBinding,
   exchangeRulesOf,
   hashType,
+  ignoredBindingArguments,
   ignoredExchangeArguments,
+  localRandomType,
   requireEquivalentExchange,
 } from "../topology/arguments.ts";
 import { bindingSpecOf, type ExchangeEntry, exchangeSpecOf, keys, type QueueEntry } from "../topology/entries.ts";
@@ -19,6 +21,7 @@ import { checkName, describe, notFound, reservedPrefix } from "../topology/names
 import { policyFor } from "../topology/policies.ts";
 import { collect, dropExchange } from "../topology/removal.ts";
 import { checkWeight } from "../topology/routing/consistent-hash.ts";
+import { checkLocalRandomBinding } from "../topology/routing/local-random.ts";
 import { storeTable } from "../topology/values.ts";
 import type { Draft } from "../topology/writer.ts";
 
@@ -65,7 +68,8 @@ export function decideExchange(
     unwrap(access.check(caller, "create", target));
     if (alternate !== undefined)
       unwrap(access.check(caller, "read", target) ?? access.checkWrite(caller, virtualHost, alternate));
-    if (spec.type === hashType) model.requireManagementLevel(`an ${hashType} exchange`);
+    if (spec.type === hashType || spec.type === localRandomType)
+      model.requireManagementLevel(`an ${spec.type} exchange`);
     draft.add(keys.exchange(virtualHost, name), { ...value, applied: policyFor(state, virtualHost, spec) });
   };
 }
@@ -102,11 +106,8 @@ export async function deleteExchange(
 
 export async function bind(model: Model, session: Declarer, spec: BindingSpec, signal: AbortSignal): Promise<void> {
   await model.writer.change(decideBinding(model, session, spec), signal);
-  if (model.state.exchange(session.virtualHost, spec.source)?.routing !== "headers")
-    model.warnIgnored(
-      "binding argument",
-      spec.arguments.map(([name]) => name),
-    );
+  const source = model.state.exchange(session.virtualHost, spec.source);
+  model.warnIgnored("binding argument", ignoredBindingArguments(source?.routing, spec.arguments));
 }
 
 export function decideBinding(model: Model, session: Declarer, spec: BindingSpec): (draft: Draft) => void {
@@ -120,6 +121,7 @@ export function decideBinding(model: Model, session: Declarer, spec: BindingSpec
     const { routing, id: sourceId } = source;
     if (routing === "headers") checkHeadersBinding(spec.arguments);
     if (routing === hashType) checkWeight(spec.routingKey);
+    if (routing === localRandomType) checkLocalRandomBinding(spec);
     const key = bindingKey(source, destination, spec);
     if (model.state.versionOf(key) > 0) return;
     const { user } = caller.session.principal;

@@ -165,7 +165,7 @@ export class Session implements HostSession, Declarer, ConsumerHost {
       if (options.selector !== undefined) selectorOf(options.selector);
       const queue = await queues.require(this, name, "read", signal);
       const isStream = queue.rules.stream !== undefined;
-      const honoured = isStream ? streamConsumerArguments : ["x-priority"];
+      const honoured = isStream ? streamConsumerArguments : options.priority === undefined ? [] : ["x-priority"];
       model.warnIgnored(
         "consumer argument",
         options.arguments?.map(([key]) => key).filter((key) => !honoured.includes(key)) ?? [],

@@ -10,7 +10,8 @@ import { argumentOf, type Policy, valuesEqual, valueText } from "./values.ts";
 
 const routingTypes = ["direct", "fanout", "topic", "headers"] as const;
 export const hashType = "x-consistent-hash";
-export type RoutingType = (typeof routingTypes)[number] | typeof hashType;
+export const localRandomType = "x-local-random";
+export type RoutingType = (typeof routingTypes)[number] | typeof hashType | typeof localRandomType;
 export const delayedType = "x-delayed-message";
 
 /** RabbitMQ's limit: ten years. */
@@ -200,9 +201,10 @@ export function exchangeRulesOf(virtualHost: string, exchange: ExchangeSpec): Ex
       throw read.invalid("hash-property", "it cannot be combined with hash-header");
     return { routing: hashType, alternate, hashHeader, hashProperty };
   }
+  if (exchange.type === localRandomType) return { routing: localRandomType, alternate };
   const routing = routingTypes.find((type) => type === exchange.type);
   if (routing !== undefined) return { routing, alternate };
-  const known = [...routingTypes, delayedType, hashType].join(", ");
+  const known = [...routingTypes, delayedType, hashType, localRandomType].join(", ");
   throw new ExchangeError("invalid", `unknown exchange type '${exchange.type.slice(0, 255)}'; the types are ${known}`);
 }
 
@@ -214,9 +216,21 @@ export function checkHeadersBinding(table: HeaderTable): void {
 export function ignoredQueueArguments(table: HeaderTable): string[] {
   const isStream = queueTypeOf({ arguments: table }) === "stream";
   const effective = isStream ? ["x-queue-type", ...streamArguments] : effectiveQueueArguments;
-  const isIgnored = ([name, value]: HeaderTable[number]) =>
-    name === consumerTimeoutArgument ? timeoutOf(value) === undefined : !effective.includes(name);
+  const isIgnored = ([name, value]: HeaderTable[number]) => {
+    if (name === consumerTimeoutArgument) return timeoutOf(value) === undefined;
+    if (name === "x-dead-letter-strategy") return value !== "at-least-once" && value !== "at-most-once";
+    return !effective.includes(name);
+  };
   return table.filter(isIgnored).map(([name]) => name);
+}
+
+/** Only a headers exchange reads any, and it compares `x-` arguments only if `x-match` says so. */
+export function ignoredBindingArguments(routing: RoutingType | undefined, table: HeaderTable): string[] {
+  const names = table.map(([name]) => name);
+  if (routing !== "headers") return names;
+  const mode = argumentOf(table, "x-match");
+  if (mode === "all-with-x" || mode === "any-with-x") return [];
+  return names.filter((name) => name.startsWith("x-") && name !== "x-match");
 }
 
 export function ignoredExchangeArguments({ type, arguments: table }: ExchangeSpec): string[] {

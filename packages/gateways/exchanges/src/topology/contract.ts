@@ -69,6 +69,8 @@ export interface Route {
   readonly queues: readonly Queue[];
   /** From `x-delay`, if the message passed a delayed exchange. */
   readonly delayMs: number;
+  /** An equal message may get other queues. */
+  readonly isRandom: boolean;
 }
 
 /** This node's copy of the declarations. */

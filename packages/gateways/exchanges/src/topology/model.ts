@@ -17,6 +17,7 @@ import { decodeEntry, keys } from "./entries.ts";
 import { Holds } from "./holds.ts";
 import { Mirror } from "./mirror.ts";
 import { describe, isTooLong, notFound } from "./names.ts";
+import type { RoutingNode } from "./routing/local-random.ts";
 import { route } from "./routing/route.ts";
 import { RoutingLeases } from "./routing-leases.ts";
 import { Tasks } from "./tasks.ts";
@@ -45,6 +46,10 @@ export class Model implements Topology {
   readonly topics: QueueTopics;
   readonly groupStore: GroupStore;
   readonly streamStore: StreamStore;
+  readonly #routingNode: RoutingNode = {
+    serves: (queue) => queue.storage.kind !== "exclusive" || this.isOwner(queue.owner),
+    randomUint32: () => this.context.gateway.ports.entropy.u32(),
+  };
 
   constructor(context: ProtocolContext) {
     const { gateway, catalog } = context;
@@ -101,7 +106,7 @@ export class Model implements Topology {
   }
 
   route(virtualHost: string, message: Message): Route | ExchangeError | undefined {
-    return route(this.state, virtualHost, message);
+    return route(this.state, this.#routingNode, virtualHost, message);
   }
 
   checkPublish(caller: BusCaller, virtualHost: string, name: string, routingKey: string): ExchangeError | undefined {

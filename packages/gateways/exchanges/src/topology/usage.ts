@@ -2,7 +2,7 @@
 
 import { ExchangeError } from "../errors.ts";
 import { clusterBytesMax, clusterEntriesMax, declarationBytesMax, type Usage, usagePerUserMax } from "../limits.ts";
-import { hashType } from "./arguments.ts";
+import { hashType, localRandomType } from "./arguments.ts";
 import type { BindingValue, ExchangeValue, PolicyValue, QueueValue, VirtualHostValue } from "./entries.ts";
 import { wordsOf } from "./routing/topic-trie.ts";
 
@@ -25,7 +25,7 @@ function usageOf(declaration: Declaration, bytes: number): Usage {
   if (!("sourceId" in declaration)) return usage;
   usage.comparisons = Math.ceil((declaration.selector?.length ?? 0) / selectorCharactersPerComparison);
   if (declaration.routing === "headers") usage.comparisons += Math.max(1, declaration.arguments.length);
-  if (declaration.routing === hashType) usage.comparisons += 1;
+  if (declaration.routing === hashType || declaration.routing === localRandomType) usage.comparisons += 1;
   if (declaration.routing === "topic") {
     const words = wordsOf(declaration.routingKey);
     usage.bytes += words.length * trieNodeBytes;

@@ -2,7 +2,7 @@
 
 import type { HeaderTable, HeaderValue, Message } from "../../message/message.ts";
 import { type Selector, selectorOf } from "../../message/selector.ts";
-import { hashType, type RoutingType } from "../arguments.ts";
+import { hashType, localRandomType, type RoutingType } from "../arguments.ts";
 import type { BindingEntry } from "../entries.ts";
 import { addTo, removeFrom } from "../set-map.ts";
 import { argumentOf, valuesEqual } from "../values.ts";
@@ -53,7 +53,7 @@ export class BindingIndex {
   }
 
   #candidates({ routingKey, moreRoutingKeys, headers }: Message, budget: Budget): Iterable<BindingEntry> {
-    if (this.#routing === "fanout" || this.#routing === hashType) return this.all;
+    if (this.#routing === "fanout" || this.#routing === hashType || this.#routing === localRandomType) return this.all;
     if (this.#routing === "headers") {
       const byName = new Map(headers.toReversed());
       return [...this.all].filter((binding) => matchesHeaders(binding.arguments, byName));

@@ -4,24 +4,31 @@ import { ExchangeError } from "../../errors.ts";
 import { copyKeyStepsMax, selectorCharactersMax } from "../../limits.ts";
 import type { Message } from "../../message/message.ts";
 import { replyQueueOf } from "../../stores/exclusive-store.ts";
-import { delayedType, hashType } from "../arguments.ts";
+import { delayedType, hashType, localRandomType } from "../arguments.ts";
 import type { Queue, Route } from "../contract.ts";
 import type { Declarations } from "../declarations.ts";
 import type { ExchangeEntry } from "../entries.ts";
 import { replyPrefix } from "../names.ts";
 import { argumentOf } from "../values.ts";
 import { pickByHash } from "./consistent-hash.ts";
+import { pickLocalRandom, type RoutingNode } from "./local-random.ts";
 
 /** That of RabbitMQ's plugin, which routes a message with a longer delay at once. */
 const delayMsMax = 2 ** 32 - 1;
 
 /** `Topology.route`. Each exchange is visited once, so cycles end. */
-export function route(state: Declarations, virtualHost: string, message: Message): Route | ExchangeError | undefined {
-  if (message.exchange === "") return { queues: namedQueues(state, virtualHost, message), delayMs: 0 };
+export function route(
+  state: Declarations,
+  node: RoutingNode,
+  virtualHost: string,
+  message: Message,
+): Route | ExchangeError | undefined {
+  if (message.exchange === "") return { queues: namedQueues(state, virtualHost, message), delayMs: 0, isRandom: false };
   const first = state.exchange(virtualHost, message.exchange);
   if (first === undefined) return undefined;
   const queues = new Set<Queue>();
   let delayMs = 0;
+  let isRandom = false;
   let usesDefault = false;
   const budget = { steps: copyKeyStepsMax, characters: selectorCharactersMax };
   // The iteration includes the exchanges that it adds.
@@ -30,9 +37,11 @@ export function route(state: Declarations, virtualHost: string, message: Message
     if (exchange.type === delayedType) delayMs = delayOf(message);
     let isRouted = false;
     let matches = state.bindingsFrom(exchange.id)?.match(message, budget) ?? [];
-    if (exchange.routing === hashType) {
+    if (exchange.routing === hashType || exchange.routing === localRandomType) {
       const live = [...matches].filter((binding) => state.isLive(binding));
-      matches = pickByHash(exchange, message, live);
+      matches =
+        exchange.routing === hashType ? pickByHash(exchange, message, live) : pickLocalRandom(state, node, live);
+      isRandom ||= exchange.routing === localRandomType;
     }
     for (const { destinationId, isRestricted } of matches) {
       const destination = state.byId(destinationId);
@@ -51,7 +60,7 @@ export function route(state: Declarations, virtualHost: string, message: Message
     if (alternate !== undefined) exchanges.set(alternate.id, alternate);
   }
   if (usesDefault) for (const queue of namedQueues(state, virtualHost, message)) queues.add(queue);
-  return { queues: [...queues], delayMs };
+  return { queues: [...queues], delayMs, isRandom };
 }
 
 /** The default exchange. */
