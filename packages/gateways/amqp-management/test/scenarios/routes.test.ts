@@ -2,8 +2,8 @@
 
 import { describe, expect, test } from "vitest";
 import { Stage } from "../../../../../test/support/protocols/stage.ts";
-import { type Amqp10Client, amqp10, described } from "../../../amqp/test/v10/driver.ts";
-import { amqp091 } from "../../../amqp/test/v091/driver.ts";
+import { type Amqp10Client, amqp10, described, map, symbol } from "../../../amqp/test/v10/driver.ts";
+import { amqp091, consumeFrame } from "../../../amqp/test/v091/driver.ts";
 import { managementClient, statusesOf } from "../driver.ts";
 
 const stage = await Stage.start(3, { "amqp.auto.create.virtual.hosts": false, "amqp.auto.create.queues": false }, [
@@ -14,9 +14,10 @@ const api = managementClient(stage, 1, "guest", "guest");
 const json = async (path: string) => (await api(`GET ${path}`)).json;
 const names = (items: { name: string }[]) => items.map(({ name }) => name);
 
-async function connect(virtualHost = "/"): Promise<Amqp10Client> {
+async function connect(virtualHost = "/", product?: string): Promise<Amqp10Client> {
   const client = (await stage.dial(amqp10, { node: 2 })) as Amqp10Client;
   client.openFields[0] = `vhost:${virtualHost}`;
+  if (product !== undefined) client.openFields.push(...Array(6).fill(null), map([symbol("product"), product]));
   await client.logIn({});
   return client;
 }
@@ -226,7 +227,7 @@ test("a web page cannot call it, and a body has a limit", async () => {
 });
 
 test("without automatic creation, a mistyped virtual host or queue address fails", async () => {
-  expect((await connect("prodd")).errors).toEqual([expect.stringContaining("vhost prodd not found")]);
+  expect((await connect("prodd", "QpidJMS")).errors).toEqual([expect.stringContaining("vhost prodd not found")]);
   const client = await connect();
   await client.attach(false, described(0x29, ["/queues/ordres"]));
   await client.attach(true, described(0x28, ["/queues/ordres"]));
@@ -236,11 +237,45 @@ test("without automatic creation, a mistyped virtual host or queue address fails
   expect(await statusesOf(api, "GET /queues/%2F/ordres", "GET /queues/%2F/plain")).toEqual([404, 200]);
 });
 
+test("a client that names no product gets neither open nor close for a mistyped virtual host", async () => {
+  const sinceMs = stage.world.nowMs;
+  const client = await connect("stagging");
+  expect(client.isClosed).toBe(true);
+  expect(client.frames.map(({ name }) => name)).toEqual(["mechanisms", "outcome"]);
+  expect(JSON.stringify(stage.logs(sinceMs))).toContain("vhost stagging not found");
+});
+
 test("an argument without effect is logged once by name", async () => {
   const lazy = { arguments: { "x-queue-mode": "lazy", "x-queue-type": "classic", "x-max-length": 1 } };
   const sinceMs = stage.world.nowMs;
   await statusesOf(api, ["PUT /queues/%2F/lazy.a", lazy], ["PUT /queues/%2F/lazy.b", lazy]);
   expect(stage.logs(sinceMs).filter(({ option }) => option !== undefined)).toMatchObject([
     { kind: "queue argument", option: "x-queue-mode" },
+  ]);
+});
+
+test("a known argument is logged where its value or its place has no effect", async () => {
+  const sinceMs = stage.world.nowMs;
+  const bind = (table: object): [string, unknown] => ["POST /bindings/%2F/e/amq.headers/q/odd", { arguments: table }];
+  await statusesOf(
+    api,
+    ["PUT /queues/%2F/odd", { arguments: { "x-dead-letter-strategy": "exactly-once" } }],
+    bind({ "x-match": "any", "x-tenant": "a", region: "eu" }),
+    bind({ "x-match": "any-with-x", "x-region": "eu" }),
+  );
+  const client = await connect();
+  const noLocal = map([symbol("no-local"), { encoded: "\0\x80\0\0\x46\x8c\0\0\0\x03\x45" }]);
+  const source = described(0x28, ["odd", ...Array(6).fill(null), noLocal]);
+  await client.attach(true, source, 0, map([symbol("rabbitmq:priority"), "high"]));
+  const older = await stage.dial(amqp091, { node: 2 });
+  await older.logIn({});
+  older.send(consumeFrame("odd", { "x-priority": "high" }));
+  await stage.settle();
+  expect(stage.logs(sinceMs).filter(({ option }) => option !== undefined)).toMatchObject([
+    { kind: "queue argument", option: "x-dead-letter-strategy" },
+    { kind: "binding argument", option: "x-tenant" },
+    { kind: "link property", option: "rabbitmq:priority" },
+    { kind: "filter", option: "no-local" },
+    { kind: "consumer argument", option: "x-priority" },
   ]);
 });

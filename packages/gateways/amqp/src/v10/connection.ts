@@ -24,7 +24,7 @@ import {
   readFrame,
   saslHeader,
 } from "./codec/frames.ts";
-import { AmqpError, amqpErrorOf, closeConditions } from "./errors.ts";
+import { AmqpError, amqpErrorOf, closeConditions, hasKind } from "./errors.ts";
 import { clientIdleMsMin, frameBytesMax, idleMsMax, sessionsMax } from "./limits.ts";
 import { tableOf } from "./mapping/incoming.ts";
 import { originOf } from "./mapping/original.ts";
@@ -194,11 +194,17 @@ export class Amqp10Session implements ConnectionHandler {
     const caller = { protocol: "amqp" as const, session, clientId: containerId };
     const { remoteAddress, isTls } = connection;
     const channels = () => this.#sessions.size;
-    const host = await exchanges.open(caller, virtualHost, {
+    const opened = exchanges.open(caller, virtualHost, {
       connection: { protocol: "AMQP 1-0", user: session.principal.user, remoteAddress, isTls, properties, channels },
       hold: () => connection.hold(),
       lost: (error) => this.#end(new AmqpError("amqp:connection:forced", error.message)),
     });
+    const host = await opened.catch((error) => {
+      // RabbitMQ sends no frame here. Its client for Python, which names no product, reconnects without end after a close.
+      if (this.#clientProduct !== undefined || !hasKind(error, "not-found")) throw error;
+      connection.close((error as Error).message, "denied");
+    });
+    if (host === undefined) return;
     const { ports, subscriptionMemory } = context.gateway;
     const holder = holderOf(session.principal);
     const buffers = {

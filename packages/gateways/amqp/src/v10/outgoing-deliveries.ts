@@ -132,8 +132,9 @@ export class OutgoingDeliveries {
     const state = disposition.composite(4);
     const isTransactional = state?.code === codes.transactionalState;
     const transaction = isTransactional ? this.#peer.transactions.find(state.binary(0)) : undefined;
-    const outcome = verdictOf(isTransactional ? state.composite(1) : state);
-    if (state?.code === codes.modified && state.any(2) !== null)
+    const given = isTransactional ? state.composite(1) : state;
+    const outcome = verdictOf(given);
+    if (given?.code === codes.modified && given.any(2) !== null)
       this.#peer.warnIgnored("field of modified", "message-annotations");
     if (outcome === undefined && !isSettled) return true;
     const ids = this.#unsettledIds(disposition.uint(1), disposition.unsigned(2));

@@ -13,6 +13,7 @@ import {
   fieldsOf,
   frame,
   type Item,
+  map,
   saslHeader,
   symbol,
 } from "../v10/driver.ts";
@@ -225,6 +226,17 @@ describe("transactions", () => {
     expect(await drain(client, later)).toEqual(ending === "commit" ? [] : ["job"]);
     const deliveryCounts = client.sections.map((sections) => (sections.get(0x70) as unknown[])[4]);
     expect(deliveryCounts).toEqual(ending === "commit" ? [0] : [0, 1]);
+  });
+
+  test("the annotations of modified are logged as without effect, also in a transaction", async () => {
+    const { client, out, incoming, declare, discharge } = await withCoordinator();
+    await outcomeOf(client, client.transfer(out, text("job")));
+    await drain(client, incoming);
+    const [id, sinceMs] = [await declare(), stage.world.nowMs];
+    const modified = described(0x27, [true, false, map([symbol("x-opt-cause"), "timeout"])]);
+    client.send(frame("disposition", [true, 0, null, true, inTransaction(id, modified)]));
+    await discharge(id, false);
+    expect(stage.logs(sinceMs)).toContainEqual(expect.objectContaining({ option: "message-annotations" }));
   });
 
   test("a transaction with a rejected message cannot commit", async () => {

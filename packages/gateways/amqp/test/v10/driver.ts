@@ -35,6 +35,8 @@ const sized = (format: string, content: string) => ({ encoded: format + uint(con
 export const binary = (bytes: string) => sized("\xb0", bytes);
 export const symbol = (text: string) => sized("\xb3", text);
 export const ubyte = (value: number) => ({ encoded: `\x50${String.fromCharCode(value)}` });
+export const map = (keysAndValues: Item[]) =>
+  sized("\xd1", uint(keysAndValues.length) + keysAndValues.map(encode).join(""));
 export const described = (code: number, value: Item) => ({
   encoded: `\0\x53${String.fromCharCode(code)}${encode(value)}`,
 });

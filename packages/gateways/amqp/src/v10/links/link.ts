@@ -29,6 +29,7 @@ export interface LinkSession {
 }
 
 export const managementAddress = "/management";
+export const priorityProperty = "rabbitmq:priority";
 export const pairedProperties: Field = map([symbol("paired"), true]);
 
 export const settleModes = { unsettled: 0, settled: 1, mixed: 2 } as const;
@@ -46,7 +47,7 @@ export interface Attach {
   /** Infinity without a limit. */
   readonly messageBytesMax: number;
   readonly desiredCapabilities: readonly unknown[];
-  /** The property `rabbitmq:priority`. */
+  /** A receiver's property `rabbitmq:priority`. */
   readonly priority: number | undefined;
   /** The property `paired`, which RabbitMQ's client for Python sets on every link. */
   readonly isPaired: boolean;
@@ -59,7 +60,8 @@ export interface Attach {
 /** @throws {AmqpError} */
 export function readAttach(attach: Fields): Attach {
   const properties = attach.entries(13);
-  const priority = lookUp(properties, "rabbitmq:priority");
+  const priority = lookUp(properties, priorityProperty);
+  const hasPriority = attach.flag(2) && (typeof priority === "number" || typeof priority === "bigint");
   const isPaired = lookUp(properties, "paired") === true;
   const names = properties.flatMap(([name]) => (typeof name === "string" ? name : []));
   return {
@@ -73,9 +75,9 @@ export function readAttach(attach: Fields): Attach {
     initialDeliveryCount: (attach.unsigned(9) ?? 0) >>> 0,
     messageBytesMax: attach.unsigned(10) || Number.POSITIVE_INFINITY,
     desiredCapabilities: attach.multiple(12),
-    priority: typeof priority === "number" || typeof priority === "bigint" ? Number(priority) : undefined,
+    priority: hasPriority ? Number(priority) : undefined,
     isPaired,
     isManagement: isPaired && attach.composite(attach.flag(2) ? 5 : 6)?.any(0) === managementAddress,
-    ignoredProperties: names.filter((name) => name !== "rabbitmq:priority" && name !== "paired"),
+    ignoredProperties: names.filter((name) => !(hasPriority && name === priorityProperty) && name !== "paired"),
   };
 }

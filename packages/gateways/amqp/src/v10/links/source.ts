@@ -16,7 +16,7 @@ import type { Fields } from "../codec/fields.ts";
 import { AmqpError, amqpErrorOf, hasKind } from "../errors.ts";
 import { ManagementReplies } from "../management/replies.ts";
 import type { Peer, StopCause } from "../peer.ts";
-import { type Attach, managementAddress, settleModes } from "./link.ts";
+import { type Attach, managementAddress, priorityProperty, settleModes } from "./link.ts";
 import {
   addressOf,
   capabilitiesField,
@@ -94,8 +94,10 @@ export class Source {
     if (address.kind === "queue") {
       this.isBrowser = isCopy;
       if (mayCreate(this.#peer, text, address.name)) await host.ensureQueue(address.name);
-      if (filters.others !== undefined && host.describeQueue(address.name)?.type === "stream")
-        filters.stream = streamFiltersOf(filters.others);
+      const isStream = host.describeQueue(address.name)?.type === "stream";
+      if (isStream && filters.others !== undefined) filters.stream = streamFiltersOf(filters.others);
+      if (isStream && priority !== undefined) this.#peer.warnIgnored("link property", priorityProperty);
+      if (filters.noLocalKey !== undefined) this.#peer.warnIgnored("filter", filters.noLocalKey);
       const options = { selector, isBrowser: isCopy, priority, ...filters.stream?.options };
       consumer = await host.consume(address.name, subscriber, options);
     } else {
