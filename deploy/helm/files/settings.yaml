@@ -143,6 +143,7 @@ share.coordinator.state.topic.replication.factor: {"pattern":"^(-?[0-9]+)$","for
 share.coordinator.state.topic.segment.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"4096","max":"1073741824"}
 shutdown.grace.ms: {"pattern":"^(-?([0-9]+|(([0-9]+ *ms|[0-9]+([.][0-9]+)? *[smhdw]) *)+))$","form":"a whole number of milliseconds or a duration such as 30s, 1h30m or 7d","min":"0","max":"900000"}
 sqs.listener: {}
+sqs.strict: {"pattern":"^(true|false|1|0)$","form":"true or false"}
 stomp.listener: {}
 super.user.password.file: {}
 super.users: {}

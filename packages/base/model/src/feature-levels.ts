@@ -71,6 +71,8 @@ export const featureLevels = {
   abandonedReplicas: 6,
   /** The purges of FIFO queues in the catalog, which void deduplication ids. */
   fifoPurges: 6,
+  /** The recent purges and deletions of SQS queues in the catalog, for `sqs.strict`. */
+  sqsCooldowns: 6,
   /** SNS topics and subscriptions in the catalog. */
   snsTopics: 6,
   /** Pub/Sub's schemas and IAM policies in the catalog. */

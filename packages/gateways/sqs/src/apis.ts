@@ -13,7 +13,9 @@ const getCallerIdentity: Action = async ({ caller }) => {
   return { UserId: user, Account: accountId, Arn: userArnOf(user) };
 };
 
-export const apis: Readonly<Record<ApiName, ReadonlyMap<string, Action>>> = {
+export type Apis = Readonly<Record<ApiName, ReadonlyMap<string, Action>>>;
+
+export const apis: Apis = {
   SQS: actions,
   SNS: new Map(
     Object.entries({ ...topicActions, ...subscriptionActions, Publish: publish, PublishBatch: publishBatch }),

@@ -12,6 +12,8 @@ import type { Input } from "./wire/input.ts";
 
 export interface SqsNode {
   readonly ports: SqsPorts;
+  /** The setting `sqs.strict`. */
+  readonly isStrict: boolean;
   readonly topicOf: Gateway["topicOf"];
   readonly permissionsOf: Gateway["permissionsOf"];
   readonly queues: QueueRegistry;

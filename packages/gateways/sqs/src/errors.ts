@@ -34,6 +34,8 @@ const errorKinds = {
   NotFound: { status: 404 },
   OverLimit: { status: 403 },
   ParameterValueInvalid: { status: 400 },
+  PurgeQueueInProgress: { status: 403, code: "AWS.SimpleQueueService.PurgeQueueInProgress" },
+  QueueDeletedRecently: { status: 400, code: "AWS.SimpleQueueService.QueueDeletedRecently" },
   QueueDoesNotExist: { status: 400, code: "AWS.SimpleQueueService.NonExistentQueue" },
   QueueNameExists: { status: 400, code: "QueueAlreadyExists" },
   ReceiptHandleIsInvalid: { status: 404 },

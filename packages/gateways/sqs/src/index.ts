@@ -3,6 +3,7 @@
 import type { StartProtocol } from "@varve/gateway";
 import { serveHttp } from "@varve/listener";
 import { invariant } from "@varve/model";
+import { apis } from "./apis.ts";
 import type { SqsNode } from "./call.ts";
 import { Deduplication } from "./messages/deduplication.ts";
 import { ReceiveAttempts } from "./messages/receive-attempts.ts";
@@ -10,6 +11,8 @@ import { type QueueDefinition, queuesTable } from "./queues/definition.ts";
 import { MoveTasks, movesTable } from "./queues/move-tasks.ts";
 import { SqsService } from "./service.ts";
 import { openSns, type Sns } from "./sns/topics.ts";
+import { strictActions } from "./strict/actions.ts";
+import { Cooldowns } from "./strict/cooldowns.ts";
 
 export const start: StartProtocol = ({ gateway, catalog, config }) => {
   const { clock, entropy, hashing, logger, metrics } = gateway.ports;
@@ -20,6 +23,7 @@ export const start: StartProtocol = ({ gateway, catalog, config }) => {
   let sns: Sns | undefined;
   const node: SqsNode = {
     ports,
+    isStrict: config["sqs.strict"],
     topicOf: gateway.topicOf,
     permissionsOf: gateway.permissionsOf,
     queues,
@@ -30,7 +34,8 @@ export const start: StartProtocol = ({ gateway, catalog, config }) => {
     ignore: (kind, name) => gateway.ignoredOptions.warn("sqs", kind, name),
   };
   const allowedHosts = config["gateway.allowed.hosts"];
+  const served = node.isStrict ? { ...apis, SQS: strictActions(new Cooldowns(gateway.node, catalog, ports)) } : apis;
   return serveHttp(
-    new SqsService({ node, metrics, allowedHosts, checksSignatures: config["access.control"] !== "off" }),
+    new SqsService({ node, apis: served, metrics, allowedHosts, checksSignatures: config["access.control"] !== "off" }),
   );
 };

@@ -10,6 +10,7 @@ export const sqsTagsMax = 50;
 export const sqsListedQueuesMax = 1_000;
 export const sqsReceiveCountMax = 1_000;
 export const sqsDeduplicationMs = 300_000;
+export const sqsCooldownMs = 60_000;
 export const sqsClockSkewMsMax = 900_000;
 export const sqsPresignedSecondsMax = 604_800;
 export const sqsMoveRateMax = 500;

@@ -4,7 +4,7 @@ import type { HttpRequest, HttpResponse, HttpService } from "@varve/listener";
 import type { Counter, Metrics } from "@varve/runtime";
 import { logIn } from "./access/login.ts";
 import { regionOf } from "./access/signature.ts";
-import { apiOf, apis } from "./apis.ts";
+import { type Apis, apiOf } from "./apis.ts";
 import type { SqsNode } from "./call.ts";
 import { quoted, SqsError, type SqsErrorType, snsErrorOf, sqsErrorOf } from "./errors.ts";
 import { sqsRequestBytesMax } from "./limits.ts";
@@ -15,6 +15,7 @@ import { QueryCodec } from "./wire/query-codec.ts";
 
 export interface SqsServiceOptions {
   readonly node: SqsNode;
+  readonly apis: Apis;
   readonly metrics: Metrics;
   readonly allowedHosts: readonly string[];
   /** False while access control is off. */
@@ -31,6 +32,13 @@ const errorTypes: Readonly<Record<number, SqsErrorType>> = {
 
 const codecOf = (headers: HttpRequest["headers"] | undefined): Codec =>
   headers?.has("x-amz-target") ? jsonCodec : new QueryCodec(apiOf);
+
+/** AWS's response to a request without an action. */
+const unknownOperation: HttpResponse = {
+  status: 404,
+  headers: { "content-type": "text/xml" },
+  body: "<UnknownOperationException/>",
+};
 
 export class SqsService implements HttpService {
   readonly bodyBytesMax: number = sqsRequestBytesMax;
@@ -49,7 +57,7 @@ export class SqsService implements HttpService {
   }
 
   async handle(request: HttpRequest): Promise<HttpResponse> {
-    const { node, checksSignatures } = this.#options;
+    const { node, apis, checksSignatures } = this.#options;
     const { headers, connection, signal, draining } = request;
     const codec = codecOf(headers);
     let label = "unknown";
@@ -71,6 +79,7 @@ export class SqsService implements HttpService {
     } catch (thrown) {
       const error = codec.api === "SNS" ? snsErrorOf(sqsErrorOf(thrown)) : sqsErrorOf(thrown);
       this.#requests.add(1, { action: label, result: error.type });
+      if (node.isStrict && error.type === "MissingAction") return unknownOperation;
       return codec.encodeError(error, this.#requestId());
     }
   }

@@ -25,7 +25,7 @@ const errorKinds: Readonly<Record<string, QueueError["kind"]>> = {
   InvalidClientTokenId: "login",
   MissingAuthenticationToken: "login",
   AccessDenied: "denied",
-  UnsupportedOperation: "unsupported",
+  InvalidAction: "unsupported",
 };
 const visibilitySeconds = 5;
 
@@ -106,8 +106,8 @@ export class SqsClient implements QueueClient {
     });
   }
 
-  requestUnsupported(queue: string): Promise<void> {
-    return this.call("RemovePermission", { QueueUrl: queue, Label: "any" });
+  async requestUnsupported(): Promise<void> {
+    await this.callSns("ListPlatformApplications", {});
   }
 
   destroy(): void {

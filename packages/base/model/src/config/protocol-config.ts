@@ -5,6 +5,7 @@ import { amqpConfigTable } from "./amqp-config.ts";
 import { mqttConfigTable } from "./mqtt-config.ts";
 import type { Table } from "./property.ts";
 import { pubsubConfigTable } from "./pubsub-config.ts";
+import { sqsConfigTable } from "./sqs-config.ts";
 import { zeromqConfigTable } from "./zeromq-config.ts";
 
 type ListenerTable = {
@@ -83,12 +84,14 @@ export const protocolConfigTable: ListenerTable &
   typeof amqpConfigTable &
   typeof mqttConfigTable &
   typeof pubsubConfigTable &
+  typeof sqsConfigTable &
   typeof zeromqConfigTable = {
   ...listenerTable,
   ...sharedTable,
   ...amqpConfigTable,
   ...mqttConfigTable,
   ...pubsubConfigTable,
+  ...sqsConfigTable,
   ...zeromqConfigTable,
 };
 

@@ -1,21 +1,17 @@
 // Every action of SQS, by name.
 
 import type { Action } from "../call.ts";
-import { SqsError } from "../errors.ts";
 import { listDeadLetterSourceQueues, listQueues } from "./lists.ts";
 import { cancelMessageMoveTask, listMessageMoveTasks, startMessageMoveTask } from "./moves.ts";
+import { addPermission, removePermission } from "./permissions.ts";
 import { createQueue, deleteQueue, getQueueAttributes, getQueueUrl, purgeQueue, setQueueAttributes } from "./queues.ts";
 import { receiveMessage } from "./receive.ts";
 import { sendMessage, sendMessageBatch } from "./send.ts";
 import { changeMessageVisibility, changeMessageVisibilityBatch, deleteMessage, deleteMessageBatch } from "./settle.ts";
 import { listQueueTags, tagQueue, untagQueue } from "./tags.ts";
 
-const changePermission: Action = () => {
-  throw new SqsError("UnsupportedOperation", "Varve has no queue permissions; use ACLs, as in `varve acl allow`");
-};
-
 export const actions: ReadonlyMap<string, Action> = new Map([
-  ["AddPermission", changePermission],
+  ["AddPermission", addPermission],
   ["CancelMessageMoveTask", cancelMessageMoveTask],
   ["ChangeMessageVisibility", changeMessageVisibility],
   ["ChangeMessageVisibilityBatch", changeMessageVisibilityBatch],
@@ -31,7 +27,7 @@ export const actions: ReadonlyMap<string, Action> = new Map([
   ["ListQueueTags", listQueueTags],
   ["PurgeQueue", purgeQueue],
   ["ReceiveMessage", receiveMessage],
-  ["RemovePermission", changePermission],
+  ["RemovePermission", removePermission],
   ["SendMessage", sendMessage],
   ["SendMessageBatch", sendMessageBatch],
   ["SetQueueAttributes", setQueueAttributes],

@@ -9,9 +9,8 @@ import type { Queue } from "../queues/definition.ts";
 import { findQueue, sourceQueuesOf } from "../queues/lookup.ts";
 import type { MoveTask } from "../queues/move-tasks.ts";
 import { arnOf, isFifoName, nameOfArn } from "../queues/names.ts";
+import { parseTaskHandle, taskHandleOf } from "../queues/task-handles.ts";
 import { uuidOf } from "../wire/bytes.ts";
-
-const handleOf = (queue: Queue, { id }: MoveTask): string => `${queue.name}:${id}`;
 
 export const startMessageMoveTask: Action = async (call) => {
   const { node, caller, input, signal } = call;
@@ -38,7 +37,7 @@ export const startMessageMoveTask: Action = async (call) => {
   const { principal, quotasOf } = caller.session;
   const callerNow = () => ({ ...caller, session: { principal, quotasOf, permissions: node.permissionsOf(principal) } });
   await node.moves.start(source, task, moveStep(node, callerNow, source, task), signal);
-  return { TaskHandle: handleOf(source, task) };
+  return { TaskHandle: taskHandleOf(call, source.name, task.id) };
 };
 
 export const listMessageMoveTasks: Action = async (call) => {
@@ -46,7 +45,7 @@ export const listMessageMoveTasks: Action = async (call) => {
   const limit = input.integer("MaxResults", 1, sqsListedMovesMax) ?? 1;
   const source = await queueOfArn(call, "SourceArn", "describe");
   const Results = (await node.moves.list(source, signal)).slice(0, limit).map((task) => ({
-    TaskHandle: task.status === "RUNNING" ? handleOf(source, task) : undefined,
+    TaskHandle: task.status === "RUNNING" ? taskHandleOf(call, source.name, task.id) : undefined,
     Status: task.status,
     SourceArn: arnOf(region, source.name),
     DestinationArn: task.destination && arnOf(region, task.destination),
@@ -60,9 +59,9 @@ export const listMessageMoveTasks: Action = async (call) => {
 };
 
 export const cancelMessageMoveTask: Action = async (call) => {
-  const [name = "", id = ""] = call.input.requiredText("TaskHandle").split(":", 2);
-  const source = await findQueue(call, name, "read");
-  const task = source && (await call.node.moves.cancel(source, id, call.signal));
+  const handle = parseTaskHandle(call.input.requiredText("TaskHandle"));
+  const source = handle && (await findQueue(call, handle.queueName, "read"));
+  const task = source && (await call.node.moves.cancel(source, handle.taskId, call.signal));
   if (task === undefined) throw new SqsError("ResourceNotFoundException", "no running task has this handle");
   return { ApproximateNumberOfMessagesMoved: task.moved };
 };

@@ -7,6 +7,7 @@ import { sqsVisibilitySecondsMax } from "../limits.ts";
 import type { Queue } from "../queues/definition.ts";
 import { withQueue } from "../queues/lookup.ts";
 import { isFifoName } from "../queues/names.ts";
+import { expiredReceipts } from "../strict/late-deletes.ts";
 import { type Input, missing } from "../wire/input.ts";
 import { batchOutput, type EntryResult, entriesOf, mapValid, onlyResult } from "./batch.ts";
 
@@ -25,6 +26,8 @@ const parseChange: Parse = (entry) => {
   if (seconds === undefined) throw missing("VisibilityTimeout");
   return { ...parseDelete(entry), seconds };
 };
+
+const receiptsOf = (requests: readonly Request[]): string[] => requests.map(({ receipt }) => receipt);
 
 const single =
   (parse: Parse): Action =>
@@ -48,11 +51,18 @@ function settle(call: Call, entries: readonly Input[], parse: Parse): Promise<En
   return withQueue(call, "read", (queue) => mapValid(parsed, (requests) => settleAll(call, queue, requests)));
 }
 
-async function settleAll({ node, caller }: Call, queue: Queue, requests: readonly Request[]): Promise<EntryResult[]> {
+async function settleAll(call: Call, queue: Queue, requests: readonly Request[]): Promise<EntryResult[]> {
+  const { node, caller } = call;
   const results: EntryResult[] = [];
   const settleAlike = async (seconds: Request["seconds"]) => {
-    const alike = requests.filter((request) => request.seconds === seconds);
-    const receipts = alike.map(({ receipt }) => receipt);
+    let alike = requests.filter((request) => request.seconds === seconds);
+    if (node.isStrict && seconds === undefined && isFifoName(queue.name)) {
+      const expired = await expiredReceipts(call, queue, receiptsOf(alike));
+      for (const [at, request] of requests.entries())
+        if (expired.includes(request.receipt)) results[at] = resultOf(queue, true, "stale");
+      alike = alike.filter(({ receipt }) => !expired.includes(receipt));
+    }
+    const receipts = receiptsOf(alike);
     for (const [at, result] of (await node.queues.settle(caller, queue, receipts, settlementOf(seconds))).entries())
       results[requests.indexOf(alike[at] as Request)] = resultOf(queue, seconds === undefined, result);
   };

@@ -1,4 +1,5 @@
 // AWS's query protocol, which SNS and STS use, and SQS's SDKs from before late 2023: form parameters in, XML out.
+// SQS also responds in JSON, to a client that accepts nothing else.
 
 import type { HttpRequest, HttpResponse } from "@varve/listener";
 import { SqsError } from "../errors.ts";
@@ -6,6 +7,7 @@ import { textOf } from "./bytes.ts";
 import type { ApiName, Codec, Output } from "./codec.ts";
 import { type Parameter, parseForm, splitTarget } from "./form.ts";
 import { Input, missing } from "./input.ts";
+import { queryJsonOf } from "./query-json.ts";
 import { element, membersXml, wrappedMembersXml } from "./xml.ts";
 
 /** Parameters by the parts of their dotted names. */
@@ -19,6 +21,8 @@ const lists = new Map([
   ["AttributeName", "AttributeNames"],
   ["MessageAttributeName", "MessageAttributeNames"],
   ["MessageSystemAttributeName", "MessageSystemAttributeNames"],
+  ["ActionName", "Actions"],
+  ["AWSAccountId", "AWSAccountIds"],
   ["TagKey", "TagKeys"],
   ["SendMessageBatchRequestEntry", "Entries"],
   ["DeleteMessageBatchRequestEntry", "Entries"],
@@ -51,6 +55,7 @@ const commonParameter =
 export class QueryCodec implements Codec {
   api: ApiName = "SQS";
   readonly #apiOf: (action: string) => ApiName;
+  #isJson = false;
 
   /** @param apiOf decides for a request without a known Version. */
   constructor(apiOf: (action: string) => ApiName) {
@@ -65,6 +70,8 @@ export class QueryCodec implements Codec {
     if (action === undefined)
       throw new SqsError("MissingAction", "this is an Amazon SQS endpoint, and the request names no Action");
     this.api = apisByVersion.get(last("Version")) ?? this.#apiOf(action);
+    // HTTP libraries list JSON among other types by default, and their users parse the XML.
+    this.#isJson = this.api === "SQS" && request.headers.get("accept") === "application/json";
     const tree = treeOf(parameters.filter(([name]) => !commonParameter.test(name)));
     if (this.api !== "SQS") return { action, input: new Input(wrappedMembersOf(tree), "the request") };
     const members = structureOf(tree);
@@ -76,6 +83,10 @@ export class QueryCodec implements Codec {
   }
 
   encode(action: string, output: Output | undefined, requestId: string): HttpResponse {
+    if (this.#isJson) {
+      const result = { [`${action}Result`]: output && queryJsonOf(output), ResponseMetadata: { RequestId: requestId } };
+      return jsonResponse(200, { [`${action}Response`]: result }, requestId);
+    }
     const members = output && (this.api === "SQS" ? membersXml(output, action) : wrappedMembersXml(output));
     const result = members === "" ? `<${action}Result/>` : members && `<${action}Result>${members}</${action}Result>`;
     const metadata = `<ResponseMetadata>${element("RequestId", requestId)}</ResponseMetadata>`;
@@ -83,6 +94,12 @@ export class QueryCodec implements Codec {
   }
 
   encodeError({ status, type, code, fault, message }: SqsError, requestId: string): HttpResponse {
+    if (this.#isJson)
+      return jsonResponse(
+        status,
+        { Error: { Code: code, Message: message, Type: fault }, RequestId: requestId },
+        requestId,
+      );
     const error =
       this.api === "SQS"
         ? { Type: fault, Code: code, Message: message, Detail: "" }
@@ -97,6 +114,11 @@ export class QueryCodec implements Codec {
       body: `<?xml version="1.0"?><${root} xmlns="${namespaces[this.api]}">${content}</${root}>`,
     };
   }
+}
+
+function jsonResponse(status: number, content: Output, requestId: string): HttpResponse {
+  const headers = { "content-type": "application/json", "x-amzn-requestid": requestId };
+  return { status, headers, body: JSON.stringify(content) };
 }
 
 function formOf({ method, headers, body }: HttpRequest): string {

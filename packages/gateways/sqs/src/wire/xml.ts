@@ -10,7 +10,7 @@ const itemNames = new Map([
   ["Failed", "BatchResultErrorEntry"],
   ["Results", "ListMessageMoveTasksResultEntry"],
 ]);
-const entryNames = new Map([
+export const entryNames: ReadonlyMap<string, { readonly entry: string; readonly key: string }> = new Map([
   ["Attributes", { entry: "Attribute", key: "Name" }],
   ["MessageAttributes", { entry: "MessageAttribute", key: "Name" }],
   ["Tags", { entry: "Tag", key: "Key" }],

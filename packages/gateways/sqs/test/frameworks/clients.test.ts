@@ -25,7 +25,7 @@ const differences: Readonly<Record<string, object>> = {
   "batches succeed and fail by entry": { 0: ["0", "InvalidAttributeValue"] },
   "queues are listed in pages, tagged, changed and deleted": { pages: [3, 3], attributes: ["7", undefined, true] },
   "bad queue requests get their errors": {
-    ...each("ok", "attribute", "fifoOnly", "permission", "range", "targetDenies", "targetType"),
+    ...each("ok", "attribute", "fifoOnly", "range", "targetDenies", "targetType"),
     ...each("InvalidAttributeName", "flag", "name", "suffix"),
     noTarget: "QueueDoesNotExist",
   },

@@ -128,6 +128,35 @@ describe("a standard queue", () => {
     ]);
   });
 
+  test("adds permissions to its policy and removes them, and warns that the policy has no effect", async () => {
+    const sinceMs = world.nowMs;
+    const queue = await newQueue();
+    const add = (Label: string, account = "111122223333") =>
+      queue.call("AddPermission", { Label, AWSAccountIds: [account], Actions: ["SendMessage", "DeleteMessage"] });
+    const policy = async () =>
+      (await queue.call("GetQueueAttributes", { AttributeNames: ["Policy"] })).Attributes?.Policy;
+    await add("partner");
+    expect(stage.logs(sinceMs).flatMap(({ option }) => option ?? [])).toEqual(["Policy"]);
+    expect(JSON.parse(await policy()).Statement).toEqual([
+      {
+        Sid: "partner",
+        Effect: "Allow",
+        Principal: { AWS: "arn:aws:iam::111122223333:root" },
+        Action: ["SQS:SendMessage", "SQS:DeleteMessage"],
+        Resource: arnOf(queue.name),
+      },
+    ]);
+    await expect(add("partner")).rejects.toThrow("already has the label");
+    await expect(add("other", "12")).rejects.toThrow("not valid in AWSAccountIds");
+    await queue.call("RemovePermission", { Label: "partner" }, 2);
+    expect(await policy()).toBeUndefined();
+    await expect(queue.call("RemovePermission", { Label: "partner" })).rejects.toThrow("has no label");
+
+    await queue.call("SetQueueAttributes", { Attributes: { Policy: '{"Id":"own","Statement":{"Sid":"own"}}' } });
+    await add("partner");
+    expect(JSON.parse(await policy())).toMatchObject({ Id: "own", Statement: [{ Sid: "own" }, { Sid: "partner" }] });
+  });
+
   test("rejects a request that would be costly to parse or to match", async () => {
     const queue = await newQueue();
     await queue.send('\\"[{,'.repeat(10_000));
@@ -405,6 +434,19 @@ describe("the query protocol", () => {
     ["a&".repeat(3_000), "MalformedQueryString"],
   ])("rejects request %#", async (form, code) => {
     expect(await post("/", form)).toMatchObject({ status: 400, body: expect.stringContaining(`<Code>${code}</Code>`) });
+  });
+
+  test("responds in JSON to a client that accepts nothing else", async () => {
+    const queue = await newQueue();
+    await queue.send("a");
+    const get = (query: string, accept = "application/json") =>
+      stage.run(connect(1).request(`GET /?${query}`, { accept }));
+    const { body } = await get(`Action=ReceiveMessage&QueueUrl=${queue.name}&AttributeName.1=ApproximateReceiveCount`);
+    expect(JSON.parse(body).ReceiveMessageResponse.ReceiveMessageResult).toMatchObject({
+      messages: [{ Body: "a", Attributes: [{ Name: "ApproximateReceiveCount", Value: "1" }] }],
+    });
+    expect(JSON.parse((await get("Action=Other")).body).Error).toMatchObject({ Code: "InvalidAction", Type: "Sender" });
+    expect((await get("Action=ListQueues", "application/json, text/plain, */*")).body).toContain("<ListQueuesResponse");
   });
 
   test("serves a GET, but not that of a page's image", async () => {

@@ -1,10 +1,12 @@
-// Late changes of visibility, messages that a FIFO consumer gives back, and what a purge clears.
+// Late changes of visibility, messages that a FIFO consumer gives back, what a purge clears,
+// and what `sqs.strict` changes.
 
-import { afterEach, expect, test } from "vitest";
+import { afterEach, describe, expect, test } from "vitest";
 import { Stage } from "../../../../../test/support/protocols/stage.ts";
 import { SqsClient } from "../driver.ts";
 
 const stage = await Stage.start(3, {}, ["sqs"]);
+const strictStage = await Stage.start(3, { "sqs.strict": true }, ["sqs"]);
 const clients: SqsClient[] = [];
 afterEach(() => {
   for (const client of clients.splice(0)) client.destroy();
@@ -12,16 +14,19 @@ afterEach(() => {
 
 const bodiesOf = (messages) => messages.map(({ Body }) => Body);
 
-async function newQueue(isFifo: boolean, VisibilityTimeout: string) {
-  const QueueUrl = stage.name("queue") + (isFifo ? ".fifo" : "");
-  const call = (node: number, action: string, input = {}) => {
-    clients.push(new SqsClient(stage.world.node("client").ports, `n${node}:9324`));
-    return stage.run(clients.at(-1)!.call(action, { QueueUrl, ...input }));
+async function newQueue(isFifo: boolean, VisibilityTimeout: string, on = stage) {
+  const QueueUrl = on.name("queue") + (isFifo ? ".fifo" : "");
+  const connect = (node: number) => {
+    clients.push(new SqsClient(on.world.node("client").ports, `n${node}:9324`));
+    return clients.at(-1)!;
   };
+  const call = (node: number, action: string, input = {}) => on.run(connect(node).call(action, { QueueUrl, ...input }));
   const fifo = isFifo && { FifoQueue: "true", ContentBasedDeduplication: "true" };
   await call(1, "CreateQueue", { QueueName: QueueUrl, Attributes: { VisibilityTimeout, ...fifo } });
   return {
+    name: QueueUrl,
     call,
+    get: (target: string) => on.run(connect(1).request(`GET ${target}`, {})),
     send: (MessageBody: string) => call(1, "SendMessage", { MessageBody, ...(isFifo && { MessageGroupId: "g" }) }),
     receive: async () => (await call(2, "ReceiveMessage", { MaxNumberOfMessages: 10 })).Messages ?? [],
     change: ({ ReceiptHandle }, VisibilityTimeout: number) =>
@@ -102,4 +107,119 @@ test("the rest of a group that did not fit a receive waits for its first message
   expect(await queue.receive()).toEqual([]);
   await queue.remove(Messages[1]);
   expect(bodiesOf(await queue.receive())).toEqual(["b2"]);
+});
+
+/** "ok", or the error's name. */
+const outcomeOf = (result: Promise<unknown>) =>
+  result.then(
+    () => "ok",
+    ({ message }) => message.split(":")[0],
+  );
+
+describe.each([false, true])("with sqs.strict=%s", (isStrict) => {
+  const on = isStrict ? strictStage : stage;
+  const either = <Value>(lenient: Value, strict: Value) => (isStrict ? strict : lenient);
+
+  test("a second purge, and the name of a deleted queue, within a minute and after it", async () => {
+    const [purged, deleted] = [await newQueue(false, "30", on), await newQueue(false, "30", on)];
+    await purged.call(1, "PurgeQueue");
+    await deleted.call(1, "DeleteQueue");
+    const repeat = async () => ({
+      purge: await outcomeOf(purged.call(2, "PurgeQueue")),
+      create: await outcomeOf(deleted.call(3, "CreateQueue", { QueueName: deleted.name })),
+    });
+    expect(await repeat()).toEqual({
+      purge: either("ok", "PurgeQueueInProgress"),
+      create: either("ok", "QueueDeletedRecently"),
+    });
+    if (isStrict) await on.world.runFor(60_000);
+    expect(await repeat()).toEqual({ purge: "ok", create: "ok" });
+  });
+
+  test("a FIFO batch with an entry that lacks an id", async () => {
+    const queue = await newQueue(true, "30", on);
+    await queue.call(1, "SetQueueAttributes", { Attributes: { ContentBasedDeduplication: "false" } });
+    const valid = { Id: "a", MessageBody: "a", MessageGroupId: "g", MessageDeduplicationId: "a" };
+    for (const name of ["MessageGroupId", "MessageDeduplicationId"]) {
+      const Entries = [valid, { ...valid, Id: "b", [name]: undefined }];
+      expect(await outcomeOf(queue.call(1, "SendMessageBatch", { Entries }))).toBe(
+        either("ok", "InvalidParameterValue"),
+      );
+    }
+    expect(bodiesOf(await queue.receive())).toEqual(either(["a"], []));
+    expect((await queue.call(1, "SendMessageBatch", { Entries: [valid] })).Failed).toEqual(either([], undefined));
+  });
+
+  test("a FIFO delete after the visibility timeout, and a repeated one in time", async () => {
+    const queue = await newQueue(true, "1", on);
+    await queue.send("late");
+    const [late] = await queue.receive();
+    await on.world.runFor(2_000);
+    for (const _repeat of [1, 2])
+      expect(await outcomeOf(queue.remove(late))).toBe(either("ok", "InvalidParameterValue"));
+    await queue.send("next");
+    const messages = await queue.receive();
+    expect(bodiesOf(messages)).toEqual(either(["next"], ["late", "next"]));
+    for (const message of [...messages, ...messages]) await queue.remove(message);
+    await on.world.runFor(2_000);
+    const { Attributes } = await queue.call(1, "GetQueueAttributes", { AttributeNames: ["All"] });
+    expect(Attributes).toMatchObject({ ApproximateNumberOfMessages: "0", ApproximateNumberOfMessagesNotVisible: "0" });
+  });
+
+  test("the attribute FifoQueue", async () => {
+    const [standard, fifo] = [await newQueue(false, "30", on), await newQueue(true, "30", on)];
+    const set = (queue: typeof fifo, FifoQueue: string, action = "SetQueueAttributes") =>
+      outcomeOf(queue.call(1, action, { QueueName: queue.name, Attributes: { FifoQueue } }));
+    expect(await set(standard, "false", "CreateQueue")).toBe(either("ok", "InvalidAttributeName"));
+    expect(await set(standard, "false")).toBe(either("ok", "InvalidAttributeName"));
+    expect(await set(standard, "true")).toBe(either("InvalidParameterValue", "InvalidAttributeName"));
+    expect(await set(fifo, "false")).toBe(either("InvalidParameterValue", "InvalidAttributeValue"));
+    expect(await set(fifo, "true")).toBe("ok");
+  });
+
+  test("the errors for a bad character, and for the visibility of a deleted message", async () => {
+    const queue = await newQueue(false, "30", on);
+    const bad = { MessageBody: "a", MessageAttributes: { a: { DataType: "String", StringValue: "\b" } } };
+    const code = either("InvalidMessageContents", "InvalidParameterValue");
+    expect(await outcomeOf(queue.call(1, "SendMessage", bad))).toBe(code);
+    const Entries = [
+      { Id: "attribute", ...bad },
+      { Id: "body", MessageBody: "\b" },
+    ];
+    const { Failed } = await queue.call(1, "SendMessageBatch", { Entries });
+    expect(Failed).toMatchObject([{ Code: code }, { Code: "InvalidMessageContents" }]);
+    await queue.send("a");
+    const [message] = await queue.receive();
+    await queue.remove(message);
+    expect(await outcomeOf(queue.change(message, 5))).toBe(either("MessageNotInflight", "InvalidParameterValue"));
+  });
+
+  test("requests at a queue's URL that are not about the queue", async () => {
+    const { name, get } = await newQueue(false, "30", on);
+    for (const query of ["Action=ListQueues", `Action=CreateQueue&QueueName=${name}`]) {
+      expect((await get(`/000000000000/${name}?${query}`)).status).toBe(either(200, 400));
+      expect((await get(`/proxy/sqs?${query}`)).status).toBe(200);
+    }
+    expect(await get(`/000000000000/${name}`)).toMatchObject({
+      status: either(400, 404),
+      body: expect.stringContaining(either("MissingAction", "<UnknownOperationException/>")),
+    });
+  });
+
+  test("a second move task, and task handles", async () => {
+    const [source, dead] = [await newQueue(false, "30", on), await newQueue(false, "30", on)];
+    const arnOf = ({ name }) => `arn:aws:sqs:us-east-1:000000000000:${name}`;
+    const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: arnOf(dead) });
+    await source.call(1, "SetQueueAttributes", { Attributes: { RedrivePolicy } });
+    for (const body of ["a", "b", "c"]) await dead.send(body);
+    const task = { SourceArn: arnOf(dead), DestinationArn: arnOf(source), MaxNumberOfMessagesPerSecond: 1 };
+    const start = () => dead.call(1, "StartMessageMoveTask", task);
+    const cancel = (TaskHandle: string) => outcomeOf(dead.call(2, "CancelMessageMoveTask", { TaskHandle }));
+    const { TaskHandle } = await start();
+    if (isStrict) expect(JSON.parse(atob(TaskHandle))).toMatchObject({ sourceArn: task.SourceArn });
+    expect(await outcomeOf(start())).toBe(either("UnsupportedOperation", "InvalidParameterValue"));
+    expect(await cancel("nonsense")).toBe(either("ResourceNotFoundException", "InvalidParameterValue"));
+    expect(await cancel(`${dead.name}:other`)).toBe("ResourceNotFoundException");
+    expect(await cancel(TaskHandle)).toBe("ok");
+  });
 });

@@ -177,7 +177,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
         noTarget: () => create(two, `${name}f`, redriveTo("absent")),
         targetType: () => create(two, `${name}g.fifo`, { ...fifo, ...redriveTo(name) }),
         targetDenies: () => create(two, `${name}h`, redriveTo(`${name}closed`)),
-        permission: () => two.addPermission({ ...queue, Label: "a", AWSAccountIds: ["1"], Actions: ["*"] }),
+        permission: () => two.addPermission({ ...queue, Label: "a", AWSAccountIds: ["111122223333"], Actions: ["*"] }),
       });
     },
     expected: {
@@ -192,7 +192,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
       noTarget: "InvalidParameterValue",
       targetType: "InvalidParameterValue",
       targetDenies: "InvalidParameterValue",
-      permission: "UnsupportedOperation",
+      permission: "ok",
     },
   },
 

@@ -1,0 +1,21 @@
+// The handle of a move task. Varve's form is QUEUE:ID. AWS's form, which `sqs.strict` hands out, is JSON in base64.
+
+import type { Call } from "../call.ts";
+import { fromBase64, textOf, toBase64, utf8 } from "../wire/bytes.ts";
+import { arnOf } from "./names.ts";
+
+const awsForm = /^\{"taskId":"([^"]*)","sourceArn":"[^"]*:([^":]*)"\}$/;
+
+export function taskHandleOf({ node, region }: Call, queueName: string, taskId: string): string {
+  if (!node.isStrict) return `${queueName}:${taskId}`;
+  return toBase64(utf8(JSON.stringify({ taskId, sourceArn: arnOf(region, queueName) })));
+}
+
+/** Reads both forms, since a task can outlast a change of the setting. @returns undefined for other text. */
+export function parseTaskHandle(handle: string): { readonly queueName: string; readonly taskId: string } | undefined {
+  const [name = "", id] = handle.split(":", 2);
+  if (id !== undefined) return { queueName: name, taskId: id };
+  const bytes = fromBase64(handle);
+  const [, taskId, queueName] = awsForm.exec((bytes && textOf(bytes)) ?? "") ?? [];
+  return taskId === undefined || queueName === undefined ? undefined : { queueName, taskId };
+}

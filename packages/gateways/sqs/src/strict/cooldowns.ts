@@ -1,0 +1,44 @@
+// Remembers purges and deletions of queues for the minute in which AWS rejects another purge, or the queue's name.
+
+import type { CatalogApi } from "@varve/api";
+import type { Gateway } from "@varve/gateway";
+import { failureOf, featureLevels } from "@varve/model";
+import { sqsCooldownMs } from "../limits.ts";
+import { ExpiringTable } from "../messages/expiring-table.ts";
+import type { SqsPorts } from "../ports.ts";
+
+export type Cooldown = readonly ["purge", queueId: string] | readonly ["delete", queueName: string];
+
+/** Below feature level 6 it stores nothing, and no cooldown is active. */
+export class Cooldowns {
+  readonly #node: Gateway["node"];
+  readonly #ports: SqsPorts;
+  readonly #table: ExpiringTable<true>;
+
+  constructor(node: Gateway["node"], catalog: CatalogApi, ports: SqsPorts) {
+    this.#node = node;
+    this.#ports = ports;
+    this.#table = new ExpiringTable(catalog, ports, "sqs.cooldowns");
+  }
+
+  async isActive(cooldown: Cooldown, signal: AbortSignal): Promise<boolean> {
+    if (!this.#isStored) return false;
+    const entry = await this.#table.get(this.#table.keyOf(...cooldown), signal);
+    return entry !== undefined && this.#table.isLive(entry);
+  }
+
+  /** Call it after the action, so that a failed one can be retried. It ignores a failure, since the action is done. */
+  async start(cooldown: Cooldown, signal: AbortSignal): Promise<void> {
+    if (this.#isStored) await this.#put(this.#table.keyOf(...cooldown), signal).catch(failureOf);
+  }
+
+  get #isStored(): boolean {
+    return this.#node.featureLevel >= featureLevels.sqsCooldowns;
+  }
+
+  async #put(key: string, signal: AbortSignal): Promise<void> {
+    const version = (await this.#table.get(key, signal))?.version ?? 0;
+    const expiresAtMs = Math.ceil(this.#ports.clock.wallMs()) + sqsCooldownMs;
+    await this.#table.put({ key, value: true, expiresAtMs, version }, signal);
+  }
+}
