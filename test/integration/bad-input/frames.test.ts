@@ -92,9 +92,12 @@ function besideAGoodClient(body: (address: string, topicId: Buffer) => Promise<v
         }
       };
       const good = write();
-      await body(server.address, topicId);
-      isOver = true;
-      await good;
+      try {
+        await body(server.address, topicId);
+      } finally {
+        isOver = true;
+        await good;
+      }
       writing.end();
       expect(acks().map(({ results }) => results[0].errorCode)).toEqual(new Array(written).fill(0));
       for (const [partition, count] of [

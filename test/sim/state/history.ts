@@ -3,8 +3,6 @@
 import { CommitUnknownError, type Pipeline, type Varve } from "@varve/client";
 import { Random } from "@varve/sim";
 import { startCluster, type TestCluster } from "@varve/testing";
-// `varve.table` would load it in real time, in the middle of a seed.
-import "../../../packages/client/src/state/table.ts";
 import { checkOutputs, checkTable } from "./checker.ts";
 import { createTopics, type PipelineId, pipelineIds, Shop, startPipelines } from "./workload.ts";
 
@@ -26,6 +24,15 @@ interface Instance {
   readonly pipelines: readonly Pipeline[];
   isEnding: boolean;
 }
+
+/** The first `varve.table` loads a module in real time, which must not happen in the middle of a seed. */
+async function loadTables(): Promise<void> {
+  await using cluster = await startCluster({ brokers: 1, clock: "virtual" });
+  const varve = await cluster.connect();
+  await cluster.run(varve.admin.createTopic({ name: "rows", partitions: 1, config: { "cleanup.policy": "compact" } }));
+  await using _table = await cluster.run(varve.table("rows"));
+}
+await loadTables();
 
 /** @throws if an output is not exact, or a pipeline fails by itself. */
 export async function runHistory(seed: number, counts: Counts): Promise<void> {

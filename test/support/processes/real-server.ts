@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { defaults, type ServerConfig, serverConfigTable, type TopicId } from "@varve/model";
 import type { Logger, Metrics } from "@varve/runtime";
-import { DataPath, nodeClock, nodeCompression, nodePorts } from "@varve/runtime/node";
+import { DataPath, nodeClock, nodeCompression, nodeHashing, nodePorts } from "@varve/runtime/node";
 import { startServer } from "@varve/server";
 import { type GrpcCaller, grpcCaller, loadGrpcNetwork } from "@varve/transport-grpc";
 
@@ -53,7 +53,12 @@ export async function onRealServer(
   });
   try {
     const fatal = (reason: string, error: Error) => errors.push(`fatal: ${reason}: ${error.stack ?? error.message}`);
-    const running = await startServer(config, { ...ports, loadNetwork: async () => network }, { fatal }, never);
+    const running = await startServer(
+      config,
+      { ...ports, hashing: nodeHashing, loadNetwork: async () => network },
+      { fatal },
+      never,
+    );
     try {
       await body({
         address: running.address,
