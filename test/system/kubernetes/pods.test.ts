@@ -143,6 +143,9 @@ test("a secured release serves its super user, is scraped, and renews certificat
   await expect(connect(bootstrap, { tls: { ca } }).then(({ admin }) => admin.describeTopic("orders"))).rejects.toThrow(
     /log ?in/,
   );
+  // A node loads the code of mirrors, with their metrics, for the first request to create one.
+  const mirror = { name: "legacy", from: "kafka://127.0.0.1:1" };
+  await expect(varve.admin.mirrors.create(mirror)).rejects.toThrow("mirror.allowed.hosts");
 
   const operator = "/apis/monitoring.coreos.com/v1/namespaces/secured";
   const [endpoint] = (await plane.call("GET", `${operator}/servicemonitors/varve`)).spec.endpoints;
