@@ -15,7 +15,7 @@ export class CommandError extends Error {
   readonly exit: Exit;
   readonly help: string | undefined;
 
-  constructor(exit: Exit, message: string, options?: { cause?: unknown; help?: string }) {
+  constructor(exit: Exit, message: string, options?: { cause?: unknown; help?: string | undefined }) {
     super(message, options);
     this.exit = exit;
     this.help = options?.help;
