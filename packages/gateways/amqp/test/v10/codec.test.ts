@@ -247,7 +247,7 @@ describe("a session with 10,000 bytes of memory", () => {
       origin: arrival.origin,
       frameBytesMax: 512,
       messageBytesMax: 1_000_000,
-      host: { ensureQueue: done, settled: done, consume },
+      host: { ensureQueue: done, describeQueue() {}, settled: done, consume },
       sender,
       transactions: new Transactions(sender, buffers, 0),
       buffers,
