@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { superUser } from "../../../../../test/sim/security/plan.ts";
 import { password, Stage } from "../../../../../test/support/protocols/stage.ts";
-import { type Amqp10Client, amqp10 } from "../../../amqp/test/v10/driver.ts";
+import { type Amqp10Client, amqp10, map, symbol } from "../../../amqp/test/v10/driver.ts";
 import { routes } from "../../src/service.ts";
 import { managementClient, statusesOf } from "../driver.ts";
 
@@ -29,6 +29,8 @@ await statusesOf(
 async function connect(user: string, virtualHost: string): Promise<Amqp10Client> {
   const client = (await stage.dial(amqp10)) as Amqp10Client;
   client.openFields[0] = `vhost:${virtualHost}`;
+  // Only a client that names its product is told why a virtual host is closed to it.
+  client.openFields.push(...Array(6).fill(null), map([symbol("product"), "QpidJMS"]));
   await client.logIn({ user, password });
   return client;
 }
