@@ -16,12 +16,12 @@ import { deadLetterQueueOf } from "./attributes.ts";
 import { compileFilterPolicy } from "./filter-policy.ts";
 import { subscriptionsOf } from "./lookup.ts";
 import { documentOf, envelopeOf, type Published } from "./notification.ts";
-import type { SkipReason, Subscription, Topic } from "./topics.ts";
+import type { Subscription, Topic } from "./topics.ts";
 
 type Copy = Omit<NewMessage, "delayMs">;
 
 interface Undelivered {
-  readonly reason: SkipReason | "too-large";
+  readonly reason: "deleted" | "denied" | "too-large";
   readonly copies: readonly Copy[];
 }
 
@@ -67,15 +67,15 @@ async function deliver(call: Call, topic: Topic, row: Row<Subscription>, message
   const { principal, quotasOf } = caller.session;
   // Those ACLs outlast the user, so that replacing a login loses no message.
   const permissions = node.permissionsOf({ ...owner, userId: undefined });
+  const name = nameOfArn(endpoint, "Endpoint");
   if (!permissions.allows("read", { type: "topic", name: topic.topic }))
-    return node.sns().reportSkipped(row, "denied", messages.length);
+    throw errorOf(name, { reason: "denied", copies: [] });
   const sender: BusCaller = { ...caller, session: { principal, quotasOf, permissions } };
   const copies = messages.map((message) =>
     attributes.RawMessageDelivery === "true"
       ? copyOf(message, message.body, message.attributes)
       : copyOf(message, utf8(envelopeOf(call, topic, row.key, message)), []),
   );
-  const name = nameOfArn(endpoint, "Endpoint");
   const deadLetterQueue = deadLetterQueueOf(attributes);
   const first = await send({ ...call, caller: sender }, name, copies);
   const rest =
@@ -83,12 +83,15 @@ async function deliver(call: Call, topic: Topic, row: Row<Subscription>, message
       ? await send({ ...call, caller: sender }, deadLetterQueue, first.copies)
       : first;
   if (first === undefined || rest === undefined) return;
-  if (first.reason === "too-large") throw tooLarge(name, first.copies);
-  if (rest.reason === "too-large") throw tooLarge(deadLetterQueue!, rest.copies);
-  node.sns().reportSkipped(row, first.reason, messages.length);
+  if (first.reason !== "deleted") throw errorOf(name, first);
+  if (rest.reason !== "deleted") throw errorOf(deadLetterQueue!, rest);
+  node.sns().reportSkipped(row, messages.length);
 }
 
-function tooLarge(name: string, [copy]: readonly Copy[]): SqsError {
+/** SDKs do not repeat this error, so the other queues get no duplicates by themselves. */
+function errorOf(name: string, { reason, copies: [copy] }: Undelivered): SqsError {
+  const remedy = "subscribe again as a user who may read the topic and write to the queue, or unsubscribe";
+  if (reason === "denied") return invalidValue(`${notTakenBy(name)}: its subscription's owner lacks an ACL; ${remedy}`);
   const size = `${copy!.sizeBytes} bytes, with its envelope unless delivery is raw`;
   return invalidValue(`${notTakenBy(name)}: it has ${size}; raise the queue's MaximumMessageSize`);
 }

@@ -26,15 +26,13 @@ export interface Subscription {
   readonly owner: Principal;
 }
 
-export type SkipReason = "deleted" | "denied";
-
 export interface Sns {
   readonly topics: NamedRegistry<TopicDefinition>;
   readonly subscriptions: JsonTable<Subscription>;
   /** @throws {ClusterError} until the cluster may store topics. */
   requireLevel(): void;
-  /** Counts and logs the messages that a subscription did not get. */
-  reportSkipped(subscription: Row<Subscription>, reason: SkipReason, count: number): void;
+  /** Counts and logs the messages of a subscription whose queue is deleted. */
+  reportSkipped(subscription: Row<Subscription>, count: number): void;
 }
 
 const tableOf = (name: string, entriesMax: number): CatalogTable => ({
@@ -44,16 +42,11 @@ const tableOf = (name: string, entriesMax: number): CatalogTable => ({
   bytesMax: 67_108_864,
 });
 const skipLogIntervalMs = 10_000;
-const skipCauses: Readonly<Record<SkipReason, string>> = {
-  deleted: "its queue is deleted; create the queue, or unsubscribe it",
-  denied: "its owner may not read the topic or write to the queue; subscribe again as a user who may",
-};
 
 export function openSns({ ports, node }: Gateway, named: NamedResources): Sns {
   const skipped = ports.metrics.counter({
     name: "varve_sqs_skipped_deliveries_total",
-    help: "SNS messages that a subscription did not get, because its queue is deleted or its owner is denied.",
-    labels: ["reason"],
+    help: "SNS messages that a subscription did not get, because its queue is deleted.",
   });
   const log = new ThrottledLogger(ports, { intervalMs: skipLogIntervalMs });
   return {
@@ -61,10 +54,10 @@ export function openSns({ ports, node }: Gateway, named: NamedResources): Sns {
     topics: named.registry("sqs", tableOf("sns.topics", 2 * snsTopicsMax)),
     subscriptions: named.table(tableOf("sns.subscriptions", snsClusterSubscriptionsMax)),
     requireLevel: () => requireFeature("SNS", featureLevels.snsTopics, node.featureLevel),
-    reportSkipped({ key, value: { endpoint, owner } }, reason, count) {
-      skipped.add(count, { reason });
-      const fields = { subscription: key, endpoint, owner: owner.user, reason };
-      log.warn(`an SNS subscription gets no messages: ${skipCauses[reason]}`, fields);
+    reportSkipped({ key, value: { endpoint } }, count) {
+      skipped.add(count);
+      const fields = { subscription: key, endpoint };
+      log.warn("the queue of an SNS subscription is deleted; create the queue, or unsubscribe it", fields);
     },
   };
 }

@@ -96,9 +96,10 @@ test("a publisher needs only the topic, and a subscriber the topic and the queue
   await publisher.sns("Publish", { TopicArn, Message: "without the login" }, 3);
   await stage.run(security.deleteAcls({ principal: `User:${subscriber.user}` }));
   await stage.settle();
-  await publisher.sns("Publish", { TopicArn, Message: "revoked" }, 3);
-  expect(await bodiesIn(queue)).toEqual(["permitted", "without the login"]);
-  expect(stage.logs()).toContainEqual(expect.objectContaining({ reason: "denied", owner: subscriber.user }));
+  await expect(publisher.sns("Publish", { TopicArn, Message: "revoked" }, 3)).rejects.toThrow("subscribe again");
+  await subscribe(TopicArn, queue);
+  await publisher.sns("Publish", { TopicArn, Message: "new owner" }, 3);
+  expect(await bodiesIn(queue)).toEqual(["permitted", "without the login", "new owner"]);
 });
 
 test("a publish fails unless every queue has it, and its repeat gives each FIFO queue one copy", async () => {
