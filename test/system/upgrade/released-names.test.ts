@@ -9,6 +9,7 @@ import {
   hasRelease,
   level4ReleaseCommit,
   level5ReleaseCommit,
+  level6ReleaseCommit,
   releaseCommit,
   root,
 } from "./release.ts";
@@ -25,6 +26,7 @@ test.for([
   ["0.1.0", releaseCommit, kinds],
   ["0.2.0", level4ReleaseCommit, [...kinds, "route"]],
   ["0.3.0", level5ReleaseCommit, [...kinds, "route"]],
+  ["the release at level 6", level6ReleaseCommit, [...kinds, "route"]],
 ] as const)("every name of %s still exists", { timeout: 120_000 }, async ([, commit, expectedKinds], { skip }) => {
   skip(!hasRelease(commit), `commit ${commit} is not in this clone; run git fetch --unshallow`);
   const tree = mkdtempSync(join(directory, "release-"));
