@@ -6,23 +6,14 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { quickStart } from "../../../../../test/peers/kafka/jvm.ts";
 import { pulsarClassPath, startPulsar } from "../../../../../test/peers/pulsar/standalone.ts";
-import { Subprocess } from "../../../../../test/peers/subprocess.ts";
-import { startProtocolCluster } from "../../../../../test/support/processes/protocol-cluster.ts";
 import { expectations, goExpectations, pythonExpectations } from "./clients/expectations.ts";
+import { observe, partitionedTopics, run, sourceOf, startVarve } from "./clients/stage.ts";
 
-const partitionedTopics = ["partitioned", "keyed"];
 const cache = join(import.meta.dirname, "../../../../../node_modules/.cache/pulsar-python");
-const sourceOf = (name: string) => join(import.meta.dirname, "clients", name);
 
 /** @returns the addresses of its nodes. */
 async function start(server: "Varve" | "Pulsar", resources: AsyncDisposableStack): Promise<readonly string[]> {
-  if (server === "Varve") {
-    const settings = { "pulsar.shared.batches": "true" };
-    const cluster = resources.use(await startProtocolCluster({ enable: ["pulsar"], settings }));
-    await cluster.varve.admin.createTopics(partitionedTopics.map((name) => ({ name, partitions: 3 })));
-    await cluster.varve.admin.createTopic({ name: "deduplication", config: { "pulsar.deduplication.enable": true } });
-    return cluster.protocolAddresses.pulsar;
-  }
+  if (server === "Varve") return startVarve(resources);
   const settings = {
     brokerDeduplicationEnabled: true,
     defaultRetentionTimeInMinutes: 60,
@@ -33,16 +24,6 @@ async function start(server: "Varve" | "Pulsar", resources: AsyncDisposableStack
   for (const name of partitionedTopics)
     await fetch(`${pulsar.adminUrl}/persistent/public/default/${name}/partitions`, request);
   return [pulsar.address];
-}
-
-async function run(command: string, args: readonly string[]): Promise<string> {
-  await using child = new Subprocess(command, args);
-  return await child.output();
-}
-
-async function observe(command: string, args: readonly string[]): Promise<Record<string, string>> {
-  const lines = (await run(command, args)).matchAll(/^scenario (\w+) (.*)$/gm);
-  return Object.fromEntries(Array.from(lines, ([, name, observed]) => [name, observed]));
 }
 
 describe.each(["Varve", "Pulsar"] as const)("%s", (server) => {
