@@ -2,7 +2,7 @@
 // supported Node. Third-party packages come from npm's registry or cache; ours never do.
 
 import assert from "node:assert/strict";
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { checkPackage, createPackageFromTarballData } from "@arethetypeswrong/core";
@@ -12,9 +12,8 @@ import { postgresPrograms } from "../recipes/postgres.ts";
 import { buildRecipes, checkNestRecipe, checkOutboxRecipe, checkTracing } from "../recipes/recipes.ts";
 import { checkCommand, checkLibraryDependencies, checkSecurity, snapshotRepository, withCluster } from "./command.ts";
 import { checkBundles, checkExamples, checkNodeApis } from "./libraries.ts";
-import { installNode, Project, root } from "./project.ts";
+import { installNode, nodeVersions, Project, pack } from "./project.ts";
 
-const nodeVersions = ["20.19.0", "22.12.0", "24.17.0"];
 const tools = ["jest@30.5.2", "kafkajs@2.2.4", "zod@4.6.7", "esbuild@0.28.2", "@types/node@20.19"];
 const socketIo = ["socket.io@4.8.4", "socket.io-client@4.8.4"];
 const localBin = "node_modules/.bin/varve";
@@ -48,9 +47,9 @@ async function main(directory: string): Promise<void> {
   const [node20, node22, node24] = await nodes;
   const project = (name: string, node = node20) => new Project(join(directory, name), node);
 
-  const packer = project("packer");
-  await step("pack to a relative path", () => packer.run("npm", "--prefix", root, "run", "pack", "--", "tarballs"));
-  const tarballs = readdirSync(packer.path("tarballs")).map((name) => packer.path(`tarballs/${name}`));
+  const packing = pack(project("packer"));
+  await step("pack to a relative path", () => packing);
+  const tarballs = await packing;
   await step("publint and arethetypeswrong", () => Promise.all(tarballs.map(lint)));
 
   const app = project("app");

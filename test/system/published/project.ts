@@ -2,11 +2,14 @@
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
 
 export const root: string = join(import.meta.dirname, "../../..");
+
+/** The Node versions that the packages are tested on, oldest first. */
+export const nodeVersions = ["20.19.0", "22.12.0", "24.17.0"] as const;
 
 /** Only ends a command that hangs. */
 const commandMsMax = 300_000;
@@ -59,6 +62,12 @@ export class Project {
       ...args,
     );
   }
+}
+
+/** Packs Varve to a relative path in `project`. @returns the tarballs. */
+export async function pack(project: Project): Promise<readonly string[]> {
+  await project.run("npm", "--prefix", root, "run", "pack", "--", "tarballs");
+  return readdirSync(project.path("tarballs")).map((name) => project.path(`tarballs/${name}`));
 }
 
 /** @returns the directory that holds the `node` executable. */
