@@ -1,4 +1,5 @@
-// Vitest settings. VARVE_TEST_TIER=fast|slow|system selects a tier; without it, any test file can be run.
+// Vitest settings. VARVE_TEST_TIER=fast|slow|system selects a tier, and VARVE_TEST_FILES lists the files of one
+// of the runner's batches. Without them, any test file can be run.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,7 +12,8 @@ const TEST_MS_MAX = 120_000;
 
 const root = import.meta.dirname;
 const tier = process.env.VARVE_TEST_TIER;
-const tests = testFiles().filter((file) => tier === undefined || tierOf(file) === tier);
+const tests =
+  process.env.VARVE_TEST_FILES?.split(",") ?? testFiles().filter((file) => tier === undefined || tierOf(file) === tier);
 
 /** Node loads the source itself, in about half the time. Vite transforms a test that mocks a module or imports JSX. */
 const transformedTests = testsMatching(/\bvi\.(?:mock|doMock)\(|\.tsx";/);
@@ -34,7 +36,7 @@ function testsMatching(pattern: RegExp): string[] {
 }
 
 const common = {
-  setupFiles: ["test/runner/compile-cache.ts", "test/runner/poison-slabs.ts"],
+  setupFiles: ["test/runner/compile-cache.ts", "test/runner/poison-slabs.ts", "test/runner/observe-file.ts"],
   pool: "forks",
   // Clients warn of the faults that tests inject, which would bury the short report.
   execArgv: tier === undefined ? [] : ["--disable-warning=VarveWarning", "--disable-warning=ExperimentalWarning"],
@@ -50,8 +52,8 @@ export default defineConfig({
   root,
   test: {
     globalSetup: "test/runner/bundle.ts",
-    // Many slow tests wait for real timeouts. In the other tiers, further programs already fill CI's two cores.
-    maxWorkers: tier === "slow" ? 3 : 2,
+    // Further programs run beside this one, and fill CI's two cores.
+    maxWorkers: 2,
     teardownTimeout: TEST_MS_MAX,
     projects: [
       { test: { ...native, name: "isolated", include: [...new Set(isolatedTests)] } },
@@ -60,7 +62,7 @@ export default defineConfig({
           ...native,
           name: "shared",
           isolate: false,
-          // The system tier runs these on spare CPU time. Their event limits end a hang.
+          // In the system tier these are long simulations, whose event limits end a hang.
           testTimeout: tier === "system" ? 0 : TEST_MS_MAX,
           execArgv: [...common.execArgv, ...simulationHeapFlags],
           include: tests.filter((file) => !transformedTests.includes(file) && !isolatedTests.includes(file)),

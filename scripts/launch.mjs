@@ -1,6 +1,6 @@
 // The entry point of every npm script; runs on Node 20 or newer. It installs dependencies and
 // rebuilds the bundle when they are stale, then runs the command on the pinned Node 26.
-// Usage: node scripts/launch.mjs start|test|soak|sim|bench|varve|pack|lint|format|generate [ARGUMENTS]
+// Usage: node scripts/launch.mjs start|test|check|ci|soak|sim|bench|varve|pack|lint|format|generate [ARGUMENTS]
 
 import { spawn, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -32,6 +32,8 @@ const BIOME = "node_modules/@biomejs/biome/bin/biome";
 const ENTRIES = {
   start: [bundledSources.start],
   test: ["test/runner/main.ts"],
+  check: ["test/runner/check.ts"],
+  ci: ["test/runner/ci.ts"],
   soak: ["test/runner/soak.ts"],
   sim: ["test/sim/main.ts"],
   bench: ["bench/main.ts"],

@@ -1,52 +1,63 @@
-// A vitest reporter that prints progress and failures, and writes the results and each file's duration to files.
+// A vitest reporter that prints progress and failures, and writes the results to the file VARVE_TEST_REPORT.
 
-import { mkdirSync, writeFileSync } from "node:fs";
-import { relative } from "node:path";
+import { rmSync, writeFileSync } from "node:fs";
+import { relative, sep } from "node:path";
 import type { Reporter, SerializedError, TestModule } from "vitest/node";
+import { logDirectoryOf } from "./child-logs.ts";
 import type { VitestReport } from "./tally.ts";
 
 const progressSteps = 5;
-const directory = "node_modules/.cache/varve-test";
+/** A run of fewer files prints no progress. */
+const progressFilesMin = 100;
 
 export default class BriefReporter implements Reporter {
   readonly #name = process.env.VARVE_TEST_PROGRAM ?? "tests";
-  readonly #durations: (readonly [seconds: number, path: string])[] = [];
   #files = 0;
+  #done = 0;
 
   onTestRunStart(files: readonly unknown[]): void {
     this.#files = files.length;
   }
 
   onTestModuleEnd(file: TestModule): void {
-    const path = relative(process.cwd(), file.moduleId);
+    const path = pathOf(file);
     for (const suite of [file, ...file.children.allSuites()]) printFailure(path, suite.errors());
     for (const test of file.children.allTests("failed"))
       printFailure(`${path} › ${test.fullName}`, test.result().errors ?? []);
-    const { collectDuration, duration } = file.diagnostic();
-    const done = this.#durations.push([(collectDuration + duration) / 1000, path]);
-    if (done % Math.ceil(this.#files / progressSteps) === 0 && done < this.#files)
-      console.log(`       ${this.#name}: ${done} of ${this.#files} files`);
+    const isStep = ++this.#done % Math.ceil(this.#files / progressSteps) === 0 && this.#done < this.#files;
+    if (isStep && this.#files >= progressFilesMin)
+      console.log(`       ${this.#name}: ${this.#done} of ${this.#files} files`);
   }
 
   onTestRunEnd(files: readonly TestModule[], unhandled: readonly SerializedError[]): void {
     printFailure("outside any test", unhandled);
-    const lines = this.#durations.sort(([a], [b]) => b - a).map(([seconds, path]) => `${seconds.toFixed(1)}\t${path}`);
-    mkdirSync(directory, { recursive: true });
-    writeFileSync(`${directory}/${this.#name}-seconds.tsv`, `${lines.join("\n")}\n`);
-    writeFileSync(`${directory}/${this.#name}.json`, JSON.stringify(reportOf(files)));
-    if (process.env.CI === "true") console.log(["slowest files, in seconds:", ...lines.slice(0, 20)].join("\n"));
+    writeFileSync(process.env.VARVE_TEST_REPORT!, JSON.stringify(reportOf(files)));
+    // An error outside any test may come from any file, so the logs of all are kept.
+    if (unhandled.length === 0) removeLogs(files.filter((file) => file.state() === "passed"));
   }
 }
 
+function pathOf(file: TestModule): string {
+  return relative(process.cwd(), file.moduleId).replaceAll(sep, "/");
+}
+
+function removeLogs(files: readonly TestModule[]): void {
+  for (const directory of files.flatMap((file) => logDirectoryOf(file.moduleId) ?? []))
+    rmSync(directory, { recursive: true, force: true });
+}
+
 function reportOf(files: readonly TestModule[]): VitestReport {
-  const testResults = files.map((file) => ({
-    name: file.moduleId,
-    status: file.state(),
-    assertionResults: [...file.children.allTests()].map((test) => ({
+  const testResults = files.map((file) => {
+    const { collectDuration, duration } = file.diagnostic();
+    const seconds = (collectDuration + duration) / 1000;
+    // observe-file.ts sets the CPU time, unless the file failed to load.
+    const { cpuSeconds = seconds } = file.meta() as { readonly cpuSeconds?: number };
+    const assertionResults = [...file.children.allTests()].map((test) => ({
       fullName: test.fullName,
       status: test.result().state,
-    })),
-  }));
+    }));
+    return { name: pathOf(file), status: file.state(), duration: { seconds, cpuSeconds }, assertionResults };
+  });
   return { testResults };
 }
 

@@ -1,29 +1,54 @@
-// Runs one program of a test tier as a child process and counts its results.
+// Runs one program of a test run as a child process, and counts its results.
 
 import { type ChildProcess, spawn } from "node:child_process";
-import { existsSync, readFileSync, rmSync } from "node:fs";
-import { constants, setPriority } from "node:os";
-import { formatTally, type Tally, tallyOfExit, tallyOfSkip, tallyOfVitest, withoutSkips } from "./tally.ts";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { constants, setPriority, tmpdir } from "node:os";
+import { join } from "node:path";
+import { childrenCpuSeconds, type Duration } from "./cpu-time.ts";
+import { failureLogsDirectory, keepFailureLogs } from "./failure-logs.ts";
+import {
+  formatTally,
+  type Tally,
+  tallyOfExit,
+  tallyOfLastLine,
+  tallyOfSkip,
+  tallyOfVitest,
+  type VitestReport,
+  withoutSkips,
+} from "./tally.ts";
 
 export interface Program {
   readonly name: string;
   /** A name that selects this program and its like. */
   readonly group?: string;
-  /** Arguments to Node, relative to the repository root. */
+  /** Runs npm in place of Node. */
+  readonly isNpm?: boolean;
+  /** The command's arguments. Paths are relative to the repository root. */
   readonly args: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** Where reporter.ts writes the results. Without one, the exit code counts as one test. */
-  readonly report?: string;
+  /** Where the counts come from: the file VARVE_TEST_REPORT, or the output's last line. By default the exit code counts as one test. */
+  readonly countedBy?: "report" | "last line";
   /** Streams the output. By default it is printed only on failure. */
   readonly isShown?: boolean;
-  /** Runs at the lowest priority, on the CPU time that its neighbours leave. */
+  /** Runs at a low priority, mostly on the CPU time that its neighbours leave. */
   readonly isBackground?: boolean;
+  /** Records the output of the program's own child processes, to keep it if the program fails. */
+  readonly hasChildLogs?: boolean;
   /** Returns why the program cannot run on this machine, if it cannot. */
   readonly skipReason?: () => string | undefined;
 }
 
+export interface Outcome extends Duration {
+  readonly tally: Tally;
+  /** The duration of each test file or sample of seeds, by its name. */
+  readonly files: ReadonlyMap<string, Duration>;
+}
+
 const timeoutMs = 60 * 60_000;
+/** How long output may still arrive after an exit. A process that a test leaked can hold the pipes open for ever. */
+const drainMs = 2_000;
 const running = new Set<ChildProcess>();
+let countedCpuSeconds = 0;
 
 for (const signal of ["SIGINT", "SIGTERM"] as const) {
   process.once(signal, () => {
@@ -34,26 +59,36 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
 
 /** @param filters Vitest's flags, or parts of test file paths; all files if empty. */
 export function vitestProgram(name: string, env: Record<string, string>, filters: readonly string[] = []): Program {
-  const report = `node_modules/.cache/varve-test/${name}.json`;
   const args = ["node_modules/vitest/vitest.mjs", "run", "--reporter=./test/runner/reporter.ts", ...filters];
-  return { name, args, env: { ...env, VARVE_TEST_PROGRAM: name }, report, isShown: true };
+  const hasChildLogs = env.VARVE_TEST_TIER === "system";
+  return { name, args, env: { ...env, VARVE_TEST_PROGRAM: name }, countedBy: "report", isShown: true, hasChildLogs };
 }
 
-export async function runProgram(program: Program): Promise<Tally> {
-  const { name, report } = program;
+/** Prints one line for the program, and its output if it fails. */
+export async function runProgram(program: Program): Promise<Outcome> {
+  const { name } = program;
   const skipReason = program.skipReason?.();
-  if (skipReason !== undefined) return tallyOfSkip(name, skipReason);
-  if (report !== undefined) rmSync(report, { force: true });
-  const startedAtMs = performance.now();
-  const { code, output } = await run(program);
-  const tally =
-    report === undefined
-      ? tallyOfExit(code)
-      : tallyOfVitest(existsSync(report) ? readFileSync(report, "utf8") : undefined, code);
-  const seconds = ((performance.now() - startedAtMs) / 1000).toFixed(1);
-  console.log(`${tally.failed === 0 ? "ok    " : "FAILED"} ${name} (${seconds} s)`);
-  if (tally.failed > 0 && output !== "") console.log(output.trimEnd());
-  return tally;
+  if (skipReason !== undefined)
+    return { tally: tallyOfSkip(name, skipReason), seconds: 0, cpuSeconds: 0, files: new Map() };
+  const scratch = mkdtempSync(join(tmpdir(), "varve-run-"));
+  try {
+    const reportFile = join(scratch, "report.json");
+    const logs = program.hasChildLogs ? join(scratch, "logs") : undefined;
+    if (logs !== undefined) mkdirSync(logs);
+    const env = { VARVE_TEST_REPORT: reportFile, VARVE_TEST_LOGS: logs };
+    const { code, output, ...duration } = await run(program, env);
+    const report = existsSync(reportFile) ? (JSON.parse(readFileSync(reportFile, "utf8")) as VitestReport) : undefined;
+    const tally = tallyOf(program, code, output, report);
+    console.log(`${tally.failed === 0 ? "ok    " : "FAILED"} ${name} (${duration.seconds.toFixed(1)} s)`);
+    if (tally.failed > 0) {
+      if (!program.isShown && output !== "") console.log(output.trimEnd());
+      keepFailureLogs(name, output, logs);
+    }
+    const files = (report?.testResults ?? []).map(({ name, duration }) => [name, duration] as const);
+    return { tally, ...duration, files: new Map(files) };
+  } finally {
+    rmSync(scratch, { recursive: true, force: true, maxRetries: 3 });
+  }
 }
 
 /** Prints `N passed, N failed, N skipped` and sets the exit code. With CI=true a skip is a failure. */
@@ -61,32 +96,65 @@ export function finish(tally: Tally): void {
   for (const line of new Set(tally.skipReasons)) console.log(`skipped: ${line}`);
   const total = process.env.CI === "true" ? withoutSkips(tally) : tally;
   if (total.skipped < tally.skipped) console.log("CI=true: skipped tests count as failures");
+  const logs = failureLogsDirectory();
+  if (logs !== undefined) console.log(`the logs of the failed tests are in ${logs}`);
   console.log(formatTally(total));
   process.exitCode = total.failed === 0 ? 0 : 1;
 }
 
-function run({
-  args,
-  env,
-  isShown,
-  isBackground,
-}: Program): Promise<{ readonly code: number; readonly output: string }> {
+function tallyOf({ countedBy }: Program, code: number, output: string, report: VitestReport | undefined): Tally {
+  if (countedBy === "report") return tallyOfVitest(report, code);
+  return countedBy === "last line" ? tallyOfLastLine(output, code) : tallyOfExit(code);
+}
+
+interface Exit extends Duration {
+  readonly code: number;
+  readonly output: string;
+}
+
+function run({ isNpm, args, env, isShown, isBackground }: Program, moreEnv: NodeJS.ProcessEnv): Promise<Exit> {
   return new Promise((resolve) => {
-    const output: Buffer[] = [];
-    const child = spawn(process.execPath, args, {
-      env: { ...process.env, ...env },
-      stdio: isShown ? ["ignore", "inherit", "inherit"] : ["ignore", "pipe", "pipe"],
+    const startedAtMs = performance.now();
+    const child = spawn(isNpm ? "npm" : process.execPath, args, {
+      env: { ...process.env, ...moreEnv, ...env },
+      stdio: ["ignore", "pipe", "pipe"],
+      // On Windows, npm is a .cmd file and needs a shell.
+      shell: isNpm === true && process.platform === "win32",
       timeout: timeoutMs,
     });
     running.add(child);
-    if (isBackground && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW);
-    child.stdout?.on("data", (chunk: Buffer) => output.push(chunk));
-    child.stderr?.on("data", (chunk: Buffer) => output.push(chunk));
-    child.on("error", (error) => output.push(Buffer.from(`${error.message}\n`)));
+    if (isBackground && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_BELOW_NORMAL);
+    const output: Buffer[] = [];
+    const collect = (chunk: Buffer) => {
+      output.push(chunk);
+      if (isShown) process.stdout.write(chunk);
+    };
+    child.stdout.on("data", collect);
+    child.stderr.on("data", collect);
+    child.on("error", (error) => collect(Buffer.from(`${error.message}\n`)));
+    let cpuSeconds: number | undefined;
+    child.on("exit", () => {
+      cpuSeconds = takeChildrenCpuSeconds();
+      setTimeout(() => {
+        child.stdout.destroy();
+        child.stderr.destroy();
+      }, drainMs).unref();
+    });
     child.on("close", (code, signal) => {
       running.delete(child);
-      if (signal !== null) output.push(Buffer.from(`ended by ${signal}\n`));
-      resolve({ code: code ?? 1, output: Buffer.concat(output).toString() });
+      if (signal !== null) collect(Buffer.from(`ended by ${signal}\n`));
+      const seconds = (performance.now() - startedAtMs) / 1000;
+      const text = Buffer.concat(output).toString();
+      resolve({ code: code ?? 1, output: text, seconds, cpuSeconds: cpuSeconds ?? seconds });
     });
   });
+}
+
+/** The CPU seconds of the children that have exited since the last call. */
+function takeChildrenCpuSeconds(): number | undefined {
+  const total = childrenCpuSeconds();
+  if (total === undefined) return undefined;
+  const added = total - countedCpuSeconds;
+  countedCpuSeconds = total;
+  return added;
 }

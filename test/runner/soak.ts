@@ -126,7 +126,7 @@ if (unknown.length > 0) {
 
 let tally = nothing;
 for (const program of programsOf(positionals.length > 0 ? positionals : Object.keys(steps))) {
-  tally = sum(tally, await runProgram(program));
+  tally = sum(tally, (await runProgram(program)).tally);
   if (performance.now() >= deadlineMs) break;
 }
 finish(tally);

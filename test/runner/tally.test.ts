@@ -1,9 +1,18 @@
 // How program outcomes add up to the summary line of `npm test`.
 
 import { expect, test } from "vitest";
-import { formatTally, nothing, sum, tallyOfExit, tallyOfSkip, tallyOfVitest, withoutSkips } from "./tally.ts";
+import {
+  formatTally,
+  nothing,
+  sum,
+  tallyOfExit,
+  tallyOfLastLine,
+  tallyOfSkip,
+  tallyOfVitest,
+  withoutSkips,
+} from "./tally.ts";
 
-const report = (...files: object[]) => JSON.stringify({ testResults: files });
+const report = (...files: object[]) => ({ testResults: files });
 const file = (status: string, ...statuses: string[]) => ({
   name: "a.test.ts",
   status,
@@ -44,4 +53,11 @@ test("skips count as failures when they are not allowed", () => {
   expect(formatTally(tally)).toBe("1 passed, 0 failed, 1 skipped");
   expect(formatTally(withoutSkips(tally))).toBe("1 passed, 1 failed, 0 skipped");
   expect(formatTally(nothing)).toBe("0 passed, 0 failed, 0 skipped");
+});
+
+test("a nested run is counted by its last line, and as one failure without it", () => {
+  const count = (output: string, code: number) => formatTally(tallyOfLastLine(output, code));
+  expect(count("ok     unit\n7 passed, 2 failed, 1 skipped\n", 1)).toBe("7 passed, 2 failed, 1 skipped");
+  expect(count("7 passed, 0 failed, 0 skipped\n", 1)).toBe("7 passed, 1 failed, 0 skipped");
+  expect(count("7 passed, 0 failed, 0 skipped\nended by SIGKILL\n", 0)).toBe("0 passed, 1 failed, 0 skipped");
 });

@@ -1,4 +1,6 @@
-// Counts passed, failed and skipped tests from exit codes and vitest reports.
+// Counts passed, failed and skipped tests from exit codes, summary lines and vitest reports.
+
+import type { Duration } from "./cpu-time.ts";
 
 export interface Tally {
   readonly passed: number;
@@ -36,32 +38,43 @@ export function formatTally(tally: Tally): string {
   return `${tally.passed} passed, ${tally.failed} failed, ${tally.skipped} skipped`;
 }
 
-/** What reporter.ts writes. */
+/** Reads the line of `formatTally` that ends `output`. A run that failed without a failed test counts as one failure. */
+export function tallyOfLastLine(output: string, code: number): Tally {
+  const match = /^(\d+) passed, (\d+) failed, (\d+) skipped\s*$(?![\s\S])/m.exec(output);
+  const [passed = 0, failed = 0, skipped = 0] = match?.slice(1).map(Number) ?? [];
+  return failingIfUnexplained({ passed, failed, skipped, skipReasons: [] }, code);
+}
+
+/** What reporter.ts writes. A batch of seeds writes it too, with each kind of seed as a file. */
 export interface VitestReport {
   readonly testResults: readonly {
     readonly name: string;
     readonly status: string;
+    readonly duration: Duration;
     readonly assertionResults: readonly { readonly fullName: string; readonly status: string }[];
   }[];
 }
 
 /**
- * @param report a `VitestReport` as JSON, if one was written.
+ * @param report undefined if vitest ended before it wrote one.
  * @param code vitest's exit code. A failure outside any test, such as an unhandled rejection or a
  * file that does not load, counts as one failed test.
  */
-export function tallyOfVitest(report: string | undefined, code: number): Tally {
+export function tallyOfVitest(report: VitestReport | undefined, code: number): Tally {
   let tally = nothing;
-  if (report !== undefined) {
-    for (const file of (JSON.parse(report) as VitestReport).testResults) {
-      if (file.assertionResults.length === 0 && file.status === "failed") tally = sum(tally, tallyOfExit(1));
-      for (const test of file.assertionResults) {
-        if (test.status === "passed") tally = sum(tally, tallyOfExit(0));
-        else if (test.status === "failed") tally = sum(tally, tallyOfExit(1));
-        else tally = sum(tally, tallyOfSkip(`${file.name} › ${test.fullName}`, `marked "${test.status}" in its file`));
-      }
+  for (const file of report?.testResults ?? []) {
+    if (file.assertionResults.length === 0 && file.status === "failed") tally = sum(tally, tallyOfExit(1));
+    for (const test of file.assertionResults) {
+      if (test.status === "passed") tally = sum(tally, tallyOfExit(0));
+      else if (test.status === "failed") tally = sum(tally, tallyOfExit(1));
+      else tally = sum(tally, tallyOfSkip(`${file.name} › ${test.fullName}`, `marked "${test.status}" in its file`));
     }
   }
-  const isUnexplained = tally.failed === 0 && (code !== 0 || tally.passed === 0);
+  return failingIfUnexplained(tally, code);
+}
+
+/** Adds a failure if no test failed, although the program did or no test was found. */
+function failingIfUnexplained(tally: Tally, code: number): Tally {
+  const isUnexplained = tally.failed === 0 && (code !== 0 || tally.passed + tally.skipped === 0);
   return isUnexplained ? sum(tally, tallyOfExit(1)) : tally;
 }

@@ -5,13 +5,10 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { countOf, parseFlags } from "../support/flags.ts";
 import { toNdjson } from "../support/workload/history.ts";
+import { runBatches } from "./batches.ts";
 import { runBugs } from "./bugs/run.ts";
-import { Report } from "./report.ts";
 import { runSeed, type SeedKind } from "./run-seed.ts";
-import { runSeeds } from "./workers.ts";
 
-/** One seed in this many runs twice, to check determinism. */
-const seedsPerRepeat = 100;
 const usage =
   "npm run sim -- [--seeds N] [--cluster [--kafka | --secure | --delivery | --mqtt | --amqp | --queues | --tiered]] [--first-seed N] [--jobs N] [--trace], or --bugs [part of a name …]";
 const traceDirectory = "node_modules/.cache/varve-sim";
@@ -49,12 +46,8 @@ async function main(): Promise<number> {
   const kind = variants[0] ?? (values.cluster ? "cluster" : "broker");
   if (values.trace) return trace(first, kind);
   const jobs = Math.max(1, countOf("jobs", values.jobs));
-  const report = new Report(kind, performance.now(), (text) => process.stdout.write(text));
-  await runSeeds({ kind, seeds, jobs, done: (outcome) => report.add(outcome) });
-  const repeats = seeds.filter((_, at) => at % seedsPerRepeat === 0);
-  await runSeeds({ kind, seeds: repeats, jobs, done: (outcome) => report.addRepeat(outcome) });
-  process.stdout.write(report.text(performance.now()));
-  return report.isGood ? 0 : 1;
+  const [result] = await runBatches([{ kind, seeds }], jobs);
+  return result!.isGood ? 0 : 1;
 }
 
 async function trace(seed: number, kind: SeedKind): Promise<number> {

@@ -1,6 +1,7 @@
 // A worker process: runs each seed that its parent sends and replies with the outcome.
 
-import { runSeed, type SeedKind } from "./run-seed.ts";
+import { totalCpuSeconds } from "../runner/cpu-time.ts";
+import { runSeed, type SeedKind, type SeedOutcome } from "./run-seed.ts";
 import { startWatchdog } from "./watchdog.ts";
 
 export interface SeedRequest {
@@ -8,10 +9,18 @@ export interface SeedRequest {
   readonly kind: SeedKind;
 }
 
+export interface SeedResponse {
+  readonly outcome: SeedOutcome;
+  readonly cpuSeconds: number;
+}
+
 /** A seed normally takes seconds, so these limits only catch hangs. */
 const watch = startWatchdog({ cpuMsMax: 300_000, idleMsMax: 300_000 });
 
 process.on("message", ({ seed, kind }: SeedRequest) => {
-  void watch(() => runSeed(seed, kind)).then(({ outcome }) => process.send?.(outcome));
+  const cpuSecondsAtStart = totalCpuSeconds();
+  void watch(() => runSeed(seed, kind)).then(({ outcome }) =>
+    process.send?.({ outcome, cpuSeconds: totalCpuSeconds() - cpuSecondsAtStart } satisfies SeedResponse),
+  );
 });
 process.on("disconnect", () => process.exit(0));

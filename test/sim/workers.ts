@@ -1,10 +1,11 @@
 // Runs seeds in worker processes, to use all cores and to contain hangs and out-of-memory crashes.
 
 import { type ChildProcess, fork } from "node:child_process";
+import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { simulationHeapFlags } from "../runner/heap-flags.ts";
-import type { SeedKind, SeedOutcome } from "./run-seed.ts";
-import type { SeedRequest } from "./worker.ts";
+import type { SeedOutcome } from "./run-seed.ts";
+import type { SeedRequest, SeedResponse } from "./worker.ts";
 
 /**
  * Workers are recycled because each seed leaks about 30 MB: Node retains the listeners of a
@@ -14,25 +15,24 @@ const seedsPerProcessMax = 30;
 const execArgv = [...process.execArgv, ...simulationHeapFlags];
 
 export interface WorkersOptions {
-  readonly kind: SeedKind;
-  readonly seeds: readonly number[];
+  readonly requests: readonly SeedRequest[];
   readonly jobs: number;
-  readonly done: (outcome: SeedOutcome) => void;
+  readonly done: (request: SeedRequest, response: SeedResponse) => void;
 }
 
 /** Resolves when every seed has an outcome. A worker that crashes, or that its watchdog kills, counts as a violation. */
-export async function runSeeds({ kind, seeds, jobs, done }: WorkersOptions): Promise<void> {
-  const waiting = seeds.values();
-  await Promise.all(Array.from({ length: Math.min(jobs, seeds.length) }, () => runNext(kind, waiting, done)));
+export async function runSeeds({ requests, jobs, done }: WorkersOptions): Promise<void> {
+  const waiting = requests.values();
+  await Promise.all(Array.from({ length: Math.min(jobs, requests.length) }, () => runNext(waiting, done)));
 }
 
 /** Runs seeds until none is left. The worker is reused because JIT warm-up takes seconds. */
-async function runNext(kind: SeedKind, waiting: Iterable<number>, done: (outcome: SeedOutcome) => void): Promise<void> {
+async function runNext(waiting: Iterable<SeedRequest>, done: WorkersOptions["done"]): Promise<void> {
   let child: ChildProcess | undefined;
   let seedsOfChild = 0;
-  for (const seed of waiting) {
+  for (const request of waiting) {
     if (seedsOfChild === seedsPerProcessMax) {
-      child?.disconnect();
+      await endWorker(child);
       child = undefined;
     }
     if (child === undefined) {
@@ -43,24 +43,33 @@ async function runNext(kind: SeedKind, waiting: Iterable<number>, done: (outcome
       seedsOfChild = 0;
     }
     seedsOfChild += 1;
-    const outcome = await runInWorker(child, { seed, kind });
-    if (outcome.hash === "") {
+    const response = await runInWorker(child, request);
+    if (response.outcome.hash === "") {
       child.kill("SIGKILL");
       child = undefined;
     }
-    done(outcome);
+    done(request, response);
   }
-  child?.disconnect();
+  await endWorker(child);
 }
 
-function runInWorker(child: ChildProcess, request: SeedRequest): Promise<SeedOutcome> {
+async function endWorker(child: ChildProcess | undefined): Promise<void> {
+  if (child === undefined || !child.connected) return;
+  child.disconnect();
+  await once(child, "exit");
+}
+
+function runInWorker(child: ChildProcess, request: SeedRequest): Promise<SeedResponse> {
   return new Promise((resolve) => {
     const exited = (code: number | null, signal: string | null) =>
-      settle(failedOutcome(request.seed, `its process ended with ${signal ?? `code ${code}`}`));
-    const settle = (outcome: SeedOutcome): void => {
+      settle({
+        outcome: failedOutcome(request.seed, `its process ended with ${signal ?? `code ${code}`}`),
+        cpuSeconds: 0,
+      });
+    const settle = (response: SeedResponse): void => {
       child.off("message", settle);
       child.off("exit", exited);
-      resolve(outcome);
+      resolve(response);
     };
     child.once("message", settle);
     child.once("exit", exited);

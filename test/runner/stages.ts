@@ -1,0 +1,281 @@
+// The stages of a test run: which files and programs each holds, and how long it may take.
+
+import { packageDirectories } from "../../scripts/workspace.mjs";
+import { whyNoEngine } from "../system/compose/compose-engine.ts";
+import { type Program, vitestProgram } from "./run-program.ts";
+import { seedSamples } from "./seeds.ts";
+import { type Tier, tierOf } from "./tiers.ts";
+import { typeChecks } from "./type-checks.ts";
+
+/** How a stage's tests use the machine. queue.ts decides from it how many run at once. */
+export type Load =
+  /** Starts servers and clients as processes, and often waits for their timeouts. */
+  | "processes"
+  /** Runs in one process, but may depend on real timers. */
+  | "real-time"
+  /** Runs on simulated time, so its result does not depend on the CPU time that it gets. */
+  | "simulated";
+
+export interface Stage {
+  readonly name: string;
+  readonly tier: Tier;
+  readonly load: Load;
+  /** The limit for the summed seconds of the stage's jobs. A stage that exceeds it is named, but does not fail. */
+  readonly budgetSeconds: number;
+  /** Matches the stage's test files among those of its tier. See `stageOf` for files that match several stages. */
+  readonly files?: RegExp;
+  /** Names from seeds.ts. A stage has either these or test files. */
+  readonly samples?: readonly string[];
+  readonly programs?: readonly Program[];
+}
+
+/** A stage of `.ci/run full`. A plain `.ci/run` includes it only if one of its paths has changed. */
+export interface Part extends Stage {
+  /** Prefixes of the paths that belong to the part, besides its test files. */
+  readonly paths: readonly string[];
+  /** What `.ci/run` must install or start for this part, beyond what all stages get. */
+  readonly tool?: "containers" | "kubernetes";
+}
+
+/** The wall-clock limit of `.ci/run` without parts. It leaves 5 of CI's 30 minutes free. */
+export const ciBudgetSeconds = 25 * 60;
+
+const biome = "node_modules/@biomejs/biome/bin/biome";
+/** Biome's rules that analyse the whole project, which takes a third of its time. */
+const projectRules = ["nursery/noFloatingPromises", "nursery/noMisusedPromises", "suspicious/noImportCycles"];
+
+/** What `npm test` runs. One program holds all of its test files. */
+export const fastStage: Stage = {
+  name: "checks",
+  tier: "fast",
+  load: "real-time",
+  budgetSeconds: 180,
+  programs: [
+    vitestProgram("unit", { VARVE_TEST_TIER: "fast" }),
+    ...typeChecks(packageDirectories(".")),
+    { name: "style", args: [biome, "check", ...projectRules.map((rule) => `--skip=${rule}`), "."] },
+    { name: "sim broker", args: ["test/sim/main.ts", "--first-seed", "22"] },
+  ],
+};
+
+/** What every `.ci/run` runs after `npm test`. */
+export const stages: readonly Stage[] = [
+  {
+    name: "lint",
+    tier: "slow",
+    load: "simulated",
+    budgetSeconds: 90,
+    files: /^test\/tidy\//,
+    programs: [
+      ...typeChecks(["scripts", "bench"]),
+      {
+        name: "promises and cycles",
+        group: "style",
+        args: [biome, "lint", ...projectRules.map((rule) => `--only=${rule}`), "."],
+      },
+    ],
+  },
+  { name: "scenarios", tier: "slow", load: "simulated", budgetSeconds: 270, files: /^test\/sim\/scenarios\// },
+  { name: "packages", tier: "slow", load: "real-time", budgetSeconds: 1500, files: /^packages\// },
+  { name: "integration", tier: "slow", load: "real-time", budgetSeconds: 660, files: /^test\// },
+  {
+    name: "seeds",
+    tier: "system",
+    load: "simulated",
+    budgetSeconds: 720,
+    samples: Object.keys(seedSamples),
+    programs: [{ name: "sim state", args: ["test/sim/state/main.ts", "2"] }],
+  },
+  {
+    name: "crashes",
+    tier: "system",
+    load: "simulated",
+    budgetSeconds: 120,
+    files: /^packages\/(storage|controller)\//,
+  },
+  {
+    name: "kills",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 600,
+    files: /^test\/system\/kills\/|kills\.test\.ts$/,
+  },
+  {
+    name: "upgrade",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 120,
+    files: /^test\/system\/upgrade\//,
+  },
+  {
+    name: "install",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 120,
+    programs: [{ name: "installed tarballs", args: ["test/system/published/tarballs.ts"] }],
+  },
+  {
+    name: "browser",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 40,
+    files: /^packages\/gateways\/console\//,
+  },
+  {
+    name: "clients",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 400,
+    files: /^packages\/gateways\/|^test\/system\/(kafka-clients|gateways)\//,
+  },
+  {
+    name: "processes",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 70,
+    files: /./,
+  },
+];
+
+export const parts: readonly Part[] = [
+  {
+    name: "kafka-clients",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 520,
+    files: /^test\/system\/(compat\/|kafka-clients\/(java|python|kcat|platformatic|security|compressed-batches)\.test)/,
+    programs: [{ name: "kafka fuzz", args: ["test/system/kafka-fuzz/main.ts", "--frames", "20000"] }],
+    paths: [
+      "packages/base/record/src/",
+      "packages/transports/kafka/src/",
+      "test/system/kafka-clients/",
+      "test/system/kafka-fuzz/",
+    ],
+  },
+  {
+    name: "kafka-tools",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 210,
+    files: /^test\/system\/(state\/|kafka-clients\/(connect|migration|mirror-source)\.test)/,
+    paths: [
+      "packages/client/src/state/",
+      "packages/mirror/src/",
+      "packages/transports/kafka/src/source/",
+      "test/peers/kafka/",
+      "test/system/kafka-clients/migration/",
+      "test/system/state/",
+    ],
+  },
+  {
+    name: "http-tools",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 160,
+    files: /^packages\/gateways\/http\/test\/system\/(openapi\/|nginx\.test)/,
+    paths: ["deploy/nginx.conf", "packages/gateways/http/", "packages/gateways/rest-api/"],
+  },
+  {
+    name: "gateway-extras",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 150,
+    files: /^test\/system\/protocols\/|^packages\/gateways\/.*\/(tls|backlog|records|signatures)\.test/,
+    paths: ["packages/gateways/", "packages/transports/listener/", "packages/transports/security/"],
+  },
+  {
+    name: "commands",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 540,
+    files: /^test\/system\/(cli\/|brokers\/|launch\.test)/,
+    paths: [
+      "examples/",
+      "packages/cli/src/",
+      "packages/tools/local-cluster/src/",
+      "scripts/launch.mjs",
+      "scripts/program.mjs",
+      "test/system/brokers/",
+    ],
+  },
+  {
+    name: "node-faults",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 300,
+    files:
+      /^packages\/transports\/|^test\/system\/(backup|bad-input|security|acl-limit|few-descriptors|last-copy|slow-link)[/.]/,
+    paths: [
+      "packages/backup/src/",
+      "packages/base/runtime/src/node/",
+      "packages/server/src/",
+      "packages/storage/log/src/",
+      "packages/transports/grpc/src/",
+      "packages/transports/security/src/",
+      "test/support/backup/",
+    ],
+  },
+  {
+    name: "applications",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 120,
+    files: /^test\/system\/(bullmq|group-blocking|type-errors|unruly-worker)[/.]/,
+    paths: ["packages/client/src/", "test/system/bullmq/", "test/system/unruly-worker.ts"],
+  },
+  {
+    name: "releases",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 330,
+    files: /^test\/system\/upgrade\/(?!(last-release|released-names)\.test)/,
+    paths: ["docs/production.md", "proto/", "test/system/upgrade/"],
+  },
+  {
+    name: "routes",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 560,
+    programs: [{ name: "published packages", args: ["test/system/published/main.ts"] }],
+    paths: ["docs/recipes/", "scripts/packaging/", "test/system/published/", "test/system/recipes/"],
+  },
+  {
+    name: "screens",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 360,
+    files: /^packages\/gateways\/console\/test\/system\/(?!jobs\.test)/,
+    paths: ["packages/gateways/console/", "test/support/clients/browser.ts"],
+  },
+  {
+    name: "compose",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 320,
+    programs: [{ name: "compose", args: ["test/system/compose/compose.ts"], skipReason: whyNoEngine }],
+    paths: [".dockerignore", "deploy/Dockerfile", "deploy/compose", "scripts/image.ts", "test/system/compose/"],
+    tool: "containers",
+  },
+  {
+    name: "kubernetes",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 160,
+    files: /^test\/system\/kubernetes\//,
+    paths: ["deploy/helm/", "test/peers/kubernetes/", "test/system/kubernetes/"],
+    tool: "kubernetes",
+  },
+];
+
+/** The stage of a test file: the part that matches it, or else the first stage that does. */
+export function stageOf(path: string): Stage {
+  const tier = tierOf(path);
+  return [...parts, ...stages].find((stage) => stage.tier === tier && stage.files?.test(path)) ?? fastStage;
+}
+
+/** The parts that own one of the `changed` paths. */
+export function partsOwning(changed: readonly string[]): readonly Part[] {
+  const owns = (part: Part, path: string) =>
+    part.paths.some((prefix) => path.startsWith(prefix)) || (path.endsWith(".test.ts") && stageOf(path) === part);
+  return parts.filter((part) => changed.some((path) => owns(part, path)));
+}
