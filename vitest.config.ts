@@ -13,7 +13,8 @@ const TEST_MS_MAX = 120_000;
 const root = import.meta.dirname;
 const tier = process.env.VARVE_TEST_TIER;
 const tests =
-  process.env.VARVE_TEST_FILES?.split(",") ?? testFiles().filter((file) => tier === undefined || tierOf(file) === tier);
+  process.env.VARVE_TEST_FILES?.split("\n") ??
+  testFiles().filter((file) => tier === undefined || tierOf(file) === tier);
 
 /** Node loads the source itself, in about half the time. Vite transforms a test that mocks a module or imports JSX. */
 const transformedTests = testsMatching(/\bvi\.(?:mock|doMock)\(|\.tsx";/);

@@ -46,7 +46,7 @@ jobs:
           read -ra arguments <<<"$ARGUMENTS"
           .ci/run "${arguments[@]}"
       - name: Keep the logs of failed tests
-        if: failure()
+        if: failure() || cancelled()
         uses: actions/upload-artifact@v7
         with:
           name: failed-test-logs

@@ -1,8 +1,8 @@
-// Which slow tests and seeds `npm run check` runs for a change.
+// Which slow tests and seeds `npm run check` runs for a change, and which parts CI adds.
 
 import { expect, test } from "vitest";
 import { repository } from "../tidy/tree.ts";
-import { itemsAffectedBy, packagesOf, testsOfDirectory } from "./affected.ts";
+import { itemsAffectedBy, packagesOf, partsAffectedBy, testsOfDirectory } from "./affected.ts";
 import { allItems } from "./work.ts";
 
 const namesFor = (...changed: string[]) => itemsAffectedBy(changed).map(({ name }) => name);
@@ -26,6 +26,18 @@ test("a change to the log selects its crash test, and a changed slow test select
 test("any change selects the project-wide lint rules, and no change selects nothing", () => {
   expect(namesFor("LICENSE")).toContain("promises and cycles");
   expect(namesFor()).toEqual([]);
+});
+
+test("changed test code selects the slow tests that import it", () => {
+  expect(namesFor("test/support/protocols/drivers.ts")).toContain("test/integration/protocols/access.test.ts");
+});
+
+test("a change selects the parts that own it, or whose tests import it", () => {
+  const partsFor = (...changed: string[]) => partsAffectedBy(changed).map(({ name }) => name);
+  expect(partsFor("deploy/helm/values.yaml", "deploy/compose.secure.yaml")).toEqual(["compose", "kubernetes"]);
+  expect(partsFor("test/system/cli/up.test.ts")).toEqual(["commands"]);
+  expect(partsFor("test/system/load-clients.ts")).toEqual(expect.arrayContaining(["compose", "kubernetes"]));
+  expect(partsFor("packages/broker/src/index.ts", "README.md")).toEqual([]);
 });
 
 test("each changed package is named once", () => {

@@ -1,11 +1,12 @@
-// Chooses the slow tests and seeds for a set of changed files.
+// Chooses the slow tests, the seeds and the parts of CI for a set of changed files.
 //
-// The choice is by directory. Imports would not narrow it, since most tests load most of the source.
+// Changed source counts by its directory: imports would not narrow the choice, since most tests load most of the
+// source. Changed test code selects the tests that import it.
 
 import { basename } from "node:path";
 import { packageOf } from "../tidy/tree.ts";
-import { fastStage } from "./stages.ts";
-import { filesAbout } from "./tiers.ts";
+import { fastStage, type Part, parts } from "./stages.ts";
+import { filesAbout, usesTestCode } from "./tiers.ts";
 import { allItems, type Item } from "./work.ts";
 
 const scenarios = "test/sim/scenarios/";
@@ -55,6 +56,8 @@ export const testsOfDirectory: Readonly<Record<string, readonly string[]>> = {
   "docs/": ["test/docs/", "test/integration/limits-page"],
   "README.md": ["test/docs/"],
   "proto/": ["packages/base/proto/test/"],
+  "test/runner/seeds.ts": ["sim "],
+  "test/support/workload/": ["sim seeds", "sim clusters"],
   "test/sim/": ["sim ", "test/sim/"],
 };
 
@@ -64,19 +67,38 @@ export function packagesOf(changed: readonly string[]): readonly string[] {
   return [...new Set(directories.filter((directory) => directory.startsWith("packages/")))].sort();
 }
 
-/** Leaves out the fast tier, which always runs, and the tests that need other programs than Node. */
+/** The slow tests and seeds that `npm run check` runs after `npm test`. Tests of real processes are left to CI. */
 export function itemsAffectedBy(changed: readonly string[]): readonly Item[] {
   if (changed.length === 0) return [];
   const packages = packagesOf(changed);
-  const named = new Set([...changed, ...packages.flatMap((directory) => filesAbout(basename(directory)))]);
+  const named = new Set(packages.flatMap((directory) => filesAbout(basename(directory))));
   const prefixes = [
     ...packages.flatMap((directory) => [`${directory}/test/`, `sim ${basename(directory)}`]),
     ...Object.entries(testsOfDirectory).flatMap(([directory, tests]) =>
       changed.some((path) => path.startsWith(directory)) ? tests : [],
     ),
   ];
-  // Any change can break the rules that span the project.
-  const isAffected = ({ name, stage }: Item) =>
-    named.has(name) || prefixes.some((prefix) => name.startsWith(prefix)) || stage.name === "lint";
+  const files = new Set(changed);
+  const isAffected = (item: Item) =>
+    // Any change can break the rules that span the project.
+    item.stage.name === "lint" ||
+    named.has(item.name) ||
+    prefixes.some((prefix) => item.name.startsWith(prefix)) ||
+    usesTestCode(entryOf(item), files);
   return allItems().filter((item) => item.stage !== fastStage && item.stage.load !== "processes" && isAffected(item));
+}
+
+/** The parts of `.ci/run full` that own one of the `changed` paths, or whose tests import one. */
+export function partsAffectedBy(changed: readonly string[]): readonly Part[] {
+  const [items, files] = [allItems(), new Set(changed)];
+  return parts.filter(
+    (part) =>
+      part.paths.some((prefix) => changed.some((path) => path.startsWith(prefix))) ||
+      items.some((item) => item.stage === part && usesTestCode(entryOf(item), files)),
+  );
+}
+
+/** The path of a test file, or of a program's script. */
+function entryOf({ name, program }: Item): string {
+  return program?.args[0] ?? name;
 }

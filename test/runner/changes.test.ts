@@ -66,6 +66,12 @@ test("without a main branch, a short history counts from its first commit", () =
   expect(repository.changesSinceMain().paths).toEqual(["second"]);
 });
 
+test("a shallow clone is an error, and does not pass for one without changes", () => {
+  const directory = emptyDirectory();
+  cloneWith("first", "second").git("clone", "--depth=1", "--no-local", ".", directory);
+  expect(() => new Repository(directory).changesToVerify()).toThrow("run git fetch --unshallow");
+});
+
 test("an unknown base, or a directory that is no clone, is an error", () => {
   expect(() => cloneWith("first").repository.changesSince("--all")).toThrow('"--all" is not a commit');
   expect(() => new Repository(emptyDirectory()).changesSinceMain()).toThrow(GitError);

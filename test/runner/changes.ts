@@ -24,7 +24,7 @@ export class Repository {
   }
 
   /**
-   * The changes since the history of HEAD left that of `base`. Later commits of `base` do not count.
+   * The changes since the merge base of HEAD and `base`. Later commits of `base` do not count.
    * @throws {GitError} if `base` names no commit that shares history with HEAD.
    */
   changesSince(base: string): Changes {
@@ -51,9 +51,10 @@ export class Repository {
   }
 
   #recentChanges(): Changes {
-    const commit = this.#git("rev-list", "--first-parent", `--max-count=${recentCommits + 1}`, "HEAD")
-      .split("\n")
-      .at(-1)!;
+    const commits = this.#git("rev-list", "--first-parent", `--max-count=${recentCommits + 1}`, "HEAD").split("\n");
+    if (commits.length <= recentCommits && this.#git("rev-parse", "--is-shallow-repository") === "true")
+      throw new GitError(`this clone lacks the last ${recentCommits} commits; run git fetch --unshallow`);
+    const commit = commits.at(-1)!;
     return {
       since: `${commit.slice(0, 8)}, up to ${recentCommits} commits ago`,
       paths: this.#pathsChangedSince(commit),

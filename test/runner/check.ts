@@ -1,11 +1,10 @@
 // `npm run check`: runs `npm test`, and then the slow tests and seeds of the packages that have changed.
 
 import { parseFlags } from "../support/flags.ts";
-import { itemsAffectedBy, packagesOf } from "./affected.ts";
+import { itemsAffectedBy, packagesOf, partsAffectedBy } from "./affected.ts";
 import { changesOrExit } from "./changes.ts";
 import { runItems, runNpmTest, tallyOf } from "./run-items.ts";
 import { finish } from "./run-program.ts";
-import { partsOwning } from "./stages.ts";
 
 const { values } = parseFlags("npm run check -- [--base COMMIT] [--list]", {
   options: { base: { type: "string" }, list: { type: "boolean", default: false } },
@@ -15,7 +14,7 @@ const { since, paths } = changesOrExit("npm run check", (repository) =>
   values.base === undefined ? repository.changesSinceMain() : repository.changesSince(values.base),
 );
 const items = itemsAffectedBy(paths);
-const parts = partsOwning(paths).map(({ name }) => name);
+const parts = partsAffectedBy(paths).map(({ name }) => name);
 
 console.log(`files changed since ${since}: ${paths.length}; packages: ${packagesOf(paths).join(", ") || "none"}`);
 if (paths.length === 0) console.log("to check commits that are already on that branch, add -- --base COMMIT");

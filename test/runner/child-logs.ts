@@ -49,7 +49,7 @@ function record(child: ChildProcess, pathPrefix: string, testName = "(none)"): v
       if (bytesLeft <= 0) note(`the rest of ${name} is left out`);
     });
   }
-  child.once("close", (code, signal) => note(`ended with ${signal ?? code}`));
+  child.prependOnceListener("close", (code, signal) => note(`ended with ${signal ?? code}`));
   child.once("exit", () => linkSupervisorLog(child.spawnargs, `${pathPrefix}-up.log`));
 }
 

@@ -1,11 +1,12 @@
 // The tests of `.ci/run`, which installs their tools first. Prints each stage's time against its budget.
 
 import { parseFlags } from "../support/flags.ts";
+import { partsAffectedBy } from "./affected.ts";
 import { changesOrExit } from "./changes.ts";
 import { runItems, runNpmTest, tallyOf } from "./run-items.ts";
 import { finish } from "./run-program.ts";
 import { formatStageReport } from "./stage-report.ts";
-import { ciBudgetSeconds, type Part, parts, partsOwning, type Stage, stages } from "./stages.ts";
+import { ciBudgetSeconds, type Part, parts, type Stage, stages } from "./stages.ts";
 import { allItems } from "./work.ts";
 
 const partNames = parts.map(({ name }) => name);
@@ -33,7 +34,7 @@ function planOf([mode, ...names]: readonly string[], base: string | undefined): 
     const { since, paths } = changesOrExit(".ci/run", (repository) =>
       base === undefined ? repository.changesToVerify() : repository.changesSince(base),
     );
-    return { hasStages: true, parts: partsOwning(paths), reason: `parts with changes since ${since}` };
+    return { hasStages: true, parts: partsAffectedBy(paths), reason: `parts with changes since ${since}` };
   }
   const unknown = mode === "full" ? names.filter((name) => !partNames.includes(name)) : [mode];
   if (unknown.length > 0 || base !== undefined) {

@@ -26,7 +26,10 @@ export interface Program {
   /** The command's arguments. Paths are relative to the repository root. */
   readonly args: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** Where the counts come from: the file VARVE_TEST_REPORT, or the output's last line. By default the exit code counts as one test. */
+  /**
+   * Where the counts come from: the file VARVE_TEST_REPORT, or the output's last line. By default the exit code
+   * counts as one test.
+   */
   readonly countedBy?: "report" | "last line";
   /** Streams the output. By default it is printed only on failure. */
   readonly isShown?: boolean;
@@ -47,14 +50,30 @@ export interface Outcome extends Duration {
 const timeoutMs = 60 * 60_000;
 /** How long output may still arrive after an exit. A process that a test leaked can hold the pipes open for ever. */
 const drainMs = 2_000;
-const running = new Set<ChildProcess>();
+/** How long a program that has timed out may take to exit, before it is killed. */
+const graceMs = 30_000;
+/** Each running program, with a function that keeps what it has logged so far. */
+const running = new Map<ChildProcess, () => void>();
 let countedCpuSeconds = 0;
 
-for (const signal of ["SIGINT", "SIGTERM"] as const) {
-  process.once(signal, () => {
-    for (const child of running) child.kill(signal);
+// A run is often interrupted because a test hangs, so the logs of the running programs are kept too.
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const) {
+  process.on(signal, () => {
+    terminateDescendants();
+    for (const keepLogs of running.values()) keepLogs();
+    if (running.size > 0) console.log(`the logs of the failed and interrupted tests are in ${failureLogsDirectory()}`);
     process.exit(1);
   });
+}
+
+/** The launcher makes this process the leader of a group, which also holds the servers that tests have started. */
+function terminateDescendants(): void {
+  try {
+    process.kill(-process.pid, "SIGTERM");
+  } catch {
+    // There is no such group on Windows, or without the launcher.
+    for (const child of running.keys()) child.kill("SIGTERM");
+  }
 }
 
 /** @param filters Vitest's flags, or parts of test file paths; all files if empty. */
@@ -71,12 +90,17 @@ export async function runProgram(program: Program): Promise<Outcome> {
   if (skipReason !== undefined)
     return { tally: tallyOfSkip(name, skipReason), seconds: 0, cpuSeconds: 0, files: new Map() };
   const scratch = mkdtempSync(join(tmpdir(), "varve-run-"));
+  const removeScratch = () => rmSync(scratch, { recursive: true, force: true, maxRetries: 3 });
   try {
     const reportFile = join(scratch, "report.json");
     const logs = program.hasChildLogs ? join(scratch, "logs") : undefined;
     if (logs !== undefined) mkdirSync(logs);
     const env = { VARVE_TEST_REPORT: reportFile, VARVE_TEST_LOGS: logs };
-    const { code, output, ...duration } = await run(program, env);
+    const { code, output, ...duration } = await run(program, env, (outputSoFar) => {
+      keepFailureLogs(name, outputSoFar, logs);
+      removeScratch();
+      console.log(`interrupted: ${name}`);
+    });
     const report = existsSync(reportFile) ? (JSON.parse(readFileSync(reportFile, "utf8")) as VitestReport) : undefined;
     const tally = tallyOf(program, code, output, report);
     console.log(`${tally.failed === 0 ? "ok    " : "FAILED"} ${name} (${duration.seconds.toFixed(1)} s)`);
@@ -87,7 +111,7 @@ export async function runProgram(program: Program): Promise<Outcome> {
     const files = (report?.testResults ?? []).map(({ name, duration }) => [name, duration] as const);
     return { tally, ...duration, files: new Map(files) };
   } finally {
-    rmSync(scratch, { recursive: true, force: true, maxRetries: 3 });
+    removeScratch();
   }
 }
 
@@ -112,7 +136,11 @@ interface Exit extends Duration {
   readonly output: string;
 }
 
-function run({ isNpm, args, env, isShown, isBackground }: Program, moreEnv: NodeJS.ProcessEnv): Promise<Exit> {
+function run(
+  { isNpm, args, env, isShown, isBackground }: Program,
+  moreEnv: NodeJS.ProcessEnv,
+  onInterrupt: (output: string) => void,
+): Promise<Exit> {
   return new Promise((resolve) => {
     const startedAtMs = performance.now();
     const child = spawn(isNpm ? "npm" : process.execPath, args, {
@@ -122,9 +150,10 @@ function run({ isNpm, args, env, isShown, isBackground }: Program, moreEnv: Node
       shell: isNpm === true && process.platform === "win32",
       timeout: timeoutMs,
     });
-    running.add(child);
+    const lastResort = setTimeout(() => child.kill("SIGKILL"), timeoutMs + graceMs);
     if (isBackground && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_BELOW_NORMAL);
     const output: Buffer[] = [];
+    running.set(child, () => onInterrupt(Buffer.concat(output).toString()));
     const collect = (chunk: Buffer) => {
       output.push(chunk);
       if (isShown) process.stdout.write(chunk);
@@ -142,6 +171,7 @@ function run({ isNpm, args, env, isShown, isBackground }: Program, moreEnv: Node
     });
     child.on("close", (code, signal) => {
       running.delete(child);
+      clearTimeout(lastResort);
       if (signal !== null) collect(Buffer.from(`ended by ${signal}\n`));
       const seconds = (performance.now() - startedAtMs) / 1000;
       const text = Buffer.concat(output).toString();

@@ -8,7 +8,7 @@ export interface SeedSample {
   readonly count: number;
 }
 
-/** By the name that `npm test` and times.tsv know each sample by. */
+/** The samples, each under its name in `npm test -- NAME` and in times.tsv. */
 export const seedSamples: Readonly<Record<string, SeedSample>> = {
   "sim seeds": { kind: "broker", count: 21 },
   "sim clusters": { kind: "cluster", count: 20 },

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { repository } from "../tidy/tree.ts";
 import { seedSamples } from "./seeds.ts";
-import { fastStage, parts, partsOwning, stageOf, stages } from "./stages.ts";
+import { fastStage, parts, stageOf, stages } from "./stages.ts";
 import { testFiles, tierOf } from "./tiers.ts";
 import { allItems, jobsOf } from "./work.ts";
 
@@ -11,7 +11,7 @@ const files = testFiles();
 const items = allItems();
 
 test("the jobs of all stages hold each slow and system test file once", () => {
-  const batched = jobsOf(items).flatMap(({ program }) => program.env?.VARVE_TEST_FILES?.split(",") ?? []);
+  const batched = jobsOf(items).flatMap(({ program }) => program.env?.VARVE_TEST_FILES?.split("\n") ?? []);
   expect(batched.sort()).toEqual(files.filter((path) => tierOf(path) !== "fast"));
 });
 
@@ -51,17 +51,4 @@ test("every run has a real client of each protocol", () => {
 test("a new system test runs in every run, unless a part claims its directory", () => {
   expect(stageOf("test/system/new.test.ts").name).toBe("processes");
   expect(stageOf("test/system/kubernetes/new.test.ts").name).toBe("kubernetes");
-});
-
-test("a change selects the parts that own it", () => {
-  const namesFor = (...changed: string[]) => partsOwning(changed).map(({ name }) => name);
-  expect(namesFor("deploy/helm/values.yaml", "deploy/compose.secure.yaml")).toEqual(["compose", "kubernetes"]);
-  expect(namesFor("packages/broker/src/index.ts", "README.md")).toEqual([]);
-});
-
-test("a change to a part's test file selects that part", () => {
-  const ofParts = items.filter(({ stage }) => parts.some((part) => part === stage));
-  const pathOf = ({ name, program }: (typeof items)[number]) => program?.args[0] ?? name;
-  const missed = ofParts.filter((item) => !partsOwning([pathOf(item)]).some((part) => part === item.stage));
-  expect(missed.map(pathOf)).toEqual([]);
 });

@@ -31,7 +31,7 @@ export interface Stage {
 
 /** A stage of `.ci/run full`. A plain `.ci/run` includes it only if one of its paths has changed. */
 export interface Part extends Stage {
-  /** Prefixes of the paths that belong to the part, besides its test files. */
+  /** Prefixes of the paths that belong to the part, besides its tests and the test code that they import. */
   readonly paths: readonly string[];
   /** What `.ci/run` must install or start for this part, beyond what all stages get. */
   readonly tool?: "containers" | "kubernetes";
@@ -46,7 +46,7 @@ const projectRules = ["nursery/noFloatingPromises", "nursery/noMisusedPromises",
 
 /** What `npm test` runs. One program holds all of its test files. */
 export const fastStage: Stage = {
-  name: "checks",
+  name: "fast",
   tier: "fast",
   load: "real-time",
   budgetSeconds: 180,
@@ -195,7 +195,6 @@ export const parts: readonly Part[] = [
       "packages/tools/local-cluster/src/",
       "scripts/launch.mjs",
       "scripts/program.mjs",
-      "test/system/brokers/",
     ],
   },
   {
@@ -212,7 +211,6 @@ export const parts: readonly Part[] = [
       "packages/storage/log/src/",
       "packages/transports/grpc/src/",
       "packages/transports/security/src/",
-      "test/support/backup/",
     ],
   },
   {
@@ -221,7 +219,7 @@ export const parts: readonly Part[] = [
     load: "processes",
     budgetSeconds: 120,
     files: /^test\/system\/(bullmq|group-blocking|type-errors|unruly-worker)[/.]/,
-    paths: ["packages/client/src/", "test/system/bullmq/", "test/system/unruly-worker.ts"],
+    paths: ["packages/client/src/", "test/system/unruly-worker.ts"],
   },
   {
     name: "releases",
@@ -237,7 +235,15 @@ export const parts: readonly Part[] = [
     load: "processes",
     budgetSeconds: 560,
     programs: [{ name: "published packages", args: ["test/system/published/main.ts"] }],
-    paths: ["docs/recipes/", "scripts/packaging/", "test/system/published/", "test/system/recipes/"],
+    paths: [
+      "docs/recipes/",
+      "package.json",
+      "pnpm-lock.yaml",
+      "scripts/packaging/",
+      "scripts/workspace.mjs",
+      "test/system/published/",
+      "test/system/recipes/",
+    ],
   },
   {
     name: "screens",
@@ -245,7 +251,7 @@ export const parts: readonly Part[] = [
     load: "processes",
     budgetSeconds: 360,
     files: /^packages\/gateways\/console\/test\/system\/(?!jobs\.test)/,
-    paths: ["packages/gateways/console/", "test/support/clients/browser.ts"],
+    paths: ["packages/gateways/console/"],
   },
   {
     name: "compose",
@@ -253,7 +259,14 @@ export const parts: readonly Part[] = [
     load: "processes",
     budgetSeconds: 320,
     programs: [{ name: "compose", args: ["test/system/compose/compose.ts"], skipReason: whyNoEngine }],
-    paths: [".dockerignore", "deploy/Dockerfile", "deploy/compose", "scripts/image.ts", "test/system/compose/"],
+    paths: [
+      ".ci/run",
+      ".dockerignore",
+      "deploy/Dockerfile",
+      "deploy/compose",
+      "scripts/image.ts",
+      "test/system/compose/",
+    ],
     tool: "containers",
   },
   {
@@ -262,7 +275,7 @@ export const parts: readonly Part[] = [
     load: "processes",
     budgetSeconds: 160,
     files: /^test\/system\/kubernetes\//,
-    paths: ["deploy/helm/", "test/peers/kubernetes/", "test/system/kubernetes/"],
+    paths: [".ci/run", "deploy/helm/", "test/peers/kubernetes/", "test/system/kubernetes/"],
     tool: "kubernetes",
   },
 ];
@@ -271,11 +284,4 @@ export const parts: readonly Part[] = [
 export function stageOf(path: string): Stage {
   const tier = tierOf(path);
   return [...parts, ...stages].find((stage) => stage.tier === tier && stage.files?.test(path)) ?? fastStage;
-}
-
-/** The parts that own one of the `changed` paths. */
-export function partsOwning(changed: readonly string[]): readonly Part[] {
-  const owns = (part: Part, path: string) =>
-    part.paths.some((prefix) => path.startsWith(prefix)) || (path.endsWith(".test.ts") && stageOf(path) === part);
-  return parts.filter((part) => changed.some((path) => owns(part, path)));
 }

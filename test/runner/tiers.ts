@@ -1,7 +1,7 @@
 // Assigns each test file to a tier, and finds the files about a package or protocol.
 
-import { globSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { existsSync, globSync, readFileSync } from "node:fs";
+import { join, posix } from "node:path";
 
 export const tiers = ["fast", "slow", "system"] as const;
 export type Tier = (typeof tiers)[number];
@@ -41,8 +41,22 @@ export function filesAbout(name: string): readonly string[] {
   return files.filter((path) => word.test(path) || importsOf(path).some(isInPackage));
 }
 
-/** The files that `path` imports by a relative path, from the repository root. */
+/** Whether the test file or program at `path` is one of `files`, or imports one through test code alone. */
+export function usesTestCode(path: string, files: ReadonlySet<string>): boolean {
+  const reached = new Set([path]);
+  for (const file of reached) {
+    if (files.has(file)) return true;
+    for (const imported of importsOf(file)) if (/(^|\/)test\//.test(imported)) reached.add(imported);
+  }
+  return false;
+}
+
+const knownImports = new Map<string, readonly string[]>();
+
+/** The files that `path` imports by a relative path, from the repository root. A deleted file imports none. */
 function importsOf(path: string): readonly string[] {
-  const imports = readFileSync(join(root, path), "utf8").matchAll(/ from "(\.[^"]+)";$/gm);
-  return [...imports].map((match) => join(dirname(path), match[1]!));
+  return knownImports.getOrInsertComputed(path, () => {
+    const text = existsSync(join(root, path)) ? readFileSync(join(root, path), "utf8") : "";
+    return [...text.matchAll(/ from "(\.[^"]+)";$/gm)].map((match) => posix.join(posix.dirname(path), match[1]!));
+  });
 }

@@ -30,6 +30,9 @@ export interface Job {
  */
 const batches = { secondsMin: 15, secondsMax: 400, perRun: 10, secondsOfProcesses: 60 };
 
+/** Only ends a test that hangs. A simulated test may get a tenth of a core for minutes. */
+const simulatedTestMsMax = 15 * 60_000;
+
 function samplesAndProgramsOf(stage: Stage): readonly Item[] {
   const { samples = [], programs = [] } = stage;
   return [
@@ -103,9 +106,9 @@ function batchProgram(stage: Stage, files: readonly Item[]): Program {
   const name = `${stage.name}: ${files[0]!.name}${files.length > 1 ? ` and ${files.length - 1} more` : ""}`;
   const names = files.map(({ name }) => name);
   if (stage.samples !== undefined) return { name, args: ["test/runner/run-samples.ts", ...names], countedBy: "report" };
-  const env = { VARVE_TEST_TIER: stage.tier, VARVE_TEST_FILES: names.join(",") };
-  // Simulated tests may wait long for CPU time. Their event limits end a hang.
-  const timeouts = stage.load === "simulated" ? ["--testTimeout=0", "--hookTimeout=0"] : [];
+  const env = { VARVE_TEST_TIER: stage.tier, VARVE_TEST_FILES: names.join("\n") };
+  const timeouts =
+    stage.load === "simulated" ? [`--testTimeout=${simulatedTestMsMax}`, `--hookTimeout=${simulatedTestMsMax}`] : [];
   return {
     ...vitestProgram(name, env, ["--maxWorkers=1", ...timeouts]),
     isShown: false,
