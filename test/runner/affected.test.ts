@@ -11,7 +11,7 @@ test("a gateway's change selects its slow tests and seeds, but no real clients a
   const names = namesFor("packages/gateways/mqtt/src/index.ts");
   expect(names).toContain("packages/gateways/mqtt/test/scenarios/sessions.test.ts");
   expect(names).toContain("test/integration/protocols/access.test.ts");
-  expect(names.filter((name) => name.startsWith("sim "))).toEqual(["sim mqtt"]);
+  expect(names.filter((name) => name.startsWith("sim "))).toEqual(["sim mqtt", "sim mqtt from 2"]);
   expect(names).not.toContain("packages/gateways/mqtt/test/system/clients.test.ts");
   expect(names).not.toContain("packages/storage/log/test/histories.test.ts");
 });

@@ -18,7 +18,7 @@ const parts = partsAffectedBy(paths).map(({ name }) => name);
 
 console.log(`files changed since ${since}: ${paths.length}; packages: ${packagesOf(paths).join(", ") || "none"}`);
 if (paths.length === 0) console.log("to check commits that are already on that branch, add -- --base COMMIT");
-if (parts.length > 0) console.log(`not run here, but by CI: .ci/run full ${parts.join(" ")}`);
+if (parts.length > 0) console.log(`CI will also run: .ci/run full ${parts.join(" ")}`);
 
 if (values.list) {
   for (const { stage, name } of items) console.log(`${stage.name}\t${name}`);

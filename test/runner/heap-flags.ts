@@ -1,4 +1,4 @@
-// V8's flags for a process that runs one simulation after another. They trade memory and pauses for CPU time.
+// V8's flags for a process that runs one simulation after another. They trade memory for CPU time.
 
 export const simulationHeapFlags: readonly string[] = [
   // Most allocations are short-lived; the default young generation costs a tenth of the run time.
@@ -10,8 +10,4 @@ export const simulationHeapFlags: readonly string[] = [
   "--no-memory-reducer",
   // The next test needs most of the same code.
   "--no-flush-bytecode",
-  // Other tests keep the other cores busy, so the collector's helper threads would only add work.
-  "--single-threaded-gc",
-  // A simulation has thousands of warm functions and few hot ones. Optimizing them all costs more than it saves.
-  "--invocation-count-for-turbofan=30000",
 ];

@@ -18,7 +18,7 @@ const known = new Set(items.flatMap(namesOf).filter((name) => name !== undefined
 
 function itemsNamed(name: string): readonly Item[] {
   if (known.has(name)) return items.filter((item) => namesOf(item).includes(name));
-  return [...filesAbout(name).map(fileItem), ...items.filter((item) => item.name === `sim ${name}`)];
+  return [...filesAbout(name).map(fileItem), ...items.filter((item) => `${item.name} `.startsWith(`sim ${name} `))];
 }
 
 const requested = process.argv.length > 2 ? process.argv.slice(2) : ["fast"];

@@ -2,13 +2,13 @@
 
 import { writeFileSync } from "node:fs";
 import { runBatches } from "../sim/batches.ts";
-import { seedSamples } from "./seeds.ts";
+import { firstSeeds, laterSeeds } from "./seeds.ts";
 import type { VitestReport } from "./tally.ts";
 
 const names = process.argv.slice(2);
 const batches = names
-  .map((name) => seedSamples[name]!)
-  .map(({ kind, count }) => ({ kind, seeds: Array.from({ length: count }, (_, at) => 1 + at) }));
+  .map((name) => [...firstSeeds, ...laterSeeds].find((sample) => sample.name === name)!)
+  .map(({ kind, first, last }) => ({ kind, seeds: Array.from({ length: last - first + 1 }, (_, at) => first + at) }));
 const results = await runBatches(batches, 1);
 
 const testResults = results.map(({ isGood, cpuSeconds }, at) => {

@@ -1,22 +1,32 @@
-// The simulator seeds of every CI run.
+// The simulator seeds that CI runs: the first few of each kind in every run, and the others in the part `more-seeds`.
 
 import type { SeedKind } from "../sim/run-seed.ts";
 
 export interface SeedSample {
+  /** The sample's name in `npm test -- NAME` and in times.tsv. */
+  readonly name: string;
   readonly kind: SeedKind;
-  /** The sample holds the seeds from 1 to this number. */
-  readonly count: number;
+  readonly first: number;
+  readonly last: number;
 }
 
-/** The samples, each under its name in `npm test -- NAME` and in times.tsv. */
-export const seedSamples: Readonly<Record<string, SeedSample>> = {
-  "sim seeds": { kind: "broker", count: 21 },
-  "sim clusters": { kind: "cluster", count: 20 },
-  "sim delivery": { kind: "delivery", count: 10 },
-  "sim mqtt": { kind: "mqtt", count: 3 },
-  "sim amqp": { kind: "amqp", count: 2 },
-  "sim queues": { kind: "queues", count: 2 },
-  "sim tiered": { kind: "tiered", count: 2 },
-  "sim kafka": { kind: "kafka", count: 3 },
-  "sim secure": { kind: "secure", count: 2 },
-};
+const kinds: readonly (readonly [name: string, kind: SeedKind, inEveryRun: number, inAll: number])[] = [
+  ["sim seeds", "broker", 4, 21],
+  ["sim clusters", "cluster", 3, 20],
+  ["sim delivery", "delivery", 2, 10],
+  ["sim mqtt", "mqtt", 1, 3],
+  ["sim amqp", "amqp", 1, 2],
+  ["sim queues", "queues", 1, 2],
+  ["sim tiered", "tiered", 1, 2],
+  ["sim kafka", "kafka", 1, 3],
+  ["sim secure", "secure", 1, 2],
+];
+
+export const firstSeeds: readonly SeedSample[] = kinds.map(([name, kind, last]) => ({ name, kind, first: 1, last }));
+
+export const laterSeeds: readonly SeedSample[] = kinds.map(([name, kind, inEveryRun, last]) => ({
+  name: `${name} from ${inEveryRun + 1}`,
+  kind,
+  first: inEveryRun + 1,
+  last,
+}));

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { repository } from "../tidy/tree.ts";
-import { seedSamples } from "./seeds.ts";
+import { firstSeeds, laterSeeds } from "./seeds.ts";
 import { fastStage, parts, stageOf, stages } from "./stages.ts";
 import { testFiles, tierOf } from "./tiers.ts";
 import { allItems, jobsOf } from "./work.ts";
@@ -24,7 +24,7 @@ test("each program is a job of its own, under a name of its own", () => {
 test("the jobs of the seeds hold each sample once", () => {
   const commands = jobsOf(items).map(({ program }) => program.args);
   const samples = commands.flatMap(([script, ...names]) => (script === "test/runner/run-samples.ts" ? names : []));
-  expect(samples.sort()).toEqual(Object.keys(seedSamples).sort());
+  expect(samples.sort()).toEqual([...firstSeeds, ...laterSeeds].map(({ name }) => name).sort());
 });
 
 test("short files share a batch, and a long one has its own", () => {

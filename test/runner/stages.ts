@@ -3,7 +3,7 @@
 import { packageDirectories } from "../../scripts/workspace.mjs";
 import { whyNoEngine } from "../system/compose/compose-engine.ts";
 import { type Program, vitestProgram } from "./run-program.ts";
-import { seedSamples } from "./seeds.ts";
+import { firstSeeds, laterSeeds, type SeedSample } from "./seeds.ts";
 import { type Tier, tierOf } from "./tiers.ts";
 import { typeChecks } from "./type-checks.ts";
 
@@ -24,8 +24,8 @@ export interface Stage {
   readonly budgetSeconds: number;
   /** Matches the stage's test files among those of its tier. See `stageOf` for files that match several stages. */
   readonly files?: RegExp;
-  /** Names from seeds.ts. A stage has either these or test files. */
-  readonly samples?: readonly string[];
+  /** A stage has either samples of seeds or test files. */
+  readonly samples?: readonly SeedSample[];
   readonly programs?: readonly Program[];
 }
 
@@ -75,15 +75,15 @@ export const stages: readonly Stage[] = [
       },
     ],
   },
-  { name: "scenarios", tier: "slow", load: "simulated", budgetSeconds: 270, files: /^test\/sim\/scenarios\// },
-  { name: "packages", tier: "slow", load: "real-time", budgetSeconds: 1500, files: /^packages\// },
-  { name: "integration", tier: "slow", load: "real-time", budgetSeconds: 660, files: /^test\// },
+  { name: "scenarios", tier: "slow", load: "simulated", budgetSeconds: 300, files: /^test\/sim\/scenarios\// },
+  { name: "packages", tier: "slow", load: "real-time", budgetSeconds: 1620, files: /^packages\// },
+  { name: "integration", tier: "slow", load: "real-time", budgetSeconds: 720, files: /^test\// },
   {
     name: "seeds",
     tier: "system",
     load: "simulated",
-    budgetSeconds: 720,
-    samples: Object.keys(seedSamples),
+    budgetSeconds: 330,
+    samples: firstSeeds,
     programs: [{ name: "sim state", args: ["test/sim/state/main.ts", "2"] }],
   },
   {
@@ -97,8 +97,8 @@ export const stages: readonly Stage[] = [
     name: "kills",
     tier: "system",
     load: "processes",
-    budgetSeconds: 600,
-    files: /^test\/system\/kills\/|kills\.test\.ts$/,
+    budgetSeconds: 300,
+    files: /^test\/system\/kills\//,
   },
   {
     name: "upgrade",
@@ -118,7 +118,7 @@ export const stages: readonly Stage[] = [
     name: "browser",
     tier: "system",
     load: "processes",
-    budgetSeconds: 40,
+    budgetSeconds: 50,
     files: /^packages\/gateways\/console\//,
   },
   {
@@ -132,12 +132,42 @@ export const stages: readonly Stage[] = [
     name: "processes",
     tier: "system",
     load: "processes",
-    budgetSeconds: 70,
+    budgetSeconds: 60,
     files: /./,
   },
 ];
 
 export const parts: readonly Part[] = [
+  {
+    name: "more-seeds",
+    tier: "system",
+    load: "simulated",
+    budgetSeconds: 780,
+    samples: laterSeeds,
+    paths: [
+      "packages/base/sim/",
+      "packages/cluster/",
+      "packages/storage/",
+      "test/runner/seeds.ts",
+      "test/sim/",
+      "test/support/workload/",
+    ],
+  },
+  {
+    name: "more-kills",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 400,
+    files:
+      /^packages\/(gateways\/(?!console)|integrations\/).*[/-]kills\.test|^test\/system\/kills\/(replay|state|tiered)-/,
+    paths: [
+      "packages/client/src/state/",
+      "packages/gateways/",
+      "packages/integrations/",
+      "packages/replay/",
+      "packages/storage/tiered/",
+    ],
+  },
   {
     name: "kafka-clients",
     tier: "system",

@@ -26,9 +26,9 @@ export interface Job {
 
 /**
  * Each batch pays about ten seconds for loading and compiling the source, so batches should be long.
- * But a run needs enough of them that the cores finish together.
+ * But a run needs enough of them that the cores finish together, and a process slows down as its heap grows.
  */
-const batches = { secondsMin: 15, secondsMax: 400, perRun: 10, secondsOfProcesses: 60 };
+const batches = { secondsMin: 15, secondsMax: 150, perRun: 10, secondsOfProcesses: 60 };
 
 /** Only ends a test that hangs. A simulated test may get a tenth of a core for minutes. */
 const simulatedTestMsMax = 15 * 60_000;
@@ -36,7 +36,7 @@ const simulatedTestMsMax = 15 * 60_000;
 function samplesAndProgramsOf(stage: Stage): readonly Item[] {
   const { samples = [], programs = [] } = stage;
   return [
-    ...samples.map((name) => ({ stage, name })),
+    ...samples.map(({ name }) => ({ stage, name })),
     ...programs.map((program) => ({ stage, name: program.name, program })),
   ];
 }
