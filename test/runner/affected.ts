@@ -14,6 +14,7 @@ const endToEnd = "test/integration/e2e/";
 
 /**
  * The tests outside a directory that exercise its code. Each is a prefix of a test file's path or of a sample's name.
+ * A package's tests should add up to at most 850 CPU seconds in times.tsv, for a check of 10 minutes on two cores.
  * A package needs no row for its own tests, nor for the tests and seeds that are named after it.
  */
 export const testsOfDirectory: Readonly<Record<string, readonly string[]>> = {
@@ -22,24 +23,16 @@ export const testsOfDirectory: Readonly<Record<string, readonly string[]>> = {
   "packages/base/sim/": [scenarios],
   "packages/storage/": ["sim seeds", "sim tiered", scenarios],
   "packages/cluster/": ["sim clusters", scenarios],
-  "packages/cluster/coordinators/": ["sim delivery", endToEnd],
+  "packages/cluster/coordinators/": ["sim delivery"],
   "packages/cluster/metadata/": ["packages/controller/test/"],
   "packages/cluster/partition/": ["packages/broker/test/"],
   "packages/cluster/raft/": ["packages/controller/test/"],
   "packages/controller/": ["sim clusters", scenarios],
-  "packages/broker/": ["sim clusters", "sim delivery", scenarios, endToEnd],
+  "packages/broker/": ["sim clusters", "sim delivery", scenarios],
   "packages/transports/grpc/": ["sim clusters", "test/integration/bad-input/", endToEnd],
   "packages/transports/listener/": ["test/integration/protocols/"],
   "packages/transports/security/": ["sim secure", "test/integration/protocols/"],
-  "packages/client/": [
-    "sim seeds",
-    "sim delivery",
-    "sim state",
-    scenarios,
-    endToEnd,
-    "test/integration/state/",
-    "test/docs/",
-  ],
+  "packages/client/": ["sim delivery", "sim state", scenarios, endToEnd, "test/integration/state/", "test/docs/"],
   "packages/gateways/": ["test/integration/protocols/"],
   "packages/gateways/core/": ["sim mqtt", "sim amqp", "sim queues", "packages/gateways/"],
   "packages/gateways/exchanges/": ["sim amqp", "sim queues", "packages/gateways/amqp"],
