@@ -13,6 +13,13 @@ function emptyDirectory(): string {
   return directory;
 }
 
+/** The commands of git-fast-import(1) that add a file to `main`. */
+function importedCommit(name: string): string {
+  const committer = "committer test <test@example.com> 0 +0000";
+  const data = `data ${name.length}\n${name}`;
+  return `${["commit refs/heads/main", committer, data, `M 100644 inline ${name}`, data].join("\n")}\n`;
+}
+
 /** A repository whose branch `main` has one commit for each of `files`. */
 function cloneWith(...files: string[]) {
   const directory = emptyDirectory();
@@ -25,7 +32,10 @@ function cloneWith(...files: string[]) {
     git("commit", "--message", name);
   };
   git("init", "--initial-branch=main");
-  for (const name of files) commit(name);
+  // One process makes all commits, since starting one from a worker with a large heap is slow.
+  const input = files.map(importedCommit).join("");
+  execFileSync("git", ["fast-import", "--quiet"], { cwd: directory, input });
+  git("reset", "--hard");
   return { repository: new Repository(directory), git, write, commit };
 }
 
