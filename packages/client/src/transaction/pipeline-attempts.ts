@@ -5,6 +5,7 @@ import { DeliveryError, HandlerError } from "../errors/errors.ts";
 import type { Member } from "../group/member.ts";
 import type { OwnedPartition } from "../group/owned-partition.ts";
 import type { FailurePolicy } from "../run/failure-policy.ts";
+import { isThenable, type MaybePromise } from "../typed/values.ts";
 import { directView, StagedOutput } from "./handler-transaction.ts";
 import type { OpenTransaction } from "./open-transaction.ts";
 import type { PipelineHandler, PipelineTransaction } from "./options.ts";
@@ -75,31 +76,44 @@ export class PipelineAttempts {
     return this.#failed.get(partition)?.get(id)?.retryAtMs ?? Number.NEGATIVE_INFINITY;
   }
 
-  /** @throws an error that must abort the transaction. */
-  async attempt(
+  /** Calls the handler once, or dead-letters the record. @throws an error that must abort the transaction. */
+  attempt(
     partition: OwnedPartition,
     record: ConsumerRecord,
     id: AttemptId = record.offset,
-  ): Promise<AttemptResult> {
+  ): MaybePromise<AttemptResult> {
     const tx = this.#tx;
     const earlier = this.#failed.get(partition)?.get(id);
     if (earlier?.next === "dead-letter") {
       this.#deadLetter(record, earlier);
-    } else {
-      const { context, options } = this.#member;
-      const output = this.#policy.isFailFast ? undefined : new StagedOutput(this.#view, context.tracing);
-      const attempt = (earlier?.attempts ?? 0) + 1;
-      try {
-        await context.tracing.handle(this.#handler, record, options.group, attempt, output?.view ?? this.#view);
-      } catch (error) {
+      return this.#finish(partition, id, earlier);
+    }
+    const { context, options } = this.#member;
+    const output = this.#policy.isFailFast ? undefined : new StagedOutput(this.#view, context.tracing);
+    const attempt = (earlier?.attempts ?? 0) + 1;
+    let returned: unknown;
+    try {
+      returned = context.tracing.handle(this.#handler, record, options.group, attempt, output?.view ?? this.#view);
+    } catch (error) {
+      returned = Promise.reject(error);
+    }
+    if (output === undefined && !isThenable(returned)) return this.#finish(partition, id, earlier);
+    return Promise.resolve(returned).then(
+      () => {
+        output?.release();
+        return this.#finish(partition, id, earlier);
+      },
+      (error: unknown) => {
         const isClean = output?.discard() === true && this.canUndo();
         // The abort probably caused the error, so it costs no attempt.
         if (tx.signal.aborted) throw error;
         this.#countFailure(partition, record, id, error, isClean, earlier);
         return "again";
-      }
-      output?.release();
-    }
+      },
+    );
+  }
+
+  #finish(partition: OwnedPartition, id: AttemptId, earlier: FailedRecord | undefined): AttemptResult {
     if (earlier !== undefined) this.#failed.get(partition)!.delete(id);
     return earlier?.hasAborted ? "commit" : "finished";
   }

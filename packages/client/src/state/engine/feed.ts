@@ -304,7 +304,8 @@ export class StateFeed implements Feed {
       this.inHand = record;
       let outcome: AttemptResult;
       try {
-        outcome = await this.#attempts.attempt(input.partition, record);
+        const attempt = this.#attempts.attempt(input.partition, record);
+        outcome = typeof attempt === "string" ? attempt : await attempt;
       } finally {
         this.inHand = undefined;
       }

@@ -80,6 +80,8 @@ export class PartitionState {
   /** Results that are emitted before the commit, by the key of their entry. */
   readonly updates: Map<string, Result> = new Map();
   deferred: DeferredValues | undefined;
+  /** Whatever the operator caches until the transaction ends. */
+  operatorCache: unknown;
   /** The due entries of the open transaction, if the operator has timers. */
   due: DueEntries | undefined;
   /** The stored keys that the sweep for a new `ttlMs` has yet to visit. An abort starts it again. */
@@ -223,6 +225,7 @@ export class PartitionState {
   #endTransaction(isCommitted: boolean): void {
     this.deferred?.end(isCommitted);
     this.due = undefined;
+    this.operatorCache = undefined;
     this.#readKey = undefined;
     this.#changes = new Map();
     this.updates.clear();

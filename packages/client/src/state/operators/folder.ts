@@ -42,11 +42,13 @@ export interface FolderOptions {
 /** Values pass in and out as JSON, or as references of `LargeValues`. An `id` is the key of the entry that holds a value. */
 export class Folder {
   readonly emitsUpdates: boolean;
+  readonly isCoalescing: boolean;
   readonly #options: FolderOptions;
   readonly #initial: string;
 
   constructor(options: FolderOptions) {
     this.emitsUpdates = options.emit === "update";
+    this.isCoalescing = options.isCoalescing;
     this.#options = options;
     this.#initial = options.format.encode(options.initial);
   }
@@ -93,7 +95,7 @@ export class Folder {
    * @param earlier what the record's previous update has returned.
    */
   update({ state, tx }: Arrival, id: string, result: Result, earlier?: unknown): unknown {
-    if (this.#options.isCoalescing) return void state.updates.set(id, result);
+    if (this.isCoalescing) return void state.updates.set(id, result);
     return isThenable(earlier) ? earlier.then(() => result.emit(tx)) : result.emit(tx);
   }
 }
@@ -101,11 +103,12 @@ export class Folder {
 export class FoldedResult implements Result {
   readonly key: string;
   readonly window: ResultWindow | undefined;
+  /** The value as JSON, or as a reference. A later record may replace it while an update waits for the commit. */
+  stored: string;
   /** For a waiting update of a session: the sessions under which the handler knows its records. */
   emittedForms: readonly WindowBounds[] | undefined;
   readonly #options: FolderOptions;
   readonly #state: PartitionState;
-  readonly #stored: string;
 
   constructor(
     options: FolderOptions,
@@ -118,11 +121,11 @@ export class FoldedResult implements Result {
     this.window = window;
     this.#options = options;
     this.#state = state;
-    this.#stored = stored;
+    this.stored = stored;
   }
 
   get #value(): string {
-    return isReference(this.#stored) ? (this.#state.deferred as LargeValues).jsonOf(this.#stored) : this.#stored;
+    return isReference(this.stored) ? (this.#state.deferred as LargeValues).jsonOf(this.stored) : this.stored;
   }
 
   get json(): string {

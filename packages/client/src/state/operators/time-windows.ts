@@ -6,6 +6,7 @@ import { keyOf } from "../engine/origin.ts";
 import { dueOf, entryOf, jsonOf } from "../stores/entry.ts";
 import type { Folder } from "./folder.ts";
 import type { EntryResolver } from "./large-values.ts";
+import { touchWindow } from "./touched-windows.ts";
 
 export const resolveValue: EntryResolver = (entry, resolve) => entryOf(resolve(jsonOf(entry)), dueOf(entry));
 
@@ -30,12 +31,19 @@ export function timeWindows(folder: Folder, sizeMs: number, advanceMs: number): 
       for (let startMs = firstMs; startMs <= timeMs; startMs += advanceMs) {
         const endMs = startMs + sizeMs;
         if (endMs <= state.header.closedMs) continue;
-        const id = `w${startMs} ${key}`;
+        const touched = touchWindow(state, startMs, endMs, key);
+        const { id } = touched;
         const entry = state.get(id);
-        const json = folder.add(arrival, id, entry && jsonOf(entry), advanceMs < sizeMs);
-        state.put(id, entryOf(json, endMs));
-        if (folder.emitsUpdates)
-          emitted = folder.update(arrival, id, folder.resultOf(state, key, json, { startMs, endMs }), emitted);
+        const stored = entry === touched.entry ? touched.json : entry && jsonOf(entry);
+        touched.json = folder.add(arrival, id, stored, advanceMs < sizeMs);
+        touched.entry = touched.window.entryPrefix + touched.json;
+        state.put(id, touched.entry);
+        if (touched.update !== undefined) touched.update.stored = touched.json;
+        else if (folder.emitsUpdates) {
+          const update = folder.resultOf(state, key, touched.json, touched.window.bounds);
+          emitted = folder.update(arrival, id, update, emitted);
+          if (folder.isCoalescing) touched.update = update;
+        }
       }
       if (firstMs + sizeMs > state.header.closedMs) return emitted;
       return isThenable(emitted) ? emitted.then(arrival.late) : arrival.late();
