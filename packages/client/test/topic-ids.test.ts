@@ -13,7 +13,7 @@ test("an id is retired when it is replaced or this client deletes the topic", ()
   ids.found("orders", second, "b2", 1);
   expect(ids.isStale("b3", first, 1)).toBe(true);
   expect(ids.isStale("b3", second, 1)).toBe(false);
-  ids.deleted(second, 2);
+  ids.deleted(second, "b4", 2);
   expect(ids.isStale("b2", second, 2)).toBe(true);
 });
 
@@ -30,12 +30,12 @@ test("a retired id is restored if the broker that replaced it reports it again",
 
 test("up to 10,000 ids stay retired for ten minutes", () => {
   const ids = new TopicIds();
-  ids.deleted(first, 0);
+  ids.deleted(first, "b4", 0);
   expect(ids.isStale("b1", first, retiredMsMax - 1)).toBe(true);
   expect(ids.isStale("b1", first, retiredMsMax)).toBe(false);
-  ids.deleted(first, 0);
-  for (let at = 1; at < topicIdsMax; at += 1) ids.deleted(`id ${at}` as TopicId, 0);
+  ids.deleted(first, "b4", 0);
+  for (let at = 1; at < topicIdsMax; at += 1) ids.deleted(`id ${at}` as TopicId, "b4", 0);
   expect(ids.isStale("b1", first, 0)).toBe(true);
-  ids.deleted(second, 0);
+  ids.deleted(second, "b4", 0);
   expect(ids.isStale("b1", first, 0)).toBe(false);
 });

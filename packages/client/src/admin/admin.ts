@@ -177,12 +177,13 @@ export class Admin {
     const references = names.map((name) => ({ name }));
     for (const warning of options.warn === false ? [] : await this.#warnings.ofDeletion(names, options.signal))
       this.#context.warn(warning, { event: "topic.deleting-state" });
-    const outcomes = await this.#context.brokers.change(
+    const { outcomes, address } = await this.#context.brokers.change(
       "deleting topics",
-      ({ admin }, signal) => admin.deleteTopics(references, signal),
+      async ({ admin, address }, signal) => ({ outcomes: await admin.deleteTopics(references, signal), address }),
       options.signal,
     );
-    for (const outcome of outcomes) if (outcome.kind === "ok") this.#context.metadata.deleted(outcome.value.topicId);
+    for (const outcome of outcomes)
+      if (outcome.kind === "ok") this.#context.metadata.deleted(outcome.value.topicId, address);
     for (const name of names) this.#context.metadata.invalidate(name);
     return outcomes;
   }

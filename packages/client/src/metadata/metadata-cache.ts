@@ -94,9 +94,9 @@ export class MetadataCache {
     return () => this.#invalidateListeners.delete(listener);
   }
 
-  /** Records that this client deleted the topic, so that responses with its id are treated as stale. */
-  deleted(topicId: TopicId): void {
-    this.#ids.deleted(topicId, this.#options.clock.monotonicMs());
+  /** Records that this client deleted the topic through `address`. Other brokers' responses with its id are stale. */
+  deleted(topicId: TopicId, address: string): void {
+    this.#ids.deleted(topicId, address, this.#options.clock.monotonicMs());
   }
 
   /** The error of the last lookup, if it failed. */

@@ -10,8 +10,8 @@ export const retiredMsMax = 600_000;
 
 interface Retirement {
   readonly atMs: number;
-  /** The broker that reported the replacement id; undefined if this client deleted the topic. */
-  readonly address: string | undefined;
+  /** The broker that reported the replacement id, or that took the deletion. */
+  readonly address: string;
 }
 
 export class TopicIds {
@@ -28,9 +28,9 @@ export class TopicIds {
     dropOldest(this.#last);
   }
 
-  /** This client has deleted the topic. */
-  deleted(topicId: TopicId, nowMs: number): void {
-    this.#retire(topicId, { atMs: nowMs, address: undefined });
+  /** This client has deleted the topic through `address`. The id can still return, since a mirror's new copy keeps it. */
+  deleted(topicId: TopicId, address: string, nowMs: number): void {
+    this.#retire(topicId, { atMs: nowMs, address });
   }
 
   /** Whether `address` is reporting a retired id. */
@@ -38,7 +38,7 @@ export class TopicIds {
     const retirement = this.#retired.get(topicId);
     if (retirement === undefined) return false;
     if (retirement.address !== address && nowMs - retirement.atMs < retiredMsMax) return true;
-    // The retirement expired, or this broker reported the other id earlier, so this one is newer.
+    // The retirement expired, or this broker had seen the end of the id before, so its report is newer.
     this.#retired.delete(topicId);
     return false;
   }

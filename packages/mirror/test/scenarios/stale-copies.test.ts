@@ -54,7 +54,7 @@ async function mirroredRows({ from = "url", topics = "rows", nodes = 1, level = 
     create,
     keys,
     outage,
-    deleteCopy: async () => run((await target.connectAs()).admin.deleteTopic("rows")),
+    deleteCopy: () => run(target.admin.deleteTopic("rows")),
     missTombstone: () => outage(() => send("first", null).then(() => world.runFor(outageMs))),
     staleFindings: async () =>
       (await run(target.admin.describeHealth())).findings.filter(({ kind }) => kind === "mirror-stale"),
