@@ -185,3 +185,38 @@ test("several instances finish a bounded, repartitioned run, which is ready only
   await stage.cluster.run(Promise.all([1, 2, 3].map(() => start({ until: "end", closeAtEnd: true }))));
   expect((await stage.lines("out")).sort()).toEqual(keys.map((key) => `${key}=2`).sort());
 });
+
+test.each([1, 2])(
+  "state under a key from the value warns with %i instances, and is right with groupBy",
+  async (count) => {
+    const stage = await startStage({ orders: 2 });
+    let total = 0;
+    const start = (options = {}) =>
+      stage.varve.pipeline({ id: "p", topics: "orders", state: keyedState(), ...options }, (order, tx) => {
+        total = (tx.state.get(order.text()) ?? 0) + 1;
+        tx.state.set(order.text(), total);
+      });
+    const instances = Array.from({ length: count }, () => start());
+    await stage.cluster.pass(15_000);
+    await stage.send("orders", ...each("france"));
+    await stage.cluster.pass(15_000);
+    expect(stage.warnings).toEqual([expect.stringMatching(/own state for the key "france".*groupBy/)]);
+    for (const instance of instances) await stage.stop(instance);
+    await rebuild(stage);
+    await stage.cluster.run(start({ until: "end", groupBy: (order) => order.text() }));
+    expect(total).toBe(100);
+    expect(stage.warnings).toHaveLength(1);
+  },
+);
+
+test.each([
+  { what: "keys that follow from the record's", keyOf: (order) => `seen ${order.keyText()}` },
+  { what: "a total per partition with checkKeys: false", keyOf: () => "total", checkKeys: false },
+])("there is no warning for $what", async ({ keyOf, checkKeys }) => {
+  const stage = await startStage({ orders: 4 });
+  const options = { id: "p", topics: "orders", state: keyedState(), checkKeys };
+  for (const _ of [1, 2]) stage.varve.pipeline(options, (order, tx) => tx.state.set(keyOf(order), 1));
+  await stage.send("orders", ...each("a"));
+  await stage.cluster.pass(30_000);
+  expect(stage.warnings).toEqual([]);
+});

@@ -116,7 +116,7 @@ export class PipelineMonitor {
         kind: "pipeline-misplaced-keys",
         severity: "warning",
         what: `pipeline ${name} has read keys outside their expected partitions, so its results may be wrong`,
-        next: "pass `repartition: true` and call `rebuildState`; or pass `checkKeys: false` if the placement is deliberate",
+        next: "pass `repartition: true`, or `groupBy` for state that has other keys than the records, and call `rebuildState`; or pass `checkKeys: false` if the placement is deliberate",
         resources: [
           { type: "group", name },
           { type: "topic", name: `${name}.changelog` },

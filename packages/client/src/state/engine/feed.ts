@@ -12,6 +12,7 @@ import type { AttemptId, AttemptResult, PipelineAttempts } from "../../transacti
 import type { Feed, TransactionOutcome } from "../../transaction/pipeline-extension.ts";
 import type { PipelineInputs } from "../../transaction/pipeline-inputs.ts";
 import { KeyCheck } from "../keys/key-check.ts";
+import { SplitKeyCheck } from "../keys/split-key-check.ts";
 import { dueOf, never } from "../stores/entry.ts";
 import type { Stores } from "../stores/store.ts";
 import { dueLimitMs } from "../time/due-limit.ts";
@@ -42,6 +43,7 @@ export class StateFeed implements Feed {
   readonly #stores: () => Stores;
   readonly #tasks: TaskSet;
   readonly #keyCheck: KeyCheck;
+  readonly #splitKeys: SplitKeyCheck;
   readonly #updates: UpdateEmitter;
   /** The tasks in the open transaction. */
   readonly #joined = new Set<Task>();
@@ -72,7 +74,16 @@ export class StateFeed implements Feed {
     this.#processor = processor;
     this.#stores = stores;
     this.#tasks = new TaskSet({ member, topics, signature: operator.signature, stores, onReady: wake, warnOnce });
-    startUpkeep({ member, topics, tasks: this.#tasks, eventTime: operator.eventTime, wake, warnOnce });
+    this.#splitKeys = new SplitKeyCheck(member, processor, this.#tasks);
+    startUpkeep({
+      member,
+      topics,
+      tasks: this.#tasks,
+      splitKeys: this.#splitKeys,
+      eventTime: operator.eventTime,
+      wake,
+      warnOnce,
+    });
   }
 
   /** Whether a bounded run has no record and no due entry left. */
@@ -157,6 +168,7 @@ export class StateFeed implements Feed {
     }
     await this.#updates.emitAll(tx, this.#joined, (task, result, id) => this.#emit(task, result, id));
     tx.signal.throwIfAborted();
+    this.#splitKeys.checkChanges(this.#joined);
     for (const task of this.#joined) {
       task.stamp(topics, operator, this.#processor.readWallClock());
       await task.state?.write(tx, topics.changelogName, task.partition);

@@ -57,6 +57,8 @@ export interface Operator extends StateInputOptions<ConsumerRecord> {
   readonly tableLeadMs?: number | undefined;
   /** Records for which this returns false only move stream time. */
   readonly filter?: ((record: ConsumerRecord) => boolean) | undefined;
+  /** Whether the handler chooses the keys of the state, so that they need not follow the records' keys. */
+  readonly hasFreeKeys?: boolean | undefined;
   /** The time to live for stored keys that have none. */
   readonly ttlMs?: number | undefined;
   /** Whether due entries must close in the order of their times, each before the first record that is past it. */

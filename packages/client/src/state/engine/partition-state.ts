@@ -3,7 +3,7 @@
 import { ClusterError } from "@varve/model";
 import type { OpenTransaction } from "../../transaction/open-transaction.ts";
 import type { TypedPipelineTransaction } from "../../typed/transactions.ts";
-import type { Entry } from "../stores/entry.ts";
+import type { Changes, Entry } from "../stores/entry.ts";
 import type { Store } from "../stores/store.ts";
 import { DueEntries } from "../time/due-entries.ts";
 import { copyClock, type EventClock, noTime, unsetClock } from "../time/event-clock.ts";
@@ -107,6 +107,11 @@ export class PartitionState {
   /** Whether no transaction has committed in this partition. */
   get isNew(): boolean {
     return this.store.get(headerKey) === undefined;
+  }
+
+  /** The entries that the open transaction has changed. */
+  get changes(): Changes {
+    return this.#changes;
   }
 
   get(key: string): Entry | undefined {

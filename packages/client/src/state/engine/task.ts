@@ -32,7 +32,7 @@ export class Task {
   mustCommit = false;
   /** Whether a source waits for the check of its offsets. */
   isChecking = false;
-  /** Whether a key has not fitted the partitioner of the others since the task started. */
+  /** Whether a key has not fitted the partitioner of the others, or had state in two partitions, since the task started. */
   hasMisplacedKeys = false;
   /** The wall time until which the next record waits for rows of a table. */
   heldUntilMs = 0;

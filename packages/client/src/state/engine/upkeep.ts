@@ -5,6 +5,7 @@ import { sleep } from "@varve/runtime";
 import type { Member } from "../../group/member.ts";
 import type { OwnedPartition } from "../../group/owned-partition.ts";
 import { FinalError, isTransient } from "../../routing/brokers.ts";
+import type { SplitKeyCheck } from "../keys/split-key-check.ts";
 import { TimeKeeper } from "../time/time-keeper.ts";
 import type { EventTimeSettings } from "./operator.ts";
 import type { TaskSet } from "./task-set.ts";
@@ -27,6 +28,7 @@ export interface UpkeepOptions {
   readonly member: Member;
   readonly topics: StateTopics;
   readonly tasks: TaskSet;
+  readonly splitKeys: SplitKeyCheck;
   readonly eventTime: EventTimeSettings | undefined;
   /** An entry may have come due. */
   readonly wake: () => void;
@@ -64,6 +66,7 @@ export function startUpkeep(options: UpkeepOptions): void {
       warnOnce("state.incomplete", `${stuck.name} waits for ${others}; ${advice}`);
     }
     await trimRepartition(options, trimmed);
+    await options.splitKeys.sampleChangelog();
   });
 }
 

@@ -88,6 +88,7 @@ export function keyedState<Value = unknown>(
         repartition,
         ttlMs,
         hasTimers,
+        hasFreeKeys: true,
         eventTime,
         onRecord({ state, record, timeMs, tx, late }) {
           if (eventTime === undefined) return call(handler, record, tx, new StateView(settings, state, undefined));

@@ -1,0 +1,108 @@
+// Checks that no key of keyed state is in two partitions. That happens if a handler takes the key from a
+// record's value, or the records have no key. Each partition then holds only a part of the key's total.
+
+import { Consumer } from "../../consumer/consumer.ts";
+import type { Member } from "../../group/member.ts";
+import { withDeadline } from "../../retries/deadline.ts";
+import type { Processor } from "../engine/processor.ts";
+import type { Task } from "../engine/task.ts";
+import { rebuildAdvice } from "../errors.ts";
+import { fittingPartitioners, ownPartitioner } from "./partitioners.ts";
+import { labelOf } from "./sample.ts";
+
+/** Bounds the reads of the stores for one transaction, and for one sample of the changelog. */
+const lookupsMax = { commit: 200, sample: 10_000 };
+const sampleMsMax = 5_000;
+const sampleBackoffMs = { min: 10_000, max: 600_000 };
+/** Matches the entries of a key's value, collection and timer. */
+const keyEntry = /^[kct]/;
+const utf8 = new TextEncoder();
+
+export class SplitKeyCheck {
+  readonly #member: Member;
+  readonly #processor: Processor;
+  readonly #tasks: Iterable<Task>;
+  #hasWarned = false;
+  /** Whether this instance has stored a key that hashes to another partition. Each split key has such a holder. */
+  #hasForeignKey = false;
+  /** The monotonic time before which no sample is taken. */
+  #nextSampleMs = 0;
+  #backoffMs = sampleBackoffMs.min;
+
+  constructor(member: Member, processor: Processor, tasks: Iterable<Task>) {
+    this.#member = member;
+    this.#processor = processor;
+    this.#tasks = tasks;
+  }
+
+  /** Looks for some of the keys that the open transaction has changed in this instance's other partitions. */
+  checkChanges(changed: ReadonlySet<Task>): void {
+    const { operator, topics } = this.#processor;
+    const { partitionCount } = topics.changelog;
+    if (!operator.hasFreeKeys || operator.checkKeys === false || partitionCount === 1 || this.#hasWarned) return;
+    const holders = this.#holders();
+    for (const { state, partition, hasMisplacedKeys } of changed) {
+      // Misplaced records have their own warning and remedy.
+      if (state === undefined || hasMisplacedKeys) continue;
+      const candidates = state.header.partitioners ?? ownPartitioner;
+      let keysLeft = Math.ceil(lookupsMax.commit / changed.size / holders.length);
+      for (const [id, entry] of state.changes) {
+        if (entry === null || !keyEntry.test(id)) continue;
+        this.#hasForeignKey ||=
+          fittingPartitioners(candidates, utf8.encode(id.slice(1)), partition, partitionCount) === 0;
+        this.#lookUp(holders, id, partition);
+        if (--keysLeft === 0) break;
+      }
+    }
+  }
+
+  /** Looks for the latest keys of the other instances' partitions in this instance's, if a sample is due. */
+  async sampleChangelog(): Promise<void> {
+    const { context, closing } = this.#member;
+    const { clock } = context.ports;
+    if (!this.#hasForeignKey || this.#hasWarned || clock.monotonicMs() < this.#nextSampleMs) return;
+    this.#nextSampleMs = clock.monotonicMs() + this.#backoffMs;
+    this.#backoffMs = Math.min(sampleBackoffMs.max, 2 * this.#backoffMs);
+    // A partition that cannot be read makes the sample smaller. Its own task reports the cause.
+    await withDeadline(clock, sampleMsMax, "sampling state keys", closing, (signal) => this.#sample(signal)).catch(
+      () => {},
+    );
+  }
+
+  async #sample(signal: AbortSignal): Promise<void> {
+    const { admin, changelog, changelogName: topic } = this.#processor.topics;
+    const owned = this.#holders().map(({ partition }) => partition);
+    if (owned.length === 0 || owned.length === changelog.partitionCount) return;
+    const share = Math.ceil(lookupsMax.sample / owned.length / (changelog.partitionCount - owned.length));
+    const options = { until: "end", isolation: "read-committed", signal } as const;
+    for (const { partition, offset: end } of await admin.listOffsets(topic, "latest", { signal })) {
+      if (owned.includes(partition)) continue;
+      const assignment = { topic, partition, from: { offset: Math.max(0, end! - share) } };
+      const ids = new Set<string>();
+      for await (const record of new Consumer(this.#member.context, [assignment], options, () => {})) {
+        if (record.value === null) ids.delete(record.keyText()!);
+        else ids.add(record.keyText()!);
+      }
+      const holders = this.#holders();
+      for (const id of ids) if (keyEntry.test(id)) this.#lookUp(holders, id, partition);
+    }
+  }
+
+  #holders(): Task[] {
+    return [...this.#tasks].filter(({ state, isOwned }) => state !== undefined && isOwned);
+  }
+
+  /** Warns if one of `holders` has an entry that `partition` has too. */
+  #lookUp(holders: readonly Task[], id: string, partition: number): void {
+    const other = holders.find((task) => task.partition !== partition && task.state!.get(id) !== undefined);
+    if (other === undefined || other.hasMisplacedKeys) return;
+    const { topics, warnOnce } = this.#processor;
+    this.#hasWarned = other.hasMisplacedKeys = other.mustCommit = true;
+    const problem = `partitions ${partition} and ${other.partition} each have their own state for the key ${labelOf(utf8.encode(id.slice(1)))}`;
+    const advice = `pass a groupBy that returns that key, and before that runs, ${rebuildAdvice(topics.id)}`;
+    warnOnce(
+      "keys.split",
+      `${problem}, so results may be wrong; ${advice}; if that is intended, pass checkKeys: false`,
+    );
+  }
+}
