@@ -235,6 +235,7 @@ export class JobHandle<Result = unknown> {
     let job = lookup.position === undefined ? await this.#patiently(() => describe(undefined), signal) : undefined;
     let position = lookup.position ?? job?.position;
     let seenMs = 0;
+    let foundInEpoch = lookup.leaderEpoch;
     for (;;) {
       if (job !== undefined && job.progressTimeMs > seenMs) {
         seenMs = job.progressTimeMs;
@@ -242,14 +243,23 @@ export class JobHandle<Result = unknown> {
       }
       if (job !== undefined && !isUnfinished(job) && job.original === undefined) return job;
       position = job?.original ?? job?.position ?? position!;
-      const sent = isOwn(position) && { timestamp: lookup.timestamp, leaderEpoch: lookup.leaderEpoch };
+      // The timestamp of a replacement or a redrive is not known, so the job's own record must still lead there.
+      const hasMoved = lookup.jobId === "" && lookup.timestamp !== undefined && !isOwn(position);
+      const sent = isOwn(position)
+        ? { timestamp: lookup.timestamp, leaderEpoch: lookup.leaderEpoch }
+        : hasMoved && { leaderEpoch: foundInEpoch };
       const awaited: AwaitedJob = { position, ...sent, jobId: lookup.jobId, seenProgressMs: onProgress && seenMs };
       job = await this.#lookups.watcherOf(this.group).next(awaited, job !== undefined, signal);
-      if (job === undefined || this.#isLost(job)) return job;
-      // The timestamp of a replacement or a redrive is not known, so the job's own record must still lead there.
-      if (lookup.jobId === "" && lookup.timestamp !== undefined && !isOwn(position)) {
+      if (job === undefined || (this.#isLost(job) && !hasMoved)) return job;
+      if (hasMoved) {
         const own = await this.#patiently(() => describe(lookup.position).catch(ignoreMissingGroup), signal);
         if (own !== undefined && this.#isLost(own)) return own;
+        if (own !== undefined && this.#isLost(job)) {
+          // A promotion lies between. An epoch that has just failed would fail again at once.
+          foundInEpoch = own.leaderEpoch === foundInEpoch ? undefined : own.leaderEpoch;
+          job = own;
+          continue;
+        }
         const isKnown = own !== undefined && own.state !== "deduplicated" && !isForgotten(toStatus(own));
         if (isKnown && !isSame(own.position, position)) {
           job = own;
@@ -324,7 +334,9 @@ function parseRef(
   if (typeof ref !== "string" && typeof ref !== "object")
     throw invalidRef(`a job id is a string, not ${describeValue(ref)}`);
   const given: Partial<Extract<JobRef, { topic: string }>> = typeof ref === "string" ? { jobId: ref } : (ref ?? {});
-  const { jobId, topic, partition, offset, timestamp, leaderEpoch } = given;
+  const { jobId, topic, partition, offset, timestamp } = given;
+  // A receipt has its epoch only in its JSON.
+  const leaderEpoch = given.leaderEpoch ?? (given as { toJSON?(): typeof given }).toJSON?.()?.leaderEpoch;
   if (jobId !== undefined) {
     const bytes = typeof jobId === "string" ? new TextEncoder().encode(jobId).length : 0;
     if (bytes < 1 || bytes > jobIdBytesMax) throw invalidRef(`a job id is a string of 1 to ${jobIdBytesMax} bytes`);

@@ -4,7 +4,7 @@ import type { Codec, Compression, Failure, Offset, TopicId } from "@varve/model"
 import { type BatchBuilder, type BatchProducer, stampProducer } from "@varve/record";
 import type { DeliveryError } from "../errors/errors.ts";
 
-/** Where a record was stored. */
+/** Where a record was stored. Its JSON also has the leader epoch, by which `varve.job` recognizes a lost job. */
 export interface Receipt {
   readonly topic: string;
   readonly partition: number;
@@ -66,6 +66,8 @@ export class PendingBatch {
   inDoubtTopicIds: readonly TopicId[] | undefined;
   /** The latest attempt. Results of earlier ones are ignored. */
   attempt: Attempt | undefined;
+  /** The leader epoch that the latest attempt has named. */
+  leaderEpoch: number | undefined;
   /** When the latest attempt was sent (monotonic). */
   sentMs: number = Number.NEGATIVE_INFINITY;
   /** An earlier batch is being resent after this attempt, so a sequence gap error is expected. */

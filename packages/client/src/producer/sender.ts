@@ -248,6 +248,7 @@ export class Sender {
           continue;
         }
         queues.add(queue);
+        batch.leaderEpoch = destination.leaderEpoch;
         entries.push({
           id: { topicId: destination.topicId, partition: queue.partition },
           leaderEpoch: destination.leaderEpoch,

@@ -16,7 +16,14 @@ export function notifyStored(
   waiters: readonly Waiter[],
   { topic, partition }: PartitionName,
   stored: AppendResult,
+  leaderEpoch: number | undefined,
 ): void {
+  // The epoch is no field of its own, since applications compare whole receipts.
+  const toJson: PropertyDescriptor = {
+    value(this: Receipt) {
+      return { ...this, leaderEpoch };
+    },
+  };
   for (const { index, timestamp, settled } of waiters) {
     const receipt: Receipt = {
       topic,
@@ -24,7 +31,7 @@ export function notifyStored(
       offset: stored && ((stored.baseOffset + index) as Offset),
       timestamp: stored?.appendTimeMs ?? timestamp,
     };
-    settled(undefined, receipt);
+    settled(undefined, Object.defineProperty(receipt, "toJSON", toJson));
   }
 }
 

@@ -120,7 +120,7 @@ export class UnsettledBatches {
     this.retry.reset();
     this.lastFailure = undefined;
     this.#release(batch, undefined);
-    notifyStored(waiters, this, stored);
+    notifyStored(waiters, this, stored, batch.leaderEpoch);
   }
 
   fail(batch: PendingBatch, failure: Failure): void {

@@ -99,15 +99,20 @@ test.each(["ends", "waits"])("a waiting result() of a lost job fails if the job 
 
 const flowOf = (data: string) => ({ name: "parent", data, children: [{ name: "x", data }] });
 
-test("a lost job's ref does not reach a job with the same timestamp", async () => {
-  using sites = await diverged();
-  const { run, queue, promoted } = sites;
-  const { ref } = await run(queue.add("x", "alice"));
-  await sites.switchBack(async () => ({
-    position: await promoted.varve.send("q", { value: "bob", timestamp: ref.timestamp }),
-  }));
-  expect(await run(queue.job(ref).cancel())).toEqual({ changed: false, outcome: "unknown" });
-});
+test.each(["ref", "receipt", "saved receipt"])(
+  "a lost job's %s does not reach a job with the same timestamp",
+  async (form) => {
+    using sites = await diverged();
+    const { run, queue, promoted, varve } = sites;
+    const sent =
+      form === "ref" ? (await run(queue.add("x", "alice"))).ref : await run(varve.send("q", { value: "alice" }));
+    const ref = form === "receipt" ? sent : JSON.parse(JSON.stringify(sent));
+    await sites.switchBack(async () => ({
+      position: await promoted.varve.send("q", { value: "bob", timestamp: ref.timestamp }),
+    }));
+    expect(await run(queue.job(ref).cancel())).toEqual({ changed: false, outcome: "unknown" });
+  },
+);
 
 test("a lost job does not get the result of a job whose record is deleted", async () => {
   using sites = await diverged();
@@ -146,23 +151,26 @@ test("a lost parent does not get the results of another flow's children", async 
   expect(await run(parents[1].children())).toMatchObject([{ result: "bob" }]);
 });
 
-test("a result() that follows a lost redrive ends with the job's dead letter", async () => {
-  let alice: AddedJob;
-  using sites = await diverged(async (queue) => {
-    const stop = new AbortController();
-    const working = queue.work({ x: (job) => job.reject("bad") }, { signal: stop.signal });
-    alice = await queue.add("x", "alice");
-    await alice.result().catch(() => {});
-    stop.abort();
-    await working.catch(() => {});
-  });
-  const { run, queue } = sites;
-  await run(alice.retry());
-  const result = alice.result().catch((error) => error);
-  await sites.switchBack();
-  queue.work({ x: (job) => job.data });
-  expect(await run(result)).toMatchObject({ name: "JobError", state: "deadLettered" });
-});
+test.each(["ends", "waits"])(
+  "a result() that follows a lost redrive gets the dead letter if the other job %s",
+  async (other) => {
+    let alice: AddedJob;
+    using sites = await diverged(async (queue) => {
+      const stop = new AbortController();
+      const working = queue.work({ x: (job) => job.reject("bad") }, { signal: stop.signal });
+      alice = await queue.add("x", "alice");
+      await alice.result().catch(() => {});
+      stop.abort();
+      await working.catch(() => {});
+    });
+    const { run, queue } = sites;
+    await run(alice.retry());
+    const result = alice.result().catch((error) => error);
+    await sites.switchBack();
+    if (other === "ends") queue.work({ x: (job) => job.data });
+    expect(await run(result)).toMatchObject({ name: "JobError", state: "deadLettered" });
+  },
+);
 
 test("a cancel that is under way while its job is lost leaves the job at its offset alone", async () => {
   using sites = await diverged();
