@@ -15,9 +15,14 @@ export interface Instance {
 const retries = { retry: { attempts: Number.POSITIVE_INFINITY, backoffMs: 5 }, onError() {} };
 /** The longest time for which the second instance runs, or stays away. */
 const stayMsMax = 10_000;
+const rerunDelayMs = 2_000;
 
 /** Resolves once the client has shut down. @throws if an instance fails. */
-export async function serveInstances(client: Client, start: (instance: Instance) => Pipeline): Promise<void> {
+export async function serveInstances(
+  client: Client,
+  start: (instance: Instance) => Pipeline,
+  isBounded = false,
+): Promise<void> {
   const { random, ports, signal } = client;
   const hasRetries = random.chance(0.5);
   let callsUntilStall = random.below(100);
@@ -28,10 +33,13 @@ export async function serveInstances(client: Client, start: (instance: Instance)
       return callsUntilStall-- === 0 ? sleep(ports.clock, pipelineOptions.timeoutMs + 500) : undefined;
     },
   };
-  const runUntil = (ended: AbortSignal) => {
-    const running = start(instance);
-    return closeAtShutdown({ ...client, signal: ended }, running, running);
-  };
+  async function runUntil(ended: AbortSignal): Promise<void> {
+    do {
+      const running = start(instance);
+      await closeAtShutdown({ ...client, signal: ended }, running, running);
+      if (isBounded) await sleep(ports.clock, rerunDelayMs, ended).catch(() => {});
+    } while (isBounded && !ended.aborted);
+  }
   const wait = () => sleep(ports.clock, random.below(stayMsMax), signal).catch(() => {});
   async function comeAndGo(): Promise<void> {
     for (let visits = random.below(3); visits > 0; visits -= 1) {

@@ -23,8 +23,12 @@ export interface StateKind {
   readonly name: string;
   /** The inputs besides `sales`. */
   readonly reads?: "refunds" | "rows";
+  /** Whether the rows have later timestamps than the sales. */
+  readonly hasLaterRows?: boolean;
   /** The sales that arrive after their window has closed. Only a kind that has this method gets such sales. */
   lateOf?(sales: readonly ConsumerRecord[]): ConsumerRecord[];
+  /** Whether an instance ends by itself, and is then started again. */
+  readonly isBounded?: boolean;
   start(varve: Varve, instance: StateInstance): Pipeline;
   /** The results, once every window has closed. The inputs are in the order of their partitions' logs. */
   model(sales: readonly ConsumerRecord[], refunds: readonly ConsumerRecord[]): string[];
@@ -33,6 +37,8 @@ export interface StateKind {
 }
 
 export const customers: readonly string[] = ["ada", "bob", "cy", "di"];
+/** The customer whose row is deleted. */
+export const formerCustomer = "di";
 /** Records with this key only move stream time. Results that start with it do not count. */
 export const edgeKey = "edge";
 export const graceMs = 4_000;
@@ -150,7 +156,11 @@ const tableJoin = (name: string, own: object): StateKind => ({
     joinTable(varve, { ...options, ...own, id, stream: sales, table: rows }, (sale, row, tx) =>
       emit(tx, `${keyOf(sale)} ${sale.text()} ${row?.text()}`),
     ),
-  model: (sales) => sales.map((sale) => `${keyOf(sale)} ${sale.text()} ${keyOf(sale).toUpperCase()}`),
+  model: (sales) =>
+    sales.map(
+      (sale) =>
+        `${keyOf(sale)} ${sale.text()} ${keyOf(sale) === formerCustomer ? undefined : keyOf(sale).toUpperCase()}`,
+    ),
 });
 
 const isOdd = (sale: ConsumerRecord) => amountOf(sale) % 2 === 1;
@@ -188,6 +198,44 @@ const timers: StateKind = {
   },
 };
 
+/** Tumbling windows that are made of expiring values, with each sale in a set and in a map. */
+const expiries: StateKind = {
+  ...timeWindows("expiries", sizeMs),
+  start(varve, { id, sales, options, emit }) {
+    const state = keyedState<true>({
+      ...eventTime,
+      async onExpire({ key }, tx) {
+        const [amounts, seen] = await tx.state.keys({ prefix: `${key} ` });
+        const [map, set] = [tx.state.mapOf<number>(amounts!), tx.state.setOf(seen!)];
+        const total = [...set].reduce((sum, sale) => sum + map.get(sale)!, 0);
+        for (const collection of [map, set]) collection.clear();
+        await emit(tx, `${key} ${total}`);
+      },
+    });
+    return varve.pipeline({ ...options, id, topics: sales, state }, (sale, tx) => {
+      const ageMs = sale.timestamp % sizeMs;
+      const key = `${keyOf(sale)} ${sale.timestamp - ageMs}`;
+      tx.state.set(key, true, { ttlMs: sizeMs - ageMs });
+      tx.state.mapOf(`${key} amounts`).set(sale.text(), amountOf(sale));
+      tx.state.setOf(`${key} seen`).add(sale.text());
+    });
+  },
+};
+
+/** Each run closes its last windows, so each sale is either in one window or late. Both go to the output. */
+const boundedRuns: StateKind = {
+  name: "bounded-runs",
+  isBounded: true,
+  start(varve, { id, sales, output, options, emit }) {
+    const list = { initial: [] as string[], add: (all: string[], sale: ConsumerRecord) => [...all, sale.text()] };
+    const all = { ...options, ...eventTime, ...list, id, topics: sales, window: { sizeMs }, lateTopic: output };
+    return aggregate(varve, { ...all, until: "end", closeAtEnd: true }, async ({ value }, tx) => {
+      for (const sale of value) await emit(tx, sale);
+    });
+  },
+  model: (sales) => sales.map((sale) => sale.text()),
+};
+
 const ordered: StateKind = {
   name: "ordered-pipeline",
   start: (varve, { id, sales, options, emit }) =>
@@ -206,8 +254,11 @@ export const stateKinds: readonly StateKind[] = [
   streamJoin("left"),
   streamJoin("outer"),
   tableJoin("table-join", {}),
+  { ...tableJoin("table-first-join", { tableFirst: true }), hasLaterRows: true },
   tableJoin("repartitioned-join", { repartition: true, graceMs }),
   repartitioned,
   timers,
+  expiries,
+  boundedRuns,
   ordered,
 ];

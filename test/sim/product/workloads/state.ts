@@ -1,12 +1,13 @@
 // Feeds a pipeline with state, and compares its output with the model of its kind.
 
+import { tombstone } from "@varve/client";
 import { featureLevels } from "@varve/model";
 import { Ledger } from "../ledger.ts";
 import type { Client, RunContext, Workload, WorkloadRun } from "../workload.ts";
 import { serveInstances } from "./instances.ts";
 import { compareOutput } from "./pipeline.ts";
 import { createTopics, read, removeAll } from "./resources.ts";
-import { customers, edgeKey, graceMs, type Names, type StateKind, stateKinds } from "./state-kinds.ts";
+import { customers, edgeKey, formerCustomer, graceMs, type Names, type StateKind, stateKinds } from "./state-kinds.ts";
 
 /** Event time between two records. */
 const stepMs = 200;
@@ -52,8 +53,9 @@ function runOf(kind: StateKind, context: RunContext): WorkloadRun {
       if (kind.lateOf !== undefined) for (const _ of [1, 2]) await moveTime(client, startMs - disorderMs);
       if (kind.reads !== "rows") return;
       await createTopics(client, [names.rows], { "cleanup.policy": "compact" });
-      const rows = customers.map((key) => ({ key, value: key.toUpperCase(), timestamp: startMs - graceMs }));
-      await client.varve.send(names.rows, rows);
+      const timestamp = kind.hasLaterRows ? startMs + dayMs : startMs - graceMs;
+      const rows = customers.map((key) => ({ key, value: key.toUpperCase(), timestamp }));
+      await client.varve.send(names.rows, [...rows, { ...tombstone(formerCustomer), timestamp }]);
     },
     write: ({ varve }) =>
       ledger.write((value, count) => {
@@ -62,15 +64,18 @@ function runOf(kind: StateKind, context: RunContext): WorkloadRun {
         return varve.send(random.pick(streams), { key: random.pick(customers), value, timestamp });
       }),
     serve: (client) =>
-      serveInstances(client, ({ options, disturb }) =>
-        kind.start(client.varve, {
-          ...names,
-          options,
-          emit(tx, value) {
-            void tx.send(names.output, { key: value, value });
-            return disturb();
-          },
-        }),
+      serveInstances(
+        client,
+        ({ options, disturb }) =>
+          kind.start(client.varve, {
+            ...names,
+            options,
+            emit(tx, value) {
+              void tx.send(names.output, { key: value, value });
+              return disturb();
+            },
+          }),
+        kind.isBounded,
       ),
     /** Closes every window. */
     finish: (client) => moveTime(client, startMs + ledger.entries.length * stepMs + 4 * graceMs),
