@@ -96,7 +96,10 @@ test("--schemas copies versions with their ids, and the registry opens with the 
     .poll(() => west.client.admin.schemas.get({ subject: "Order" }), soon)
     .toMatchObject({ id: 2, version: 1 });
   await expect(west.client.admin.schemas.register("Local", record("Local"))).rejects.toThrow("import mode");
-  expect(await west.cli("mirror promote some --yes")).toMatchObject({ code: 0 });
+  expect(await west.cli("mirror promote some --yes")).toMatchObject({
+    code: 0,
+    err: expect.stringContaining("change its password"),
+  });
   await expect(west.client.admin.schemas.get({ subject: "Old" })).rejects.toMatchObject({ code: "RESOURCE_NOT_FOUND" });
   expect(await west.client.admin.schemas.register("Local", record("Local"))).toMatchObject({ id: 3 });
 }, 60_000);
@@ -110,7 +113,10 @@ test("a mirror is paused, resumed, promoted in part and removed", async () => {
   await west.cli("mirror resume some");
   expect((await west.cli("mirror promote some --topics orders --yes")).out).toBe("promoted 1 topic of mirror some\n");
   expect(await west.cli("mirror remove some")).toMatchObject({ code: 7, out: expect.stringContaining("1 topic") });
-  expect(await west.cli("mirror remove some --yes")).toMatchObject({ code: 0 });
+  expect(await west.cli("mirror remove some --yes")).toMatchObject({
+    code: 0,
+    err: expect.stringContaining("change its password"),
+  });
   expect(await west.client.admin.listTopics()).toMatchObject([{ name: "orders" }]);
   expect(await west.orders()).toEqual(["first"]);
 }, 60_000);

@@ -7,7 +7,7 @@ import type { Invocation } from "../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import type { changeFlags } from "../group/flags.ts";
 import type { promoteFlags } from "../mirror/flags.ts";
-import { behindText, findMirror, problemLines, warningLines } from "../mirror/status.ts";
+import { behindText, credentialsNote, findMirror, problemLines, warningLines } from "../mirror/status.ts";
 import { CommandError } from "../process/failure.ts";
 import { exitOfPlan, isApproved } from "../terminal/plan.ts";
 import { counted, printable } from "../terminal/table.ts";
@@ -80,6 +80,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     else if (flags.force && names !== "") lines.push(`paused or failing before, so perhaps further behind: ${names}`);
     if (!isComplete) lines.push(...warningLines(mirror));
     output.print(lines.join("\n"));
+    if (promoted && flags.topics === undefined) say(credentialsNote);
   }
   return exitOfPlan(invocation, "nothing was changed; add --yes to promote");
 }

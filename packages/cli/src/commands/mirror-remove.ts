@@ -4,14 +4,14 @@ import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import type { changeFlags } from "../group/flags.ts";
-import { findMirror, problemLines } from "../mirror/status.ts";
+import { credentialsNote, findMirror, problemLines } from "../mirror/status.ts";
 import { exitOfPlan, isApproved } from "../terminal/plan.ts";
 import { counted } from "../terminal/table.ts";
 
 type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof changeFlags;
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
-  const { args, flags, output, signal } = invocation;
+  const { args, flags, output, say, signal } = invocation;
   const removed = isApproved(flags);
   const mirror = await withCluster(invocation, async ({ admin: { mirrors } }) => {
     const found = findMirror(await mirrors.list({ signal }), args[0]!);
@@ -24,5 +24,6 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   else if (removed) output.print(`removed mirror ${name} and ${copies}`);
   // A topic that has ended or is paused may be the last copy of its records.
   else output.print([`would remove mirror ${name} and ${copies}`, ...problemLines(mirror)].join("\n"));
+  if (removed && flags.format !== "json") say(credentialsNote);
   return exitOfPlan(invocation, "nothing was changed; add --yes to remove it, or promote it to keep the topics");
 }

@@ -5,6 +5,11 @@ import { isSplitFrom } from "@varve/client/tooling";
 import { CommandError } from "../process/failure.ts";
 import { counted, grouped, printable } from "../terminal/table.ts";
 
+/** The reminder at a mirror's end. No call reveals whether the mirror had credentials. */
+export const credentialsNote: string =
+  "varve: if the mirror had a login, change its password, secret or key at the source; " +
+  "this cluster's metadata files may still hold it";
+
 /** The status includes the topics that an unfinished promotion has split off. @throws {CommandError} */
 export function findMirror(mirrors: readonly MirrorStatus[], name: string): MirrorStatus {
   const found = mirrors.find((mirror) => mirror.name === name);
