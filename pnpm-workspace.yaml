@@ -61,6 +61,8 @@ catalog:
   mqtt: 5.17.0
   mqtt-packet: 10.0.0
   node: 26.10.0
+  oidc-provider: 9.13.3
+  openid-client: 6.9.1
   opentelemetry-api-1.0: npm:@opentelemetry/api@1.0.0
   pino: 10.4.0
   playwright-core: 1.66.1

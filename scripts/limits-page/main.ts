@@ -347,5 +347,6 @@ ${header}
 | Passwords that wait to be hashed, per protocol | ${count(security.waitingPasswordsMax)}; ${count(security.waitingGatewayLoginsMax)} for a protocol gateway's clients that have sent at most ${size(security.smallLoginBytesMax)} | THROTTLING_QUOTA_EXCEEDED |
 | Failed logins per address | ${rate(security.userFailures)} for one user; ${rate(security.addressFailures)} in all | THROTTLING_QUOTA_EXCEEDED |
 | Browser login | ${time(http.browserLoginMs)}; ${http.browserLoginsPerUserMax} per user and ${count(http.browserLoginsMax)} per node | 401; the oldest ends |
+| Logins that wait for the OpenID Connect provider | ${http.oidcRequestsMax} per node | 429 |
 | Distinct audit events per user or address | ${security.auditEventsMax} in ${time(security.auditWindowMs)} | Only counted |
 `);

@@ -33,6 +33,17 @@ compression.type: {"pattern":"^(producer|uncompressed|gzip|snappy|lz4|zstd)$","f
 connection.streams: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"1","max":"100000"}
 connections: {"pattern":"^(-?[0-9]+)$","form":"a whole number","min":"1","max":"1000000"}
 connections.max.idle.ms: {"pattern":"^(-?([0-9]+|(([0-9]+ *ms|[0-9]+([.][0-9]+)? *[smhdw]) *)+))$","form":"a whole number of milliseconds or a duration such as 30s, 1h30m or 7d","min":"1000","max":"9223372036854775807"}
+console.oidc.ca.file: {}
+console.oidc.client.id: {}
+console.oidc.client.secret.file: {}
+console.oidc.endpoint.origins: {}
+console.oidc.group.principals: {}
+console.oidc.groups.claim.name: {}
+console.oidc.issuer: {}
+console.oidc.person.claim.name: {}
+console.oidc.redirect.url: {}
+console.oidc.scopes: {}
+console.oidc.session.ms: {"pattern":"^(-?([0-9]+|(([0-9]+ *ms|[0-9]+([.][0-9]+)? *[smhdw]) *)+))$","form":"a whole number of milliseconds or a duration such as 30s, 1h30m or 7d","min":"1000","max":"43200000"}
 controller.quorum.election.timeout.ms: {"pattern":"^(-?([0-9]+|(([0-9]+ *ms|[0-9]+([.][0-9]+)? *[smhdw]) *)+))$","form":"a whole number of milliseconds or a duration such as 30s, 1h30m or 7d","min":"50","max":"60000"}
 controller.quorum.voters: {}
 data.dir: {}

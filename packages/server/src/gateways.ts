@@ -105,6 +105,7 @@ export class Gateways {
       superUsers: superUsersOf(config),
       monitoring: new PeerMonitoring(config, this.#ports.clock, this.#served),
       tls: this.#ports.security?.tls?.clients,
+      oidc: this.#ports.security?.oidc,
       allowedHosts: [...ownHosts, ...config["gateway.allowed.hosts"]],
       allowedOrigins: config["gateway.allowed.origins"],
       trustedProxies: config["gateway.trusted.proxies"],

@@ -13,7 +13,7 @@ import type {
   ServerTls,
   TcpNetwork,
 } from "@varve/runtime";
-import type { VerifyToken } from "@varve/security";
+import type { OidcLogins, VerifyToken } from "@varve/security";
 import type { serveKafka } from "@varve/transport-kafka";
 import type { ProtocolModules } from "./protocol-modules.ts";
 
@@ -23,6 +23,7 @@ export interface SecurityPorts {
   /** For the client and HTTP listeners, and for connections between nodes. */
   readonly tls?: { readonly clients: ServerTls; readonly cluster: ServerTls } | undefined;
   readonly verifyToken?: VerifyToken | undefined;
+  readonly oidc?: OidcLogins | undefined;
   readonly superUserPassword?: string | undefined;
   /** Defaults to the server's logger. */
   readonly auditLogger?: Logger | undefined;

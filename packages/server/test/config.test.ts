@@ -202,6 +202,13 @@ const secure = { ...tls, "access.control": "enforce", "super.users": "User:admin
 const jwks = "sasl.oauthbearer.jwks.endpoint.url";
 const jwksCa = "sasl.oauthbearer.jwks.endpoint.ca.file";
 const claims = { "sasl.oauthbearer.expected.issuer": "idp", "sasl.oauthbearer.expected.audience": "varve" };
+const oidc = {
+  "console.oidc.issuer": "https://idp.test/realms/staff",
+  "console.oidc.client.id": "varve",
+  "console.oidc.redirect.url": "https://varve.test/",
+  "console.oidc.group.principals": "ops=User:admin,cn=dev=User:developer",
+};
+const withOidc = (key: string, value: string) => ({ ...secure, ...oidc, [`console.oidc.${key}`]: value });
 
 test.each([
   ["a public listener with TLS and access control", { ...secure, listener: "10.0.0.1:7070" }, []],
@@ -234,6 +241,18 @@ test.each([
   ],
   ["a CA without keys", { ...secure, [jwksCa]: "ca.crt" }, [`needs ${jwks}`]],
   ["keys in a file", { ...secure, ...claims, [jwks]: "file:///etc/varve/jwks.json" }, []],
+  ["console logins", { ...secure, ...oidc }, []],
+  ["console logins without access control", oidc, ["has no effect"]],
+  ["scopes without an issuer", { ...secure, "console.oidc.scopes": "email" }, ["needs console.oidc.issuer"]],
+  [
+    "an issuer alone",
+    { ...secure, "console.oidc.issuer": "https://idp.test" },
+    ["client.id", "redirect.url", "group.principals"],
+  ],
+  ["an issuer over plain HTTP", withOidc("issuer", "http://idp.test"), ["must be an https:"]],
+  ["an endpoint over plain HTTP", withOidc("endpoint.origins", "http://idp.test"), ["must be an https:"]],
+  ["a redirect URL without its slash", withOidc("redirect.url", "https://varve.test"), ["as https://varve.test/"]],
+  ["malformed group rules", withOidc("group.principals", "ops=admin,dev=User:*"), ["GROUP=User:NAME", "reserved"]],
 ])("security settings: %s", (_, flags, expected) => {
   expect(problems({ flags })).toEqual(expected.map((text) => expect.stringContaining(text)));
 });

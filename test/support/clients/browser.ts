@@ -22,9 +22,12 @@ function findChromium(): string {
   return found;
 }
 
-/** @returns a function that opens a link of the console at `url`, in a new browser profile. */
-export async function startBrowser(url: string) {
-  const { origin } = new URL(url);
+/**
+ * @param otherOrigins origins that the page may contact too.
+ * @returns a function that opens a link of the console at `url`, in a new browser profile.
+ */
+export async function startBrowser(url: string, otherOrigins: readonly string[] = []) {
+  const origins = [new URL(url).origin, ...otherOrigins];
   const browser = await chromium.launch({ executablePath: findChromium(), args: ["--disable-gpu", "--disable-quic"] });
   afterAll(() => browser.close());
   /** @param expectedFailures matches the browser's messages about requests that the test makes fail. */
@@ -44,7 +47,7 @@ export async function startBrowser(url: string) {
       if (message.type() === "error" && !isExpected) problems.push(`${message.text()} at ${message.location().url}`);
     });
     context.on("request", (request) => {
-      if (new URL(request.url()).origin !== origin) problems.push(`a request to ${request.url()}`);
+      if (!origins.includes(new URL(request.url()).origin)) problems.push(`a request to ${request.url()}`);
     });
     onTestFinished(async ({ task }) => {
       if (task.result?.state === "fail") console.error(await page.locator("body").textContent());

@@ -98,7 +98,7 @@ async function checkProtoFiles(command: string, address: string): Promise<void> 
   assert.deepEqual(status, { status: "OK", message: "" });
 }
 
-/** The X.509 and JWT libraries are ES modules that load on first use. */
+/** The X.509, JWT and OpenID Connect libraries are ES modules that load on first use. */
 export async function checkSecurity(project: Project, bin: string): Promise<void> {
   const command = project.path(bin);
   using pki = await Pki.create();
@@ -107,6 +107,11 @@ export async function checkSecurity(project: Project, bin: string): Promise<void
   await project.run(
     "env",
     ...variables,
+    // The node loads the library when it starts, but calls the provider only for a login.
+    `VARVE_CONSOLE_OIDC_ISSUER=${issuer}`,
+    "VARVE_CONSOLE_OIDC_CLIENT_ID=varve",
+    "VARVE_CONSOLE_OIDC_REDIRECT_URL=https://varve.test/",
+    "VARVE_CONSOLE_OIDC_GROUP_PRINCIPALS=ops=User:admin",
     command,
     "up",
     "--secure",
@@ -135,6 +140,6 @@ export function checkLibraryDependencies(project: Project): void {
   for (const name of ["client", "testing", "replay"])
     assert.doesNotMatch(
       readFileSync(project.path(`node_modules/@varve/${name}/package.json`), "utf8"),
-      /"jose"|x509|reflect-metadata|aws-sdk/,
+      /"jose"|openid-client|x509|reflect-metadata|aws-sdk/,
     );
 }

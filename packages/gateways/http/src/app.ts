@@ -1,7 +1,7 @@
 // Builds the fastify application: checks that apply to every request, then the route modules.
 
 import { anonymousHolder } from "@varve/gateway";
-import Fastify, { type FastifyInstance, type FastifyPluginAsync } from "fastify";
+import Fastify, { type FastifyInstance, type FastifyPluginAsync, type FastifyRequest } from "fastify";
 import { authenticate } from "./access/authenticate.ts";
 import { TrustedProxies } from "./access/proxies.ts";
 import { SiteCheck } from "./access/site-check.ts";
@@ -80,7 +80,21 @@ function addChecks(app: FastifyInstance, context: AppContext): void {
       request.caller = await authenticate(context, request, reply.raw);
     request.holder = request.caller?.holder ?? anonymousHolder(request.source.ip);
     connections.admit(reply.raw, request.holder);
+    auditPerson(request);
   });
+}
+
+/** Brokers audit a change under its user, which people share. This entry tells which person asked for it. */
+function auditPerson(request: FastifyRequest): void {
+  if (request.caller?.person === undefined) return;
+  const { caller, method, url, routeOptions } = request;
+  const isRead = method === "GET" || method === "HEAD" || routeOptions.url!.startsWith("/v1/session");
+  if (!isRead)
+    caller.permissions.auditChange(
+      "request",
+      `${method} ${url.split("?")[0]!.slice(0, 500)} by ${caller.person}`,
+      "ok",
+    );
 }
 
 function addMetrics(app: FastifyInstance, { gateway, connections, memory }: AppContext): void {

@@ -34,6 +34,8 @@ export const browserLoginsMax = 10_000;
 export const browserLoginsPerUserMax = 100;
 /** A browser login ends after this long, or earlier after an hour without a request. */
 export const browserLoginMs = 43_200_000;
+/** Requests that wait for the OpenID Connect provider. It has a reserve too. */
+export const oidcRequestsMax = 32;
 /** A ticket opens streams for this long. */
 export const streamTicketMs = 30_000;
 /** Unexpired tickets per node. It has a reserve too. */

@@ -4,7 +4,7 @@ import type { Gateway } from "@varve/gateway";
 import type { ConnectionHost } from "@varve/listener";
 import type { ProtocolName, ServerConfig } from "@varve/model";
 import type { ServerTls } from "@varve/runtime";
-import type { Gatekeeper } from "@varve/security";
+import type { Gatekeeper, OidcLogins } from "@varve/security";
 import type { Monitoring } from "./monitoring/contract.ts";
 
 export interface HttpGatewayOptions {
@@ -17,6 +17,8 @@ export interface HttpGatewayOptions {
   readonly superUsers: readonly string[];
   readonly monitoring: Monitoring;
   readonly tls: ServerTls | undefined;
+  /** The client for console logins through OpenID Connect, if they are configured. */
+  readonly oidc?: OidcLogins | undefined;
   /** This node's host names, besides IP addresses and localhost. */
   readonly allowedHosts: readonly string[];
   readonly allowedOrigins: readonly string[];

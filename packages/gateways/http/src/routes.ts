@@ -13,6 +13,7 @@ import { groupRoutes } from "./routes/groups.ts";
 import { historyRoutes } from "./routes/history.ts";
 import { mirrorRoutes } from "./routes/mirrors.ts";
 import { nodeRoutes } from "./routes/nodes.ts";
+import { oidcRoutes } from "./routes/oidc.ts";
 import { oneJobRoutes } from "./routes/one-job.ts";
 import { produceRoute } from "./routes/produce.ts";
 import { queueJobRoutes } from "./routes/queue-jobs.ts";
@@ -35,6 +36,7 @@ export type RouteModule = (app: App, context: AppContext) => void | Promise<void
 export const routeModules: readonly RouteModule[] = [
   // Logins
   sessionRoutes,
+  oidcRoutes,
 
   // Topics and records
   topicRoutes,

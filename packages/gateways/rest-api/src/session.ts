@@ -4,14 +4,17 @@ import { aclOperations, aclResourceTypes } from "@varve/model";
 import { boolean, integer, nullable, object, type Static, text } from "./schema.ts";
 
 export type Session = Static<typeof sessionSchema>;
-export const sessionSchema = object({
-  user: text(),
-  mechanism: text('How the user logged in: "PLAIN", "OAUTHBEARER", "certificate" or "none".'),
-  isSuperUser: boolean("By the responding node's super.users."),
-  accessControl: text(undefined, { enum: ["off", "permissive", "enforce"] }),
-  expiresMs: nullable(integer("When the login ends, in Unix time.")),
-  nodeId: integer("The node that responded."),
-});
+export const sessionSchema = object(
+  {
+    user: text(),
+    mechanism: text('How the user logged in: "PLAIN", "OAUTHBEARER", "certificate" or "none".'),
+    isSuperUser: boolean("By the responding node's super.users."),
+    accessControl: text(undefined, { enum: ["off", "permissive", "enforce"] }),
+    expiresMs: nullable(integer("When the login ends, in Unix time.")),
+    nodeId: integer("The node that responded."),
+  },
+  { person: text("The person who acts as `user` after an OpenID Connect login.") },
+);
 
 export type PermissionCheck = Static<typeof permissionCheckSchema>;
 export const permissionCheckSchema = object(

@@ -1,6 +1,7 @@
 // Validates the TLS and access control settings. Their files are checked when the server starts.
 
 import { isLoopback, type ServerConfig, type ServerConfigKey, superUsersOf, userNameProblem } from "@varve/model";
+import { oidcProblems } from "./oidc.ts";
 
 /** What a listener on a non-loopback address would lack; undefined if nothing. */
 export function missingSecurity(config: ServerConfig): string | undefined {
@@ -12,7 +13,7 @@ export function missingSecurity(config: ServerConfig): string | undefined {
 }
 
 export function securityProblems(config: ServerConfig): readonly string[] {
-  return [...dependencyProblems(config), ...accessProblems(config), ...jwksProblems(config)];
+  return [...dependencyProblems(config), ...accessProblems(config), ...jwksProblems(config), ...oidcProblems(config)];
 }
 
 const jwksKey = "sasl.oauthbearer.jwks.endpoint.url";
@@ -57,6 +58,7 @@ function* accessProblems(config: ServerConfig): Generator<string> {
     "super.user.password.file",
     "tls.client.ca.file",
     jwksKey,
+    "console.oidc.issuer",
     "audit.log.file",
   ] as const) {
     if (config[key].length > 0)

@@ -3,9 +3,10 @@
 import { openSync } from "node:fs";
 import type { ServerConfig } from "@varve/model";
 import { type Logger, type Metrics, type ServerTls, ThrottledLogger } from "@varve/runtime";
-import { nodeHashing, nodeLogger } from "@varve/runtime/node";
-import { jwtVerifier } from "@varve/security/node";
+import { nodeClock, nodeHashing, nodeLogger } from "@varve/runtime/node";
+import { jwtVerifier, loadOidc } from "@varve/security/node";
 import { ConfigError } from "../config/config-error.ts";
+import { parseGroupRule } from "../config/oidc.ts";
 import type { SecurityPorts } from "../server-ports.ts";
 import { parseCertificates } from "./certificate-checks.ts";
 import { readSettingFile } from "./setting-file.ts";
@@ -16,7 +17,7 @@ interface Observers {
   readonly metrics: Metrics;
 }
 
-/** Rejected TLS connections are logged at most this often per kind of listener. */
+/** Rejected TLS connections are logged at most this often per kind of listener, and so are the OIDC provider's failures. */
 const rejectionLogIntervalMs = 10_000;
 
 /**
@@ -30,15 +31,19 @@ export async function loadSecurityPorts(
 ): Promise<SecurityPorts> {
   return {
     hashing: nodeHashing,
-    superUserPassword: await readPassword(config["super.user.password.file"]),
+    superUserPassword: await readPassword(config, "super.user.password.file"),
     verifyToken: await loadTokenVerifier(config, observers, stopped),
+    oidc: await loadOidcLogins(config, observers),
     auditLogger: openAuditFile(config["audit.log.file"]),
     tls: config["tls.cert.file"] === "" ? undefined : await loadTls(config, observers, stopped),
   };
 }
 
-async function readPassword(path: string): Promise<string | undefined> {
-  const key = "super.user.password.file";
+async function readPassword(
+  config: ServerConfig,
+  key: "super.user.password.file" | "console.oidc.client.secret.file",
+): Promise<string | undefined> {
+  const path = config[key];
   if (path === "") return undefined;
   const password = (await readSettingFile(key, path)).replace(/\r?\n$/, "");
   if (password === "" || /[\r\n\0]/.test(password))
@@ -68,6 +73,30 @@ async function loadTokenVerifier(
     userClaim: config["sasl.oauthbearer.sub.claim.name"],
   }).catch((cause: Error) => {
     throw new ConfigError(`cannot load ${key} ${config[key]}: ${cause.message}`, { cause });
+  });
+}
+
+async function loadOidcLogins(config: ServerConfig, { logger }: Observers): Promise<SecurityPorts["oidc"]> {
+  if (config["console.oidc.issuer"] === "" || config["gateway.listener"] === "") return undefined;
+  const caKey = "console.oidc.ca.file";
+  const readCa = config[caKey] === "" ? undefined : () => readCertificates(caKey, config[caKey]);
+  const readSecret = () => readPassword(config, "console.oidc.client.secret.file");
+  // An unusable file stops the start, although an unreachable provider does not.
+  await Promise.all([readCa?.(), readSecret()]);
+  return loadOidc({
+    clock: nodeClock,
+    logger: new ThrottledLogger({ clock: nodeClock, logger }, { intervalMs: rejectionLogIntervalMs }),
+    readCa,
+    readSecret,
+    issuer: config["console.oidc.issuer"],
+    endpointOrigins: config["console.oidc.endpoint.origins"],
+    clientId: config["console.oidc.client.id"],
+    redirectUrl: config["console.oidc.redirect.url"],
+    scopes: config["console.oidc.scopes"],
+    personClaim: config["console.oidc.person.claim.name"],
+    groupsClaim: config["console.oidc.groups.claim.name"],
+    rules: config["console.oidc.group.principals"].map(parseGroupRule),
+    sessionMs: config["console.oidc.session.ms"],
   });
 }
 

@@ -32,6 +32,7 @@ type ManagedSetting =
   | "insecure"
   | `remote.storage.${"url" | "endpoint" | "region" | "addressing" | "instance.metadata.url"}`
   | `remote.storage.${"encryption" | "kms.key.id" | "class" | "part.bytes" | "proxy.url"}`
+  | Extract<keyof ServerConfig, `console.oidc.${string}`>
   | Extract<keyof ServerConfig, `tls.${string}` | `sasl.oauthbearer.${string}` | `${string}.file`>;
 
 /**

@@ -33,8 +33,14 @@ export class AuditLog {
     });
   }
 
-  login(connection: ClientConnection, user: string, mechanism: string): void {
-    this.#repeatable("login", { user, ...origin(connection), mechanism, tls: connection.isTls });
+  login(connection: ClientConnection, user: string, mechanism: string, person?: string): void {
+    this.#repeatable("login", {
+      user,
+      ...(person && { person }),
+      ...origin(connection),
+      mechanism,
+      tls: connection.isTls,
+    });
   }
 
   loginFailed(

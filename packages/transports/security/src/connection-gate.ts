@@ -9,7 +9,7 @@ import type { ClientConnection, Gate, Login, RequestSignature, Session } from ".
 import { loginMsMax, sessionsPerConnectionMax } from "./limits.ts";
 import type { Authenticator } from "./login/authenticator.ts";
 import { loginFailure } from "./login/encoding.ts";
-import type { Identity } from "./login/exchange.ts";
+import type { Identity, VerifyToken } from "./login/exchange.ts";
 import { HeaderCache } from "./login/header-cache.ts";
 import { type SessionTokens, sessionTokenPrefix } from "./login/session-tokens.ts";
 import type { UserDirectory } from "./login/user-directory.ts";
@@ -173,10 +173,10 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     }
   }
 
-  async tokenSession(token: string): Promise<Session<Services>> {
+  async tokenSession(token: string, verify?: VerifyToken): Promise<Session<Services>> {
     const { policy, authenticator } = this.#host;
     if (policy.mode === "off") return this.implicitSession();
-    return this.#open(await authenticator.verifyJwt(this.#connection, token));
+    return this.#open(await authenticator.verifyJwt(this.#connection, token, verify));
   }
 
   signatureSession(signature: RequestSignature): Session<Services> | Promise<never> {
@@ -300,13 +300,13 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
   /** @param isLogin false if an earlier login is resumed. */
   #open(identity: Identity, isLogin = true): Session<Services> {
     const { policy, tokens, directory } = this.#host;
-    const { user, mechanism, userId, passwordVersion, accessKeyId, expiresMs } = identity;
+    const { user, person, mechanism, userId, passwordVersion, accessKeyId, expiresMs } = identity;
     const invalidity = this.#invalidity(identity);
     if (invalidity !== undefined) throw loginFailure(invalidity);
     // An acks=0 producer may close its connection before its last requests have run.
     if (this.#isClosed && policy.mode === "enforce" && mechanism !== "certificate")
       throw loginFailure("the connection has closed");
-    const key = JSON.stringify([user, mechanism, userId, passwordVersion ?? accessKeyId, expiresMs]);
+    const key = JSON.stringify([user, person, mechanism, userId, passwordVersion ?? accessKeyId, expiresMs]);
     const known = this.#sessions.get(key);
     if (known !== undefined) {
       this.#sessions.delete(key);
@@ -320,6 +320,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     const ending = new AbortController();
     const session: Session<Services> = {
       user,
+      person,
       principal: {
         user,
         mechanism,
@@ -339,7 +340,8 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
       watchPassword: () => directory.watch(identity),
     };
     const open: OpenSession<Services> = { identity, caller, usage, ending, session, uses: 0 };
-    if (isLogin && policy.mode !== "off" && !this.#isRelayed) policy.audit.login(this.#connection, user, mechanism);
+    if (isLogin && policy.mode !== "off" && !this.#isRelayed)
+      policy.audit.login(this.#connection, user, mechanism, person);
     if (this.#isClosed) return session;
     this.#sessions.set(key, open);
     this.#expiresMs = Math.min(this.#expiresMs, expiresMs ?? Number.POSITIVE_INFINITY);

@@ -13,6 +13,7 @@ import type {
   Subject,
 } from "@varve/model";
 import type { ConnectionSecurity } from "@varve/runtime";
+import type { VerifyToken } from "./login/exchange.ts";
 
 export interface ClientConnection extends ConnectionSecurity {
   readonly protocol: "grpc" | "kafka" | "http" | ProtocolName;
@@ -104,8 +105,11 @@ export interface Gate<Services> {
    * password passes and the session is the anonymous one.
    */
   passwordSession(user: string, password: string): Promise<Session<Services>>;
-  /** As `passwordSession`, for a JWT. */
-  tokenSession(token: string): Promise<Session<Services>>;
+  /**
+   * As `passwordSession`, for a JWT.
+   * @param verify replaces the node's JWT check, for another kind of token such as an authorization code.
+   */
+  tokenSession(token: string, verify?: VerifyToken): Promise<Session<Services>>;
   /**
    * The session of the user whose access key signed one request. It needs no TLS, and is synchronous unless it
    * fails. A failure's `details.reason` is "unknown-access-key" or "wrong-signature". While access control is
@@ -137,6 +141,8 @@ export interface RateQuotas {
 /** One user on one connection. */
 export interface Session<Services> extends RateQuotas {
   readonly user: string;
+  /** The person who acts as `user` after an OpenID Connect login. */
+  readonly person?: string | undefined;
   readonly principal: Principal;
   readonly services: Services;
   readonly permissions: Permissions;
@@ -181,6 +187,8 @@ export interface Permissions {
   isGranted(operation: AclOperation, resource: AclResource): boolean;
   /** As `isGranted`, for some resource of the type. Deny ACLs are not subtracted. */
   isGrantedAny(operation: AclOperation, type: AclResourceType): boolean;
+  /** As `isGranted`, for any operation on any topic whose name starts with the prefix, or on some of its keys. */
+  isGrantedUnder(topicPrefix: string): boolean;
   /**
    * Fast enough for every delivery, and not audited.
    * @param key with the topic's separator. A record without a key needs the whole topic.

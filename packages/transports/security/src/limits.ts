@@ -34,9 +34,11 @@ export const jwksRefreshMs = 600_000;
 export const jwksRetryMs = 10_000;
 /** Keys that cannot be refreshed stay in use for this long after their last load. */
 export const jwksAgeMsMax = 86_400_000;
-/** One request for the keys, and its response. */
+/** One request for the keys or to an OpenID Connect provider, and its response. */
 export const jwksRequestMsMax = 5_000;
 export const jwksBytesMax = 1_048_576;
+/** An OpenID Connect provider's discovery document is used for this long. */
+export const oidcDiscoveryMs = 60_000;
 
 /** The response to a failed login waits this long. Source: Kafka's connection.failed.authentication.delay.ms. */
 export const failedLoginDelayMs = 100;

@@ -171,6 +171,17 @@ test("a session ends when its JWT expires, and its connection then has a deadlin
   expect(rig.drops).toEqual([expect.stringContaining("no login")]);
 });
 
+test("a token with its own verifier needs TLS but no JWKS, names its person, and expires", async () => {
+  using rig = new Rig();
+  const verify = async () => ({ user: "operator", person: "ada", expiresMs: rig.ports.clock.wallMs() + 60_000 });
+  const logIn = (isTls: boolean) => rig.world.run(rig.connect({ isTls }).tokenSession("code", verify));
+  await expect(logIn(false)).rejects.toThrow("needs TLS");
+  const session = await logIn(true);
+  expect(rig.connect().headerSession(`Bearer ${session.token()}`)).toMatchObject({ user: "operator", person: "ada" });
+  await rig.world.runFor(61_000);
+  expect(session.ended.reason.message).toBe("the login has expired");
+});
+
 test.each(["*", "ANONYMOUS", "", "a\nb"])("neither a token nor a certificate can name the user %j", async (user) => {
   using rig = new Rig({}, async () => ({ user, expiresMs: Number.MAX_SAFE_INTEGER }));
   await expect(rig.login({ mechanism: "OAUTHBEARER", token: "token" })).rejects.toThrow("not acceptable");

@@ -5,17 +5,18 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { adminCredentials, openSecurity } from "@varve/cli";
 import { connect } from "@varve/client";
-import { LocalCluster } from "@varve/local-cluster";
+import { gatewayUrlOf, LocalCluster } from "@varve/local-cluster";
 import { afterAll } from "vitest";
 import { bareEnvironment, varve as program } from "../../../../../test/support/processes/server-process.ts";
 
-export async function startNodes({ isSecure = false, brokers = 3 } = {}) {
+export async function startNodes({ isSecure = false, brokers = 3, environment = {} } = {}) {
   const directory = mkdtempSync(join(tmpdir(), "varve-console-"));
   const settings = {
     VARVE_LOG_LEVEL: "error",
     VARVE_OFFSETS_TOPIC_NUM_PARTITIONS: "3",
     VARVE_SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS: "1",
     VARVE_PROFILES_FILE: join(directory, "profiles.json"),
+    ...environment,
   };
   const cluster = await LocalCluster.open({
     folder: join(directory, "data"),
@@ -46,8 +47,9 @@ export async function startNodes({ isSecure = false, brokers = 3 } = {}) {
       await varve.close();
       await stop();
     });
+    const urls = cluster.layout.nodes.map((node) => gatewayUrlOf(cluster.layout, node)!);
     /** `url` is that of node 1. */
-    return { varve, bootstrap: cluster.bootstrap, supervisor: cluster.supervisor, url: cluster.gatewayUrl! };
+    return { varve, bootstrap: cluster.bootstrap, supervisor: cluster.supervisor, url: cluster.gatewayUrl!, urls };
   } catch (error) {
     await stop();
     throw error;

@@ -9,6 +9,8 @@ import { browserLoginMs, browserLoginsMax, browserLoginsPerUserMax } from "../li
 
 interface Login {
   readonly user: string;
+  /** People who share a user have a limit each, so that one cannot end the others' logins. */
+  readonly person: string | undefined;
   /** Unix time. */
   readonly expiresMs: number;
   readonly ending: AbortController;
@@ -37,8 +39,8 @@ export class BrowserLogins {
 
   /** `id` is the secret for the cookie. */
   begin(session: Session<unknown>): { readonly id: string; readonly expiresMs: number } {
-    const { user } = session;
-    const own = [...this.#logins].filter(([, login]) => login.user === user);
+    const { user, person } = session;
+    const own = [...this.#logins].filter(([, login]) => login.user === user && login.person === person);
     if (own.length >= browserLoginsPerUserMax) this.end(own[0]![0], "the user has too many logins");
     if (this.#logins.size >= browserLoginsMax)
       this.end(this.#logins.keys().next().value, "the node has too many logins");
@@ -50,6 +52,7 @@ export class BrowserLogins {
     const expiry = this.#clock.setTimer(Math.max(0, expiresMs - nowMs), () => this.end(id, "the login has expired"));
     this.#logins.set(id, {
       user,
+      person,
       expiresMs,
       ending,
       expiry,

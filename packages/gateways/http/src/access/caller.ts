@@ -15,6 +15,8 @@ export interface CallerLogin {
 
 export class Caller {
   readonly principal: Principal;
+  /** As `Session.person`. */
+  readonly person: string | undefined;
   /** Whose share of the node's pools the request uses. */
   readonly holder: string;
   readonly login: CallerLogin | undefined;
@@ -38,6 +40,7 @@ export class Caller {
 
   constructor(gateway: Gateway, session: Session<unknown>, response: ServerResponse, ip: string, login?: CallerLogin) {
     this.principal = session.principal;
+    this.person = session.person;
     this.holder = holderOf(session.principal, ip);
     this.login = login && { ended: login.ended, expiresMs: login.expiresMs };
     this.token = session.token;

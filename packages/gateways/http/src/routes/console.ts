@@ -5,7 +5,7 @@ import { createHash } from "node:crypto";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { type ConsoleFiles, loadConsole } from "@varve/console";
-import type { App } from "../context.ts";
+import type { App, AppContext } from "../context.ts";
 
 interface StaticFile {
   readonly plain: Buffer;
@@ -31,14 +31,14 @@ const policy = [
   "trusted-types 'none'",
 ].join("; ");
 
-export function consoleRoutes(app: App): void {
+export function consoleRoutes(app: App, { options }: AppContext): void {
   let loading: Promise<ReadonlyMap<string, StaticFile>> | undefined;
   for (const [name, type] of Object.entries(contentTypes)) {
     app.get(
       name === "index.html" ? "/" : `/${name}`,
       { config: { isPublic: true }, schema: { hide: true } },
       async ({ headers }, reply) => {
-        loading ??= loadFiles();
+        loading ??= loadFiles(options.oidc?.issuer);
         const { plain, gzipped, etag } = (await loading).get(name)!;
         reply.headers({
           "cache-control": "no-cache",
@@ -55,12 +55,17 @@ export function consoleRoutes(app: App): void {
   }
 }
 
-async function loadFiles(): Promise<ReadonlyMap<string, StaticFile>> {
+async function loadFiles(issuer: string | undefined): Promise<ReadonlyMap<string, StaticFile>> {
   const files = new Map<string, StaticFile>();
   for (const [name, text] of Object.entries(await loadConsole())) {
-    const plain = Buffer.from(text);
+    const plain = Buffer.from(name === "index.html" && issuer !== undefined ? withProvider(text, issuer) : text);
     const etag = `W/"${createHash("sha256").update(plain).digest("base64url").slice(0, 22)}"`;
     files.set(name, { plain, gzipped: await promisify(gzip)(plain), etag });
   }
   return files;
+}
+
+/** Tells the login screen which OpenID Connect provider to offer. */
+function withProvider(html: string, issuer: string): string {
+  return html.replace("<body", `<body data-oidc-provider="${encodeURIComponent(new URL(issuer).host)}"`);
 }

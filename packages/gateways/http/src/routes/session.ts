@@ -55,7 +55,10 @@ export function sessionRoutes(app: App, { options, gateway, connections, logins,
         response: responses({ 200: sessionSchema }),
       },
     },
-    async ({ caller }) => describe(caller.principal, caller.expiresMs),
+    async ({ caller }) => ({
+      ...describe(caller.principal, caller.expiresMs),
+      ...(caller.person && { person: caller.person }),
+    }),
   );
 
   app.post(

@@ -111,12 +111,15 @@ export class Authenticator {
     });
   }
 
-  async verifyJwt(connection: ClientConnection, token: string): Promise<Identity> {
+  /** @param verify as in `Gate.tokenSession`. */
+  async verifyJwt(connection: ClientConnection, token: string, verify?: VerifyToken): Promise<Identity> {
     const attempt = this.#attempt(connection, "OAUTHBEARER");
     return this.#audited(connection, "OAUTHBEARER", attempt, async () => {
-      this.#requireOffered(connection, "OAUTHBEARER", "a token");
+      if (verify === undefined) this.#requireOffered(connection, "OAUTHBEARER", "a token");
+      else if (!connection.isTls && !connection.isLoopback)
+        throw loginFailure("this login needs TLS, unless the client is on the broker's machine");
       requireSmall(token.length);
-      return (await this.#verifyToken(attempt, token)).identity;
+      return (await this.#verifyToken(attempt, token, verify)).identity;
     });
   }
 
@@ -212,14 +215,17 @@ export class Authenticator {
     return verified;
   }
 
-  async #verifyToken(attempt: Attempt, token: string): Promise<Verified> {
-    const { user, expiresMs } = await attempt.throttled(token, () => this.#options.verifyToken!(token));
+  async #verifyToken(attempt: Attempt, token: string, verify = this.#options.verifyToken!): Promise<Verified> {
+    const { user, person, expiresMs } = await attempt.throttled(token, () => verify(token));
     attempt.user = user;
     const problem = userNameProblem(user);
     if (problem !== undefined) throw loginFailure(`the token is not acceptable: ${problem}`);
     const { clock } = this.#options;
     const untilMs = clock.monotonicMs() + Math.min(verifiedTokenMs, expiresMs - clock.wallMs());
-    return { identity: { user, mechanism: "OAUTHBEARER", expiresMs }, isCurrent: () => clock.monotonicMs() < untilMs };
+    return {
+      identity: { user, person, mechanism: "OAUTHBEARER", expiresMs },
+      isCurrent: () => clock.monotonicMs() < untilMs,
+    };
   }
 
   async #audited<Result>(

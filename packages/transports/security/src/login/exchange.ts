@@ -6,6 +6,8 @@ import type { CallerDescription } from "@varve/api";
 export interface Identity {
   readonly user: string;
   readonly mechanism: CallerDescription["mechanism"];
+  /** The person who acts as `user` after an OpenID Connect login. */
+  readonly person?: string | undefined;
   /** Set for a stored user, whose removal ends the session. */
   readonly userId?: string | undefined;
   /** `UserDirectory.passwordVersion` at the login. The session and its tokens end when it changes. */
@@ -23,11 +25,17 @@ export interface Verified {
   isCurrent(): boolean;
 }
 
+/** What a valid token proves. */
+export interface TokenClaims extends Pick<Identity, "user" | "person"> {
+  /** When the login ends, in Unix time. */
+  readonly expiresMs: number;
+}
+
 /**
  * Checks a JWT's signature and claims.
  * @throws {ClusterError} SASL_AUTHENTICATION_FAILED, naming the cause but never the token.
  */
-export type VerifyToken = (token: string) => Promise<{ readonly user: string; readonly expiresMs: number }>;
+export type VerifyToken = (token: string) => Promise<TokenClaims>;
 
 /** One login attempt, for the audit log and the throttle. */
 export interface Attempt {

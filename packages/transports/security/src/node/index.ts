@@ -1,4 +1,4 @@
-// The parts of security that need Node: certificates and JWTs. Their libraries load on first use.
+// The parts of security that need Node: certificates, JWTs and OpenID Connect. Their libraries load on first use.
 
 export {
   type CertificatePair,
@@ -8,3 +8,4 @@ export {
   type Validity,
 } from "./certificates.ts";
 export { type JwtOptions, jwtVerifier } from "./jwt.ts";
+export { loadOidc } from "./load-oidc.ts";

@@ -6,6 +6,7 @@ import { useAction } from "../api/use-action.ts";
 import { Form, Segmented, TextField, useFields } from "../ui/controls.tsx";
 import { useTitle } from "../ui/page.tsx";
 import { ProblemNotice } from "../ui/states.tsx";
+import { finishOidcLogin, hasOidcResponse, oidcProvider, startOidcLogin } from "./oidc.ts";
 
 const methods = ["Password", "Token"] as const;
 const lostCookie = {
@@ -17,15 +18,16 @@ export function Login() {
   const [method, setMethod] = useState<(typeof methods)[number]>("Password");
   const [{ username, password, token }, bind] = useFields({ username: "", password: "", token: "" });
   const action = useAction();
+  const oidcAction = useAction();
   const page = useRef<HTMLElement>(null);
   useTitle("Log in");
-  useLayoutEffect(() => page.current!.querySelector("input")!.focus(), []);
+  useLayoutEffect(() => {
+    page.current!.querySelector<HTMLElement>(".provider, input")!.focus();
+    if (hasOidcResponse()) oidcAction.run(() => finishOidcLogin().then(openConsole));
+  }, []);
   const logIn = async () => {
     await request("POST", "/session", method === "Token" ? { token } : { username, password });
-    await request("GET", "/session").catch((error: unknown) => {
-      throw problemOf(error).status === 401 ? new ApiError({ ...problemOf(error), ...lostCookie }) : error;
-    });
-    needsLogin.set(false);
+    await openConsole();
   };
   return (
     <main class="login" ref={page}>
@@ -34,6 +36,18 @@ export function Login() {
           <img src="icon.svg" alt="" />
           Log in to Varve
         </h1>
+        {oidcProvider !== "" && (
+          <button
+            type="button"
+            class="primary provider"
+            aria-busy={oidcAction.isBusy}
+            onClick={() => oidcAction.run(startOidcLogin)}
+          >
+            Log in with {oidcProvider}
+          </button>
+        )}
+        <ProblemNotice problem={oidcAction.problem} />
+        {oidcProvider !== "" && <div class="divider muted">or</div>}
         <Segmented label="Login method" options={methods} value={method} onChange={setMethod} />
         {method === "Token" ? (
           <TextField label="JSON Web Token" type="password" required {...bind("token")} />
@@ -50,10 +64,18 @@ export function Login() {
           </>
         )}
         <ProblemNotice problem={action.problem} />
-        <button type="submit" class="primary" aria-busy={action.isBusy}>
+        <button type="submit" class={oidcProvider === "" ? "primary" : undefined} aria-busy={action.isBusy}>
           Log in
         </button>
       </Form>
     </main>
   );
+}
+
+/** Leaves the login screen once the node has seen the new cookie. */
+async function openConsole(): Promise<void> {
+  await request("GET", "/session").catch((error: unknown) => {
+    throw problemOf(error).status === 401 ? new ApiError({ ...problemOf(error), ...lostCookie }) : error;
+  });
+  needsLogin.set(false);
 }

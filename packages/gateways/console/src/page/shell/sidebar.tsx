@@ -7,6 +7,7 @@ import { useAction } from "../api/use-action.ts";
 import { useStore } from "../store.ts";
 import { Segmented } from "../ui/controls.tsx";
 import { ZoneSwitch } from "../ui/time.tsx";
+import { requireReauthentication } from "./oidc.ts";
 import { useDenial } from "./permissions.ts";
 import { useRoute } from "./router.ts";
 import { type Section, sections, startPath } from "./sections.tsx";
@@ -33,6 +34,7 @@ export function Sidebar({ session, isOnline }: { session: Session; isOnline: boo
   }, [current]);
   const logOut = async () => {
     await request("DELETE", "/session");
+    if (session.person !== undefined) requireReauthentication();
     needsLogin.set(true);
   };
   const isAnonymous = session.mechanism === "none";
@@ -63,6 +65,7 @@ export function Sidebar({ session, isOnline }: { session: Session; isOnline: boo
           <span class={`dot ${isOnline ? "good" : "bad"}`} />
           Node {session.nodeId}
           {!isAnonymous && <strong> · {session.user}</strong>}
+          {session.person !== undefined && <div class="person">{session.person}</div>}
         </div>
         <div class="row">
           <Shortcuts />

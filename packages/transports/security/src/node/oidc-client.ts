@@ -1,0 +1,111 @@
+// The authorization code flow with PKCE, and the mapping of a person's groups to a user.
+
+import { createHmac } from "node:crypto";
+import { ClusterError, userNameBytesMax } from "@varve/model";
+import * as openid from "openid-client";
+import { loginFailure } from "../login/encoding.ts";
+import type { TokenClaims } from "../login/exchange.ts";
+import type { OidcLogins } from "../login/oidc.ts";
+import { OidcProvider, type OidcProviderOptions } from "./oidc-provider.ts";
+
+export interface OidcOptions extends OidcProviderOptions {
+  readonly redirectUrl: string;
+  /** The scopes to request besides `openid`. */
+  readonly scopes: readonly string[];
+  readonly personClaim: string;
+  readonly groupsClaim: string;
+  /** The first rule that names one of a person's groups gives the user. */
+  readonly rules: readonly { readonly group: string; readonly user: string }[];
+  readonly sessionMs: number;
+}
+
+type Claims = Readonly<Record<string, unknown>>;
+
+export class OidcClient implements OidcLogins {
+  readonly issuer: string;
+  readonly redirectUrl: string;
+  readonly #options: OidcOptions;
+  readonly #provider: OidcProvider;
+
+  constructor(options: OidcOptions) {
+    this.issuer = options.issuer;
+    this.redirectUrl = options.redirectUrl;
+    this.#options = options;
+    this.#provider = new OidcProvider(options);
+  }
+
+  async start(reauthenticate: boolean): Promise<{ readonly url: string; readonly verifier: string }> {
+    const verifier = openid.randomPKCECodeVerifier();
+    const url = openid.buildAuthorizationUrl(await this.#provider.client(), {
+      redirect_uri: this.redirectUrl,
+      scope: [...new Set(["openid", ...this.#options.scopes])].join(" "),
+      code_challenge: await openid.calculatePKCECodeChallenge(verifier),
+      code_challenge_method: "S256",
+      state: derive(verifier, "state"),
+      nonce: derive(verifier, "nonce"),
+      ...(reauthenticate && { prompt: "login" }),
+    });
+    return { url: url.href, verifier };
+  }
+
+  async finish(query: string, verifier: string): Promise<TokenClaims> {
+    const { personClaim, groupsClaim, rules, sessionMs, clock } = this.#options;
+    const claims = await this.#redeem(query, verifier).catch((error: Error) => {
+      throw failureOf(error);
+    });
+    const person = claimOf(claims, personClaim);
+    if (typeof person !== "string" || person === "" || person.length > userNameBytesMax)
+      throw missingClaim(personClaim, "console.oidc.person.claim.name");
+    const groups = claimOf(claims, groupsClaim);
+    if (groups === undefined) throw missingClaim(groupsClaim, "console.oidc.groups.claim.name");
+    const names = new Set([groups].flat());
+    const rule = rules.find(({ group }) => names.has(group));
+    if (rule === undefined) throw loginFailure(`${person} is in no group of console.oidc.group.principals`);
+    return { user: rule.user, person, expiresMs: Math.floor(clock.wallMs()) + sessionMs };
+  }
+
+  /** Returns the ID token's claims, completed from the UserInfo endpoint if a needed one is missing. */
+  async #redeem(query: string, verifier: string): Promise<Claims> {
+    const { personClaim, groupsClaim } = this.#options;
+    const client = await this.#provider.client();
+    const callback = new URL(this.redirectUrl);
+    callback.search = query;
+    const tokens = await openid.authorizationCodeGrant(client, callback, {
+      pkceCodeVerifier: verifier,
+      expectedState: derive(verifier, "state"),
+      expectedNonce: derive(verifier, "nonce"),
+      idTokenExpected: true,
+    });
+    const claims = tokens.claims()!;
+    const isComplete = [personClaim, groupsClaim].every((name) => claimOf(claims, name) !== undefined);
+    if (isComplete || !this.#provider.isAllowed(client.serverMetadata().userinfo_endpoint)) return claims;
+    return { ...(await openid.fetchUserInfo(client, tokens.access_token, claims.sub)), ...claims };
+  }
+}
+
+/** A derived nonce makes a stolen code useless without the verifier, even at a provider that ignores PKCE. */
+function derive(verifier: string, purpose: "state" | "nonce"): string {
+  return createHmac("sha256", verifier).update(purpose).digest("base64url");
+}
+
+/** A claim's own name may have dots, as a URL does, so it is tried before the nested path. */
+function claimOf(claims: Claims, name: string): unknown {
+  return (
+    claims[name] ?? name.split(".").reduce<unknown>((parent, key) => (parent as Claims | undefined)?.[key], claims)
+  );
+}
+
+function missingClaim(name: string, setting: string): ClusterError {
+  return loginFailure(`the identity provider sent no usable "${name}" claim; check console.oidc.scopes and ${setting}`);
+}
+
+function failureOf(error: Error): ClusterError {
+  if (error instanceof openid.AuthorizationResponseError || error instanceof openid.ResponseBodyError) {
+    const reason = [error.error, error.error_description].filter((text) => typeof text === "string").join(": ");
+    return loginFailure(`the identity provider rejected the login: ${reason.slice(0, 200)}`);
+  }
+  // The library wraps the specific error in a generic one.
+  const cause = error.cause instanceof Error ? error.cause : error;
+  if (cause instanceof ClusterError) return cause;
+  return loginFailure(`the identity provider's response is not valid: ${cause.message.slice(0, 200)}`);
+}
