@@ -283,6 +283,7 @@ export function createBroker(
     schedules: createSchedules(context, catalog.api, logger, metrics, options.schedules),
     catalog: catalog.api,
     appender: onceAppender(context),
+    addHealthSource: (source) => context.health.add(source),
     catalogPeerApi: catalog.peerApi,
     transactionPeerApi: transactions.peerApi,
     queuePeerApi: queues.peerApi,

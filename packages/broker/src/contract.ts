@@ -37,6 +37,7 @@ import type { MetadataImage } from "@varve/metadata";
 import type { Failure, ListenerId, NodeId, PartitionId, ServerConfig, TopicId } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { GroupOptions } from "./groups/group-coordinator.ts";
+import type { HealthSource } from "./health/health-sources.ts";
 import type { StartMirrors } from "./mirror/mirror-host.ts";
 import type { ScheduleOptions } from "./schedules/context.ts";
 
@@ -75,6 +76,8 @@ export interface Broker {
   /** For code inside the node. It checks no permissions. */
   readonly catalog: Catalog;
   readonly appender: OnceAppender;
+  /** Lets other parts of the node, such as a gateway, report findings in the cluster's health. */
+  addHealthSource(source: HealthSource): void;
   /** What other brokers call. */
   readonly catalogPeerApi: CatalogPeerApi;
   readonly transactionPeerApi: TransactionPeerApi;

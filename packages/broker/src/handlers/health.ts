@@ -5,6 +5,7 @@ import { brokerAddress, effectiveMinInSync, type PartitionImage, type TopicImage
 import { ClusterError, internalTopicNames, type ListenerId, type PartitionId } from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
+import { aliasFindings } from "../health/alias-findings.ts";
 import { balanceFindings } from "../health/balance-findings.ts";
 import { gather, mostSevere } from "../health/health-sources.ts";
 import { moveFindings } from "../health/move-findings.ts";
@@ -79,11 +80,17 @@ async function clusterFindings(context: BrokerContext, signal: AbortSignal): Pro
     gather(clock, findingsWaitMsMax, signal, live, ({ id }, within) =>
       id === nodeId ? health.findings(within) : peers.node(id).healthFindings(within),
     ),
-    gather(clock, findingsWaitMsMax, signal, [balanceFindings, placementFindings, moveFindings], (source, within) =>
-      source(context, within),
+    gather(
+      clock,
+      findingsWaitMsMax,
+      signal,
+      [balanceFindings, placementFindings, moveFindings, aliasFindings],
+      (source, within) => source(context, within),
     ),
   ]);
-  return mostSevere(found.flat());
+  // Each node's gateway finds the same shared names.
+  const distinct = Map.groupBy(found.flat(), (finding) => (finding.kind === "shared-name" ? finding.what : finding));
+  return mostSevere(Array.from(distinct.values(), ([first]) => first!));
 }
 
 function isBelowMinInSync({ config }: TopicImage, partition: PartitionImage): boolean {

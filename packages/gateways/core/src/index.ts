@@ -25,7 +25,7 @@ export { SubscriptionAccount, subscriptionBytes } from "./fairness/subscription-
 export { Gateway } from "./gateway.ts";
 export type { InterestEntry, InterestTable, ParseInterest } from "./interest/interest-table.ts";
 export * from "./limits.ts";
-export type { LocalBroker, ProducerTail } from "./local-broker.ts";
+export type { GatewayFinding, LocalBroker, ProducerTail } from "./local-broker.ts";
 export type * from "./named-queues/contract.ts";
 export * from "./named-queues/limits.ts";
 export { decodeReceipt as decodeNamedReceipt } from "./named-queues/receipts.ts";

@@ -1,7 +1,7 @@
 // The node's own broker, for a protocol whose clients connect to each partition's leader.
 
-import type { BrokerApi, LocalQueueApi } from "@varve/api";
-import type { NodeId, PartitionId } from "@varve/model";
+import type { BrokerApi, HealthFinding, LocalQueueApi } from "@varve/api";
+import type { Acl, NodeId, PartitionId } from "@varve/model";
 
 /** An idempotent producer's last batch. It may not be committed yet. */
 export interface ProducerTail {
@@ -10,6 +10,9 @@ export interface ProducerTail {
   readonly lastOffset: number;
 }
 
+/** A health finding, to which the broker adds its id. */
+export type GatewayFinding = Omit<HealthFinding, "brokerId">;
+
 /** It checks no permissions. A call for a partition fails unless this node leads it. */
 export interface LocalBroker {
   readonly data: Pick<BrokerApi, "produce" | "fetch" | "listOffsets">;
@@ -17,6 +20,10 @@ export interface LocalBroker {
   /** From this node's metadata, like `topicNames`. Undefined if the partition has no leader, or is unknown. */
   leaderOf(id: PartitionId): { readonly nodeId: NodeId; readonly epoch: number } | undefined;
   topicNames(): Iterable<string>;
+  /** All ACLs in this node's metadata, for findings. A session's `permissions` decide about access. */
+  acls(): Iterable<Acl>;
+  /** Adds findings to the cluster's health. The source runs each time health is requested. */
+  addHealthSource(source: () => Iterable<GatewayFinding>): void;
   /** The first address that a broker advertises to the SDK. */
   addressOf(nodeId: NodeId): string | undefined;
   /**

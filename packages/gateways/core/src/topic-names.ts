@@ -1,30 +1,97 @@
-// Turns the names that clients of other systems choose into topic names.
+// Maps the names that clients of other systems choose to topics, and authorizes giving a name its topic.
+// Design: docs/decisions/0061-names-and-rights.md.
 
-import { subjectProtocolNames, topicNameProblem } from "@varve/model";
+import {
+  type AclOperation,
+  ClusterError,
+  clusterResource,
+  type Failure,
+  hashedName,
+  legalNamesOf,
+  subjectProtocolNames,
+  topicNameProblem,
+} from "@varve/model";
+import type { BusCaller } from "./bus/contract.ts";
+import type { NamingProtocol } from "./named-queues/contract.ts";
 
-const encoder = new TextEncoder();
+/** A queue's or a topic's name in one protocol. */
+export interface ClientName {
+  readonly protocol: NamingProtocol | "amqp";
+  /** The name's parts joined as in a topic's name. It may be any text. */
+  readonly wanted: string;
+  /** The input of the hash, which tells apart the names that have the same `wanted`. */
+  readonly identity: readonly unknown[];
+}
 
-/** Whether a topic may have this name: it is legal, and is no other gateway's, internal or like an option. */
-export function isFreeTopicName(name: string): boolean {
-  const isReserved = subjectProtocolNames.some((protocol) => protocol === name) || /^(-|__|amqp[._])/.test(name);
-  return !isReserved && topicNameProblem(name) === undefined;
+/** The name of an entry in a `NamedRegistry`, whose topic should be `wanted`. */
+export function entryNameOf(protocol: NamingProtocol, name: string, wanted: string): ClientName {
+  return { protocol, wanted, identity: [protocol, name] };
+}
+
+/** The starts of the topic names and group ids that gateways derive from their clients' names. */
+export const gatewayPrefixes: readonly string[] = ["sns.", "sqs.", "pubsub.", "pulsar."];
+
+/** The topic that a name gets unless it is taken. It depends on nothing stored, so denials can name it. */
+export function homeTopicOf({ protocol, wanted, identity }: ClientName): string {
+  // Pulsar's clients reach every topic by its name, also those of other gateways.
+  const isReserved =
+    protocol !== "pulsar" && (subjectProtocolNames.some((name) => name === wanted) || /^(-|__|amqp[._])/.test(wanted));
+  return isReserved || topicNameProblem(wanted) !== undefined ? hashedName(wanted, identity) : wanted;
+}
+
+/** The topics that a name can get: its home topic, and then the hashed one, if that is another. */
+export function topicsOfName(name: ClientName): readonly string[] {
+  const home = homeTopicOf(name);
+  return home === name.wanted ? legalNamesOf(home, name.identity) : [home];
 }
 
 /**
- * Keeps the name's start, so that prefixed ACLs still apply, unless that looks internal or like an option.
- * @param identity tells apart the names that are cleaned alike.
+ * Yields the topics that the caller may create or adopt for the name; take the first that is available. Each is
+ * authorized before it is yielded, so a hashed topic needs `create` on the home topic too.
+ * @throws {ClusterError} an audited denial.
  */
-export function hashedName(name: string, identity: readonly unknown[]): string {
-  const cleaned = name.replace(/[^\w.-]/g, "-");
-  return `${cleaned.replace(/^(?=-|__)/, "q").slice(0, 200)}-${digestOf(identity)}`;
+export function* claimTopic(caller: BusCaller, name: ClientName): Generator<string, void> {
+  for (const topic of topicsOfName(name)) {
+    if (!createsAnyTopic(caller, name))
+      throwIfFailed(caller.session.permissions.check("create", { type: "topic", name: topic }));
+    yield topic;
+  }
 }
 
-/** The 64-bit FNV-1a hash of the JSON, in hexadecimal. */
-export function digestOf(parts: readonly unknown[]): string {
-  let hash = 0xcbf29ce484222325n;
-  for (const byte of encoder.encode(JSON.stringify(parts)))
-    hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
-  return hash.toString(16).padStart(16, "0");
+/** As `claimTopic`, for a topic that is chosen already. */
+export function requireClaim(caller: BusCaller, name: ClientName, topic: string): void {
+  for (const claimed of claimTopic(caller, name)) if (claimed === topic) return;
+}
+
+/** As `requireClaim`, without an audit or an error. */
+export function mayClaim(caller: BusCaller, name: ClientName, topic: string): boolean {
+  const mayCreate = (one: string) => caller.session.permissions.allows("create", { type: "topic", name: one });
+  return createsAnyTopic(caller, name) || [homeTopicOf(name), topic].every(mayCreate);
+}
+
+/**
+ * Checks an operation on the topic that a name has now, and audits a denial. A caller that may not see that topic
+ * is denied on the home topic, as it would be if the name did not exist.
+ */
+export function checkNamedTopic(
+  { session: { permissions } }: BusCaller,
+  operation: AclOperation,
+  name: ClientName,
+  topic: string,
+): Failure | undefined {
+  const resource = { type: "topic", name: topic } as const;
+  const isHidden = !permissions.allows(operation, resource) && !permissions.allows("describe", resource);
+  const denial = isHidden ? permissions.check(operation, { type: "topic", name: homeTopicOf(name) }) : undefined;
+  return denial ?? permissions.check(operation, resource);
+}
+
+/** An AMQP queue also takes the group of its topic's name, which `create` on the cluster does not cover. */
+function createsAnyTopic({ session }: BusCaller, { protocol }: ClientName): boolean {
+  return protocol !== "amqp" && session.permissions.isGranted("create", clusterResource);
+}
+
+function throwIfFailed(denial: Failure | undefined): void {
+  if (denial !== undefined) throw new ClusterError(denial.code, denial.message);
 }
 
 /** The key that a registry's table has while one of its entries has created or adopted the topic. A stored form. */

@@ -205,8 +205,11 @@ export interface HostSession {
 export interface Exchanges {
   /** By default a virtual host needs no creation. Waits until this node knows the declarations. */
   open(caller: BusCaller, virtualHost: string, options: SessionOptions): Promise<HostSession>;
-  /** Whether it was created, or has an exchange or queue that a client has named. Always true for `/`. */
-  hasVirtualHost(name: string): Promise<boolean>;
+  /**
+   * Whether the virtual host was created, or has an exchange or queue that a client has named, and the caller
+   * may open it. Always true for `/`.
+   */
+  hasVirtualHost(caller: BusCaller, name: string): Promise<boolean>;
   /** The largest body that a protocol reads. A queue's topic may take less. */
   readonly messageBytesMax: number;
   /** Finishes the work of closed sessions, until `signal` aborts. Each protocol calls it once. */

@@ -33,6 +33,12 @@ export function parseName(name: string, collection: Collection): ResourceName {
   return { project, id };
 }
 
+/** The name of a subscription's or a snapshot's group. No id starts with `-`, so the two kinds differ. */
+export function groupNameOf(name: string, collection: "subscriptions" | "snapshots"): string {
+  const { project, id } = parseName(name, collection);
+  return collection === "snapshots" ? `${project}.-snapshot.${id}` : `${project}.${id}`;
+}
+
 /** What the names in a project's collection start with. */
 export function collectionPrefix(project: string, collection: Collection): string {
   if (!projectPattern.test(project))

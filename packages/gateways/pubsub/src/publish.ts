@@ -14,8 +14,7 @@ type Request = Decoded<typeof publishRequest>;
 export async function publish(services: Services, call: Call, request: Request): Promise<string[]> {
   const { registries, topics } = services;
   const { gateway, topics: registry } = registries;
-  const topic = await topics.find(call, request.topic, true);
-  registry.require(call.caller, "write", topic);
+  const topic = await topics.find(call, request.topic, "write", true);
   if (request.messages.length === 0) throw invalidArgument("the request has no message");
   const messages = topic.attributes.schemaSettings ? await validated(services, call, topic, request) : request.messages;
   const records = toRecords(messages, topic);
@@ -39,7 +38,7 @@ async function validated({ topics, schemas }: Services, call: Call, cached: Topi
   try {
     return await validate(cached);
   } catch (error) {
-    const current = await topics.find(call, cached.name);
+    const current = await topics.find(call, cached.name, "write");
     if (current.attributes === cached.attributes) throw error;
     return validate(current);
   }

@@ -69,7 +69,7 @@ export function addSchema({ node, client, requests }: CommandContext, command: C
   requests.run(
     async (signal) => {
       const place = await node.topics.get(client.caller, node.topics.resolve(topic));
-      requireAccess(client.caller, "write", place.topic);
+      requireAccess(client.caller, "write", place);
       client.reply("addSchemaResponse", { requestId, version: await node.schemas.add(place, schema, signal) });
     },
     (error) => client.reply("addSchemaResponse", { requestId, ...error.fields }),

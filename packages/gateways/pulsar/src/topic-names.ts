@@ -4,8 +4,8 @@
 // records in `pulsar.topic.name` for which of them it has created a topic, and the others get a hashed name.
 // A topic without that setting, as from an earlier release, serves every name that joins to it.
 
-import { hashedName, type KnownTopic, unifiedTopicName } from "@varve/gateway";
-import { internalTopicNames, topicNameProblem } from "@varve/model";
+import { type ClientName, type KnownTopic, topicsOfName, unifiedTopicName } from "@varve/gateway";
+import { fullPulsarName, internalTopicNames, pulsarTopicPrefixOf, pulsarScheme as scheme } from "@varve/model";
 import { noTransactions, notAllowed, PulsarError } from "./errors.ts";
 import { pulsarTopicNameLengthMax } from "./limits.ts";
 
@@ -18,6 +18,8 @@ export interface TopicName {
   readonly fullName: string;
   /** As in `public/default`. */
   readonly namespace: string;
+  /** The name as the gateway core maps and authorizes it. */
+  readonly clientName: ClientName;
   /** The topic is not the plain one. */
   readonly isRenamed: boolean;
 }
@@ -28,38 +30,39 @@ export interface TopicCatalog {
   topicNames(): Iterable<string>;
 }
 
-const scheme = "persistent://";
-export const defaultNamespace = "public/default";
-
 /** @returns the topic that has the name, or else the one to create for it. @throws {PulsarError} */
 export function resolveTopicName(text: string, catalog: TopicCatalog): TopicName {
   if (text.startsWith(`non-${scheme}`)) throw notAllowed("Varve has no non-persistent topics; use persistent://");
   if (text.length > pulsarTopicNameLengthMax) throw invalid(`has over ${pulsarTopicNameLengthMax} characters`);
   const [, namespace = "", local = "", partition] =
-    /^persistent:\/\/([^/]+\/[^/]+)\/(.*?)(?:-partition-(0|[1-9][0-9]{0,8}))?$/.exec(qualified(text)) ?? [];
+    /^persistent:\/\/([^/]+\/[^/]+)\/(.*?)(?:-partition-(0|[1-9][0-9]{0,8}))?$/.exec(fullPulsarName(text)) ?? [];
   // Clients look for the transaction coordinators there.
   if (namespace === "pulsar/system") throw noTransactions();
   if (local === "" || /\p{Cc}|\s$/u.test(text)) throw invalid("must be TOPIC or persistent://TENANT/NAMESPACE/TOPIC");
   const plain = prefixOf(namespace) + local;
   if (internalTopicNames.includes(plain)) throw invalid("is reserved");
   const fullName = `${scheme}${namespace}/${local}`;
-  const topic = topicFor(fullName, plain, catalog);
+  const clientName = { protocol: "pulsar", wanted: plain, identity: [fullName] } as const;
+  const topic = topicFor(fullName, clientName, catalog);
   return {
     topic,
     partition: partition ? Number(partition) : undefined,
     fullName,
     namespace,
+    clientName,
     isRenamed: topic !== plain,
   };
 }
 
-function topicFor(fullName: string, plain: string, catalog: TopicCatalog): string {
+function topicFor(fullName: string, name: ClientName, catalog: TopicCatalog): string {
+  const plain = name.wanted;
   const known = catalog.topicOf(plain);
   if (ownerOf(known) === fullName) return plain;
-  const hashed = hashedName(plain, [fullName]);
+  const choices = topicsOfName(name);
+  const hashed = choices.at(-1)!;
   if (ownerOf(catalog.topicOf(hashed)) === fullName) return hashed;
   if (known !== undefined && ownerOf(known) === undefined) return plain;
-  let isFree = known === undefined && topicNameProblem(plain) === undefined;
+  let isFree = known === undefined && choices.includes(plain);
   const unified = unifiedTopicName(plain);
   for (const topic of catalog.topicNames()) {
     if (ownerOf(catalog.topicOf(topic)) === fullName) return topic;
@@ -71,7 +74,7 @@ function topicFor(fullName: string, plain: string, catalog: TopicCatalog): strin
 /** The only Pulsar name of the topic, if it has one. */
 export function ownerOf(known: KnownTopic | undefined): string | undefined {
   const name = known?.config["pulsar.topic.name"];
-  return name ? qualified(name) : undefined;
+  return name ? fullPulsarName(name) : undefined;
 }
 
 /** Undefined unless the topic's settings name one. */
@@ -95,14 +98,8 @@ export function listedName(topic: string, known: KnownTopic, namespace: string):
   return isInNamespace && !internalTopicNames.includes(topic) ? start + topic.slice(prefix.length) : undefined;
 }
 
-function qualified(name: string): string {
-  if (name.startsWith(scheme)) return name;
-  return name.includes("/") ? scheme + name : `${scheme}${defaultNamespace}/${name}`;
-}
-
 function prefixOf(namespace: string): string {
-  if (namespace === defaultNamespace) return "";
-  if (/^[^/]+\/[^/]+$/.test(namespace)) return `${namespace.replace("/", ".")}.`;
+  if (/^[^/]+\/[^/]+$/.test(namespace)) return pulsarTopicPrefixOf(namespace);
   throw new PulsarError("InvalidTopicName", "a namespace has the form TENANT/NAMESPACE");
 }
 

@@ -1,7 +1,16 @@
 // Finds and lists the topics of Pulsar's clients, and creates them on first use.
 
-import type { BusCaller, Gateway, KnownTopic, LocalBroker, NewTopic } from "@varve/gateway";
-import { type AclOperation, ClusterError, clusterResource, failureOf } from "@varve/model";
+import {
+  type BusCaller,
+  checkNamedTopic,
+  type Gateway,
+  homeTopicOf,
+  type KnownTopic,
+  type LocalBroker,
+  mayClaim,
+  type NewTopic,
+} from "@varve/gateway";
+import { type AclOperation, ClusterError, failureOf } from "@varve/model";
 import { sleep, untilAborted } from "@varve/runtime";
 import { gatewayNodePrincipal } from "@varve/security";
 import { notAllowed, PulsarError } from "./errors.ts";
@@ -34,15 +43,9 @@ export type NamespaceConfig = (namespace: string, signal: AbortSignal) => Promis
 const namespaceWaitMs = 1_000;
 
 /** Audits a denial. @throws {ClusterError} */
-export function requireAccess({ session }: BusCaller, operation: AclOperation, topic: string): void {
-  const denial = session.permissions.check(operation, { type: "topic", name: topic });
+export function requireAccess(caller: BusCaller, operation: AclOperation, { clientName, topic }: TopicName): void {
+  const denial = checkNamedTopic(caller, operation, clientName, topic);
   if (denial !== undefined) throw new ClusterError(denial.code, denial.message);
-}
-
-export function mayCreate({ session: { permissions } }: BusCaller, topic: string): boolean {
-  return (
-    permissions.allows("create", { type: "topic", name: topic }) || permissions.isGranted("create", clusterResource)
-  );
 }
 
 export class Topics {
@@ -65,7 +68,7 @@ export class Topics {
 
   /** Undefined if the topic does not exist. */
   async #find(caller: BusCaller, name: TopicName): Promise<Place | undefined> {
-    requireAccess(caller, "describe", name.topic);
+    requireAccess(caller, "describe", name);
     try {
       return placeIn(await this.#gateway.topic(name.topic), name);
     } catch (error) {
@@ -87,7 +90,12 @@ export class Topics {
   async locate(caller: BusCaller, text: string): Promise<Place | undefined> {
     try {
       const name = this.resolve(text);
-      const isMissing = name.isRenamed && this.#gateway.topicOf(name.topic) === undefined;
+      const { clientName, topic } = name;
+      const isHidden = !caller.session.permissions.allows("describe", { type: "topic", name: topic });
+      // No ACL covers a pattern, which is no legal topic name. So a hidden topic of such a name counts as missing.
+      const isMissing = isHidden
+        ? homeTopicOf(clientName) !== clientName.wanted
+        : name.isRenamed && this.#gateway.topicOf(topic) === undefined;
       return isMissing ? undefined : await this.#find(caller, name);
     } catch (error) {
       if (error instanceof PulsarError && error.code === "InvalidTopicName") return undefined;
@@ -98,15 +106,15 @@ export class Topics {
   /** Creates a missing topic with one partition, if the caller wants to and may. @throws as `get` */
   async open(caller: BusCaller, name: TopicName, creates: boolean, signal: AbortSignal): Promise<Place> {
     const { topic, partition } = name;
-    if (partition !== undefined || !creates || !mayCreate(caller, topic)) return this.get(caller, name);
-    requireAccess(caller, "describe", topic);
+    if (partition !== undefined || !creates || !mayClaim(caller, name.clientName, topic)) return this.get(caller, name);
+    requireAccess(caller, "describe", name);
     const ensure = (config: NewConfig) => this.#gateway.busTopics.ensure(topic, config);
     const place = placeIn(await untilAborted(this.#create(name, ensure, signal), signal), name);
     this.#shared.noteUse(place);
     return place;
   }
 
-  /** Check `mayCreate` first. @returns false if the topic exists. */
+  /** Call `requireClaim` first. @returns false if the topic exists. */
   async createNew(name: TopicName, partitions: number, signal: AbortSignal): Promise<boolean> {
     const { busTopics } = this.#gateway;
     const ensure = (config: NewConfig) => busTopics.ensureCurrent(name.topic, config, signal, partitions);

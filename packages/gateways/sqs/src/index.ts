@@ -19,7 +19,7 @@ export const start: StartProtocol = ({ gateway, catalog, config }) => {
   invariant(hashing !== undefined, "the SQS gateway needs the hashing port");
   const ports = { clock, entropy, hashing };
   const named = gateway.named(catalog);
-  const queues = named.registry<QueueDefinition>("sqs", queuesTable);
+  const queues = named.registry<QueueDefinition>("sqs", queuesTable, (name) => ({ topic: name, group: name }));
   let sns: Sns | undefined;
   const node: SqsNode = {
     ports,

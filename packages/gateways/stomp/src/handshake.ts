@@ -1,5 +1,6 @@
 // Reads CONNECT: the version, the heart-beats and the login.
 
+import type { BusCaller } from "@varve/gateway";
 import type { Exchanges } from "@varve/gateway-exchanges";
 import { type Credentials, passwordOrToken } from "@varve/listener";
 import type { Headers, Version } from "./codec.ts";
@@ -47,9 +48,9 @@ export function parseConnect(headers: Headers): Handshake {
 }
 
 /** Most clients send the server's host name, so a name that could be one counts only if it has declarations. */
-export async function virtualHostOf(host: string, exchanges: Exchanges): Promise<string> {
+export async function virtualHostOf(caller: BusCaller, host: string, exchanges: Exchanges): Promise<string> {
   if (host.startsWith(virtualHostPrefix)) return host.slice(virtualHostPrefix.length);
-  return host.startsWith("/") || (host !== "" && (await exchanges.hasVirtualHost(host))) ? host : "/";
+  return host.startsWith("/") || (host !== "" && (await exchanges.hasVirtualHost(caller, host))) ? host : "/";
 }
 
 function credentialsOf(user: string, password: string): Credentials {

@@ -172,7 +172,7 @@ export class StompSession implements ConnectionHandler, StepOwner {
       throw isRejected ? new StompError("Bad CONNECT", error.message) : error;
     });
     const caller = { protocol: "stomp", session, clientId } as const;
-    const host = await node.exchanges.open(caller, await virtualHostOf(hostName, node.exchanges), {
+    const host = await node.exchanges.open(caller, await virtualHostOf(caller, hostName, node.exchanges), {
       hold: () => connection.hold(),
       lost: (error) => this.fail(error, undefined),
     });

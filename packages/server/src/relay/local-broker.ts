@@ -13,6 +13,8 @@ export function localBroker(broker: Broker): LocalBroker {
       return state?.leader === undefined ? undefined : { nodeId: state.leader, epoch: state.leaderEpoch };
     },
     topicNames: () => broker.image.topicIds.keys(),
+    acls: () => broker.image.acls.values(),
+    addHealthSource: (source) => broker.addHealthSource(source),
     addressOf: (nodeId) => broker.image.brokers.get(nodeId)?.addresses[0],
     endOfEpoch(id, epoch) {
       const partition = broker.partition(id);

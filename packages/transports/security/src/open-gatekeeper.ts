@@ -11,6 +11,7 @@ export const allPermissions: Permissions = {
   checkNotDenied: () => undefined,
   isGranted: () => true,
   isGrantedAny: () => true,
+  isGrantedUnder: () => true,
   allowsKey: () => true,
   checkKey: () => undefined,
   allowsKeyPrefix: () => true,

@@ -1,4 +1,5 @@
-// Virtual hosts with the same topic prefix, such as `shop` and `/shop`, on a simulated node.
+// Virtual hosts with the same topic prefix, such as `shop` and `/shop`, at the last feature level at which both
+// can come into use with ACLs enforced.
 
 import { topicNameOf } from "@varve/gateway-exchanges";
 import { expect, test } from "vitest";
@@ -7,7 +8,7 @@ import { password, Stage } from "../../../../../test/support/protocols/stage.ts"
 import { type Amqp10Client, amqp10, map, symbol } from "../../../amqp/test/v10/driver.ts";
 import { managementClient, statusesOf } from "../driver.ts";
 
-const stage = await Stage.start(1, { "access.control": "enforce" }, ["amqp", "management"]);
+const stage = await Stage.start(1, { "access.control": "enforce", "feature.level.max": 6 }, ["amqp", "management"]);
 const root = managementClient(stage, 1, superUser.username, superUser.password);
 const all = { configure: ".*", write: ".*", read: ".*" };
 await root("PUT /users/ann", { password });

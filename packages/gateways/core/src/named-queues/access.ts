@@ -1,11 +1,17 @@
 // The permissions that a caller needs for an entry. No broker checks them for the node's client.
 
-import { type AclOperation, type AclResource, ClusterError, clusterResource } from "@varve/model";
+import { type AclOperation, type AclResource, ClusterError } from "@varve/model";
 import type { BusCaller } from "../bus/contract.ts";
 import type { NamedAccess } from "./contract.ts";
 import { deadLetterTopicOf, type StoredEntry } from "./stored-entry.ts";
 
-type Place = Pick<StoredEntry, "topic" | "origin" | "group">;
+/** What ACLs know of an entry. A subscription that does not exist has no topic. */
+export interface Place {
+  readonly topic: string | undefined;
+  readonly origin: StoredEntry["origin"];
+  readonly group?: { readonly id: string } | undefined;
+}
+
 type Need = readonly [AclOperation, AclResource];
 
 /** Not audited. */
@@ -18,11 +24,11 @@ export function requireAccess(caller: BusCaller, access: NamedAccess, place: Pla
   requireAll(caller, needsOf(access, place));
 }
 
-export function requireCreation(caller: BusCaller, place: Place): void {
+/** Checks what a new entry needs besides the claim of its topic. */
+export function requireCreation(caller: BusCaller, place: StoredEntry): void {
   const { topic, origin, group } = place;
   const resource = { type: "topic", name: topic } as const;
   if (origin !== "created") requireAll(caller, [["describe", resource]]);
-  else if (!caller.session.permissions.isGranted("create", clusterResource)) requireAll(caller, [["create", resource]]);
   if (group === undefined) return;
   requireAccess(caller, "read", place);
   const target = deadLetterTopicOf(group.settings);
@@ -30,14 +36,14 @@ export function requireCreation(caller: BusCaller, place: Place): void {
 }
 
 /** Brokers copy jobs to a dead-letter topic with their own authority, so choosing one needs the same access. */
-export function requireCopy(caller: BusCaller, sources: readonly Pick<Place, "topic">[], target: string): void {
+export function requireCopy(caller: BusCaller, sources: readonly Pick<StoredEntry, "topic">[], target: string): void {
   const reads = sources.map(({ topic }): Need => ["read", { type: "topic", name: topic }]);
   requireAll(caller, [...reads, ["write", { type: "topic", name: target }]]);
 }
 
 function needsOf(access: NamedAccess, { topic, origin, group }: Place): Need[] {
   const operation = access === "alter" ? "alter-configs" : access;
-  const onTopic: Need[] = [[operation, { type: "topic", name: topic }]];
+  const onTopic: Need[] = topic === undefined ? [] : [[operation, { type: "topic", name: topic }]];
   const onGroup: Need[] = group === undefined ? [] : [[operation, { type: "group", name: group.id }]];
   switch (access) {
     case "write":

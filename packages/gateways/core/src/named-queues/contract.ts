@@ -14,9 +14,23 @@ import type { Published, PublishFailure } from "../publishing/contract.ts";
 export interface NamedResources {
   /** For values without storage of their own, such as snapshots and schemas. */
   table<Value>(table: CatalogTable): JsonTable<Value>;
-  /** @param table sharded by "table". Only the registry may write to it. An entry takes up to three keys. */
-  registry<Attributes>(protocol: NamingProtocol, table: CatalogTable): NamedRegistry<Attributes>;
+  /**
+   * @param table sharded by "table". Only the registry may write to it. An entry takes up to three keys.
+   * @param wantedNames lets the registry deny calls on missing entries. Omit it only if the protocol authorizes
+   * each call before it looks an entry up.
+   */
+  registry<Attributes>(
+    protocol: NamingProtocol,
+    table: CatalogTable,
+    wantedNames?: WantedNames,
+  ): NamedRegistry<Attributes>;
 }
+
+/** Gives the `NewTopic.name` and `NewGroup.name` with which the protocol creates the entry of this name. */
+export type WantedNames = (name: string) => {
+  readonly topic?: string | undefined;
+  readonly group?: string | undefined;
+};
 
 export type NamingProtocol = "sqs" | "pubsub" | "pulsar";
 
@@ -122,7 +136,7 @@ export type NamedAccess = "describe" | "write" | "read" | "alter" | "delete";
 
 /** The entries of one kind. A name has 1 to 1,000 characters and no NUL; any other is never found. */
 export interface NamedRegistry<Attributes> extends NamedPulls, NamedWrites {
-  /** Linearizable. It checks no ACL, nor do `cached` and `watch`: call `require` before showing the result. */
+  /** Linearizable. It checks no ACL, nor do `cached` and `watch`: call `authorize` before showing the result. */
   get(name: string, signal: AbortSignal): Promise<Named<Attributes> | undefined>;
   /** For the data path; see `JsonTable.cached`. */
   cached(name: string, signal: AbortSignal): Promise<Named<Attributes> | undefined>;
@@ -132,6 +146,11 @@ export interface NamedRegistry<Attributes> extends NamedPulls, NamedWrites {
   list(caller: BusCaller, query: CatalogQuery, signal: AbortSignal): Promise<Listing<Named<Attributes>>>;
   /** Throws an audited denial. The methods that take a caller check their access, and audit their changes. */
   require(caller: BusCaller, access: NamedAccess, entry: Named<Attributes>): void;
+  /**
+   * As `require`, for the result of a lookup. A caller that may not describe the name gets the same denial whether
+   * or not it has an entry.
+   */
+  authorize(caller: BusCaller, access: NamedAccess, name: string, entry: Named<Attributes> | undefined): void;
   /** As `require`, without an audit or an error. */
   allows(caller: BusCaller, access: NamedAccess, entry: Named<Attributes>): boolean;
   /** The `share.owner` of the entry's group. A protocol that takes jobs itself passes it as `ifOwner`. */
@@ -140,7 +159,7 @@ export interface NamedRegistry<Attributes> extends NamedPulls, NamedWrites {
   hasTopic(entry: TopicRef): boolean;
   /**
    * Returns the existing entry unchanged, if the caller may describe it. One whose own topic was deleted is replaced.
-   * A new topic needs `create` on it or on the cluster, and an adopted one `describe`. A group needs `read` on it and
+   * A topic needs `create`, as in `claimTopic`, and an adopted one also `describe`. A group needs `read` on it and
    * on the topic, and `write` on its dead-letter topic. If the call fails halfway, a repeat completes it.
    * @throws {ClusterError} INVALID_CONFIG; INVALID_REQUEST for a bad name; POLICY_VIOLATION if the table is
    * full, or if an application's own group has the id; UNKNOWN_TOPIC_OR_PARTITION for a deleted `TopicRef`.

@@ -1,14 +1,15 @@
 // Looks up, creates, changes and deletes the entries of one table for callers.
 
 import type { CatalogApi, CatalogQuery, CatalogTable } from "@varve/api";
-import { ClusterError, parseQueueConfig, topicNameProblem } from "@varve/model";
+import { ClusterError, parseQueueConfig } from "@varve/model";
 import type { BusCaller } from "../bus/contract.ts";
 import { hasCode } from "../error-codes.ts";
 import type { QueueTopics } from "../queues/storage/queue-topics.ts";
-import { hashedName, isFreeTopicName, topicClaimKey } from "../topic-names.ts";
+import { claimTopic, requireClaim, topicClaimKey } from "../topic-names.ts";
 import { hasAccess, requireAccess, requireCopy, requireCreation } from "./access.ts";
 import { audited } from "./audit.ts";
 import type { Listing, Named, NamedChange, NamedSpec, NewGroup, NewTopic } from "./contract.ts";
+import type { EntryNames } from "./entry-names.ts";
 import { foreignGroupError, groupSettingsOf, restoreGroup } from "./group-storage.ts";
 import type { NamedHost } from "./host.ts";
 import type { CatalogJsonTable } from "./json-table.ts";
@@ -37,14 +38,16 @@ const noValue = new Uint8Array(0);
 export class Entries<Attributes> {
   readonly topics: QueueTopics;
   readonly #host: NamedHost;
+  readonly #names: EntryNames;
   readonly #table: CatalogJsonTable<StoredEntry<Attributes>>;
   readonly #reconciler: Reconciler<Attributes>;
   readonly #isClaimed: (key: string, signal: AbortSignal) => Promise<boolean>;
   #isObserving = false;
 
-  constructor(host: NamedHost, catalog: CatalogApi, table: CatalogTable) {
+  constructor(host: NamedHost, catalog: CatalogApi, table: CatalogTable, names: EntryNames) {
     const { ports, node } = host.gateway;
     this.#host = host;
+    this.#names = names;
     this.topics = host.topics;
     this.#reconciler = new Reconciler(host, catalog, table);
     this.#table = this.#reconciler.table;
@@ -100,6 +103,8 @@ export class Entries<Attributes> {
     let ownId: string | undefined;
     for (;;) {
       let row = await this.#read(name, signal);
+      if (row === undefined || !hasAccess(caller, "describe", row.value))
+        this.#names.authorizeCreation(caller, name, spec);
       if (row === undefined) {
         row = await this.#begin(caller, name, spec, signal);
         ownId = row?.value.id;
@@ -114,6 +119,7 @@ export class Entries<Attributes> {
       const isNew = entry.id === ownId;
       if (isNew || entry.stored.origin === "borrowed" || (await this.topics.find(entry, signal)))
         return { entry, isNew };
+      if ("name" in spec.topic) requireClaim(caller, this.#names.clientName(name, spec.topic.name), entry.topic);
       requireCreation(caller, { ...entry.stored, origin: "created" });
       await this.#reconciler.remove(row!, signal);
     }
@@ -128,8 +134,8 @@ export class Entries<Attributes> {
     for (;;) {
       const row = await this.#read(name, signal);
       const current = liveEntryOf(row);
+      this.#names.authorize(caller, "alter", name, current?.stored);
       if (current === undefined) return undefined;
-      requireAccess(caller, "alter", current.stored);
       const changed = await this.#changed(caller, current.stored, change(current), signal);
       const stored = await this.#table.put(row!.key, changed, row!.version, signal);
       if (stored === undefined) continue;
@@ -144,9 +150,9 @@ export class Entries<Attributes> {
     for (;;) {
       const row = await this.#read(name, signal);
       if (ifId !== undefined && row?.value.id !== ifId) return false;
+      this.#names.authorize(caller, "delete", name, row?.value.state === "creating" ? undefined : row?.value);
       // A creation's topic could appear after the deletion, and its successor would adopt that and never delete it.
       if (row === undefined || row.value.state === "creating") return false;
-      requireAccess(caller, "delete", row.value);
       const marked = await this.#reconciler.markDeleted(row, signal);
       if (marked === undefined) continue;
       await audited(
@@ -201,7 +207,7 @@ export class Entries<Attributes> {
     const [place, groupId] = await Promise.all([
       "topicId" in topic
         ? ({ topic: topic.topic, topicId: topic.topicId, origin: "borrowed" } as const)
-        : this.#placeTopic(name, topic, signal),
+        : this.#placeTopic(caller, name, topic, signal),
       group && this.#placeGroup(name, group, signal),
     ]);
     // A claim may be that of a concurrent creation of this name.
@@ -248,15 +254,16 @@ export class Entries<Attributes> {
   }
 
   async #placeTopic(
+    caller: BusCaller,
     name: string,
     { name: wanted, ...newTopic }: NewTopic,
     signal: AbortSignal,
   ): Promise<Pick<StoredEntry, "topic" | "topicId" | "origin" | "newTopic"> | undefined> {
-    const { gateway, cluster, protocol } = this.#host;
+    const { gateway, cluster } = this.#host;
     await cluster.catchUp(signal);
-    for (const topic of [...(isFreeTopicName(wanted) ? [wanted] : []), hashedName(wanted, [protocol, name])]) {
+    for (const topic of claimTopic(caller, this.#names.clientName(name, wanted))) {
       if (!this.topics.isUsable(topic) || (await this.#isClaimed(topicClaimKey(topic), signal))) continue;
-      // By id, or a caller without `create` would get a new topic if this one is deleted meanwhile.
+      // By id, so that the entry adopts no namesake if this topic is deleted meanwhile.
       const topicId = gateway.topicOf(topic)?.topicId;
       return { topic, topicId, origin: topicId === undefined ? "created" : "adopted", newTopic };
     }
@@ -264,9 +271,7 @@ export class Entries<Attributes> {
   }
 
   async #placeGroup(name: string, group: NewGroup, signal: AbortSignal): Promise<string | undefined> {
-    const { protocol } = this.#host;
-    const wanted = `${protocol}.${group.name}`;
-    for (const id of [...(topicNameProblem(wanted) === undefined ? [wanted] : []), hashedName(wanted, [name])])
+    for (const id of this.#names.groupIds(name, group.name))
       if (!(await this.#isClaimed(groupClaimKey(id), signal))) return id;
     return undefined;
   }

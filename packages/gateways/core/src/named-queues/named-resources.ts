@@ -5,8 +5,9 @@ import type { BusCaller } from "../bus/contract.ts";
 import { hasAccess, requireAccess } from "./access.ts";
 import { audited } from "./audit.ts";
 import { Backlog } from "./backlog.ts";
-import type { Named, NamedAccess, NamedRegistry, NamedResources } from "./contract.ts";
+import type { Named, NamedAccess, NamedRegistry, NamedResources, WantedNames } from "./contract.ts";
 import { Entries } from "./entries.ts";
+import { EntryNames } from "./entry-names.ts";
 import { type NamedHost, ownerOf, pinOf } from "./host.ts";
 import { CatalogJsonTable } from "./json-table.ts";
 import { Pulls } from "./pulls.ts";
@@ -17,8 +18,8 @@ export function namedResources(host: Omit<NamedHost, "protocol" | "topics">, cat
   const { ports, node } = host.gateway;
   return {
     table: (table) => new CatalogJsonTable({ clock: ports.clock, catalog, table, prefix: "", closing: node.signal }),
-    registry: (protocol, table) =>
-      namedRegistry({ ...host, protocol, topics: host.gateway.queueTopics(protocol) }, catalog, table),
+    registry: (protocol, table, wantedNames) =>
+      namedRegistry({ ...host, protocol, topics: host.gateway.queueTopics(protocol) }, catalog, table, wantedNames),
   };
 }
 
@@ -26,8 +27,10 @@ function namedRegistry<Attributes>(
   host: NamedHost,
   catalog: CatalogApi,
   table: CatalogTable,
+  wantedNames: WantedNames | undefined,
 ): NamedRegistry<Attributes> {
-  const entries = new Entries<Attributes>(host, catalog, table);
+  const names = new EntryNames(host.protocol, wantedNames);
+  const entries = new Entries<Attributes>(host, catalog, table, names);
   const pulls = new Pulls(host, entries as Entries<unknown>);
   const writes = new Writes(host, entries.topics);
 
@@ -57,6 +60,7 @@ function namedRegistry<Attributes>(
     watch: (listener) => entries.watch(listener),
     list: (caller, query, signal) => entries.list(caller, query, signal),
     require: (caller, access, entry) => requireAccess(caller, access, storedOf(entry)),
+    authorize: (caller, access, name, entry) => names.authorize(caller, access, name, entry && storedOf(entry)),
     allows: (caller, access, entry) => hasAccess(caller, access, storedOf(entry)),
     ownerOf: (entry) => ownerOf(host, entry),
     hasTopic: (entry) => entries.topics.known(entry) !== undefined,

@@ -139,7 +139,8 @@ test("each call needs the caller's own permissions, and clients cannot set contr
     const queue = await create(1, "q");
     const nobody = callerWith("read topic q");
     const calls = {
-      "describe topic q": () => named.create(nobody, "q", specOf("q"), signal),
+      "create topic q": () => named.create(nobody, "q", specOf("q"), signal),
+      "describe topic q": () => named.create(callerWith("create topic q", ...reader), "q", specOf("q"), signal),
       "alter-configs topic q": () => named.update(nobody, "q", () => ({ attributes: "" }), signal),
       "delete topic q": () => named.delete(nobody, "q", signal),
       "read group sqs.q": () => named.receive(nobody, queue, { limit: 1, lockMs: 0, waitMs: 0, signal }),
@@ -226,7 +227,12 @@ test("an existing group or topic gives a caller no rights that it lacks", () =>
     await expect(
       run(registry(1).create(callerWith("describe topic secret"), "secret", adoption, signal)),
     ).rejects.toThrow("lacks create topic secret");
-    expect(await topics()).toEqual(["q"]);
+    // The topic is deleted during this adoption, so the entry gets a new one.
+    const before = await run(varve.admin.describeTopic("secret"));
+    const creator = callerWith("describe topic secret", "create topic secret");
+    const { entry } = await run(registry(1).create(creator, "secret", adoption, signal));
+    expect(entry.topicId).not.toBe(before.topicId);
+    expect(await topics()).toEqual(["q", "secret"]);
   }));
 
 test("a deletion that races with a creation leaves the queue in charge of its topic", () =>

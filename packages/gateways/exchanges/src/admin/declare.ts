@@ -29,7 +29,7 @@ import {
 import type { QueueStorage } from "../topology/contract.ts";
 import { type Model, modelOf } from "../topology/model.ts";
 import { checkName, describe, notFound } from "../topology/names.ts";
-import { requireNoCreatedTwin } from "../topology/twins.ts";
+import { requireOwnPrefix } from "../topology/twins.ts";
 import { Draft } from "../topology/writer.ts";
 import { parseArguments, parsePolicy } from "./json-arguments.ts";
 
@@ -58,7 +58,8 @@ export async function declare(
     try {
       if (virtualHost === "") throw new ExchangeError("precondition", "a virtual host needs a name");
       checkName("a virtual host's name", virtualHost);
-      requireNoCreatedTwin(model.state, virtualHost);
+      // The plan denies any other caller, without telling it which virtual hosts exist.
+      if (model.hostRights.has(caller, virtualHost)) requireOwnPrefix(model, virtualHost);
       const { apply, applied, ...plan } = planFor({
         caller,
         virtualHost,
@@ -110,12 +111,12 @@ function planQueue(model: Model, { caller, virtualHost }: Declarer, given: Queue
   const spec: QueueSpec = { ...given, ...tablesOf(given), isExclusive: false };
   const queue = { ...spec, id: "", virtualHost, rules: queueRulesOf(virtualHost, spec) };
   const current = model.state.queue(virtualHost, name);
-  const storage = current?.storage ?? storageOf(model, virtualHost, queue);
+  const storage = current?.storage ?? storageOf(model, caller, virtualHost, queue);
   if (storage === undefined)
     throw new ExchangeError("unavailable", `${describe("queue", virtualHost, name)} is still being deleted`);
   if (current === undefined) requireCreatable(model, caller, { ...queue, storage });
   else {
-    unwrap(model.access.checkDescribe(caller, current));
+    unwrap(model.access.checkRedeclare(caller, current));
     if (current.isExclusive) throw lockedError(current);
     requireEquivalentQueue(virtualHost, spec, current);
     requireSamePolicy("queue", given, spec, current);

@@ -56,6 +56,7 @@ export class Management {
 
   /** Runs `work` as an AMQP client of the caller would, in a virtual host that exists. */
   async inHost<Result>(virtualHost: string, work: (session: HostSession) => Promise<Result>): Promise<Result> {
+    if (virtualHost !== defaultVirtualHost) this.#model.hostRights.require(this.#caller, virtualHost);
     if (!this.#model.state.hasVirtualHost(virtualHost))
       throw new ExchangeError("not-found", `no vhost '${virtualHost}'`);
     const options = { hold: () => () => {}, lost() {} };

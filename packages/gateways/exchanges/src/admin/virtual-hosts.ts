@@ -6,7 +6,7 @@ import { keys, type VirtualHostValue } from "../topology/entries.ts";
 import type { Model } from "../topology/model.ts";
 import { checkName, defaultVirtualHost } from "../topology/names.ts";
 import { dropExchange, dropQueue } from "../topology/removal.ts";
-import { requireNoTwin } from "../topology/twins.ts";
+import { requireNoGatewayPrefix, requireNoTwin, requireOwnPrefix } from "../topology/twins.ts";
 import { hostResourceOf, isHostShown } from "../topology/visibility.ts";
 import type { Draft } from "../topology/writer.ts";
 import { audited, requireAcl } from "./audit.ts";
@@ -49,6 +49,7 @@ export class VirtualHosts {
     const isNew = !state.hasVirtualHost(name);
     const decide = (draft: Draft) => {
       const current = state.virtualHost(name);
+      requireOwnPrefix(model, name);
       if (current === undefined) requireNoTwin(draft, name);
       const before = current ?? defaults;
       const {
@@ -75,12 +76,13 @@ export class VirtualHosts {
   /**
    * Keeps any other virtual host from getting its topic prefix, by creating it if it exists only by use. Call it
    * before granting ACLs on that prefix; like a grant, it needs `alter` on the cluster.
-   * @throws {ExchangeError} "precondition" if another has the prefix already.
+   * @throws {ExchangeError} "precondition" if another host or a gateway has the prefix already.
    */
   async reservePrefix(name: string): Promise<void> {
     const { state, tasks, writer } = this.#model;
     requireAcl(this.#caller, "alter");
     this.#model.requireManagementLevel("a permission for a virtual host");
+    requireNoGatewayPrefix(name);
     const decide = (draft: Draft) => {
       requireNoTwin(draft, name);
       if (state.virtualHost(name) !== undefined) return;

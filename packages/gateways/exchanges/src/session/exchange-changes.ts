@@ -1,7 +1,7 @@
 // Declares and deletes exchanges and bindings for one caller.
 
 import type { BusCaller } from "@varve/gateway";
-import { digestOf } from "@varve/gateway";
+import { digestOf } from "@varve/model";
 import type { BindingSpec, ExchangeSpec } from "../contract.ts";
 import { ExchangeError } from "../errors.ts";
 import { selectorOf } from "../message/selector.ts";
@@ -22,7 +22,7 @@ import { policyFor } from "../topology/policies.ts";
 import { collect, dropExchange } from "../topology/removal.ts";
 import { checkWeight } from "../topology/routing/consistent-hash.ts";
 import { checkLocalRandomBinding } from "../topology/routing/local-random.ts";
-import { requireNoCreatedTwin } from "../topology/twins.ts";
+import { requireOwnPrefix } from "../topology/twins.ts";
 import { storeTable } from "../topology/values.ts";
 import type { Draft } from "../topology/writer.ts";
 
@@ -62,12 +62,12 @@ export function decideExchange(
     const target = access.target("exchange", virtualHost, name);
     const current = state.exchange(virtualHost, name);
     if (current !== undefined) {
-      if (current.version > 0) unwrap(access.checkDescribe(caller, target));
+      if (current.version > 0) unwrap(access.checkRedeclare(caller, target));
       return requireEquivalentExchange(virtualHost, spec, current);
     }
     requireUnreserved("exchange", name);
     unwrap(access.check(caller, "create", target));
-    requireNoCreatedTwin(state, virtualHost);
+    requireOwnPrefix(model, virtualHost);
     if (alternate !== undefined)
       unwrap(access.check(caller, "read", target) ?? access.checkWrite(caller, virtualHost, alternate));
     if (spec.type === hashType || spec.type === localRandomType)

@@ -10,7 +10,7 @@ import { ExclusiveStore } from "../stores/exclusive-store.ts";
 import { FinishedRecords } from "../stores/group/finished-records.ts";
 import { modelOf } from "../topology/model.ts";
 import { checkName, defaultVirtualHost } from "../topology/names.ts";
-import { requireNoCreatedTwin } from "../topology/twins.ts";
+import { requireOwnPrefix } from "../topology/twins.ts";
 import { isHostShown } from "../topology/visibility.ts";
 import { Claims } from "./claims.ts";
 import { Directory } from "./directory.ts";
@@ -56,21 +56,24 @@ class NodeExchanges implements Exchanges {
     const { connection, ...hooks } = options;
     await model.whenCurrent();
     const isOpen = connection === undefined || model.context.config["amqp.auto.create.virtual.hosts"];
-    if (!isOpen && !isHostShown(model.state, caller, virtualHost)) {
-      const problem = `vhost ${virtualHost} not found, or user '${connection.user}' has no ACL in it`;
+    const isAdmitted = virtualHost === defaultVirtualHost || model.hostRights.admits(caller, virtualHost);
+    if (!isAdmitted || (!isOpen && !isHostShown(model.state, caller, virtualHost))) {
+      const { user } = connection ?? caller.session.principal;
+      const problem = `vhost ${virtualHost} not found, or user '${user}' has no ACL in it`;
       throw new ExchangeError("not-found", problem);
     }
-    requireNoCreatedTwin(model.state, virtualHost, "not-found");
+    requireOwnPrefix(model, virtualHost, "not-found");
     await model.proofs.prepare();
     const session = new Session(this.#node, caller, virtualHost, hooks);
     if (connection !== undefined) directory.add(session, connection);
     return session;
   }
 
-  async hasVirtualHost(name: string): Promise<boolean> {
+  async hasVirtualHost(caller: BusCaller, name: string): Promise<boolean> {
     if (name === defaultVirtualHost) return true;
-    await this.#node.model.whenCurrent();
-    return this.#node.model.state.hasVirtualHost(name);
+    const { model } = this.#node;
+    await model.whenCurrent();
+    return model.state.hasVirtualHost(name) && model.hostRights.admits(caller, name);
   }
 
   async close(signal: AbortSignal): Promise<void> {

@@ -1,6 +1,6 @@
 // Chooses where a new queue keeps its messages, checks the permissions for that, and waits for them to be readable.
 
-import type { BusCaller } from "@varve/gateway";
+import { type BusCaller, topicsOfName } from "@varve/gateway";
 import { featureLevels } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { QueueDescription, QueueSpec } from "../contract.ts";
@@ -12,8 +12,16 @@ import { unwrap } from "../topology/access.ts";
 import { queueTypeOf } from "../topology/arguments.ts";
 import type { Queue, QueueRules, QueueStorage } from "../topology/contract.ts";
 import { exclusiveStorage, keys, type QueueEntry, queueSpecOf } from "../topology/entries.ts";
+import { noRightsError } from "../topology/host-rights.ts";
 import type { Model } from "../topology/model.ts";
-import { describe, hashedTopicNameOf, serverNamePrefix, sharedGroupIdOf, topicNameOf } from "../topology/names.ts";
+import {
+  clientNameOf,
+  describe,
+  isSecretName,
+  serverNamePrefix,
+  sharedGroupIdOf,
+  topicNameOf,
+} from "../topology/names.ts";
 
 const stablePollMs = 50;
 
@@ -22,9 +30,13 @@ export function isInMemory({ isExclusive, rules }: QueueSpec & { readonly rules:
   return isExclusive && rules.overflow === "drop-head" && !rules.keepsDeadLetters;
 }
 
-/** @returns undefined while the topic that it would get is being removed. */
+/**
+ * @param caller must be allowed to claim the topic. Undefined only for a forecast that no client sees.
+ * @returns undefined while the topic that the queue would get is being removed.
+ */
 export function storageOf(
   model: Model,
+  caller: BusCaller | undefined,
   virtualHost: string,
   queue: QueueSpec & { readonly id: string; readonly rules: QueueRules },
 ): QueueStorage | undefined {
@@ -35,8 +47,8 @@ export function storageOf(
     const readsLists = cluster.featureLevel() >= featureLevels.listFilters || undefined;
     return { kind: "shared", groupId: sharedGroupIdOf(name, queue.id), readsLists };
   }
-  const hashed = hashedTopicNameOf(virtualHost, name);
-  for (const topic of [topicNameOf(virtualHost, name), hashed]) {
+  const choices = topicsOfName(clientNameOf(virtualHost, name));
+  for (const topic of caller === undefined ? choices : model.access.claimTopic(caller, virtualHost, name)) {
     const holder = model.state.entries.get(keys.topic(topic));
     if (holder?.kind === "topic" && model.state.entries.has(keys.removed(holder.queueId))) return undefined;
     if (holder === undefined && !routes.hasTopic(topic) && model.topics.isUsable(topic))
@@ -44,7 +56,7 @@ export function storageOf(
   }
   throw new ExchangeError(
     "precondition",
-    `${describe("queue", virtualHost, name)} needs the topic ${hashed}, which is taken`,
+    `${describe("queue", virtualHost, name)} needs the topic ${choices.at(-1)}, which is taken`,
   );
 }
 
@@ -60,7 +72,9 @@ export function requireCreatable(model: Model, caller: BusCaller, { virtualHost,
   const { access, context } = model;
   const resource = storage.kind === "topic" ? storage.topic : topicNameOf(virtualHost, name);
   const target = { kind: "queue", virtualHost, name, resource } as const;
-  unwrap(access.check(caller, "create", target));
+  // `storageOf` has authorized a queue that has a topic.
+  if (storage.kind !== "topic") unwrap(access.check(caller, "create", target));
+  if (isSecretName(name) && !model.hostRights.admits(caller, virtualHost)) throw noRightsError(caller, virtualHost);
   if (rules.stream !== undefined) {
     model.requireManagementLevel("a stream");
     const subject = `${describe("queue", virtualHost, name)} cannot adopt the topic ${resource}`;

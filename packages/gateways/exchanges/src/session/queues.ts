@@ -23,7 +23,7 @@ import type { Model } from "../topology/model.ts";
 import { checkName, describe, notFound, serverNamePrefix } from "../topology/names.ts";
 import { policyFor, warnAboutStreamPolicies } from "../topology/policies.ts";
 import { dropQueue, expirySlackMs, isAbandoned } from "../topology/removal.ts";
-import { requireNoCreatedTwin } from "../topology/twins.ts";
+import { requireOwnPrefix } from "../topology/twins.ts";
 import { argumentOf } from "../topology/values.ts";
 import type { Draft } from "../topology/writer.ts";
 import {
@@ -129,21 +129,22 @@ export class Queues {
     for (;;) {
       const current = await this.find(virtualHost, name, signal);
       if (current !== undefined) {
-        if (!isImplicit) this.#requireEquivalent(session, named, current);
+        if (isImplicit) unwrap(model.access.checkRedeclare(caller, current, ["describe", "read", "write"]));
+        else this.#requireEquivalent(session, named, current);
         if (!(await this.use(current, signal))) continue;
         await model.leases.spread(signal);
         return { queue: current, isNew: false };
       }
       if (isImplicit && name.startsWith(serverNamePrefix)) throw notFound("queue", virtualHost, name);
       requireUnreserved("queue", given.name);
-      requireNoCreatedTwin(model.state, virtualHost);
+      requireOwnPrefix(model, virtualHost);
       const { user } = caller.session.principal;
       const spec = withHostDefaults(model, named);
       const wanted = { ...spec, id: model.newId(), user, rules: rulesOf(spec) };
       await model.mirror.until(() => !this.#isTopicBusy(wanted), signal);
       using _permit = isInMemory(wanted) ? undefined : await this.#admitCreation(signal);
       if (model.state.entries.has(keys.queue(virtualHost, name))) continue;
-      const storage = storageOf(model, virtualHost, wanted);
+      const storage = storageOf(model, caller, virtualHost, wanted);
       if (storage === undefined) continue;
       const queue = await this.#create(session, { ...wanted, storage }, signal);
       if (queue === undefined) continue;
@@ -263,7 +264,7 @@ export class Queues {
 
   #isTopicBusy(queue: Omit<NewQueue, "storage">): boolean {
     try {
-      return storageOf(this.#model, queue.virtualHost, queue) === undefined;
+      return storageOf(this.#model, undefined, queue.virtualHost, queue) === undefined;
     } catch (error) {
       if (!(error instanceof ExchangeError)) throw error;
       return false;
@@ -271,7 +272,7 @@ export class Queues {
   }
 
   #requireEquivalent(session: Declarer, spec: QueueSpec, current: QueueEntry): void {
-    unwrap(this.#model.access.checkDescribe(session.caller, current));
+    unwrap(this.#model.access.checkRedeclare(session.caller, current));
     requireUnlocked(session, current);
     if (spec.isExclusive !== current.isExclusive) throw lockedError(current);
     requireEquivalentQueue(session.virtualHost, spec, current);

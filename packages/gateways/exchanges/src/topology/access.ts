@@ -1,10 +1,17 @@
 // Applies topic ACLs to exchanges and queues. The rules: docs/reference/amqp.md.
 
-import type { BusCaller, Routes } from "@varve/gateway";
-import { type AclOperation, type Failure, separatorOfTopic, subjectOfText, translateSubject } from "@varve/model";
+import { type BusCaller, checkNamedTopic, claimTopic, type Routes } from "@varve/gateway";
+import {
+  type AclOperation,
+  type Failure,
+  failureOf,
+  separatorOfTopic,
+  subjectOfText,
+  translateSubject,
+} from "@varve/model";
 import { ExchangeError } from "../errors.ts";
 import type { Declarations } from "./declarations.ts";
-import { defaultVirtualHost, describe, isSecretName, topicNameOf } from "./names.ts";
+import { clientNameOf, defaultVirtualHost, describe, isSecretName, topicNameOf } from "./names.ts";
 import { wordsOf } from "./routing/topic-trie.ts";
 
 /** An exchange or a queue, which need not exist. */
@@ -41,7 +48,8 @@ export class Access {
     return declared ?? { kind, virtualHost, name, resource: topicNameOf(virtualHost, name) };
   }
 
-  check({ session, clientId }: BusCaller, operation: AclOperation, target: Target): ExchangeError | undefined {
+  check(caller: BusCaller, operation: AclOperation, target: Target): ExchangeError | undefined {
+    const { session, clientId } = caller;
     const { permissions, principal } = session;
     if (target.kind === "queue" && isSecretName(target.name)) {
       // Every responder learns the name of a reply queue, which must not let it take the others' replies.
@@ -50,7 +58,34 @@ export class Access {
     }
     const isPerMessage = operation === "read" || operation === "write";
     if (isPerMessage && permissions.allowsKey(operation, target.resource, undefined, clientId)) return undefined;
-    return denial(target, permissions.check(operation, { type: "topic", name: target.resource }));
+    return denial(
+      target,
+      checkNamedTopic(caller, operation, clientNameOf(target.virtualHost, target.name), target.resource),
+    );
+  }
+
+  /** The core's `claimTopic` for a new queue. @throws {ExchangeError} "denied" */
+  *claimTopic(caller: BusCaller, virtualHost: string, name: string): Generator<string, void> {
+    try {
+      yield* claimTopic(caller, clientNameOf(virtualHost, name));
+    } catch (error) {
+      throw denial({ kind: "queue", virtualHost, name }, failureOf(error));
+    }
+  }
+
+  /**
+   * Checks a declaration of something that exists. A caller that may not know of it is denied as if it were new.
+   * @param uses the operations of which one suffices, besides `create`.
+   */
+  checkRedeclare(
+    caller: BusCaller,
+    target: Target,
+    uses: readonly AclOperation[] = ["describe"],
+  ): ExchangeError | undefined {
+    if (target.kind === "queue" && isSecretName(target.name)) return undefined;
+    const { permissions } = caller.session;
+    const resource = { type: "topic", name: target.resource } as const;
+    return uses.some((use) => permissions.isGranted(use, resource)) ? undefined : this.check(caller, "create", target);
   }
 
   /** Whether the caller may learn that it exists. Permission to create it suffices. */

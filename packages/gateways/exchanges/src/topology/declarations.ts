@@ -82,6 +82,12 @@ export class Declarations {
     );
   }
 
+  /** Each topic prefix, with the existing virtual hosts that have it. */
+  *hostsByPrefix(): Iterable<readonly [prefix: string, hosts: string[]]> {
+    for (const [prefix, hosts] of this.#byPrefix)
+      yield [prefix, [...hosts].filter((host) => this.hasVirtualHost(host))];
+  }
+
   /** Without the predeclared exchanges. */
   *declaredIn(virtualHost: string): Iterable<ExchangeEntry | QueueEntry> {
     const host = this.#hosts.get(virtualHost);

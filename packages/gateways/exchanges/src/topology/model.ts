@@ -15,13 +15,14 @@ import type { Queue, Route, Topology } from "./contract.ts";
 import type { Declarations } from "./declarations.ts";
 import { decodeEntry, keys } from "./entries.ts";
 import { Holds } from "./holds.ts";
+import { HostRights } from "./host-rights.ts";
 import { Mirror } from "./mirror.ts";
 import { describe, isTooLong, notFound } from "./names.ts";
 import type { RoutingNode } from "./routing/local-random.ts";
 import { route } from "./routing/route.ts";
 import { RoutingLeases } from "./routing-leases.ts";
 import { Tasks } from "./tasks.ts";
-import { warnAboutTwins } from "./twins.ts";
+import { sharedPrefixFindings, warnAboutTwins } from "./twins.ts";
 import { UserProofs } from "./user-proofs.ts";
 import { Writer } from "./writer.ts";
 
@@ -44,6 +45,7 @@ export class Model implements Topology {
   readonly holds: Holds;
   readonly proofs: UserProofs;
   readonly access: Access;
+  readonly hostRights: HostRights;
   readonly topics: QueueTopics;
   readonly groupStore: GroupStore;
   readonly streamStore: StreamStore;
@@ -63,10 +65,14 @@ export class Model implements Topology {
     this.holds = new Holds(this);
     this.proofs = new UserProofs(this);
     this.access = new Access(this.state, gateway.routes);
+    this.hostRights = new HostRights(context);
     this.topics = gateway.queueTopics("amqp");
     this.groupStore = new GroupStore({ context, topology: this });
     this.streamStore = new StreamStore(gateway, this);
     warnAboutTwins(this.mirror, gateway.ports.logger);
+    if (context.config["access.control"] === "off") return;
+    context.broker.addHealthSource(() => sharedPrefixFindings(this.state, context.broker));
+    context.broker.addHealthSource(() => this.hostRights.findings());
   }
 
   /** @throws {ExchangeError} "unavailable" while this node is fenced. */

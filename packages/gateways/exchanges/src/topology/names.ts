@@ -1,6 +1,7 @@
 // The names of virtual hosts, exchanges and queues, and the topic names that stand for them.
 
-import { digestOf, hashedName, isFreeTopicName } from "@varve/gateway";
+import { type ClientName, homeTopicOf } from "@varve/gateway";
+import { digestOf } from "@varve/model";
 import { ExchangeError } from "../errors.ts";
 import { nameBytesMax } from "../limits.ts";
 
@@ -43,16 +44,12 @@ export function isSecretName(queue: string): boolean {
 
 /** The topic that a queue has unless it is taken. ACLs know an exchange, or a queue without a topic, by it. */
 export function topicNameOf(virtualHost: string, name: string): string {
-  const plain = qualified(virtualHost, name);
-  return isFreeTopicName(plain) ? plain : hashedTopicNameOf(virtualHost, name);
+  return homeTopicOf(clientNameOf(virtualHost, name));
 }
 
-export function hashedTopicNameOf(virtualHost: string, name: string): string {
-  return hashedName(qualified(virtualHost, name), [virtualHost, name]);
-}
-
-function qualified(virtualHost: string, name: string): string {
-  return topicPrefixOf(virtualHost) + name;
+/** A queue's or an exchange's name, as the gateway core maps and authorizes it. */
+export function clientNameOf(virtualHost: string, name: string): ClientName {
+  return { protocol: "amqp", wanted: topicPrefixOf(virtualHost) + name, identity: [virtualHost, name] };
 }
 
 /** Empty for `/`. Two virtual hosts can have the same one, as `shop` and `/shop` do. */

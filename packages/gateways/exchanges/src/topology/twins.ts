@@ -1,16 +1,22 @@
 // Twins are virtual hosts with the same topic prefix, such as `shop` and `/shop`, which ACLs cannot tell apart.
-// A created virtual host has no twin. Two that exist only by use are allowed, as in earlier releases, and logged.
+// Nor can they tell the virtual host `sns` from the topics of SNS. Hosts that exist keep working, and health names them.
 
+import { type GatewayFinding, gatewayPrefixes, type LocalBroker } from "@varve/gateway";
 import type { Logger } from "@varve/runtime";
 import { ExchangeError } from "../errors.ts";
 import type { Declarations } from "./declarations.ts";
 import { keys } from "./entries.ts";
+import type { HostRights } from "./host-rights.ts";
 import type { Mirror } from "./mirror.ts";
 import { topicPrefixOf } from "./names.ts";
+import { hostResourceOf } from "./visibility.ts";
 import type { Draft } from "./writer.ts";
 
 /** Clients choose the names, so later prefixes are not logged. */
 const warningsMax = 256;
+const namedPrincipalsMax = 5;
+
+type Rejection = "precondition" | "not-found";
 
 function twinProblem(name: string, twin: string): string {
   return (
@@ -27,14 +33,57 @@ export function requireNoTwin(draft: Draft, name: string): void {
   for (const other of [plain, `/${plain}`]) if (other !== name) draft.check(keys.virtualHost(other));
 }
 
-/** Rejects the first use of a virtual host whose twin was created. @throws {ExchangeError} of that kind. */
-export function requireNoCreatedTwin(
-  state: Declarations,
+/** Rejects a virtual host whose permissions would cover another gateway's names. @throws {ExchangeError} of that kind. */
+export function requireNoGatewayPrefix(name: string, kind: Rejection = "precondition"): void {
+  const prefix = topicPrefixOf(name);
+  if (gatewayPrefixes.includes(prefix))
+    throw new ExchangeError(
+      kind,
+      `the prefix '${prefix}' of vhost '${name}' belongs to another gateway; choose another name`,
+    );
+}
+
+/**
+ * Rejects the first use of a virtual host whose twin was created. Where rights are enforced, it also rejects one
+ * with any twin, or with a gateway's prefix.
+ * @throws {ExchangeError} of that kind.
+ */
+export function requireOwnPrefix(
+  { state, hostRights }: { readonly state: Declarations; readonly hostRights: HostRights },
   name: string,
-  kind: "precondition" | "not-found" = "precondition",
+  kind: Rejection = "precondition",
 ): void {
-  const twin = state.twinsOf(name).find((other) => state.virtualHost(other) !== undefined);
-  if (twin !== undefined && !state.hasVirtualHost(name)) throw new ExchangeError(kind, twinProblem(name, twin));
+  const { isEnforced } = hostRights;
+  const twin = state.twinsOf(name).find((other) => isEnforced || state.virtualHost(other) !== undefined);
+  const isReserved = isEnforced && gatewayPrefixes.includes(topicPrefixOf(name));
+  if ((twin === undefined && !isReserved) || state.hasVirtualHost(name)) return;
+  if (twin !== undefined) throw new ExchangeError(kind, twinProblem(name, twin));
+  requireNoGatewayPrefix(name, kind);
+}
+
+/** Names the existing virtual hosts that have no prefix of their own, and the grants on those prefixes. */
+export function* sharedPrefixFindings(state: Declarations, broker: LocalBroker): Iterable<GatewayFinding> {
+  for (const [prefix, hosts] of state.hostsByPrefix()) {
+    const isReserved = gatewayPrefixes.includes(prefix);
+    if (hosts.length < (isReserved ? 1 : 2)) continue;
+    const grants = [...broker.acls()].filter(
+      (acl) =>
+        acl.permission === "allow" &&
+        acl.resourceType === "topic" &&
+        acl.patternType === "prefixed" &&
+        prefix.startsWith(acl.resourceName),
+    );
+    const principals = [...new Set(grants.map(({ principal }) => principal))].slice(0, namedPrincipalsMax);
+    const sharers = [...hosts.sort().map((host) => `'${host}'`), ...(isReserved ? ["another gateway"] : [])];
+    const holders = principals.length === 0 ? "" : `, as those of ${principals.join(", ")} do`;
+    yield {
+      kind: "shared-name",
+      severity: "warning",
+      what: `the virtual host${hosts.length > 1 ? "s" : ""} ${sharers.join(" and ")} share the prefix '${prefix}', so ACLs on it cover both${holders}`,
+      next: "move the queues to a virtual host with another name, and review those ACLs; with ACLs enforced, a host that loses its last declaration cannot come back",
+      resources: [hostResourceOf(hosts[0]!)],
+    };
+  }
 }
 
 /** Warns once for each prefix, also about twins that the node finds when it starts. */

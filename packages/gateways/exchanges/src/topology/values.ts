@@ -1,6 +1,6 @@
 // Compares and stores the values of argument tables.
 
-import { digestOf } from "@varve/gateway";
+import { digestOf } from "@varve/model";
 import type { HeaderTable, HeaderValue } from "../message/message.ts";
 
 /** Strings, booleans and null are themselves. Other values are a type letter and the content. */

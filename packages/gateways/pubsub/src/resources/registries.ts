@@ -2,11 +2,10 @@
 
 import type { CatalogTable } from "@varve/api";
 import type { BusCaller, Gateway, JsonTable, Named, NamedRegistry, ProtocolContext } from "@varve/gateway";
-import { type AclResource, ClusterError, featureLevels, requireFeature } from "@varve/model";
+import { featureLevels, requireFeature } from "@varve/model";
 import { allPermissions, type Principal, unlimited } from "@varve/security";
-import { notFound } from "../errors.ts";
 import { resourcesMax } from "../limits.ts";
-import type { Labels } from "../names.ts";
+import { groupNameOf, type Labels, parseName } from "../names.ts";
 import type { binding } from "../wire/iam-messages.ts";
 import type { Decoded } from "../wire/schema.ts";
 import type { Encoding, Revision } from "./schema-revisions.ts";
@@ -124,9 +123,11 @@ export function openRegistries({ gateway, catalog }: ProtocolContext): Registrie
   });
   return {
     gateway,
-    topics: named.registry("pubsub", table("topics")),
-    subscriptions: named.registry("pubsub", table("subscriptions")),
-    snapshots: named.registry("pubsub", table("snapshots")),
+    topics: named.registry("pubsub", table("topics"), (name) => ({ topic: parseName(name, "topics").id })),
+    subscriptions: named.registry("pubsub", table("subscriptions"), (name) => ({
+      group: groupNameOf(name, "subscriptions"),
+    })),
+    snapshots: named.registry("pubsub", table("snapshots"), (name) => ({ group: groupNameOf(name, "snapshots") })),
     schemas: named.table({ ...table("schemas"), entriesMax: resourcesMax }),
   };
 }
@@ -145,10 +146,4 @@ export function unchecked(principal: Principal): BusCaller {
 export function principalOf({ session }: BusCaller): Principal {
   const { user, mechanism, userId, host } = session.principal;
   return { user, mechanism, userId, host, protocol: "pubsub" };
-}
-
-/** NOT_FOUND, or a denial if the caller could not see the resource anyway. */
-export function missing({ session }: BusCaller, name: string, resource: AclResource): Error {
-  const denial = session.permissions.check("describe", resource);
-  return denial === undefined ? notFound(name) : new ClusterError(denial.code, denial.message);
 }

@@ -3,12 +3,12 @@
 
 import { alreadyExists, invalidArgument, notFound, StatusError } from "../errors.ts";
 import { snapshotLifetimeMs } from "../limits.ts";
-import { applyMask, labelMap, parseLabels, parseName } from "../names.ts";
+import { applyMask, groupNameOf, labelMap, parseLabels, parseName } from "../names.ts";
 import type * as messages from "../wire/messages.ts";
 import type { Decoded } from "../wire/schema.ts";
 import { ackAgain, ackedRanges } from "./ack-state.ts";
 import { warnOfInertFields } from "./inert-fields.ts";
-import { type Call, missing, principalOf, type Registries, type Snapshot } from "./registries.ts";
+import { type Call, principalOf, type Registries, type Snapshot } from "./registries.ts";
 import type { Subscriptions } from "./subscriptions.ts";
 import { type Topics, topicNameOf } from "./topics.ts";
 
@@ -28,10 +28,10 @@ export class Snapshots {
   }
 
   async get({ caller, signal }: Call, name: string): Promise<Snapshot> {
-    const groupName = groupNameOf(name);
+    parseName(name, "snapshots");
     const snapshot = await this.#registries.snapshots.get(name, signal);
-    if (snapshot === undefined) throw missing(caller, name, { type: "group", name: `pubsub.${groupName}` });
-    this.#registries.snapshots.require(caller, "describe", snapshot);
+    this.#registries.snapshots.authorize(caller, "describe", name, snapshot);
+    if (snapshot === undefined) throw notFound(name);
     return snapshot;
   }
 
@@ -43,7 +43,7 @@ export class Snapshots {
     const { gateway, subscriptions, snapshots } = this.#registries;
     const { caller, signal } = call;
     const { name } = request;
-    const group = { name: groupNameOf(name), from: "earliest", settings } as const;
+    const group = { name: groupNameOf(name, "snapshots"), from: "earliest", settings } as const;
     const labels = parseLabels(request.labels);
     const subscription = await this.#subscriptions.forReading(call, request.subscription, "get");
     const offsets = await subscriptions.startOffsets(caller, subscription, signal);
@@ -107,10 +107,4 @@ export class Snapshots {
 
 function messageOf({ name, attributes }: Snapshot): SnapshotMessage {
   return { name, topic: attributes.topicName, expireTime: attributes.expiresAtMs, labels: labelMap(attributes.labels) };
-}
-
-/** No subscription's group has this name, since its id would start with a hyphen. */
-function groupNameOf(name: string): string {
-  const { project, id } = parseName(name, "snapshots");
-  return `${project}.-snapshot.${id}`;
 }

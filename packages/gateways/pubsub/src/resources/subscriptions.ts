@@ -1,16 +1,15 @@
 // Creates, changes and deletes subscriptions, each of which is a share group on its topic's log.
 
-import type { ResetTarget } from "@varve/gateway";
+import type { NamedAccess, ResetTarget } from "@varve/gateway";
 import type { Clock } from "@varve/runtime";
 import { alreadyExists, invalidArgument, notFound, StatusError, unimplemented } from "../errors.ts";
-import { applyMask, parseName } from "../names.ts";
+import { applyMask, groupNameOf, parseName } from "../names.ts";
 import type { AllowedHosts } from "../push/allowed-hosts.ts";
 import type * as messages from "../wire/messages.ts";
 import type { Decoded } from "../wire/schema.ts";
 import { warnOfInertFields } from "./inert-fields.ts";
 import {
   type Call,
-  missing,
   type PushSettings,
   principalOf,
   type Registries,
@@ -48,16 +47,13 @@ export class Subscriptions {
     this.#pushHosts = pushHosts;
   }
 
-  async get(call: Call, name: string): Promise<Subscription> {
-    const subscription = await this.#find(call, name, "get");
-    this.#registry.require(call.caller, "describe", subscription);
-    return subscription;
+  get(call: Call, name: string): Promise<Subscription> {
+    return this.#find(call, name, "describe");
   }
 
   /** For the data path. @throws unless the caller may read the subscription, and it is attached. */
   async forReading(call: Call, name: string, lookUp: "get" | "cached" = "cached"): Promise<Subscription> {
-    const subscription = await this.#find(call, name, lookUp);
-    this.#registry.require(call.caller, "read", subscription);
+    const subscription = await this.#find(call, name, "read", lookUp);
     if (subscription.attributes.isDetached)
       throw new StatusError("FAILED_PRECONDITION", `${name} is detached from its topic`);
     return subscription;
@@ -69,7 +65,7 @@ export class Subscriptions {
 
   async create(call: Call, message: SubscriptionMessage): Promise<Subscription> {
     const { name } = message;
-    const groupName = groupNameOf(name);
+    const groupName = groupNameOf(name, "subscriptions");
     const fields = parseSubscription(message);
     const push = this.#parsePush(call, message.pushConfig);
     const topic = await this.#topics.get(call, message.topic);
@@ -120,15 +116,21 @@ export class Subscriptions {
   }
 
   async delete(call: Call, name: string): Promise<void> {
-    const { attributes } = await this.#find(call, name, "get");
+    const { attributes } = await this.#find(call, name, "delete");
     if (!(await this.#registry.delete(call.caller, name, call.signal))) throw notFound(name);
     await this.#topics.purge(attributes.topicName, call.signal);
   }
 
-  async #find({ caller, signal }: Call, name: string, lookUp: "get" | "cached"): Promise<Subscription> {
-    const groupName = groupNameOf(name);
+  async #find(
+    { caller, signal }: Call,
+    name: string,
+    access: NamedAccess,
+    lookUp: "get" | "cached" = "get",
+  ): Promise<Subscription> {
+    parseName(name, "subscriptions");
     const subscription = await this.#registry[lookUp](name, signal);
-    if (subscription === undefined) throw missing(caller, name, { type: "group", name: `pubsub.${groupName}` });
+    this.#registry.authorize(caller, access, name, subscription);
+    if (subscription === undefined) throw notFound(name);
     return subscription;
   }
 
@@ -138,8 +140,7 @@ export class Subscriptions {
     change: (current: SubscriptionMessage) => SubscriptionMessage,
   ): Promise<Subscription> {
     for (;;) {
-      const current = await this.#find(call, name, "get");
-      this.#registry.require(call.caller, "alter", current);
+      const current = await this.#find(call, name, "alter");
       const attributes = await this.#changed(call, current, change);
       const write = (latest: Subscription) => {
         if (latest.id !== current.id || JSON.stringify(latest.attributes) !== JSON.stringify(current.attributes))
@@ -199,9 +200,4 @@ export class Subscriptions {
     if (topic === ownTopic) throw invalidArgument("the dead-letter topic must differ from the subscription's topic");
     return { topicName: name, topic, attempts };
   }
-}
-
-function groupNameOf(name: string): string {
-  const { project, id } = parseName(name, "subscriptions");
-  return `${project}.${id}`;
 }

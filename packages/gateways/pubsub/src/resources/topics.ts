@@ -1,8 +1,15 @@
 // Creates, changes and deletes topics. A deleted topic's log stays until its last subscription and
 // snapshot are gone, since their backlogs are in it.
 
-import type { Named, NamedChange, NamedRegistry } from "@varve/gateway";
-import { ClusterError, clusterResource, failureOf } from "@varve/model";
+import {
+  entryNameOf,
+  type Named,
+  type NamedAccess,
+  type NamedChange,
+  type NamedRegistry,
+  requireClaim,
+} from "@varve/gateway";
+import { failureOf } from "@varve/model";
 import { alreadyExists, invalidArgument, notFound, StatusError, unimplemented } from "../errors.ts";
 import { retentionMsDefault, topicMessageBytesMax } from "../limits.ts";
 import { applyMask, deletedTopicName, labelMap, parseLabels, parseName, parseRetention } from "../names.ts";
@@ -14,7 +21,6 @@ import { warnOfInertFields } from "./inert-fields.ts";
 import { listPage } from "./paging.ts";
 import {
   type Call,
-  missing,
   principalOf,
   type Registries,
   type Topic,
@@ -51,19 +57,19 @@ export class Topics {
     this.#topics = registries.topics;
   }
 
-  /** Checks no ACL if the topic exists. @param isCached for the data path. */
-  async find({ caller, signal }: Call, name: string, isCached = false): Promise<Topic> {
-    const { id } = parseName(name, "topics");
+  /** Finds a topic to which the caller has this access. @param isCached for the data path. */
+  async find({ caller, signal }: Call, name: string, access: NamedAccess, isCached = false): Promise<Topic> {
+    parseName(name, "topics");
     const cached = isCached ? await this.#topics.cached(name, signal) : undefined;
     const topic = this.#isLive(cached) ? cached : await this.#topics.get(name, signal);
-    if (!this.#isLive(topic)) throw missing(caller, name, { type: "topic", name: id });
-    return topic!;
+    const live = this.#isLive(topic) ? topic : undefined;
+    this.#topics.authorize(caller, access, name, live);
+    if (live === undefined) throw notFound(name);
+    return live;
   }
 
-  async get(call: Call, name: string): Promise<Topic> {
-    const topic = await this.find(call, name);
-    this.#topics.require(call.caller, "describe", topic);
-    return topic;
+  get(call: Call, name: string): Promise<Topic> {
+    return this.find(call, name, "describe");
   }
 
   /** The topic of a subscription or a snapshot, unless it was deleted. */
@@ -91,8 +97,7 @@ export class Topics {
   }
 
   async update(call: Call, { topic, updateMask }: Decoded<typeof messages.updateTopicRequest>): Promise<Topic> {
-    const found = await this.find(call, topic?.name ?? "");
-    this.#topics.require(call.caller, "alter", found);
+    const found = await this.find(call, topic?.name ?? "", "alter");
     const change = (current: Topic) => ({
       ...current.attributes,
       ...parseTopic(applyMask(topicMessage(current), topic!, updateMask, mutableFields)),
@@ -119,7 +124,7 @@ export class Topics {
   }
 
   async delete(call: Call, name: string): Promise<void> {
-    this.#topics.require(call.caller, "delete", await this.find(call, name));
+    await this.find(call, name, "delete");
     const deletedBy = principalOf(call.caller);
     await this.#change({ ...call, caller: unchecked(deletedBy) }, name, ({ attributes }) => ({
       ...attributes,
@@ -162,12 +167,9 @@ export class Topics {
 
   /** The new topic shares the deleted one's log. Its generation keeps its messages from the earlier subscriptions. */
   async #createAgain({ caller, signal }: Call, deleted: Topic, attributes: TopicAttributes): Promise<Topic> {
-    const { permissions, principal } = caller.session;
+    const { principal } = caller.session;
     const { name } = deleted;
-    if (!permissions.allows("create", clusterResource)) {
-      const denial = permissions.check("create", { type: "topic", name: deleted.topic });
-      if (denial !== undefined) throw new ClusterError(denial.code, denial.message);
-    }
+    requireClaim(caller, entryNameOf("pubsub", name, parseName(name, "topics").id), deleted.topic);
     if (deleted.attributes.isPurging) {
       await this.#purgeLog(deleted, signal);
       throw busy(name);

@@ -5,10 +5,10 @@
 import type { CatalogTable } from "@varve/api";
 import type { JsonTable, ProtocolContext } from "@varve/gateway";
 import { RestError } from "@varve/listener";
-import { featureLevels, requireFeature, type TopicConfig } from "@varve/model";
+import { featureLevels, pulsarDefaultNamespace, requireFeature, type TopicConfig } from "@varve/model";
 import { pulsarNamespacesMax } from "../limits.ts";
 import { allRows } from "../rows.ts";
-import { defaultNamespace, namespaceOf } from "../topic-names.ts";
+import { namespaceOf } from "../topic-names.ts";
 
 const namespacesTable: CatalogTable = {
   name: "pulsar-namespaces",
@@ -98,7 +98,7 @@ export class Namespaces {
   #implied(): Set<string> {
     const { broker, gateway } = this.#context;
     const topics = [...broker.topicNames()];
-    return new Set([defaultNamespace, ...topics.flatMap((topic) => namespaceOf(gateway.topicOf(topic)) ?? [])]);
+    return new Set([pulsarDefaultNamespace, ...topics.flatMap((topic) => namespaceOf(gateway.topicOf(topic)) ?? [])]);
   }
 }
 
@@ -109,7 +109,7 @@ export function nameOf(...parts: readonly string[]): string {
 }
 
 function isBuiltIn(name: string): boolean {
-  return `${defaultNamespace}/`.startsWith(`${name}/`);
+  return `${pulsarDefaultNamespace}/`.startsWith(`${name}/`);
 }
 
 function kindOf(name: string): string {

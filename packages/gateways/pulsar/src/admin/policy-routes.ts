@@ -78,9 +78,9 @@ async function setOnNamespace(call: Call, parts: readonly string[], key: PolicyK
 }
 
 async function getOfTopic(call: Call, parts: readonly string[], key: PolicyKey): Promise<unknown> {
-  const { topic, config } = await placeOf(call, parts);
-  requireAccess(call.caller, "describe-configs", topic);
-  return config[key];
+  const place = await placeOf(call, parts);
+  requireAccess(call.caller, "describe-configs", place);
+  return place.config[key];
 }
 
 async function setOnTopic(call: Call, parts: readonly string[], key: PolicyKey, wanted: Policies): Promise<void> {

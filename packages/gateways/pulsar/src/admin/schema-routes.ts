@@ -25,7 +25,7 @@ export const schemaRoutes: Routes = {
 
   async [`POST ${path}/schema`](call, ...parts) {
     const place = await placeOf(call, parts);
-    requireAccess(call.caller, "write", place.topic);
+    requireAccess(call.caller, "write", place);
     const added = call.node.schemas.add(place, schemaOfJson(objectOf(call), place.topic), call.signal);
     return {
       version: { version: readInt64(await audited(call, "register-schema", `topic ${place.topic}`, added), 0) },

@@ -1,10 +1,11 @@
 // The routes that look topics up, and list, create, grow and delete them.
 
+import { requireClaim } from "@varve/gateway";
 import { RestError } from "@varve/listener";
 import { isJsonObject } from "@varve/schemas";
 import { PulsarError } from "../errors.ts";
 import { callLeaders } from "../leader-calls.ts";
-import { mayCreate, requireAccess } from "../topics.ts";
+import { requireAccess } from "../topics.ts";
 import { audited, bodyOf, type Call, flag, objectOf, type Routes, unsupported } from "./call.ts";
 import { changeTopic, fullNameOf, placeOf, topicPath, wholeTopic } from "./topic-changes.ts";
 
@@ -45,8 +46,9 @@ export const topicRoutes: Routes = {
 
   async [`POST ${topicPath}/partitions`](call, ...parts) {
     const count = partitionCountOf(call);
-    const { topic, partitionCount } = wholeTopic(await placeOf(call, parts));
-    requireAccess(call.caller, "alter", topic);
+    const place = wholeTopic(await placeOf(call, parts));
+    const { topic, partitionCount } = place;
+    requireAccess(call.caller, "alter", place);
     if (count < partitionCount)
       throw new RestError(422, `the topic has ${partitionCount} partitions, and cannot shrink`);
     if (count === partitionCount) return;
@@ -74,7 +76,7 @@ function partitionCountOf(call: Call): number {
 async function create(call: Call, parts: readonly string[], partitionCount: number): Promise<void> {
   const { node, caller, signal } = call;
   const name = wholeTopic(node.topics.resolve(fullNameOf(parts)));
-  if (!mayCreate(caller, name.topic)) requireAccess(caller, "create", name.topic);
+  requireClaim(caller, name.clientName, name.topic);
   const creation = async () => {
     if (await node.topics.createNew(name, partitionCount, signal)) return;
     if (node.topics.resolve(name.fullName).topic === name.topic) throw new RestError(409, "This topic already exists");
@@ -87,7 +89,7 @@ async function remove(call: Call, parts: readonly string[]): Promise<void> {
   const { node, caller, signal } = call;
   const place = wholeTopic(await placeOf(call, parts));
   const { topic, topicId } = place;
-  requireAccess(caller, "delete", topic);
+  requireAccess(caller, "delete", place);
   const connected = flag(call, "force") ? [] : await callLeaders(node, place, { kind: "describe" }, signal);
   if (connected.some(({ publishers, consumers }) => publishers.length + consumers.length > 0))
     throw new RestError(412, "the topic has connected producers or consumers; close them, or use force=true");

@@ -91,7 +91,7 @@ export class ConsumerCommands {
     const { client, requests } = this.#context;
     requests.serve(requestId, async (signal) => {
       const { endpoint, partition } = this.#require(consumerId);
-      requireAccess(client.caller, "read", partition.place.topic);
+      requireAccess(client.caller, "read", partition.place);
       const { last, acknowledgedUpTo } = await lastMessageOf(partition, endpoint.readerStart, signal);
       const ids = { last: { ...last, partition: partition.place.partition }, acknowledgedUpTo };
       client.reply("lastMessageIdResponse", { requestId, ...ids });
@@ -140,7 +140,7 @@ export class ConsumerCommands {
     for (const [option, value] of Object.entries(ignored))
       if (value) node.gateway.ignoredOptions.warn("pulsar", "consumer option", option);
     const topicName = node.topics.resolve(command.topic);
-    requireAccess(client.caller, "read", topicName.topic);
+    requireAccess(client.caller, "read", topicName);
     const place = await node.topics.open(client.caller, topicName, command.mayCreateTopic ?? true, signal);
     if (missesPartitions(place, place.partitionCount))
       throw notAllowed(`topic ${place.topic} has ${place.partitionCount} partitions now; create the consumer again`);

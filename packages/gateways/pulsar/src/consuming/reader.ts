@@ -118,7 +118,7 @@ export class Reader implements Receiver {
         isAllowed = false;
       }
       if (signal.aborted || outbox.credit === 0) return;
-      if (!isAllowed) requireAccess(client.caller, "read", partition.place.topic);
+      if (!isAllowed) requireAccess(client.caller, "read", partition.place);
       isAllowed = true;
       const { offset } = messages[0]!;
       this.#next = offset + messages.length;

@@ -45,7 +45,7 @@ export class ProducerCommands {
       };
       const claim = await this.producers.open(producerId, async (disconnect) => {
         const topicName = node.topics.resolve(command.topic);
-        requireAccess(caller, "write", topicName.topic);
+        requireAccess(caller, "write", topicName);
         const place = await node.topics.open(caller, topicName, true, signal);
         const partition = new LedPartition(gateway, broker, place);
         await node.topics.recordNamespace(place);

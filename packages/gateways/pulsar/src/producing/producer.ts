@@ -85,7 +85,7 @@ export class Producer implements Endpoint {
       return this.disconnect("a checksum does not match");
     }
     try {
-      requireAccess(client.caller, "write", partition.place.topic);
+      requireAccess(client.caller, "write", partition.place);
       const send = this.#check(command, entry, rest.length);
       memory.take(client.holder, send.memoryBytes);
       client.account(send.memoryBytes);

@@ -58,6 +58,7 @@ async function move(
 ): Promise<void> {
   if (name === undefined) throw new SqsError("ResourceNotFoundException", "CouldNotDetermineMessageSource");
   const target = await queues.cached(name, signal);
+  queues.authorize(caller, "write", name, target);
   if (target === undefined) throw new SqsError("ResourceNotFoundException", `the queue ${name} does not exist`);
   const copies = letters.map((job) => copyOf(job, new StoredMessage(source, job.record, ports.hashing)));
   for (const result of await queues.send(caller, target, copies)) if (result instanceof Error) throw result;

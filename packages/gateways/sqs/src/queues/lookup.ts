@@ -18,9 +18,10 @@ export function queueNameOf({ input }: Call): string {
 /** Sees every change that was confirmed before, on any node. */
 export async function findQueue(call: Call, name: string, access: NamedAccess): Promise<Queue | undefined> {
   const { node, caller, signal } = call;
-  const queue = isQueueName(name) ? await node.queues.get(name, signal) : undefined;
-  if (queue === undefined || !node.queues.hasTopic(queue)) return undefined;
-  node.queues.require(caller, access, queue);
+  if (!isQueueName(name)) return undefined;
+  const entry = await node.queues.get(name, signal);
+  const queue = entry !== undefined && node.queues.hasTopic(entry) ? entry : undefined;
+  node.queues.authorize(caller, access, name, queue);
   return queue;
 }
 
@@ -41,9 +42,10 @@ export async function withQueue<Result>(
   work: (queue: Queue) => Promise<Result>,
 ): Promise<Result> {
   const { node, caller, signal } = call;
-  const cached = await node.queues.cached(queueNameOf(call), signal);
+  const name = queueNameOf(call);
+  const cached = await node.queues.cached(name, signal);
+  node.queues.authorize(caller, access, name, cached);
   if (cached === undefined) throw noSuchQueue();
-  node.queues.require(caller, access, cached);
   try {
     return await work(cached);
   } catch (error) {

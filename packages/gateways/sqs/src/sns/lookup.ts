@@ -13,9 +13,9 @@ export const topicNameOf = ({ input }: Call, parameter = "TopicArn"): string =>
 /** Sees every change that was confirmed before, on any node. */
 export async function findTopic(call: Call, name: string, access: NamedAccess): Promise<Topic | undefined> {
   const { topics } = call.node.sns();
-  const topic = await topics.get(name, call.signal);
-  if (topic === undefined || !topics.hasTopic(topic)) return undefined;
-  topics.require(call.caller, access, topic);
+  const entry = await topics.get(name, call.signal);
+  const topic = entry !== undefined && topics.hasTopic(entry) ? entry : undefined;
+  topics.authorize(call.caller, access, name, topic);
   return topic;
 }
 

@@ -6,6 +6,7 @@ import { featureLevels, requireFeature } from "@varve/model";
 import { KeyedMutex, ThrottledLogger } from "@varve/runtime";
 import type { Principal } from "@varve/security";
 import { snsClusterSubscriptionsMax, snsTopicsMax } from "../limits.ts";
+import { logNameOf } from "./names.ts";
 
 export type Attributes = Readonly<Record<string, string>>;
 
@@ -53,7 +54,7 @@ export function openSns({ ports, node }: Gateway, named: NamedResources): Sns {
   const log = new ThrottledLogger(ports, { intervalMs: skipLogIntervalMs });
   return {
     // A topic takes two keys.
-    topics: named.registry("sqs", tableOf("sns.topics", 2 * snsTopicsMax)),
+    topics: named.registry("sqs", tableOf("sns.topics", 2 * snsTopicsMax), (name) => ({ topic: logNameOf(name) })),
     subscriptions: named.table(tableOf("sns.subscriptions", snsClusterSubscriptionsMax)),
     groupMutex: new KeyedMutex(),
     requireLevel: () => requireFeature("SNS", featureLevels.snsTopics, node.featureLevel),

@@ -1,6 +1,7 @@
 // The actions with `sqs.strict`: AWS's further checks and its error codes, as wrappers around the default actions.
 // Programs may rely on what the defaults accept and throw, so none of this applies without the setting.
 
+import { entryNameOf, homeTopicOf, requireClaim } from "@varve/gateway";
 import { entriesOf } from "../actions/batch.ts";
 import { actions } from "../actions/index.ts";
 import type { Action, Call } from "../call.ts";
@@ -145,8 +146,12 @@ function recordingDelete(cooldowns: Cooldowns): Wrapper {
 }
 
 function notAfterDelete(cooldowns: Cooldowns): Wrapper {
-  return checking(async ({ input, signal }) => {
-    if (!(await cooldowns.isActive(["delete", input.requiredText("QueueName")], signal))) return;
+  return checking(async ({ caller, input, signal }) => {
+    const name = input.requiredText("QueueName");
+    if (!(await cooldowns.isActive(["delete", name], signal))) return;
+    // The error below tells that the queue existed.
+    const clientName = entryNameOf("sqs", name, name);
+    requireClaim(caller, clientName, homeTopicOf(clientName));
     const message = "You must wait 60 seconds after deleting a queue before you can create another with the same name.";
     throw new SqsError("QueueDeletedRecently", message);
   });

@@ -164,12 +164,38 @@ export class Authorizer {
     return false;
   }
 
+  /** Whether an ACL allows anything on a topic with the prefix, and no single deny takes all of that away. */
+  grantsUnder({ user, host }: Requester, prefix: string): boolean {
+    if (this.isSuperUser(user) || this.#withoutAcl("topic", prefix).allowed) return true;
+    const indexes = this.#indexesOf(user, "topic");
+    const isEffective = (allow: IndexedAcl, name: string) => {
+      const { permission, operation } = allow.acl;
+      const cancels = (deny: IndexedAcl) =>
+        deny.acl.permission === "deny" &&
+        deny.keys === undefined &&
+        covers(deny, host, operation) &&
+        (isForOneName(allow.acl) || !isForOneName(deny.acl));
+      const applies = permission === "allow" && covers(allow, host, operation);
+      return applies && !indexes.some((index) => [...index.matching(name)].some(cancels));
+    };
+    for (const index of indexes) {
+      for (const entry of index.matching(prefix)) if (isEffective(entry, prefix)) return true;
+      for (const entry of index.all())
+        if (entry.acl.resourceName.startsWith(prefix) && isEffective(entry, entry.acl.resourceName)) return true;
+    }
+    return false;
+  }
+
   /** `User:*` excludes anonymous clients, who in permissive mode must not inherit the rights of users. */
   #indexesOf(user: string, type: AclResourceType): readonly PatternIndex[] {
     const { byPrincipal } = this.#types.get(type)!;
     const shared = user === anonymousUser ? undefined : byPrincipal.get(everyPrincipal);
     return [byPrincipal.get(principalOf(user)), shared].filter((index) => index !== undefined);
   }
+}
+
+function isForOneName({ patternType, resourceName }: Acl): boolean {
+  return patternType === "literal" && resourceName !== "*";
 }
 
 function isCommonTopic(type: AclResourceType, name: string): boolean {

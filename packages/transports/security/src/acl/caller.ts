@@ -128,6 +128,10 @@ export class Caller implements Permissions, Requester {
     return !this.#isRevoked && this.policy.authorizer.grantsAny(this, operation, type);
   }
 
+  isGrantedUnder(topicPrefix: string): boolean {
+    return this.isNode || (!this.#isRevoked && this.policy.authorizer.grantsUnder(this, topicPrefix));
+  }
+
   allowsKey(operation: KeyOperation, topic: string, key: Subject | undefined, clientId: string): boolean {
     return this.policy.mode !== "enforce" || this.#keyRules(operation, topic, clientId).allowsKey(key);
   }

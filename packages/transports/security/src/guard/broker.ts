@@ -11,6 +11,7 @@ import {
 } from "@varve/model";
 import { releaseAll } from "@varve/runtime";
 import { type Caller, throwIfFailed } from "../acl/caller.ts";
+import { checkAliases, requireNewAliases, setsAlias } from "./aliases.ts";
 import { auditEach, auditOne, describeSettings, runAllowed } from "./batches.ts";
 import { guardInspection } from "./inspection.ts";
 import { guardSettings } from "./settings.ts";
@@ -104,7 +105,8 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
       const mayCreateAny = caller.isGranted("create", clusterResource);
       return runAllowed(
         newTopics,
-        ({ name }) => (mayCreateAny ? undefined : topics.check("create", { name })),
+        ({ name, config }) =>
+          (mayCreateAny ? undefined : topics.check("create", { name })) ?? checkAliases(caller, name, config),
         (allowed) =>
           auditEach(
             caller,
@@ -130,6 +132,7 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
     async alterConfigs(request, signal) {
       const { topicName, validateOnly } = request;
       requireTopic("alter-configs", topicName);
+      if (setsAlias(request)) await requireNewAliases(api, caller, request, signal);
       const change = api.alterConfigs(request, signal);
       return validateOnly
         ? change

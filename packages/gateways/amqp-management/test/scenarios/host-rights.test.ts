@@ -1,0 +1,90 @@
+// Who may use which virtual host, before and after the feature level that enforces it. The tests run in order.
+
+import { featureLevels } from "@varve/model";
+import { expect, test } from "vitest";
+import { superUser } from "../../../../../test/sim/security/plan.ts";
+import { password, Stage } from "../../../../../test/support/protocols/stage.ts";
+import { type Amqp10Client, amqp10, map, symbol } from "../../../amqp/test/v10/driver.ts";
+import { stomp } from "../../../stomp/test/driver.ts";
+import { managementClient, statusesOf } from "../driver.ts";
+
+const stage = await Stage.start(1, { "access.control": "enforce", "feature.level.max": 6 }, [
+  "amqp",
+  "stomp",
+  "management",
+]);
+const { admin } = stage.varve;
+const asRoot = () => managementClient(stage, 1, superUser.username, superUser.password);
+const [ann, stranger] = [await stage.user("ann"), await stage.user("stranger")];
+const reading = { principal: `User:${ann}`, operation: "read", resourceType: "topic" } as const;
+await stage.grant(
+  ...["cart.", "sns."].map((resourceName) => ({ ...reading, resourceName, patternType: "prefixed" as const })),
+  { ...reading, resourceName: "mail.out" },
+);
+
+async function errorsOfOpening(user: string, virtualHost: string): Promise<unknown> {
+  const client = (await stage.dial(amqp10)) as Amqp10Client;
+  client.openFields[0] = `vhost:${virtualHost}`;
+  client.openFields.push(...Array(6).fill(null), map([symbol("product"), "QpidJMS"]));
+  await client.logIn({ user, password });
+  return client.errors;
+}
+
+/** @returns why the queue was rejected. */
+async function importQueue(virtualHost: string, name = "out"): Promise<string | undefined> {
+  const queues = [{ virtualHost, name, isDurable: true, isAutoDelete: false, arguments: {}, policy: {} }];
+  return (await stage.run(admin.amqp.declare({ exchanges: [], queues, bindings: [] }))).queues[0]!.problem;
+}
+
+async function findingsOf(wanted: string): Promise<string[]> {
+  const { findings = [] } = await stage.run(admin.describeHealth());
+  return findings.filter(({ kind }) => kind === wanted).map(({ what }) => what);
+}
+
+test("below the level everything works, and health names the hosts, grants and users", async () => {
+  for (const host of ["cart", "/cart", "sns"]) expect(await importQueue(host)).toBeUndefined();
+  expect(await errorsOfOpening(stranger, "cart")).toEqual([]);
+  expect(await findingsOf("shared-name")).toEqual([
+    expect.stringMatching(/'\/cart' and 'cart'.*User:ann/),
+    expect.stringMatching(/'sns'.*User:ann/),
+  ]);
+  expect(await findingsOf("vhost-without-rights")).toEqual([expect.stringMatching(/stranger.*'cart'/)]);
+});
+
+test("a virtual host with another gateway's prefix takes no permission", async () => {
+  const grant = await asRoot()(`PUT /permissions/sns/${stranger}`, { configure: "", write: "", read: ".*" });
+  expect(grant).toMatchObject({ status: 400, json: { reason: expect.stringContaining("another gateway") } });
+});
+
+test("after the upgrade, the virtual hosts that exist keep working", async () => {
+  await stage.stop(1);
+  await stage.run(stage.boot(1, { "feature.level.max": featureLevels.virtualHostRights }));
+  while ((await stage.run(admin.describeHealth())).featureLevel === 6) await stage.settle();
+  for (const host of ["cart", "/cart", "sns"]) {
+    expect(await importQueue(host, "more")).toBeUndefined();
+    expect(await errorsOfOpening(ann, host)).toEqual([]);
+  }
+});
+
+test("a user opens only the virtual hosts in which it has a right", async () => {
+  for (const host of ["cart", "new"])
+    expect(await errorsOfOpening(stranger, host)).toEqual([expect.stringContaining("has no ACL in it")]);
+  expect(await errorsOfOpening(ann, "mail")).toEqual([]);
+  expect(await errorsOfOpening(ann, "mai")).toHaveLength(1);
+  await stage.grant({ ...reading, permission: "deny", resourceName: "mail.", patternType: "prefixed" });
+  expect(await errorsOfOpening(ann, "mail")).toHaveLength(1);
+});
+
+test("a user without any ACL gets no server-named queue in the default virtual host", async () => {
+  const { errors } = await stage.subscriber(stomp, "news", { user: stranger });
+  expect(errors).toEqual([expect.stringContaining("lacks any permission")]);
+});
+
+test("a new virtual host gets neither a twin's prefix nor another gateway's", async () => {
+  expect(await importQueue("shop")).toBeUndefined();
+  expect(await importQueue("/shop")).toContain("would share the topic prefix");
+  expect(await importQueue("sqs")).toContain("another gateway");
+  expect(await statusesOf(asRoot(), "DELETE /vhosts/sns", "PUT /vhosts/sns", "PUT /vhosts/%2Fsns")).toEqual([
+    204, 400, 400,
+  ]);
+});
