@@ -1,6 +1,16 @@
 // The directory and S3 stores: their contract, outages, settings and credentials.
 
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { defaults, type ServerConfig, serverConfigTable } from "@varve/model";
@@ -52,6 +62,21 @@ async function expectOutage(store: ObjectStore, message: RegExp): Promise<void> 
   for (const call of calls)
     await expect(call()).rejects.toMatchObject({ kind: "unavailable", message: expect.stringMatching(message) });
 }
+
+test.skipIf(process.platform === "win32").each([
+  ["keeps its objects private", 0o775, 0o700],
+  ["shares its objects with the group of a setgid root", 0o2775, 0o770],
+])("a directory store %s", async (_, rootMode, allowed) => {
+  const parent = temporaryDirectory();
+  const root = join(parent, "root");
+  const modeOf = (name: string) => statSync(join(root, name)).mode & 0o777;
+  mkdirSync(root);
+  const expected = modeOf(".") & allowed;
+  chmodSync(root, rootMode);
+  await directoryStore(parent).put("a/b/c", body);
+  for (const name of [".uploads", "a", "a/b"]) expect(modeOf(name), name).toBe(expected);
+  for (const name of [".varve-store", "a/b/c"]) expect(modeOf(name), name).toBe(expected & 0o666);
+});
 
 objectStoreContract("directory", (script) => {
   const parent = temporaryDirectory();

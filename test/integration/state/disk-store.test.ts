@@ -1,6 +1,6 @@
 // The disk store, with real LevelDB and so on the real clock.
 
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { aggregate, keyedState, rebuildState } from "@varve/client/state";
@@ -38,6 +38,16 @@ test("a restart reads only the changelog's tail", async () => {
   expect(await count("two", "😀")).toMatchObject({ from: 0, records: 6 });
   expect(await count("one", "😀")).toMatchObject({ records: 2 });
   expect(await last()).toBe("😀=3");
+});
+
+test.skipIf(process.platform === "win32")("a store is private, also one that was readable before", async () => {
+  const { root, count } = await startDiskStage();
+  const store = join(root, "one/count.state");
+  await count("one", "ada");
+  expect(statSync(store).mode & 0o777).toBe(0o700);
+  chmodSync(store, 0o755);
+  await count("one", "ada");
+  expect(statSync(store).mode & 0o777).toBe(0o700);
 });
 
 test("a store is discarded after a rebuild, and when it may have missed a tombstone", async () => {

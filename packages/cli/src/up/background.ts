@@ -30,7 +30,7 @@ export async function startInBackground(
   await (await claimDirectory(directory)).release();
   const path = join(directory, logFile);
   // Truncate in place: a concurrent start may have the same file open.
-  const log = openSync(path, "a");
+  const log = openSync(path, "a", 0o600);
   ftruncateSync(log);
   const words = process.argv.slice(2).filter((word) => word !== "--detach");
   const environment = { ...process.env };

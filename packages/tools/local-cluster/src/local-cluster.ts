@@ -139,7 +139,7 @@ export class LocalCluster {
       // A cluster that is opened again has kept the random ports of its earlier run.
       for (const { ports } of isRandom ? layout.nodes : [])
         for (const port of Object.values(ports)) await reservations.reserve(port);
-      if (layout.isTiered && !existing?.isTiered) mkdirSync(remoteDirectory(folder), { recursive: true });
+      if (layout.isTiered && !existing?.isTiered) mkdirSync(remoteDirectory(folder), { recursive: true, mode: 0o700 });
       writeLayout(folder, layout);
       if (existing === undefined) markNewCluster(folder);
       const security =

@@ -19,6 +19,7 @@ export { type NodeMetrics, nodeMetrics } from "./metrics.ts";
 export { registeredOpenTelemetry } from "./open-telemetry.ts";
 export { type NodePortsOptions, nodePorts } from "./ports.ts";
 export { stopPretenuring } from "./pretenuring.ts";
+export { makePrivateDirectory } from "./private-directory.ts";
 export { reuseSlabs } from "./slab-reuse.ts";
 export { SocketReader } from "./socket-reader.ts";
 export { SocketWriter } from "./socket-writer.ts";

@@ -42,6 +42,8 @@ export async function openDiskStores(
       cause,
     });
   }
+  const { makePrivateDirectory } = await import("@varve/runtime/node");
+  await makePrivateDirectory(path).catch((error: unknown) => failure("open", error));
   const database: Database = new level.Level(path, levelOptions);
   await database.open().catch((error: unknown) => failure("open", error));
   return { open: (partition) => new DiskStore(database, partition, failure).load(), close: () => database.close() };

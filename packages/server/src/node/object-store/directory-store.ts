@@ -43,6 +43,7 @@ const abandonedMs = 3_600_000;
 const unsyncedBytesMax = 16_777_216;
 /** A concurrent delete may remove an empty directory that a put is about to use. */
 const renameAttemptsMax = 5;
+const setgidBit = 0o2000;
 
 /** Runs a file system call for one operation. @throws {ObjectStoreError} unavailable. */
 type Io = <Value>(call: () => Promise<Value>) => Promise<Value>;
@@ -154,13 +155,23 @@ export class DirectoryStore implements ObjectStore {
     if (usedFile !== undefined && (await unlessMissing(readFile(usedFile, "utf8"))) === root) return;
     if ((await unlessMissing(stat(root))) === undefined) throw new Error("the directory does not exist");
     if ((await unlessMissing(stat(this.#path(markerName)))) === undefined)
-      await writeDurably(this.#path(markerName), "Varve treats this directory as unmounted without this file.\n");
-    if (usedFile !== undefined) await writeDurably(usedFile, root);
+      await writeDurably(
+        this.#path(markerName),
+        "Varve treats this directory as unmounted without this file.\n",
+        (await this.#modes()).file,
+      );
+    if (usedFile !== undefined) await writeDurably(usedFile, root, 0o600);
+  }
+
+  /** Objects hold records and credentials, so they are private unless the root's setgid bit shares them with its group. */
+  async #modes(): Promise<{ readonly file: number; readonly directory: number }> {
+    const isShared = ((await stat(this.#options.root)).mode & setgidBit) !== 0;
+    return isShared ? { file: 0o660, directory: 0o770 } : { file: 0o600, directory: 0o700 };
   }
 
   async #prepareUploads(): Promise<void> {
     const directory = this.#path(uploadsName);
-    await makeDirectory(directory);
+    await makeDirectory(directory, (await this.#modes()).directory);
     if (performance.now() - this.#sweptMs < abandonedMs) return;
     this.#sweptMs = performance.now();
     for (const name of await readdir(directory)) {
@@ -171,7 +182,7 @@ export class DirectoryStore implements ObjectStore {
   }
 
   async #write(io: Io, path: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const file = await io(() => open(path, "wx"));
+    const file = await io(async () => open(path, "wx", (await this.#modes()).file));
     try {
       let unsyncedBytes = 0;
       for await (const chunk of chunks) {
@@ -190,10 +201,11 @@ export class DirectoryStore implements ObjectStore {
 
   async #install(temporary: string, key: string): Promise<void> {
     const parents = parentsOf(key).map((parent) => this.#path(parent));
+    const modes = await this.#modes();
     for (let attempt = 1; ; attempt++) {
       try {
         // One level at a time, so that a vanished root is not created again.
-        for (const parent of parents) await makeDirectory(parent);
+        for (const parent of parents) await makeDirectory(parent, modes.directory);
         await rename(temporary, this.#path(key));
         break;
       } catch (error) {
@@ -237,14 +249,14 @@ function unlessMissing<Value>(call: Promise<Value>): Promise<Value | undefined> 
   });
 }
 
-async function makeDirectory(path: string): Promise<void> {
-  await mkdir(path).catch((error: NodeJS.ErrnoException) => {
+async function makeDirectory(path: string, mode: number): Promise<void> {
+  await mkdir(path, { mode }).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "EEXIST") throw error;
   });
 }
 
-async function writeDurably(path: string, text: string): Promise<void> {
-  await using file = await open(path, "w");
+async function writeDurably(path: string, text: string, mode: number): Promise<void> {
+  await using file = await open(path, "w", mode);
   await file.writeFile(text);
   await file.sync();
   await syncDirectory(dirname(path));
