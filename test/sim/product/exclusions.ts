@@ -31,7 +31,7 @@ export const exclusions: readonly Exclusion[] = [
       "bounded-runs",
     ],
     reason: 'keys would miss their state, so the pipeline ends with the StateError "partition-count"',
-    error: /StateError: .*partitions/,
+    error: /StateError: .*partition(s| counts)/,
   },
   {
     event: "tiering",
