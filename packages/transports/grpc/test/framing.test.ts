@@ -257,6 +257,17 @@ describe("the client", () => {
   });
 
   test.each([
+    ["401", "UNAUTHENTICATED"],
+    ["403", "PERMISSION_DENIED"],
+    ["404", "UNIMPLEMENTED"],
+    ["503", "UNAVAILABLE"],
+  ])("a proxy's HTTP status %s ends a stream with %s", async (code, status) => {
+    const { closed, peer } = await callRawServer();
+    peer.send(settingsFrame(), headersFrame(1, { ":status": code }, frameFlags.endStream));
+    expect(await closed).toEqual({ status, message: `the server responded with HTTP status ${code}` });
+  });
+
+  test.each([
     ["a GOAWAY that excludes it", [settingsFrame(), rawFrame(goAway, 0, 0, int32Payload(0, 0))], /error code 7/],
     ["a GOAWAY with an error", [settingsFrame(), rawFrame(goAway, 0, 0, int32Payload(1, 11))], /error code 11/],
     ["HTTP/1.1", [Buffer.from("HTTP/1.1 400 Bad Request\r\n\r\n")], /^the connection failed: Protocol error/],

@@ -22,6 +22,12 @@ const resetStatuses: Readonly<Record<number, StatusName>> = {
   [errorCodes.cancel]: "CANCELLED",
   [errorCodes.enhanceYourCalm]: "RESOURCE_EXHAUSTED",
 };
+/** A proxy's other statuses map to UNAVAILABLE, and are retried. Source: grpc/doc/http-grpc-status-mapping.md. */
+const httpStatuses: Readonly<Record<number, StatusName>> = {
+  401: "UNAUTHENTICATED",
+  403: "PERMISSION_DENIED",
+  404: "UNIMPLEMENTED",
+};
 
 export class Http2OutgoingStream implements OutgoingStream {
   readonly #stream: FramedStream;
@@ -141,5 +147,6 @@ export class Http2OutgoingStream implements OutgoingStream {
 
 function httpFailure(code: string | undefined): StreamStatus {
   const advice = code === "413" ? "; a proxy limits the size of a request, but one request carries all batches" : "";
-  return { status: "UNAVAILABLE", message: `the server responded with HTTP status ${code}${advice}` };
+  const status = httpStatuses[Number(code)] ?? "UNAVAILABLE";
+  return { status, message: `the server responded with HTTP status ${code}${advice}` };
 }
