@@ -21,7 +21,7 @@ const transformedTests = testsMatching(/\bvi\.(?:mock|doMock)\(|\.tsx";/);
 
 /** Changes or inspects the state of its whole process. */
 const processWide =
-  /\bprocess\.(?!ts"|execPath|version|platform|pid|env\.VARVE)|\bvi\.(?:useFakeTimers|stub)|spyOn\((?:console|performance|[A-Z])|globalThis|opentelemetry|WeakRef|\bslabs\b|\/in-process\.ts/;
+  /\bprocess\.(?!ts"|execPath|version|platform|pid|env\.VARVE)|\bvi\.(?:useFakeTimers|stub)|spyOn\((?:console|performance|[A-Z])|globalThis|opentelemetry|WeakRef|clientSockets|\bslabs\b|\/in-process\.ts/;
 
 /** All other tests reuse a worker's process, since loading and compiling the source takes a third of their time. */
 const isolatedTests = [

@@ -47,18 +47,26 @@ import { schemasTable } from "../../packages/gateways/schema-registry/src/store/
 import * as sqs from "../../packages/gateways/sqs/src/limits.ts";
 import * as stomp from "../../packages/gateways/stomp/src/limits.ts";
 import * as zeromq from "../../packages/gateways/zeromq/src/limits.ts";
+import { descriptorBudget } from "../../packages/server/src/connection-limits.ts";
 import { brokerProducersMax } from "../../packages/storage/log/src/segments/producer-eviction.ts";
 import { producersMax } from "../../packages/storage/log/src/segments/producers.ts";
 import { openTransactionsMax } from "../../packages/storage/log/src/transactions/append-rules.ts";
 import { manifestTable } from "../../packages/storage/tiered/src/manifest-records.ts";
 import { restoreJobsMax } from "../../packages/storage/tiered/src/restore/restorer.ts";
 import * as grpc from "../../packages/transports/grpc/src/limits.ts";
-import { streamResets } from "../../packages/transports/grpc/src/node/settings.ts";
+import { headerBytesMax } from "../../packages/transports/grpc/src/node/framing/hpack.ts";
+import * as http2 from "../../packages/transports/grpc/src/node/settings.ts";
 import * as kafka from "../../packages/transports/kafka/src/limits.ts";
 import * as hostHttp from "../../packages/transports/listener/src/http/limits.ts";
 import * as host from "../../packages/transports/listener/src/limits.ts";
 import * as security from "../../packages/transports/security/src/limits.ts";
 import { count, rate, size, time } from "./units.ts";
+
+const socketsUnder = (limit: number): string =>
+  count(
+    descriptorBudget(model.defaults(model.serverConfigTable), { disk: { descriptorLimit: () => limit } })
+      .clientSocketsMax,
+  );
 
 const batchSize = model.topicConfigTable["max.message.bytes"];
 const header = "| Limit | Value | Beyond it |\n|---|---|---|";
@@ -86,7 +94,6 @@ ${header}
 | gRPC message | ${size(grpc.messageBytesMax)}; an admin call ${size(grpc.adminRequestBytesMax)} and ${count(grpc.entriesMax)} items | RESOURCE_EXHAUSTED; INVALID_REQUEST |
 | gRPC \`Publish\` | ${size(publish.publishBytesMax)}, ${count(publish.publishRecordsMax)} records | INVALID_REQUEST |
 | gRPC streams per broker | ${count(grpc.defaultGrpcLimits.streamsMax)}, with ${count(grpc.defaultGrpcLimits.fetchesInProcessMax)} waiting fetches | THROTTLING_QUOTA_EXCEEDED |
-| Cancelled gRPC calls per connection | ${rate(streamResets)} | New calls need a new connection |
 | Kafka request | ${size(kafka.requestBytesMax)}, ${count(kafka.elementsPerMessageMax)} array elements | Connection closed |
 | Kafka fetch sessions | ${count(kafka.fetchSessionsMax)} per broker, with ${count(kafka.fetchSessionSizeMax)} partitions; ${100 * kafka.fetchSessionUserShare}% of each per user; ${kafka.connectionFetchSessionsMax} per connection | An idle one is evicted, or the consumer sends full fetches |
 | Kafka share sessions | ${count(kafka.shareSessionsMax)} per broker, ${kafka.connectionShareSessionsMax} per connection | One is evicted, or SHARE_SESSION_LIMIT_REACHED |
@@ -94,6 +101,31 @@ ${header}
 | Produce timeout | ${time(grpc.produceTimeoutMsMax)} | Capped |
 | A stalled client | ${time(grpc.defaultGrpcLimits.streamStallMsMax)}, and for Kafka a second more for each ${kafka.transferBytesPerMsMin} kB in transfer; ${time(kafka.contendedStallMsMax)} for a Kafka upload while memory is short | Disconnected |
 | Kafka responses that clients have not read, apart from \`memory.pool.bytes\` | ${size(kafka.defaultKafkaLimits.unsentBytesMax)} per broker | Fetches shrink; at twice that, the slowest readers are disconnected |
+
+## gRPC connections
+
+| Limit | Value | Beyond it |
+|---|---|---|
+| Streams per connection, of any methods | \`connection.streams\`, by default ${grpc.defaultGrpcLimits.streamsPerConnectionMax}; at most ${grpc.sessionlessStreamsMax} before a login | The client or proxy waits, or opens another connection |
+| Partly received messages per listener | ${size(http2.partialMessageBytesMaxDefault)} | The oldest end with UNAVAILABLE |
+| Input that waits under backpressure, per listener | ${size(http2.pausedInputBytesMaxDefault)} | The streams with the most end with UNAVAILABLE |
+| Unsent responses per produce or fetch stream | ${size(grpc.defaultGrpcLimits.fetchUnsentBytesMax)} divided by the node's such streams when it opens, from ${size(grpc.fetchBytesUnderPressureMax)} to ${size(grpc.unsentBytesMax)} | The stream waits for its client |
+| Cancelled calls | ${rate(http2.streamResets)} | New calls need a new connection |
+| Headers of a request | ${size(headerBytesMax)}, ${http2.headerFieldsMax} fields, ${http2.continuationsMax} CONTINUATION frames | Stream reset, or connection closed |
+| Settings in one frame | ${http2.settingsPerFrameMax} | Connection closed |
+| Unsent acks of pings and settings | ${count(http2.repliesMax)} | Connection closed |
+| Frames that do no work: empty DATA, PRIORITY, unknown types, needless acks, headers and resets on closed streams | ${count(http2.wastedFrames.atFirst)}, plus ${http2.wastedFrames.perStream} for each stream and one for each frame with data, up to ${count(http2.wastedFrames.savedMax)}. Clients other than Varve's have \`node:http2\`'s budgets | Connection closed |
+| Silence, despite pings | ${time(http2.silenceMsMaxDefault)} | Connection closed |
+
+## File descriptors
+
+A node sets part of \`ulimit -n\` aside for connections. The protocol gateways get \`gateway.connections\`, up to 80%, and a Kafka listener gets
+\`connections\`, up to 80% of the remainder. The total is at least \`connections\` or half of the limit, whichever is lower. The *rest* is what that leaves, less 64.
+
+| Limit | Value | Beyond it |
+|---|---|---|
+| Sockets of gRPC, Kafka, the HTTP API and the gateways together | What is set aside, and a quarter of the rest. With gRPC alone, ${socketsUnder(1_024)} of 1,024 or ${socketsUnder(65_536)} of 65,536 | The longest idle gRPC or HTTP connection or TLS handshake closes, or else the new socket |
+| Idle sockets of the cluster listener | A sixteenth of the rest, and at least 16 | The longest idle one closes |
 
 ## Groups, transactions and queues
 

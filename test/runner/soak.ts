@@ -66,6 +66,11 @@ const steps: Readonly<Record<string, Step>> = {
     };
     return [{ ...vitestProgram("fuzz", env, propertyTests), isShown: false }];
   },
+  // Two minutes run far fewer than a million seeds, so no pass repeats one.
+  http2: seeded(
+    1_000_000,
+    (_, first) => `packages/transports/grpc/test/fuzz/main.ts --seconds 120 --first-seed ${first}`,
+  ),
   frames: (pass) => [command(`test/system/kafka-fuzz/main.ts --frames 200000 --seed ${firstSeed + pass}`)],
   kills: () => [command("test/system/kills/kill-cycles.ts --cycles 50")],
   "state-kills": () => [

@@ -13,7 +13,7 @@ import { createAccessControl, followAccess } from "./access.ts";
 import { advertisedAddresses } from "./advertised.ts";
 import { listenForClients } from "./client-listeners.ts";
 import { votersOf } from "./config/voters.ts";
-import { connectionLimits } from "./connection-limits.ts";
+import { descriptorBudget } from "./connection-limits.ts";
 import { parseCron } from "./cron/cron.ts";
 import type { ExitReason } from "./exit-codes.ts";
 import { reportedFeatureLevels, watchFeatureLevel } from "./feature-level.ts";
@@ -147,10 +147,9 @@ async function start(
   status.waitsFor("free disk space");
   await waitForDiskSpace(ports, config["disk.free.bytes"], signal);
   status.waitsFor("log recovery");
-  const connections = connectionLimits(config, ports);
   const storeOptions = {
     ...logStoreOptions(config, onStorageFailure),
-    promisedDescriptors: connections.gateways + connections.kafka,
+    promisedDescriptors: descriptorBudget(config, ports).promised,
     tuning: { ...hooks.journalTuning },
   };
   const opening = openLogStore(ports, storeOptions, signal);

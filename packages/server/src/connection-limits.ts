@@ -22,6 +22,31 @@ export function connectionLimits(config: ServerConfig, { disk }: Pick<ServerPort
   return { gateways, kafka };
 }
 
+/** How the process's descriptors are divided between sockets and the log. */
+export interface DescriptorBudget {
+  /** The descriptors that the log leaves to connections before it takes its share. */
+  readonly promised: number;
+  /** The sockets of all client listeners together: gRPC, Kafka, HTTP and the protocol gateways. */
+  readonly clientSocketsMax: number;
+  /** The sockets of the cluster listener that carry no stream. */
+  readonly idlePeerSocketsMax: number;
+}
+
+/** The descriptors that the log leaves to the runtime, the journal and the metadata store. */
+const runtimeDescriptors = 64;
+/** Even under a tiny limit, this many clients fit beside full gateways, and this many peers may be idle. */
+const socketsMin = 16;
+
+export function descriptorBudget(config: ServerConfig, ports: Pick<ServerPorts, "disk">): DescriptorBudget {
+  const limit = ports.disk.descriptorLimit?.() ?? Number.POSITIVE_INFINITY;
+  const { gateways, kafka } = connectionLimits(config, ports);
+  const promised = Math.max(gateways + kafka, Math.min(config.connections, Math.floor(limit / 2)));
+  // The log takes five eighths of the rest. A last sixteenth stays for probes, busy peers and outgoing connections.
+  const share = (divisor: number) =>
+    Math.max(socketsMin, Math.floor((limit - runtimeDescriptors - promised) / divisor));
+  return { promised, clientSocketsMax: promised + share(4), idlePeerSocketsMax: share(16) };
+}
+
 function affordable(configured: number, descriptors: number): number {
   const share = Math.min(descriptors * descriptorShare, Math.max(descriptors / 2, descriptors - otherDescriptorsMin));
   return Math.min(configured, Math.floor(share));

@@ -26,6 +26,7 @@ import type { ServeGateway } from "./gateways.ts";
 import { serveHttp } from "./http/listener.ts";
 import { chooseDataPath } from "./node/data-path.ts";
 import type { Environment } from "./node/object-store/s3-credentials.ts";
+import { limitSockets } from "./node/socket-limits.ts";
 import type { Observed } from "./observed.ts";
 import type { Siblings } from "./siblings.ts";
 
@@ -115,6 +116,7 @@ export async function startNodeServer(
     dataPath,
     whileStoreOpens,
   });
+  limitSockets(config, ports);
   const serveGateway: ServeGateway = async (options) => (await import("@varve/gateway-http")).serveGateway(options);
   const setLogLevel = (next: typeof level) => logger.setLevel(next);
   // A quieter level must not silence the audit records that go to this log.

@@ -1,8 +1,8 @@
-// How the protocol gateways, the Kafka listeners and the log share the process's file descriptors.
+// How the listeners and the log share the process's file descriptors.
 
 import { defaults, serverConfigTable } from "@varve/model";
 import { expect, test } from "vitest";
-import { connectionLimits } from "../src/connection-limits.ts";
+import { connectionLimits, descriptorBudget } from "../src/connection-limits.ts";
 
 const mqtt = { "mqtt.listener": "127.0.0.1:1883" };
 const kafka = { "kafka.listener": ["127.0.0.1:9092"], connections: 10_000 };
@@ -32,3 +32,15 @@ test.each([
     expect(limitsOf(limit, { ...kafka, ...mqtt }).kafka).toBe(beside);
   },
 );
+
+test.each([
+  [undefined, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY],
+  [65_536, 23_868, 63_189],
+  [1_024, 624, 816],
+])("under a limit of %s descriptors, clients get %d sockets, or %d with gateways and Kafka", (limit, alone, beside) => {
+  const socketsOf = (config: object) =>
+    descriptorBudget({ ...defaults(serverConfigTable), ...config }, { disk: { descriptorLimit: () => limit } })
+      .clientSocketsMax;
+  expect(socketsOf({})).toBe(alone);
+  expect(socketsOf({ ...mqtt, ...kafka })).toBe(beside);
+});

@@ -39,6 +39,8 @@ export class ServerProcess {
   httpAddress = "";
   /** `kafka.listener`, with the bound port after a start; undefined for none. */
   kafkaAddress: string | undefined;
+  /** Further flags for the next start. */
+  flags: readonly string[] = [];
   #child: ChildProcess | undefined;
 
   /** Resolves when clients are served. @throws with the server's output if it exits first. */
@@ -53,6 +55,7 @@ export class ServerProcess {
       "--http-listener",
       this.httpAddress,
       ...(this.kafkaAddress === undefined ? [] : ["--kafka-listener", this.kafkaAddress]),
+      ...this.flags,
       "--log-level",
       "warn",
     ];

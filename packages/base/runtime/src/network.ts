@@ -100,6 +100,11 @@ export interface ConnectionOwner {
    * open ones continue.
    */
   exceededResetLimit?(limit: string): void;
+  /**
+   * A request has gone to `onHttp1`, which has its own login and deadlines.
+   * @returns a function to call when that request has ended.
+   */
+  suspendLoginDeadline?(): () => void;
   /** Called once, and never from inside a call to the connection. */
   closed(): void;
 }
@@ -147,11 +152,13 @@ export interface ListenOptions {
   /** The methods that receive bulk data. Their connections get a large receive window. */
   readonly bulkMethods: readonly string[];
   readonly tls?: ServerTls | undefined;
+  /** The listener serves other nodes, so the limit on clients' sockets does not apply. */
+  readonly isForPeers?: boolean;
   /** Called once per connection, before its first stream. */
   readonly onConnection?: ((connection: IncomingConnection) => ConnectionOwner) | undefined;
   /**
    * Takes over a connection whose first bytes are those of HTTP/1.1, after its owner was told that it has closed.
-   * The simulator ignores it.
+   * It also gets each HTTP/2 request that is not gRPC, as a connection of its own. The simulator ignores it.
    */
   readonly onHttp1?: ((socket: TcpSocket) => TcpEvents) | undefined;
   /**

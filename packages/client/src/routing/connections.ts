@@ -14,8 +14,8 @@ import {
 } from "@varve/transport-grpc";
 import { withDeadline } from "../retries/deadline.ts";
 
-/** The server's limit on produce and fetch streams per connection. */
-export const streamsPerConnectionMax: number = defaultGrpcLimits.dataStreamsPerConnectionMax;
+/** Produce and fetch streams per connection. Older servers reject more. */
+export const streamsPerConnectionMax: number = 16;
 
 const pollsPerConnectionMax = defaultGrpcLimits.streamsPerConnectionMax - 10;
 

@@ -5,7 +5,7 @@ import type { Socket } from "node:net";
 import { FairPool } from "@varve/gateway";
 import { isLoopback } from "@varve/model";
 import { type ConnectionSecurity, formatAddress, plaintextConnection, splitAddress } from "@varve/runtime";
-import { type TlsAcceptor, tlsAcceptor } from "@varve/runtime/node";
+import { clientSockets, setSocketIdle, type TlsAcceptor, tlsAcceptor } from "@varve/runtime/node";
 import type { ClientConnection, Gate } from "@varve/security";
 import type { RequestSource } from "./access/proxies.ts";
 import { httpConnectionsMax, httpPipelinedRequestsMax, httpRequestsMax } from "./limits.ts";
@@ -56,9 +56,11 @@ export class Connections {
       );
     const handshakes = tls && tlsAcceptor(tls, { alpn: ["http/1.1"], explain }, accept);
     this.#handshakes = handshakes;
-    server
-      .removeAllListeners("connection")
-      .on("connection", (raw) => (handshakes ? handshakes.handle(raw) : accept(raw, plaintextConnection)));
+    server.removeAllListeners("connection").on("connection", (raw) => {
+      if (!clientSockets.admit(raw)) return;
+      if (handshakes) handshakes.handle(raw);
+      else accept(raw, plaintextConnection);
+    });
   }
 
   securityOf(socket: Socket): ConnectionSecurity {
@@ -89,6 +91,7 @@ export class Connections {
     if (requests > 0) throw new HttpError(400, "INVALID_REQUEST", "an upgrade must wait for the earlier responses");
     this.#remove(socket);
     this.#handedOver.add(socket);
+    setSocketIdle(socket, false);
     return clientOf(socket, security, source);
   }
 
@@ -103,9 +106,11 @@ export class Connections {
     const connection = this.#open.get(socket);
     if (connection === undefined) return;
     connection.requests += 1;
+    setSocketIdle(socket, false);
     if (connection.requests > httpPipelinedRequestsMax) socket.destroy();
     response.once("close", () => {
       connection.requests -= 1;
+      setSocketIdle(socket, connection.requests === 0);
       if (this.#isDraining && connection.requests === 0) socket.destroySoon();
     });
   }
@@ -130,6 +135,7 @@ export class Connections {
   #add(socket: Socket, security: ConnectionSecurity): boolean {
     if (this.#open.size >= httpConnectionsMax && !this.#evict()) return false;
     this.#open.set(socket, { security, gate: undefined, requests: 0 });
+    setSocketIdle(socket, true);
     // Each request in progress listens for the close, and `track` bounds their number.
     socket.setMaxListeners(0).once("close", () => this.#remove(socket));
     return true;

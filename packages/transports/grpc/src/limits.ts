@@ -90,8 +90,11 @@ export const unaryCallMsMax = 60_000;
 
 // Logins and quotas
 
-/** Logins of one connection, plus its health calls until it has logged in. */
-export const sessionlessStreamsMax = 8;
+/**
+ * Concurrent streams on a connection that has not logged in; clients queue further ones. All of them may
+ * be logins or health calls, since a pooling proxy carries those of many clients.
+ */
+export const sessionlessStreamsMax = 100;
 /** A user that is this far over a byte rate cannot even use credit or finish reads it already has. */
 export const quotaDebtMsMax = 1_000;
 /** A throttled fetch without a rack gets an empty response this long past its wait, before the client would time out. */
@@ -103,7 +106,10 @@ export interface GrpcLimits {
   /** Connections with an open stream. Streams of further connections get RESOURCE_EXHAUSTED. */
   readonly connectionsMax: number;
   readonly streamsPerConnectionMax: number;
-  /** Produce and fetch streams, each of which can buffer megabytes. A client needs one of each. */
+  /**
+   * A lower limit for produce and fetch streams. There is none by default: HTTP/2 cannot advertise it, so a
+   * pooling proxy would not open a second connection.
+   */
   readonly dataStreamsPerConnectionMax: number;
   /** Streams of all connections. */
   readonly streamsMax: number;
@@ -122,7 +128,7 @@ export interface GrpcLimits {
 export const defaultGrpcLimits: GrpcLimits = {
   connectionsMax: 10_000,
   streamsPerConnectionMax: 100,
-  dataStreamsPerConnectionMax: 16,
+  dataStreamsPerConnectionMax: Number.POSITIVE_INFINITY,
   streamsMax: 20_000,
   producePoolBytesMax: 67_108_864,
   fetchesInProcessMax: 10_000,
@@ -130,6 +136,9 @@ export const defaultGrpcLimits: GrpcLimits = {
   streamIdleMsMax: 600_000,
   streamStallMsMax: 60_000,
 };
+
+/** Unsent bytes per stream at which `write` returns false. It is writable again at half of this. */
+export const unsentBytesMax = 2_097_152;
 
 /** Interval between checks for idle and stalled streams. */
 export const sweepIntervalMs = 10_000;

@@ -24,6 +24,9 @@ function eventsOf(chunks: readonly Uint8Array[]): string {
     headers(streamId, fields) {
       events += `headers ${streamId}: ${Object.values(fields)}\n`;
     },
+    ignored() {
+      events += "ignored\n";
+    },
     control(type, _flags, streamId, payload) {
       events += `type ${type} on ${streamId}: ${payload.join("")}\n`;
     },
@@ -55,6 +58,7 @@ test("any three reads yield the same events", () => {
     `type ${settings} on 0: 030007`,
     "headers 1: POST,/",
     "data 1 of 5: ab",
+    "ignored",
     "data 1 of 0: , end",
     `type ${reset} on 1: 0008`,
     `type ${ping} on 0: 12345678`,

@@ -4,6 +4,7 @@ import type { Random } from "@varve/sim";
 import { frameFlags, frameTypes, int31Max, int32Payload, settingIds } from "../src/node/framing/frames.ts";
 import { encodeHeaders } from "../src/node/framing/hpack.ts";
 import type { Headers } from "../src/node/session.ts";
+import { continuationsMax } from "../src/node/settings.ts";
 import { prefixed, rawFrame, settingsFrame } from "./raw-http2.ts";
 
 export function drawBytes(random: Random, length: number): Buffer {
@@ -51,7 +52,9 @@ function drawBody(random: Random, { id, messages, trailers }: StreamScript): Buf
 }
 
 function drawHeaders(random: Random, id: number, headers: Headers, isEnd: boolean): Buffer[] {
-  return split(random, Buffer.from(encodeHeaders(headers))).map((fragment, at, all) => {
+  const fragments = split(random, Buffer.from(encodeHeaders(headers)));
+  if (fragments.length > continuationsMax) fragments.push(Buffer.concat(fragments.splice(continuationsMax)));
+  return fragments.map((fragment, at, all) => {
     let flags = at === all.length - 1 ? frameFlags.endHeaders : 0;
     if (at > 0) return rawFrame(frameTypes.continuation, flags, id, fragment);
     flags |=

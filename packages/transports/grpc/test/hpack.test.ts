@@ -109,13 +109,16 @@ test.each([
   ["a truncated string", [0x01, 0x05, 0x61], "truncated string"],
   ["a table above 4 KiB", [0x3f, 0xe2, 0x1f], "table size"],
   ["a table size after a field", [0x82, 0x20], "table size"],
+  ["three table sizes", [0x20, 0x20, 0x20], "table size"],
+  ["129 fields", Array(129).fill(0x90), "headers are too long"],
+  ["a line break in a name", [0x00, 0x02, 0x61, 0x0a, 0x00], "invalid name"],
   ["a line break", [0x01, 0x01, 0x0a], "line break"],
   ["Huffman padding of zeros", [0x01, 0x81, 0x00], "padding"],
   ["a whole byte of Huffman padding", [0x01, 0x82, 0x07, 0xff], "padding"],
   ["Huffman's end mark", [0x01, 0x84, 0xff, 0xff, 0xff, 0xff], "end mark"],
   [
     "references that expand past 64 KiB",
-    [0x41, 0x7e, ...Array(126).fill(0x61), ...Array(400).fill(0xbe)],
+    [0x53, 0x7f, 0x80, 0x08, ...Array(1_151).fill(0x61), ...Array(60).fill(0xbe)],
     "headers are too long",
   ],
 ])("rejects %s", (_, bytes, problem) => {

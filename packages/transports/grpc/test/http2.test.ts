@@ -16,7 +16,7 @@ const ok: StreamStatus = { status: "OK", message: "" };
 const ignored: StreamEvents = { message() {}, room() {}, ended() {}, closed() {} };
 
 describe.each(framings)("the listener on %s", (framing) => {
-  async function serve(onStream = (_: IncomingStream) => {}, address = "127.0.0.1:0") {
+  async function serve(onStream = (_: IncomingStream) => {}, address = "127.0.0.1:0", pausedInputBytesMax?: number) {
     const messages: Buffer[] = [];
     const closed = Promise.withResolvers<StreamStatus>();
     const options = {
@@ -26,15 +26,18 @@ describe.each(framings)("the listener on %s", (framing) => {
       methods: [method],
       bulkMethods: [],
     };
-    const listener = await http2Network({ partialMessageBytesMax: 1_000_000 }).listen(options, (stream) => {
-      onStream(stream);
-      return {
-        ...ignored,
-        message: (bytes) => messages.push(Buffer.from(bytes)),
-        ended: () => stream.finish(ok),
-        closed: closed.resolve,
-      };
-    });
+    const listener = await http2Network({ partialMessageBytesMax: 1_000_000, pausedInputBytesMax }).listen(
+      options,
+      (stream) => {
+        onStream(stream);
+        return {
+          ...ignored,
+          message: (bytes) => messages.push(Buffer.from(bytes)),
+          ended: () => stream.finish(ok),
+          closed: closed.resolve,
+        };
+      },
+    );
     const session = connectRaw(framing, listener.address);
     onTestFinished(async () => {
       session.destroy();
@@ -75,6 +78,17 @@ describe.each(framings)("the listener on %s", (framing) => {
     await new Promise((resolve) => stalled.request.write(message.subarray(0, 800_000), resolve));
     other.request.end(Buffer.concat([message, message]));
     expect([await stalled.status, await other.status, messages.length]).toEqual(["14", "0", 2]);
+  });
+
+  test("ends the paused stream with the most input when paused streams exceed their memory", async () => {
+    const streams: IncomingStream[] = [];
+    const { call } = await serve((stream) => streams.push(stream) && stream.pause(), undefined, 50_000);
+    const [small, large] = [call(), call()];
+    small.request.end(prefixed(Buffer.alloc(20_000)));
+    large.request.end(prefixed(Buffer.alloc(40_000)));
+    expect(await large.status).toBe("14");
+    streams[0]!.resume();
+    expect(await small.status).toBe("0");
   });
 
   test("keeps a paused stream's input intact while other streams of its connection are read", async () => {

@@ -273,24 +273,13 @@ test("requests still pending after the grace period are cancelled", () =>
     expect(producer.status!.status).not.toBe("OK");
   }));
 
-test("each connection is limited to 16 produce and fetch streams", () =>
+test("every stream that a connection advertises may be a fetch stream", () =>
   onStage(async ({ world, api, connect }) => {
     const connection = connect();
-    const streams = Array.from({ length: 16 }, () => new RecordedStream(connection, fetchMethod));
-    for (const stream of streams) stream.write(fetchRequest);
-    await world.runUntil(() => api.fetchCalls.length === 16);
-    const more = new RecordedStream(connection, produceMethod);
-    await world.runUntil(() => more.status !== undefined);
-    expect(more.status).toMatchObject({ status: "RESOURCE_EXHAUSTED", error: "THROTTLING_QUOTA_EXCEEDED" });
-    expect(more.status!.message).toBe("the connection has 16 produce and fetch streams, which is the limit");
-    const other = new RecordedStream(connect(), fetchMethod);
-    other.write(fetchRequest);
-    await world.runUntil(() => api.fetchCalls.length === 17);
-    streams[0]!.stream.cancel();
-    await world.runUntil(() => api.fetchCalls[0]!.signal.aborted);
-    const again = new RecordedStream(connection, fetchMethod);
-    again.write(fetchRequest);
-    await world.runUntil(() => api.fetchCalls.length === 18);
+    for (let index = 0; index < streamsPerConnectionMax; index += 1)
+      new RecordedStream(connection, fetchMethod).write(fetchRequest);
+    await world.runFor(1_000);
+    expect(api.fetchCalls).toHaveLength(streamsPerConnectionMax);
   }));
 
 test("100 streams of any kind may be open on a connection, one more does not begin", () =>

@@ -3,7 +3,7 @@
 import { fetchMethod, groupMethods, healthMethods, produceMethod, securityMethods } from "@varve/proto";
 import { loginMessageBytesMax, loginMsMax, sessionTokenMs } from "@varve/security";
 import { expect, test } from "vitest";
-import { sessionlessStreamsMax, unaryCallMsMax } from "../src/limits.ts";
+import { unaryCallMsMax } from "../src/limits.ts";
 import { adminOperations } from "../src/operations/admin.ts";
 import { decodeProduceResponse } from "../src/produce/produce-codec.ts";
 import { sessionMethods } from "../src/server/methods.ts";
@@ -139,19 +139,19 @@ test.each([
   }),
 );
 
-test("streams without a login are limited per connection, and leave the other limits to users", () =>
+test("logins may fill a connection, as behind a pooling proxy, and leave the other limits to users", () =>
   onSecureStage(
     async ({ world, connect, connectAs }) => {
       const flood = [connect(), connect()].flatMap((connection) =>
         Array.from(
-          { length: 20 },
+          { length: 100 },
           (_, at) => new RecordedStream(connection, at % 2 === 0 ? Login.path : healthMethods.Watch.path),
         ),
       );
       await world.runFor(100);
       const producer = new RecordedStream(connectAs("alice"), produceMethod);
       await world.runFor(1_000);
-      expect(flood.filter(({ status }) => status === undefined)).toHaveLength(2 * sessionlessStreamsMax);
+      expect(flood.filter(({ status }) => status === undefined)).toHaveLength(200);
       expect(producer.status).toBeUndefined();
     },
     { connectionsMax: 1, streamsMax: 1 },

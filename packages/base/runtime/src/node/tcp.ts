@@ -5,6 +5,7 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { formatAddress, splitAddress } from "../address.ts";
 import type { TcpEvents, TcpNetwork, TcpSocket } from "../tcp.ts";
 import { type ConnectionSecurity, plaintextConnection, type ServerTls } from "../tls.ts";
+import { clientSockets, setSocketIdle } from "./socket-budget.ts";
 import { SocketReader } from "./socket-reader.ts";
 import { SocketWriter } from "./socket-writer.ts";
 import { type TlsAcceptor, tlsAcceptor } from "./tls/acceptor.ts";
@@ -30,10 +31,11 @@ export const nodeTcp: TcpNetwork = {
       socket.start(rejectPlaintext(socket));
     };
     const acceptor = tls && (tls.isUpgrade ? upgradeAcceptor(tls, accept) : tlsAcceptor(tls, { explain }, serve));
-    const server =
-      acceptor === undefined
-        ? createServer(socketOptions, serve)
-        : createServer(socketOptions, (raw) => acceptor.handle(raw));
+    const server = createServer(socketOptions, (raw) => {
+      if (!clientSockets.admit(raw)) return;
+      if (acceptor === undefined) serve(raw);
+      else acceptor.handle(raw);
+    });
     // A failed accept, such as EMFILE, loses only that connection.
     server.on("error", ignoreError);
     try {
@@ -69,6 +71,7 @@ export const nodeTcp: TcpNetwork = {
 
 /** Gives a connected socket that another server has let go of, as after an HTTP upgrade, the port's interface. */
 export function adoptSocket(raw: Socket, security: ConnectionSecurity, accept: (socket: TcpSocket) => TcpEvents): void {
+  setSocketIdle(raw, false);
   const socket = new NodeSocket(raw.setKeepAlive(true, socketOptions.keepAliveInitialDelay), security);
   socket.start(accept(socket));
 }

@@ -1,9 +1,11 @@
 // Pub/Sub's REST API against a real node with access control and TLS.
 
+import { once } from "node:events";
+import { connect as connectHttp2 } from "node:http2";
 import { request } from "node:https";
 import { text } from "node:stream/consumers";
 import { connect } from "@varve/client";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, onTestFinished, test } from "vitest";
 import { admin, SecureCluster } from "../../../../../test/support/security/secure-cluster.ts";
 
 const cluster = await SecureCluster.start({ settings: { "pubsub.listener": "127.0.0.1:0" } });
@@ -109,4 +111,29 @@ test("a caller must log in, and ACLs decide whatever an IAM policy says", async 
 test("a field without effect is logged by name", async () => {
   await call("PUT subscriptions/expiring", { topic, expirationPolicy: { ttl: "86400s" } });
   await expect.poll(() => cluster.nodes[0]!.log).toContain("expiration_policy");
+});
+
+test("REST works over HTTP/2, where each request has its own login", async () => {
+  const session = connectHttp2(`https://${address}`, { ca });
+  onTestFinished(() => session.destroy());
+  const login = { authorization: `Basic ${btoa(asAdmin.auth)}` };
+  async function callHttp2(line: string, body?: object, headers: object = login) {
+    const [method, path] = line.split(" ");
+    const stream = session.request({ ":method": method, ":path": `/v1/projects/shop/${path}`, ...headers });
+    stream.end(JSON.stringify(body));
+    const [response] = await once(stream, "response");
+    return { status: response[":status"], json: JSON.parse((await text(stream)) || "null") };
+  }
+  expect(await callHttp2("PUT topics/large")).toMatchObject({ status: 200 });
+  await callHttp2("PUT subscriptions/large", { topic: "projects/shop/topics/large" });
+  const data = Buffer.alloc(600_000, "varve").toString("base64");
+  const responses = await Promise.all([
+    callHttp2("POST topics/large:publish", { messages: [{ data }] }),
+    callHttp2("GET topics/large", undefined, {}),
+    callHttp2("GET topics/large", undefined, { ...login, origin: "https://example.com" }),
+    callHttp2("HEAD topics/absent"),
+  ]);
+  expect(responses.map(({ status }) => status)).toEqual([200, 401, 403, 404]);
+  const { json } = await callHttp2("POST subscriptions/large:pull", { maxMessages: 1 });
+  expect(json.receivedMessages).toMatchObject([{ message: { data } }]);
 });

@@ -54,6 +54,8 @@ export interface Http2Stream {
 export interface ServerStream extends Http2Stream {
   /** See `IncomingStream.acceptsMappings`. */
   readonly acceptsMappings: boolean;
+  /** The input that a paused stream has queued. Absent if the stream passes it on regardless. */
+  readonly queuedBytes?: number;
   /** Sends the response's headers. */
   respond(headers: Headers): void;
   /** Half-closes the stream with trailers, or with the only headers if there was no `respond`. */

@@ -26,9 +26,20 @@ export const streamsPerConnectionWindow = 4;
 
 /** Partly received messages of one listener. Above it, the streams whose messages began first end with UNAVAILABLE. */
 export const partialMessageBytesMaxDefault = 268_435_456;
+/** Input in the paused streams of one listener. Above it, the streams that hold the most end with UNAVAILABLE. */
+export const pausedInputBytesMaxDefault = 1_073_741_824;
 
-/** Concurrent streams on a connection that has not logged in. Clients queue further ones. */
-export const unauthenticatedStreamsMax = 100;
+/** The fields of a header block. node:http2 has the same limit. */
+export const headerFieldsMax = 128;
+/** The CONTINUATION frames of a header block. */
+export const continuationsMax = 8;
+/** The settings in one SETTINGS frame. */
+export const settingsPerFrameMax = 32;
+/** Unsent acks and resets that the peer has caused. More are a flood. */
+export const repliesMax = 1_000;
+/** Frames that do no work, per connection. Each stream earns `perStream` more, and each frame with data earns one. */
+export const wastedFrames = { atFirst: 1_000, perStream: 4, savedMax: 10_000 } as const;
+
 /** Streams that a connection may reset. Above this it gets a GOAWAY, and its open streams continue. */
 export const streamResets = { burst: 10_000, perSecond: 1_000 } as const;
 /** The same before a login. It stays below nghttp2's default burst by more than the streams that can be open. */
@@ -37,9 +48,6 @@ export const unauthenticatedStreamResets = { burst: 700, perSecond: 30 } as cons
 export const unauthenticatedInflatedBytesMax = 512;
 /** How long a connection that failed TLS stays open so that its first calls learn why. */
 export const explainMsMax = 1_000;
-
-/** Unsent bytes per stream at which `write` returns false. It is writable again at half of this. */
-export const unsentBytesMax = 2_097_152;
 
 /** A finished stream is reset if its peer reads no whole message for this long. */
 export const flushStallMsMaxDefault = 60_000;

@@ -1,7 +1,7 @@
 // Byte-based backpressure for one stream's writes.
 
 import { Fifo } from "@varve/runtime";
-import { unsentBytesMax } from "./settings.ts";
+import { unsentBytesMax } from "../limits.ts";
 
 export class UnsentBytes {
   bytesMax: number = unsentBytesMax;

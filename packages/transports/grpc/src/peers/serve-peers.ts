@@ -143,6 +143,7 @@ class PeerServer implements PeerListener {
     this.#listener = await network.listen(
       {
         address,
+        isForPeers: true,
         messageBytesMax: peerMessageBytesMax,
         streamsPerConnectionMax,
         methods,

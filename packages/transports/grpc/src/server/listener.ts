@@ -283,6 +283,7 @@ class GrpcServer implements GrpcListener {
       get isAuthenticated() {
         return gate.isAuthenticated;
       },
+      suspendLoginDeadline: () => gate.suspendDeadline(),
       exceededResetLimit: (limit) => this.#reportResets(address, limit),
       closed() {
         place?.();

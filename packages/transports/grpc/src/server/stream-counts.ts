@@ -1,11 +1,12 @@
 // Counts the open streams of authenticated clients against the connection and stream limits.
 
-import type { GrpcLimits } from "../limits.ts";
+import { fetchBytesUnderPressureMax, type GrpcLimits, unsentBytesMax } from "../limits.ts";
 
 export class StreamCounts {
   readonly #limits: GrpcLimits;
   readonly #byPeer = new Map<string, { all: number; data: number }>();
   #streams = 0;
+  #dataStreams = 0;
 
   constructor(limits: GrpcLimits) {
     this.#limits = limits;
@@ -14,6 +15,12 @@ export class StreamCounts {
   /** Connections with an open stream. */
   get connections(): number {
     return this.#byPeer.size;
+  }
+
+  /** What a new produce or fetch stream may buffer for its client. It shrinks as the node gets more of them. */
+  get unsentBytesShare(): number {
+    const shareBytes = Math.floor(this.#limits.fetchUnsentBytesMax / (this.#dataStreams + 1));
+    return Math.min(unsentBytesMax, Math.max(fetchBytesUnderPressureMax, shareBytes));
   }
 
   /** Describes the limit that another stream from `peer` would exceed, if any. */
@@ -37,6 +44,7 @@ export class StreamCounts {
     const counts = this.#byPeer.get(peer) ?? { all: 0, data: 0 };
     this.#streams += change;
     counts.all += change;
+    if (isData) this.#dataStreams += change;
     if (isData) counts.data += change;
     if (counts.all === 0) this.#byPeer.delete(peer);
     else this.#byPeer.set(peer, counts);

@@ -4,7 +4,6 @@
 import { healthMethods, securityMethods } from "@varve/proto";
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
 import type { Gate } from "@varve/security";
-import { sessionlessStreamsMax } from "../limits.ts";
 import type { DeferredGateway } from "../server/deferred-gateway.ts";
 import { checkHealth, type Health, HealthWatch } from "../server/health.ts";
 import { isDataMethod, serveMethod } from "../server/methods.ts";
@@ -37,7 +36,6 @@ export class Admission {
   readonly #host: AdmissionHost;
   readonly #gate: Gate<GrpcServices>;
   readonly #streamsOfSession = new WeakMap<GrpcSession, Set<ServedStream>>();
-  #sessionlessStreams = 0;
 
   constructor(host: AdmissionHost, gate: Gate<GrpcServices>) {
     this.#host = host;
@@ -113,21 +111,17 @@ export class Admission {
     return streams;
   }
 
-  #counted({ method, peer }: IncomingStream, serve: Serve): Admitted {
+  #counted(stream: IncomingStream, serve: Serve): Admitted {
+    const { method, peer } = stream;
     const { counts } = this.#host;
     const isData = isDataMethod(method);
+    if (isData) stream.limitUnsentBytes?.(counts.unsentBytesShare);
     return this.#open(counts.exceededLimit(peer, isData), serve, (change) => counts.add(peer, isData, change));
   }
 
-  /** Limited per connection only, so that a flood of such streams blocks no other client. */
+  /** Only the transport's limit per connection applies, so that a flood of such streams blocks no other client. */
   #sessionless(serve: Serve): Admitted {
-    const isFull = this.#sessionlessStreams >= sessionlessStreamsMax;
-    const exceeded = isFull
-      ? `the connection has ${sessionlessStreamsMax} streams without a login, which is the limit`
-      : undefined;
-    return this.#open(exceeded, serve, (change) => {
-      this.#sessionlessStreams += change;
-    });
+    return this.#open(undefined, serve, () => {});
   }
 
   #open(exceeded: string | undefined, serve: Serve, count: (change: 1 | -1) => void): Admitted {

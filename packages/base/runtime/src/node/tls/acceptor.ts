@@ -5,6 +5,7 @@ import type { Socket } from "node:net";
 import type { Server, TLSSocket } from "node:tls";
 import { formatAddress } from "../../address.ts";
 import { type ConnectionSecurity, plaintextConnection, type ServerTls, type TlsMaterial } from "../../tls.ts";
+import { setSocketIdle } from "../socket-budget.ts";
 import { describeVerifyError, toPeerCertificate } from "./certificate.ts";
 import { allowPartialTrustChain, contextOptions, loadTls, opensslReason, tcpSocketOf } from "./context.ts";
 
@@ -76,6 +77,7 @@ class Acceptor implements TlsAcceptor {
       handshakeMsMax,
     ).unref();
     this.#pending.set(raw, { address: formatAddress(raw.remoteAddress, raw.remotePort), deadline, isReported: false });
+    setSocketIdle(raw, true);
     // Deferred, because Node reports a failed handshake only after it has closed the socket.
     raw.once("close", () => setImmediate(() => this.#forget(raw)));
     raw.once("readable", () => this.#onFirstBytes(raw));
@@ -147,6 +149,7 @@ class Acceptor implements TlsAcceptor {
   #admit(socket: Socket, security: ConnectionSecurity): void {
     const raw = tcpSocketOf(socket);
     this.#forget(raw);
+    setSocketIdle(raw, false);
     if (!raw.destroyed && !socket.destroyed) this.#accept(socket, security);
   }
 

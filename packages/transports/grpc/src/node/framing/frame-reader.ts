@@ -3,7 +3,16 @@
 
 import { readInt32, readUint32 } from "@varve/model";
 import { errorCodes, type Headers } from "../session.ts";
-import { frameFlags, frameHeaderBytes, frameTypes, int31Max, ProtocolError, settingBytes } from "./frames.ts";
+import { continuationsMax } from "../settings.ts";
+import {
+  frameFlags,
+  frameHeaderBytes,
+  frameTypes,
+  int31Max,
+  malformed,
+  ProtocolError,
+  settingBytes,
+} from "./frames.ts";
 import { HeaderDecoder, headerBytesMax } from "./hpack.ts";
 
 /** Payloads are borrowed. Each call may throw `ProtocolError`. */
@@ -16,6 +25,8 @@ export interface FrameEvents {
   headers(streamId: number, headers: Headers, isEndOfStream: boolean): void;
   /** RST_STREAM, SETTINGS, PING, GOAWAY or WINDOW_UPDATE, of a valid length. */
   control(type: number, flags: number, streamId: number, payload: Uint8Array): void;
+  /** A PRIORITY frame or one of an unknown type begins. */
+  ignored(): void;
 }
 
 const empty: Uint8Array = new Uint8Array(0);
@@ -39,6 +50,7 @@ export class FrameReader {
   #payload = empty;
   /** A header block that CONTINUATION frames will complete. */
   #block: { readonly streamId: number; readonly isEnd: boolean; bytes: Uint8Array; length: number } | undefined;
+  #continuations = 0;
 
   constructor(events: FrameEvents) {
     this.#events = events;
@@ -85,6 +97,10 @@ export class FrameReader {
     if (this.#block?.streamId !== (type === frameTypes.continuation ? streamId : undefined))
       throw malformed("a header block and its CONTINUATION frames are apart");
     checkFrame(type, this.#flags, streamId, length);
+    this.#continuations = type === frameTypes.continuation ? this.#continuations + 1 : 0;
+    if (this.#continuations > continuationsMax)
+      throw new ProtocolError(errorCodes.enhanceYourCalm, "a header block has too many CONTINUATION frames");
+    if (type === frameTypes.priority || type > frameTypes.continuation) this.#events.ignored();
     if (type !== frameTypes.data) return;
     this.#paddingBytes = 0;
     this.#events.dataStarted(streamId, length);
@@ -118,17 +134,23 @@ export class FrameReader {
   #complete(payload: Uint8Array): void {
     const type = this.#type;
     const flags = this.#flags;
-    if (type === frameTypes.priority) return;
+    if (type === frameTypes.priority) return this.#checkDependency(payload, 0);
     if (type === frameTypes.continuation) return this.#continueBlock(payload);
     if (type !== frameTypes.headers) return this.#events.control(type, flags, this.#streamId, payload);
     const isPadded = (flags & frameFlags.padded) !== 0;
     const start = (isPadded ? 1 : 0) + (flags & frameFlags.priority ? priorityBytes : 0);
     const end = payload.length - (isPadded ? payload[0]! : 0);
     if (end < start) throw malformed("a frame is shorter than its padding");
+    if (flags & frameFlags.priority) this.#checkDependency(payload, start - priorityBytes);
     const fragment = payload.subarray(start, end);
     const isEnd = (flags & frameFlags.endStream) !== 0;
     if (flags & frameFlags.endHeaders) this.#events.headers(this.#streamId, this.#decoder.decode(fragment), isEnd);
     else this.#block = { streamId: this.#streamId, isEnd, bytes: new Uint8Array(fragment), length: fragment.length };
+  }
+
+  /** Source: RFC 7540, 5.3.1. */
+  #checkDependency(payload: Uint8Array, at: number): void {
+    if ((readInt32(payload, at) & int31Max) === this.#streamId) throw malformed("a stream depends on itself");
   }
 
   #continueBlock(fragment: Uint8Array): void {
@@ -179,8 +201,4 @@ function isValidLength(type: number, flags: number, length: number): boolean {
     default:
       return true;
   }
-}
-
-export function malformed(problem: string): ProtocolError {
-  return new ProtocolError(errorCodes.protocol, problem);
 }

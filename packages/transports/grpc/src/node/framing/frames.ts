@@ -3,6 +3,7 @@
 
 import { Buffer } from "node:buffer";
 import { writeInt16, writeInt32 } from "@varve/model";
+import { errorCodes } from "../session.ts";
 
 export const frameHeaderBytes = 9;
 /** The payload that every peer must accept. */
@@ -50,6 +51,10 @@ export class ProtocolError extends Error {
     super(`Protocol error: ${problem}`);
     this.errorCode = errorCode;
   }
+}
+
+export function malformed(problem: string): ProtocolError {
+  return new ProtocolError(errorCodes.protocol, problem);
 }
 
 export function writeFrameHeader(

@@ -3,7 +3,8 @@
 
 import { Buffer } from "node:buffer";
 import { errorCodes, type Headers } from "../session.ts";
-import { ProtocolError } from "./frames.ts";
+import { headerFieldsMax } from "../settings.ts";
+import { malformed, ProtocolError } from "./frames.ts";
 import { decodeHuffman } from "./huffman.ts";
 
 /** A header block, both as sent and as decoded. Node has the same limit. */
@@ -14,6 +15,10 @@ const tableBytesMax = 4_096;
 const entryOverheadBytes = 32;
 /** Sets the peer's copy of this end's table to size 0, which satisfies any limit that the peer has set. */
 const emptyTable = 0x20;
+/** A block may set the smallest table size since the last block, and then the final one. Source: 4.2. */
+const sizeUpdatesMax = 2;
+/** A pseudo-header, or a token in lower case. Source: RFC 9113, 8.2.1 and 8.3. */
+const validName = /^(?::(?:authority|method|path|scheme|status)|[a-z\d!#$%&'*+.^_`|~-]+)$/;
 
 type Field = readonly [name: string, value: string];
 
@@ -63,18 +68,25 @@ export class HeaderDecoder {
     const block = new BlockReader(bytes);
     const headers: Headers = Object.create(null);
     let decodedBytes = 0;
+    let fieldCount = 0;
+    let sizeUpdates = 0;
+    let hasRegularField = false;
     while (block.first !== undefined) {
       if (block.first >> 5 === 1) {
         this.#tableBytesMax = block.integer(5);
-        if (this.#tableBytesMax > tableBytesMax || decodedBytes > 0) throw invalid("an invalid table size");
+        if (this.#tableBytesMax > tableBytesMax || fieldCount > 0 || ++sizeUpdates > sizeUpdatesMax)
+          throw invalid("an invalid table size");
         this.#evict();
         continue;
       }
       const field = block.first >= 128 ? this.#at(block.integer(7)) : this.#literal(block, block.first >= 64);
       decodedBytes += sizeOf(field);
-      if (decodedBytes > headerBytesMax)
+      if (decodedBytes > headerBytesMax || ++fieldCount > headerFieldsMax)
         throw new ProtocolError(errorCodes.enhanceYourCalm, "the headers are too long");
-      headers[field[0]] ??= field[1];
+      const [name, value] = field;
+      if (!name.startsWith(":")) hasRegularField = true;
+      else if (hasRegularField || name in headers) throw malformed(`the header ${name} is late or repeated`);
+      headers[name] ??= value;
     }
     return headers;
   }
@@ -82,8 +94,9 @@ export class HeaderDecoder {
   #literal(block: BlockReader, isIndexed: boolean): Field {
     const index = block.integer(isIndexed ? 6 : 4);
     const field: Field = [index === 0 ? block.string() : this.#at(index)[0], block.string()];
+    if (index === 0 && !validName.test(field[0])) throw malformed("a header has an invalid name");
     // Source: RFC 9113, 8.2.1.
-    if (/[\0\r\n]/.test(field[1])) throw new ProtocolError(errorCodes.protocol, "a header has a line break or NUL");
+    if (/[\0\r\n]/.test(field[1])) throw malformed("a header has a line break or NUL");
     if (isIndexed) {
       this.#table.unshift(field);
       this.#tableBytes += sizeOf(field);

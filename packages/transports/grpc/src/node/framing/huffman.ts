@@ -1,5 +1,6 @@
 // Decodes HPACK's Huffman code. Source: RFC 7541, 5.2 and appendix B.
 
+import { Buffer } from "node:buffer";
 import { errorCodes } from "../session.ts";
 import { ProtocolError } from "./frames.ts";
 
@@ -30,26 +31,36 @@ const bytesByLength: Readonly<Record<number, string>> = {
   28: "\x02\x03\x04\x05\x06\x07\x08\x0b\x0c\x0e\x0f\x10\x11\x12\x13\x14\x15\x17\x18\x19\x1a\x1b\x1c\x1d\x1e\x1f\x7f\xdc\xf9",
   30: "\x0a\x0d\x16",
 };
+const codeBitsMin = 5;
 const codeBitsMax = 30;
+/** `bytesByLength` without gaps, which is several times faster to index. */
+const candidatesByLength = Array.from({ length: codeBitsMax + 1 }, (_, bits) =>
+  Buffer.from(bytesByLength[bits] ?? "", "latin1"),
+);
+const countsByLength = Uint8Array.from(candidatesByLength, ({ length }) => length);
 
 /** @returns the bytes as Latin-1. @throws {ProtocolError} */
 export function decodeHuffman(bytes: Uint8Array): string {
-  const decoded: string[] = [];
+  const decoded = Buffer.allocUnsafe(Math.floor((8 * bytes.length) / codeBitsMin));
+  let length = 0;
   // The bits read so far, and their value less the first code of that length.
-  let [bits, rank, isAllOnes] = [0, 0, true];
-  for (const byte of bytes) {
+  let bits = 0;
+  let rank = 0;
+  for (let at = 0; at < bytes.length; at++) {
+    const byte = bytes[at]!;
     for (let shift = 7; shift >= 0; shift--) {
-      const bit = (byte >> shift) & 1;
-      rank = 2 * rank + bit;
-      isAllOnes &&= bit === 1;
-      const candidates = bytesByLength[++bits] ?? "";
-      if (rank < candidates.length) {
-        decoded.push(candidates[rank]!);
-        [bits, rank, isAllOnes] = [0, 0, true];
+      rank = (rank << 1) | ((byte >> shift) & 1);
+      const count = countsByLength[++bits]!;
+      if (rank < count) {
+        decoded[length++] = candidatesByLength[bits]![rank]!;
+        bits = 0;
+        rank = 0;
       } else if (bits === codeBitsMax) throw new ProtocolError(errorCodes.compression, "a header has an end mark");
-      else rank -= candidates.length;
+      else rank -= count;
     }
   }
-  if (bits > 7 || !isAllOnes) throw new ProtocolError(errorCodes.compression, "a header has invalid padding");
-  return decoded.join("");
+  const padding = (1 << bits) - 1;
+  if (bits > 7 || ((bytes.at(-1) ?? 0) & padding) !== padding)
+    throw new ProtocolError(errorCodes.compression, "a header has invalid padding");
+  return decoded.toString("latin1", 0, length);
 }

@@ -8,8 +8,8 @@ import {
   type ServerSession,
   type ServerSessionOptions,
 } from "../session.ts";
-import { malformed } from "./frame-reader.ts";
-import { frameTypes, int32Payload, payloadBytesMax, settingIds } from "./frames.ts";
+import { frameTypes, int32Payload, malformed, ProtocolError, payloadBytesMax, settingIds } from "./frames.ts";
+import { checkRequestHeaders } from "./request-headers.ts";
 import { FramedSession } from "./session.ts";
 import { FramedStream } from "./stream.ts";
 
@@ -54,9 +54,12 @@ export class FramedServerSession extends FramedSession implements ServerSession 
   headers(streamId: number, headers: Headers, isEndOfStream: boolean): void {
     const isNew = streamId > this.lastStreamId && streamId % 2 === 1;
     const stream = isNew ? this.#accept(streamId, headers) : this.find(streamId);
-    if (stream === undefined) return;
+    if (stream === undefined) return this.closedStreamFrame(frameTypes.headers, streamId);
+    if (stream.hasInputEnded)
+      throw new ProtocolError(errorCodes.streamClosed, "headers follow the end of their stream");
     // gRPC has no use for a request's trailers.
-    if (!isNew && (!isEndOfStream || stream.hasInputEnded)) throw malformed("a stream has repeated headers");
+    if (!isNew && (!isEndOfStream || Object.keys(headers).some((name) => name.startsWith(":"))))
+      throw malformed("a stream has repeated headers");
     if (isEndOfStream) stream.receiveEnd();
   }
 
@@ -69,10 +72,21 @@ export class FramedServerSession extends FramedSession implements ServerSession 
     return this.#lastAcceptedId;
   }
 
+  protected override closedStreamFrame(type: number, streamId: number): void {
+    if (type !== frameTypes.reset && streamId > this.lastAbandonedId)
+      throw new ProtocolError(errorCodes.streamClosed, `the peer has used stream ${streamId} after closing it`);
+    // Flow control covers data.
+    if (type !== frameTypes.data) this.ignored();
+  }
+
   #accept(streamId: number, headers: Headers): FramedStream | undefined {
+    checkRequestHeaders(headers);
     this.lastStreamId = streamId;
     // The GOAWAY tells the client that this stream was not processed.
-    if (this.isClosing) return undefined;
+    if (this.isClosing) {
+      this.lastAbandonedId = streamId;
+      return undefined;
+    }
     if (this.streams.size >= this.#streamsMax) {
       this.countReply();
       this.sendControl(frameTypes.reset, 0, streamId, int32Payload(errorCodes.refusedStream));

@@ -5,12 +5,15 @@ import type { Socket } from "node:net";
 import { readInt16, readInt32, readUint32 } from "@varve/model";
 import { SocketReader } from "@varve/runtime/node";
 import { errorCodes, type Headers, initialWindowBytes } from "../session.ts";
-import { type FrameEvents, FrameReader, malformed } from "./frame-reader.ts";
+import { repliesMax, settingsPerFrameMax, wastedFrames } from "../settings.ts";
+import { FrameBudget } from "./frame-budget.ts";
+import { type FrameEvents, FrameReader } from "./frame-reader.ts";
 import {
   frameFlags,
   frameTypes,
   int31Max,
   int32Payload,
+  malformed,
   ProtocolError,
   payloadBytesDefault,
   payloadBytesMax,
@@ -22,8 +25,6 @@ import {
 import { ConnectionOutput } from "./output.ts";
 import type { FramedStream, StreamHost } from "./stream.ts";
 
-/** Unsent acks and resets that the peer has caused. More are a flood. nghttp2 has the same limit. */
-const repliesMax = 1_000;
 /** A shorter rest of a frame is copied, since the same read can then take the next frames too. */
 const directBytesMin = 32_768;
 const pingPayload = new Uint8Array(8);
@@ -42,6 +43,12 @@ export abstract class FramedSession implements StreamHost, FrameEvents {
   protected connectionWindowBytes: number = initialWindowBytes;
   /** The window that the peer gives a new stream. */
   protected peerWindowBytes: number = initialWindowBytes;
+  /**
+   * The highest stream that this end has reset or left unprocessed. Up to it, frames may have crossed the
+   * close. A closed stream above it was closed by the peer.
+   */
+  protected lastAbandonedId = 0;
+  readonly #budget = new FrameBudget();
   readonly #socket: Socket;
   readonly #input: SocketReader;
   readonly #reader = new FrameReader(this);
@@ -49,6 +56,7 @@ export abstract class FramedSession implements StreamHost, FrameEvents {
   readonly #unacked: ((() => void) | undefined)[] = [];
   /** The stream of the DATA frame that is arriving, unless it is closed. */
   #receiving: FramedStream | undefined;
+  #isReceivingEmpty = false;
   #isGoingAway = false;
 
   constructor(socket: Socket) {
@@ -74,6 +82,8 @@ export abstract class FramedSession implements StreamHost, FrameEvents {
   }
 
   ping(): void {
+    // Pays for the ack.
+    this.#budget.earn(1);
     this.sendControl(frameTypes.ping, 0, 0, pingPayload);
   }
 
@@ -98,12 +108,14 @@ export abstract class FramedSession implements StreamHost, FrameEvents {
   }
 
   sendControl(type: number, flags: number, streamId: number, payload?: Uint8Array): void {
+    if (type === frameTypes.reset) this.lastAbandonedId = Math.max(this.lastAbandonedId, streamId);
     this.output.frames.frame(type, flags, streamId, payload);
     this.output.schedule();
   }
 
   remove(stream: FramedStream): void {
     this.streams.delete(stream.id);
+    this.#budget.earn(wastedFrames.perStream);
     this.output.remove(stream);
     if (this.#isGoingAway && this.streams.size === 0) this.output.end();
   }
@@ -112,7 +124,10 @@ export abstract class FramedSession implements StreamHost, FrameEvents {
     if (length > this.creditBytes)
       throw new ProtocolError(errorCodes.flowControl, "the peer has exceeded the connection's window");
     this.#receiving = this.find(streamId);
-    this.#receiving?.checkData(length);
+    this.#isReceivingEmpty = length === 0;
+    if (this.#receiving === undefined) return this.closedStreamFrame?.(frameTypes.data, streamId);
+    this.#receiving.checkData(length);
+    if (length > 0) this.#budget.earn(1);
   }
 
   data(chunk: Uint8Array, length: number): void {
@@ -124,25 +139,35 @@ export abstract class FramedSession implements StreamHost, FrameEvents {
   }
 
   dataEnded(isEndOfStream: boolean): void {
+    if (this.#isReceivingEmpty && (!isEndOfStream || this.#receiving === undefined)) this.ignored();
     if (isEndOfStream && !this.#socket.destroyed) this.#receiving?.receiveEnd();
     this.#receiving = undefined;
   }
 
   abstract headers(streamId: number, headers: Headers, isEndOfStream: boolean): void;
 
+  /** Counts a frame that does no work. @throws {ProtocolError} */
+  ignored(): void {
+    this.#budget.spend();
+  }
+
   control(type: number, flags: number, streamId: number, payload: Uint8Array): void {
     const isAck = (flags & frameFlags.ack) !== 0;
     switch (type) {
       case frameTypes.windowUpdate:
         return this.#addSendCredit(streamId, readInt32(payload, 0) & int31Max);
-      case frameTypes.reset:
-        return this.find(streamId)?.close(readUint32(payload, 0));
+      case frameTypes.reset: {
+        const stream = this.find(streamId);
+        return stream === undefined ? this.closedStreamFrame?.(type, streamId) : stream.close(readUint32(payload, 0));
+      }
       case frameTypes.settings:
+        if (isAck && this.#unacked.length === 0) return this.ignored();
         return isAck ? this.#unacked.shift()?.() : this.#applySettings(payload);
       case frameTypes.goAway:
+        this.ignored();
         return this.peerWentAway(readInt32(payload, 0) & int31Max, readUint32(payload, 4));
       case frameTypes.ping:
-        if (isAck) return;
+        if (isAck) return this.ignored();
         this.countReply();
         return this.sendControl(frameTypes.ping, frameFlags.ack, 0, payload);
     }
@@ -150,6 +175,12 @@ export abstract class FramedSession implements StreamHost, FrameEvents {
 
   /** The last stream that the peer has opened and this end has accepted. */
   protected abstract get lastPeerStreamId(): number;
+
+  /**
+   * Called for DATA, HEADERS or RST_STREAM on a closed stream. A client tolerates them, since some proxies
+   * respond to each late DATA frame with another reset.
+   */
+  protected closedStreamFrame?(type: number, streamId: number): void;
 
   /** Called after each SETTINGS frame. @param streamsMax undefined if that frame does not set it. */
   protected settingsApplied?(streamsMax: number | undefined): void;
@@ -219,14 +250,18 @@ export abstract class FramedSession implements StreamHost, FrameEvents {
     }
     const stream = this.find(streamId);
     if (stream === undefined) return;
-    stream.sendCreditBytes = checkedWindow(stream.sendCreditBytes + bytes);
+    stream.sendCreditBytes += bytes;
+    if (stream.sendCreditBytes > int31Max) return stream.reset(errorCodes.flowControl);
     this.output.wake(stream);
   }
 
   #applySettings(payload: Uint8Array): void {
+    if (payload.length > settingsPerFrameMax * settingBytes)
+      throw new ProtocolError(errorCodes.enhanceYourCalm, "a frame has too many settings");
     let [windowBytes, streamsMax] = [this.peerWindowBytes, undefined as number | undefined];
     for (let at = 0; at < payload.length; at += settingBytes) {
       const [id, value] = [readInt16(payload, at), readUint32(payload, at + 2)];
+      if (id === settingIds.enablePush && value > 1) throw malformed(`SETTINGS_ENABLE_PUSH cannot be ${value}`);
       if (id === settingIds.streamsMax) streamsMax = value;
       else if (id === settingIds.initialWindow) windowBytes = checkedWindow(value);
       else if (id === settingIds.payloadBytesMax) {

@@ -12,21 +12,19 @@ import {
   type StreamEvents,
   type StreamStatus,
 } from "@varve/runtime";
+import { setSocketIdle } from "@varve/runtime/node";
+import { sessionlessStreamsMax } from "../../limits.ts";
 import { asksForOwnFraming, clientPreface } from "../framing/frames.ts";
 import { FramedServerSession } from "../framing/server-session.ts";
 import { watchLiveness } from "../liveness.ts";
 import { NodeServerSession } from "../nghttp2/server-session.ts";
 import { errorCodes, type Headers, initialWindowBytes, type ServerSession, type ServerStream } from "../session.ts";
-import {
-  idleConnectionMs,
-  lingerMsMax,
-  silenceMsMaxDefault,
-  streamsPerConnectionWindow,
-  unauthenticatedStreamsMax,
-} from "../settings.ts";
+import { idleConnectionMs, lingerMsMax, silenceMsMaxDefault, streamsPerConnectionWindow } from "../settings.ts";
+import { Http1Bridge } from "./http1-bridge.ts";
 import { Http2IncomingStream } from "./incoming-stream.ts";
 import { LoginWindow } from "./login-window.ts";
 import type { PartialMessages } from "./partial-messages.ts";
+import type { PausedInput } from "./paused-input.ts";
 import { ResetBudget } from "./reset-budget.ts";
 
 export type Accept = (stream: IncomingStream) => StreamEvents | StreamStatus;
@@ -37,6 +35,7 @@ export interface ListenerSettings {
   readonly onWidened: () => void;
   readonly flushStallMsMax: number;
   readonly partialMessages: PartialMessages;
+  readonly pausedInput: PausedInput;
 }
 
 export interface IncomingConnectionOptions extends ListenOptions, ListenerSettings {
@@ -46,6 +45,11 @@ export interface IncomingConnectionOptions extends ListenOptions, ListenerSettin
 }
 
 const disconnected: StreamStatus = { status: "UNAVAILABLE", message: "the server closed the connection" };
+/**
+ * REST requests do not log their connection in, and until a login node:http2 can grant only 1 GiB of credit.
+ * After this many bytes of them, the connection ends between two requests.
+ */
+const bridgedBytesMax = 268_435_456;
 
 export class Http2IncomingConnection implements IncomingConnection {
   readonly address: string;
@@ -61,6 +65,9 @@ export class Http2IncomingConnection implements IncomingConnection {
   readonly #owner: ConnectionOwner | undefined;
   /** Set until the owner reports a login, if the listener limits unauthenticated input. */
   #loginWindow: LoginWindow | undefined;
+  /** The requests in progress that went to `onHttp1`. */
+  #bridgedRequests = 0;
+  #bridgedBytes = 0;
   #hasBulkStream = false;
   #isClosed = false;
   #isHandedOver = false;
@@ -71,7 +78,8 @@ export class Http2IncomingConnection implements IncomingConnection {
     this.certificate = security.certificate;
     this.#socket = socket;
     this.#options = options;
-    this.#idleTimer = setTimeout(() => this.#streams.size === 0 && this.drain(), idleConnectionMs).unref();
+    this.#idleTimer = setTimeout(() => this.#isUnused && this.drain(), idleConnectionMs).unref();
+    this.#reportIdleness();
     // "close" follows every error.
     socket.on("error", ignore).once("readable", this.#onFirstBytes).on("close", this.#release);
     watchLiveness(
@@ -97,6 +105,22 @@ export class Http2IncomingConnection implements IncomingConnection {
     for (const stream of this.#streams) stream.finish(disconnected);
     this.drain();
     setTimeout(() => this.#socket.destroy(), lingerMsMax).unref();
+  }
+
+  get #isUnused(): boolean {
+    return this.#streams.size + this.#bridgedRequests === 0;
+  }
+
+  /** Streams without a login do not protect the socket, or health watches could keep all users out. */
+  #reportIdleness(): void {
+    const hasCalls = this.#streams.size > 0 && this.#loginWindow === undefined;
+    setSocketIdle(this.#socket, !hasCalls && this.#bridgedRequests === 0);
+  }
+
+  #requestEnded(): void {
+    this.#loginWindow?.renew();
+    this.#reportIdleness();
+    if (this.#isUnused && !this.#socket.destroyed) this.#idleTimer.refresh();
   }
 
   readonly #release = (): void => {
@@ -126,7 +150,7 @@ export class Http2IncomingConnection implements IncomingConnection {
   #startSession(isOwn: boolean): ServerSession {
     const socket = this.#socket.off("readable", this.#onFirstBytes);
     const { unauthenticatedBytesMax, streamsPerConnectionMax } = this.#options;
-    const streamsMax = unauthenticatedBytesMax === undefined ? Number.POSITIVE_INFINITY : unauthenticatedStreamsMax;
+    const streamsMax = unauthenticatedBytesMax === undefined ? Number.POSITIVE_INFINITY : sessionlessStreamsMax;
     const session = new (isOwn ? FramedServerSession : NodeServerSession)(socket, {
       streamsMax: Math.min(streamsPerConnectionMax, streamsMax),
       onStream: (stream, headers) => this.#onStream(stream, headers),
@@ -142,6 +166,7 @@ export class Http2IncomingConnection implements IncomingConnection {
 
   #onStream(http2Stream: ServerStream, headers: Headers): void {
     if (headers[":method"] !== "POST" || headers["content-type"]?.startsWith("application/grpc") !== true) {
+      if (this.#options.onHttp1 !== undefined) return this.#bridge(http2Stream, headers, this.#options.onHttp1);
       http2Stream.start({ data: ignore, ended: ignore, closed: ignore });
       return http2Stream.finish({ ":status": "415" }, () => http2Stream.reset(errorCodes.none));
     }
@@ -156,9 +181,11 @@ export class Http2IncomingConnection implements IncomingConnection {
       unauthenticatedBytesMax,
       flushStallMsMax,
       partialMessages,
+      pausedInput: this.#options.pausedInput,
       onClosed: this.#forgetter(releaseHeaders),
     });
     this.#streams.add(stream);
+    this.#reportIdleness();
     if (!this.#hasBulkStream && bulkMethods.includes(stream.method)) {
       this.#hasBulkStream = true;
       if (this.#loginWindow === undefined) this.#widen();
@@ -167,6 +194,30 @@ export class Http2IncomingConnection implements IncomingConnection {
     if (isStatus(result)) stream.finish(result);
     else stream.start(result);
     this.#checkLogin();
+  }
+
+  #bridge(stream: ServerStream, headers: Headers, accept: NonNullable<ListenOptions["onHttp1"]>): void {
+    const resumeDeadline = this.#owner?.suspendLoginDeadline?.();
+    this.#checkLogin();
+    this.#bridgedRequests += 1;
+    this.#reportIdleness();
+    const bridge = new Http1Bridge(stream, {
+      localAddress: formatAddress(this.#socket.localAddress, this.#socket.localPort),
+      remoteAddress: this.address,
+      security: { isTls: this.isTls, certificate: this.certificate },
+      onInput: (bytes) => {
+        this.#bridgedBytes += bytes;
+        // The HTTP/1.1 server bounds the bodies that it holds before a login.
+        this.#loginWindow?.renew();
+      },
+      onClosed: () => {
+        resumeDeadline?.();
+        this.#bridgedRequests -= 1;
+        this.#requestEnded();
+        if (this.#isUnused && this.#bridgedBytes > bridgedBytesMax) this.drain();
+      },
+    });
+    bridge.start(headers, accept);
   }
 
   #countReset(): void {
@@ -182,8 +233,7 @@ export class Http2IncomingConnection implements IncomingConnection {
     return (stream) => {
       releaseHeaders();
       this.#streams.delete(stream);
-      this.#loginWindow?.renew();
-      if (this.#streams.size === 0 && !this.#socket.destroyed) this.#idleTimer.refresh();
+      this.#requestEnded();
     };
   }
 
@@ -200,6 +250,7 @@ export class Http2IncomingConnection implements IncomingConnection {
       return Math.min(unauthenticatedBytesMax, initialWindowBytes);
     }
     this.#loginWindow = undefined;
+    this.#reportIdleness();
     window.open();
     this.#session!.limitStreams(streamsPerConnectionMax);
     if (this.#hasBulkStream) this.#widen();

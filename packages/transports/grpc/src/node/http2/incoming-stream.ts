@@ -6,11 +6,13 @@ import { toTrailers } from "../trailers.ts";
 import { MessageReader } from "./message-reader.ts";
 import { MessageWriter } from "./message-writer.ts";
 import type { PartialMessages } from "./partial-messages.ts";
+import type { PausedInput, PausedStream } from "./paused-input.ts";
 
 export interface IncomingStreamOptions {
   readonly connection: IncomingConnection;
   readonly messageBytesMax: number;
   readonly partialMessages: PartialMessages;
+  readonly pausedInput: PausedInput;
   /** See `MessageReader`. Each call also lets the connection notice a login. */
   readonly unauthenticatedBytesMax: (() => number | undefined) | undefined;
   /** How long the peer may read nothing after `finish` before a reset. */
@@ -32,7 +34,7 @@ const timerMsMax = 2_147_483_647;
 /** Source: W3C Trace Context, version 00. */
 const traceparentLength = 55;
 
-export class Http2IncomingStream implements IncomingStream {
+export class Http2IncomingStream implements IncomingStream, PausedStream {
   readonly method: string;
   readonly peer: string;
   readonly connection: IncomingConnection;
@@ -42,6 +44,7 @@ export class Http2IncomingStream implements IncomingStream {
   readonly #stream: ServerStream;
   readonly #reader: MessageReader;
   readonly #writer: MessageWriter;
+  readonly #pausedInput: PausedInput;
   readonly #flushStallMsMax: number;
   readonly #checkLogin: (() => unknown) | undefined;
   #events: StreamEvents | undefined;
@@ -60,6 +63,7 @@ export class Http2IncomingStream implements IncomingStream {
     this.traceparent = headers.traceparent?.length === traceparentLength ? headers.traceparent : undefined;
     this.acceptsMappings = stream.acceptsMappings;
     this.#stream = stream;
+    this.#pausedInput = options.pausedInput;
     this.#flushStallMsMax = flushStallMsMax;
     this.#checkLogin = unauthenticatedBytesMax;
     this.#writer = new MessageWriter(stream, () => {
@@ -82,6 +86,7 @@ export class Http2IncomingStream implements IncomingStream {
       ended: () => this.#reader.endInput(),
       closed: () => {
         this.#reader.stop();
+        this.#pausedInput.delete(this);
         clearTimeout(this.#timer);
         this.#notifyClosed();
         options.onClosed(this);
@@ -119,11 +124,21 @@ export class Http2IncomingStream implements IncomingStream {
 
   pause(): void {
     this.#reader.pause();
+    if (this.#isOpen) this.#pausedInput.add(this);
   }
 
   resume(): void {
     this.#checkLogin?.();
     this.#reader.resume();
+    this.#pausedInput.delete(this);
+  }
+
+  get unreadBytes(): number {
+    return this.#reader.unreadBytes + (this.#stream.queuedBytes ?? 0);
+  }
+
+  evict(): void {
+    this.finish({ status: "UNAVAILABLE", message: "the stream's waiting requests took memory that others needed" });
   }
 
   finish(status: StreamStatus): void {

@@ -11,7 +11,7 @@ import {
   type StreamStatus,
   splitAddress,
 } from "@varve/runtime";
-import { adoptSocket, type TlsAcceptor, tlsAcceptor } from "@varve/runtime/node";
+import { adoptSocket, clientSockets, peerSockets, type TlsAcceptor, tlsAcceptor } from "@varve/runtime/node";
 import { initialWindowBytes } from "../session.ts";
 import { explainMsMax } from "../settings.ts";
 import { tlsFailure } from "../trailers.ts";
@@ -109,6 +109,7 @@ export class Http2Listener implements MessageListener {
   }
 
   #onConnection(socket: Socket): void {
+    if (!(this.#options.isForPeers ? peerSockets : clientSockets).admit(socket)) return;
     if (this.#acceptor === undefined) this.#serve(socket, plaintextConnection);
     else this.#acceptor.handle(socket);
   }
@@ -134,6 +135,7 @@ export class Http2Listener implements MessageListener {
     const connection = new Http2IncomingConnection(socket, plaintextConnection, {
       ...this.#options,
       onConnection: undefined,
+      onHttp1: undefined,
       unauthenticatedBytesMax: initialWindowBytes,
       accept: () => tlsFailure({ message: cause, reason: "encrypted" in socket ? "client-certificate" : undefined }),
     });

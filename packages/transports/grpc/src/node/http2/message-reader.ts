@@ -63,6 +63,11 @@ export class MessageReader {
     return this.#isPaused;
   }
 
+  /** The input that the reader holds, and has not parsed. */
+  get unreadBytes(): number {
+    return this.#chunk.length - this.#at;
+  }
+
   pause(): void {
     if (this.#isStopped) return;
     this.#isPaused = true;

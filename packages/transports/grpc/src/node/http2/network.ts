@@ -14,10 +14,12 @@ import {
   dataWindowBytes,
   flushStallMsMaxDefault,
   partialMessageBytesMaxDefault,
+  pausedInputBytesMaxDefault,
 } from "../settings.ts";
 import { Http2Connection } from "./connection.ts";
 import { Http2Listener } from "./listener.ts";
 import { PartialMessages } from "./partial-messages.ts";
+import { PausedInput } from "./paused-input.ts";
 
 export interface GrpcNetworkOptions {
   /** A listener's HTTP/2 receive window for a bulk stream. Raise it for links with a high bandwidth-delay product. */
@@ -28,6 +30,8 @@ export interface GrpcNetworkOptions {
   readonly flushStallMsMax?: number;
   /** The memory of a listener's partly received messages. */
   readonly partialMessageBytesMax?: number;
+  /** The input that waits in a listener's paused streams. */
+  readonly pausedInputBytesMax?: number;
 }
 
 export interface GrpcNetwork extends MessageNetwork {
@@ -41,6 +45,7 @@ export function http2Network(options: GrpcNetworkOptions = {}): GrpcNetwork {
     connectMsMax = connectMsMaxDefault,
     flushStallMsMax = flushStallMsMaxDefault,
     partialMessageBytesMax = partialMessageBytesMaxDefault,
+    pausedInputBytesMax = pausedInputBytesMaxDefault,
   } = options;
   let widened = 0;
   const onWidened = () => {
@@ -55,7 +60,14 @@ export function http2Network(options: GrpcNetworkOptions = {}): GrpcNetwork {
       accept: (stream: IncomingStream) => StreamEvents | StreamStatus,
     ): Promise<MessageListener> {
       const partialMessages = new PartialMessages(partialMessageBytesMax);
-      return Http2Listener.bind(listening, accept, { receiveWindowBytes, onWidened, flushStallMsMax, partialMessages });
+      const pausedInput = new PausedInput(pausedInputBytesMax);
+      return Http2Listener.bind(listening, accept, {
+        receiveWindowBytes,
+        onWidened,
+        flushStallMsMax,
+        partialMessages,
+        pausedInput,
+      });
     },
     connect: (address: string, connecting: ConnectOptions) => new Http2Connection(address, connecting, connectMsMax),
   };

@@ -8,7 +8,7 @@ import {
   type StreamStatus,
   withoutLeases,
 } from "@varve/runtime";
-import { unsentBytesMax } from "../settings.ts";
+import { unsentBytesMax } from "../../limits.ts";
 import { cancelledStatus } from "./outgoing-stream.ts";
 
 export class WaitingStream implements OutgoingStream {

@@ -27,6 +27,10 @@ export class NodeServerStream implements ServerStream {
     return this.#stream.closed || this.#stream.destroyed;
   }
 
+  get queuedBytes(): number {
+    return this.#stream.readableLength;
+  }
+
   start(events: Http2StreamEvents): void {
     this.#stream.on("data", (chunk: Uint8Array) => events.data(chunk));
     // A reset or a lost connection also ends the input, and closes the stream in the same turn.

@@ -1,0 +1,45 @@
+// Bounds the input that waits in a listener's paused streams. Each can hold a whole receive window,
+// which no request pool counts yet.
+
+export interface PausedStream {
+  readonly unreadBytes: number;
+  /** Ends the stream, and drops its input. */
+  evict(): void;
+}
+
+/** node:http2 queues a paused stream's input without an event, so the total is polled. */
+const checkIntervalMs = 100;
+
+export class PausedInput {
+  readonly #bytesMax: number;
+  readonly #streams = new Set<PausedStream>();
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  add(stream: PausedStream): void {
+    this.#streams.add(stream);
+    this.#timer ??= setTimeout(() => this.#check(), checkIntervalMs).unref();
+  }
+
+  delete(stream: PausedStream): void {
+    this.#streams.delete(stream);
+  }
+
+  /** Above the limit, evicts the streams that hold the most. */
+  #check(): void {
+    if (this.#streams.size === 0) this.#timer = undefined;
+    else this.#timer!.refresh();
+    let excessBytes = -this.#bytesMax;
+    for (const stream of this.#streams) excessBytes += stream.unreadBytes;
+    if (excessBytes <= 0) return;
+    for (const stream of [...this.#streams].sort((one, other) => other.unreadBytes - one.unreadBytes)) {
+      excessBytes -= stream.unreadBytes;
+      this.delete(stream);
+      stream.evict();
+      if (excessBytes <= 0) return;
+    }
+  }
+}
