@@ -34,7 +34,7 @@ export interface Part extends Stage {
   /** Prefixes of the paths that belong to the part, besides its tests and the test code that they import. */
   readonly paths: readonly string[];
   /** What `.ci/run` must install or start for this part, beyond what all stages get. */
-  readonly tool?: "containers" | "kubernetes";
+  readonly tool?: "containers" | "kubernetes" | "proxies";
 }
 
 /** The wall-clock limit of `.ci/run` without parts. It leaves 5 of CI's 30 minutes free. */
@@ -225,6 +225,15 @@ export const parts: readonly Part[] = [
       "scripts/launch.mjs",
       "scripts/program.mjs",
     ],
+  },
+  {
+    name: "proxies",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 100,
+    files: /^test\/system\/proxies\/|\/h2spec\.test/,
+    paths: ["deploy/haproxy.cfg", "packages/transports/grpc/src/node/", "packages/transports/grpc/src/sessions/"],
+    tool: "proxies",
   },
   {
     name: "node-faults",
