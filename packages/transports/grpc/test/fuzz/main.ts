@@ -1,8 +1,8 @@
 // Fuzzes Varve's HTTP/2 and HPACK parsers for a given time. A worker runs the seeds, and this thread
 // fails the run if the process exceeds its memory cap or a seed hangs. A seed repeats exactly.
 
+import { parseArgs } from "node:util";
 import { isMainThread, Worker, workerData } from "node:worker_threads";
-import { countOf, parseFlags } from "../../../../../test/support/flags.ts";
 
 interface Run {
   readonly seconds: number;
@@ -24,8 +24,13 @@ async function runSeeds({ seconds, progress }: Run): Promise<void> {
   } while (performance.now() < endMs);
 }
 
+function countOf(flag: string, text: string): number {
+  if (!/^\d+$/.test(text)) throw new Error(`--${flag} must be a whole number`);
+  return Number(text);
+}
+
 function supervise(): void {
-  const { values } = parseFlags(`${program} [--seconds N] [--first-seed N] [--memory-mb N]`, {
+  const { values } = parseArgs({
     options: {
       seconds: { type: "string", default: "120" },
       "first-seed": { type: "string", default: "1" },
