@@ -33,13 +33,25 @@ export class ConnectionQuotaError extends ClusterError {
   }
 }
 
+/** A proxy in front of the broker has denied the call. A broker's own denials carry an error name. */
+export class ProxyDenialError extends ClusterError {
+  constructor(message: string) {
+    super("TOPIC_AUTHORIZATION_FAILED", message);
+  }
+
+  override get help(): string {
+    return "A proxy in front of the broker denied the call. Check the proxy's authorization policy.";
+  }
+}
+
 const loginCodes: ReadonlySet<ErrorCode> = new Set([
   "SASL_AUTHENTICATION_FAILED",
   "UNSUPPORTED_SASL_MECHANISM",
   "ILLEGAL_SASL_STATE",
 ]);
 
-/** Whether TLS, the login or the connection quota failed. */
+/** Whether TLS, the login or the connection quota failed, or a proxy denied the call. */
 export function isAccessError(error: unknown): error is ClusterError {
-  return error instanceof ConnectionQuotaError || (error instanceof ClusterError && loginCodes.has(error.code));
+  if (!(error instanceof ClusterError)) return false;
+  return loginCodes.has(error.code) || [ConnectionQuotaError, ProxyDenialError].some((type) => error instanceof type);
 }

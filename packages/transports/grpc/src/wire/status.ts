@@ -3,7 +3,7 @@
 
 import { ClusterError, CorruptionError, type ErrorCode, errorTable, InvariantError } from "@varve/model";
 import type { StatusName, StreamStatus } from "@varve/runtime";
-import { ConnectionQuotaError, TlsError } from "./access-errors.ts";
+import { ConnectionQuotaError, ProxyDenialError, TlsError } from "./access-errors.ts";
 
 /** A status that this process may have made up, and so can carry the error behind it. */
 export interface LocalStatus extends StreamStatus {
@@ -96,6 +96,7 @@ export function fromStatus(status: LocalStatus, address: string): ClusterError {
     status.error !== undefined && Object.hasOwn(errorTable, status.error) ? (status.error as ErrorCode) : undefined;
   const code = named ?? errorCodes[status.status] ?? "NETWORK_EXCEPTION";
   const text = `${address}: ${status.message === "" ? `the stream ended with ${status.status}` : status.message}`;
+  if (status.error === undefined && status.status === "PERMISSION_DENIED") return new ProxyDenialError(text);
   if (named === undefined && status.status === "UNIMPLEMENTED") {
     const message = `${text}; if this node runs an older version of Varve, upgrade it`;
     return new ClusterError(code, message, { details: { reason: "unknown-method" } });
