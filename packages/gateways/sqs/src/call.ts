@@ -1,11 +1,13 @@
 // What an action gets: the node's SQS state, and one authenticated request.
 
 import type { BusCaller, Gateway } from "@varve/gateway";
+import type { Policies } from "./access/policies.ts";
 import type { Deduplication } from "./messages/deduplication.ts";
 import type { ReceiveAttempts } from "./messages/receive-attempts.ts";
 import type { SqsPorts } from "./ports.ts";
 import type { QueueRegistry } from "./queues/definition.ts";
 import type { MoveTasks } from "./queues/move-tasks.ts";
+import type { GroupSequencer } from "./sns/group-sequencer.ts";
 import type { Sns } from "./sns/topics.ts";
 import type { Output } from "./wire/codec.ts";
 import type { Input } from "./wire/input.ts";
@@ -20,6 +22,8 @@ export interface SqsNode {
   readonly deduplication: Deduplication;
   readonly attempts: ReceiveAttempts;
   readonly moves: MoveTasks;
+  readonly policies: Policies;
+  readonly sequencer: GroupSequencer;
   /** The first call opens SNS's tables. */
   sns(): Sns;
   /** Warns once about something that a client has set, and that has no effect. */

@@ -60,8 +60,8 @@ export class SqsError extends Error {
   readonly code: string;
   readonly status: number;
 
-  constructor(type: SqsErrorType, message: string) {
-    super(message);
+  constructor(type: SqsErrorType, message: string, options?: ErrorOptions) {
+    super(message, options);
     const kind: ErrorKind = errorKinds[type];
     this.type = type;
     this.code = kind.code ?? type;
@@ -101,7 +101,7 @@ export function sqsErrorOf(error: unknown): SqsError {
     case "INVALID_REQUEST":
       return invalidValue(message);
     default:
-      return new SqsError("ServiceUnavailable", `${code}: ${message}`);
+      return new SqsError("ServiceUnavailable", `${code}: ${message}`, { cause: error });
   }
 }
 

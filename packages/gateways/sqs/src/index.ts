@@ -3,23 +3,29 @@
 import type { StartProtocol } from "@varve/gateway";
 import { serveHttp } from "@varve/listener";
 import { invariant } from "@varve/model";
+import { Policies } from "./access/policies.ts";
 import { apis } from "./apis.ts";
 import type { SqsNode } from "./call.ts";
 import { Deduplication } from "./messages/deduplication.ts";
 import { ReceiveAttempts } from "./messages/receive-attempts.ts";
 import { type QueueDefinition, queuesTable } from "./queues/definition.ts";
 import { MoveTasks, movesTable } from "./queues/move-tasks.ts";
+import { RecentFindings } from "./recent-findings.ts";
 import { SqsService } from "./service.ts";
+import { GroupSequencer } from "./sns/group-sequencer.ts";
 import { openSns, type Sns } from "./sns/topics.ts";
 import { strictActions } from "./strict/actions.ts";
 import { Cooldowns } from "./strict/cooldowns.ts";
 
-export const start: StartProtocol = ({ gateway, catalog, config }) => {
+export const start: StartProtocol = (context) => {
+  const { gateway, catalog, config, broker } = context;
   const { clock, entropy, hashing, logger, metrics } = gateway.ports;
   invariant(hashing !== undefined, "the SQS gateway needs the hashing port");
   const ports = { clock, entropy, hashing };
   const named = gateway.named(catalog);
   const queues = named.registry<QueueDefinition>("sqs", queuesTable, (name) => ({ topic: name, group: name }));
+  const findings = new RecentFindings(clock);
+  broker.addHealthSource(() => findings.list());
   let sns: Sns | undefined;
   const node: SqsNode = {
     ports,
@@ -30,7 +36,9 @@ export const start: StartProtocol = ({ gateway, catalog, config }) => {
     deduplication: new Deduplication(gateway.node, catalog, ports),
     attempts: new ReceiveAttempts(gateway, catalog, queues, ports),
     moves: new MoveTasks(named.table(movesTable), ports, logger),
-    sns: () => (sns ??= openSns(gateway, named)),
+    policies: new Policies(context, findings),
+    sequencer: new GroupSequencer(context),
+    sns: () => (sns ??= openSns(gateway, named, findings)),
     ignore: (kind, name) => gateway.ignoredOptions.warn("sqs", kind, name),
   };
   const allowedHosts = config["gateway.allowed.hosts"];

@@ -47,3 +47,11 @@ export const snsMessageAttributesMax = 100;
 export const snsFilterDepthMax = 32;
 /** How long a topic's log keeps what was published. The queues have their own copies. */
 export const snsRetentionMs = 3_600_000;
+/** How long a publish to a FIFO topic goes on requesting the locks of its message groups. */
+export const snsLockWaitMsMax = 20_000;
+/** One node's concurrent publishes to FIFO topics. Each takes two of the 1,000 streams between two nodes. */
+export const snsLockCallsMax = 400;
+/** How long health reports an undelivered copy or an unapplied deny. */
+export const sqsFindingMs = 3_600_000;
+/** The findings that a node remembers. */
+export const sqsFindingsMax = 1_000;

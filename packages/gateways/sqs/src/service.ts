@@ -3,6 +3,7 @@
 import type { HttpRequest, HttpResponse, HttpService } from "@varve/listener";
 import type { Counter, Metrics } from "@varve/runtime";
 import { logIn } from "./access/login.ts";
+import { requirePolicy } from "./access/policy-guard.ts";
 import { regionOf } from "./access/signature.ts";
 import { type Apis, apiOf } from "./apis.ts";
 import type { SqsNode } from "./call.ts";
@@ -68,11 +69,13 @@ export class SqsService implements HttpService {
       if (action === undefined) throw new SqsError("InvalidAction", `${quoted(name)} is not an action of ${codec.api}`);
       label = name;
       const caller = { protocol: "sqs", session, clientId: "" } as const;
-      // The header only shapes URLs for the client that sent it, so it needs no trusted proxy.
+      // The header shapes URLs and `aws:SecureTransport`. A client that forges it exposes only its own traffic.
       const isTls = connection.isTls || headers.get("x-forwarded-proto") === "https";
       const origin = `${isTls ? "https" : "http"}://${headers.get("host") ?? "localhost"}`;
       const [region, traceHeader] = [regionOf(request), headers.get("x-amzn-trace-id")];
-      const output = await action({ node, caller, input, origin, region, traceHeader, signal, draining });
+      const call = { node, caller, input, origin, region, traceHeader, signal, draining };
+      await requirePolicy(call, codec.api, name);
+      const output = await action(call);
       for (const unread of input.unreadNames()) node.ignore(`parameter of ${name}`, unread);
       this.#requests.add(1, { action: label, result: "ok" });
       return codec.encode(name, output, this.#requestId());
@@ -90,6 +93,7 @@ export class SqsService implements HttpService {
   }
 
   close(): Promise<void> {
+    this.#options.node.sequencer.close();
     return this.#options.node.moves.close();
   }
 

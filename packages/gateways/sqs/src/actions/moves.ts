@@ -1,6 +1,7 @@
 // Starts, lists and cancels the tasks that move messages out of a dead-letter queue.
 
 import type { NamedAccess } from "@varve/gateway";
+import { requesterOf } from "../access/policy-guard.ts";
 import type { Action, Call } from "../call.ts";
 import { invalidValue, SqsError } from "../errors.ts";
 import { sqsListedMovesMax, sqsMoveRateMax } from "../limits.ts";
@@ -21,6 +22,8 @@ export const startMessageMoveTask: Action = async (call) => {
     throw invalidValue("the destination must be another queue of the same type as the source");
   if ((await sourceQueuesOf(call, source.name).next()).done)
     throw invalidValue("the source must be the dead-letter queue of another queue");
+  const requester = requesterOf(call);
+  for (const action of ["sqs:ReceiveMessage", "sqs:DeleteMessage"]) node.policies.require(requester, action, source);
   const { ready } = await node.queues.counts(caller, source, signal);
   const nowMs = Math.floor(node.ports.clock.wallMs());
   const task: MoveTask = {
@@ -36,7 +39,7 @@ export const startMessageMoveTask: Action = async (call) => {
   // The task outlives the connection, but not the user or its ACLs.
   const { principal, quotasOf } = caller.session;
   const callerNow = () => ({ ...caller, session: { principal, quotasOf, permissions: node.permissionsOf(principal) } });
-  await node.moves.start(source, task, moveStep(node, callerNow, source, task), signal);
+  await node.moves.start(source, task, moveStep(node, callerNow, requester, source, task), signal);
   return { TaskHandle: taskHandleOf(call, source.name, task.id) };
 };
 

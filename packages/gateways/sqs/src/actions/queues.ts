@@ -34,6 +34,7 @@ export const createQueue: Action = async (call) => {
   const given = parseAttributes(name, input.textMap("Attributes"));
   if (isFifoName(name) && given.FifoQueue === undefined)
     throw invalidValue("a name that ends with .fifo needs the attribute FifoQueue=true");
+  node.policies.validate(given.Policy, "InvalidAttributeValue");
   const existing = node.topicOf(name);
   const definition: QueueDefinition = {
     attributes: mergeAttributes(defaultAttributes(name), given),
@@ -86,6 +87,7 @@ export const setQueueAttributes: Action = async (call) => {
   const given = input.textMap("Attributes");
   if (given.size === 0) throw missing("Attributes");
   const changes = parseAttributes(name, given);
+  node.policies.validate(changes.Policy, "InvalidAttributeValue");
   const deadLetterTopic = await deadLetterTopicOf(call, name, changes);
   const change = ({ attributes: current }: Queue) => {
     const next: QueueDefinition = {

@@ -4,6 +4,7 @@
 import type { BusCaller, NamedRecord, PulledJob } from "@varve/gateway";
 import { queueHeaders } from "@varve/model";
 import { sleep } from "@varve/runtime";
+import type { Requester } from "../access/policies.ts";
 import type { SqsNode } from "../call.ts";
 import { SqsError } from "../errors.ts";
 import { sqsMoveRateMax } from "../limits.ts";
@@ -19,7 +20,13 @@ const lockMs = 60_000;
 const waitMs = 1_000;
 
 /** @param callerNow the task's user, with the permissions that it has at the time of the call. */
-export function moveStep(node: SqsNode, callerNow: () => BusCaller, source: Queue, task: MoveTask): MoveStep {
+export function moveStep(
+  node: SqsNode,
+  callerNow: () => BusCaller,
+  requester: Requester,
+  source: Queue,
+  task: MoveTask,
+): MoveStep {
   const { queues, ports } = node;
   const { destination, perSecondMax = sqsMoveRateMax } = task;
   return async (left, signal) => {
@@ -36,7 +43,7 @@ export function moveStep(node: SqsNode, callerNow: () => BusCaller, source: Queu
       byDestination.set(name, [...(byDestination.get(name) ?? []), job]);
     }
     try {
-      for (const [name, letters] of byDestination) await move(node, caller, source, name, letters, signal);
+      for (const [name, letters] of byDestination) await move(node, caller, requester, source, name, letters, signal);
     } catch (error) {
       // The receipts of those that were moved are stale by now.
       await queues.settle(caller, source, receiptsOf(jobs), { kind: "return" });
@@ -49,8 +56,9 @@ export function moveStep(node: SqsNode, callerNow: () => BusCaller, source: Queu
 }
 
 async function move(
-  { queues, ports }: SqsNode,
+  { queues, ports, policies }: SqsNode,
   caller: BusCaller,
+  requester: Requester,
   source: Queue,
   name: string | undefined,
   letters: readonly PulledJob[],
@@ -60,6 +68,7 @@ async function move(
   const target = await queues.cached(name, signal);
   queues.authorize(caller, "write", name, target);
   if (target === undefined) throw new SqsError("ResourceNotFoundException", `the queue ${name} does not exist`);
+  policies.require(requester, "sqs:SendMessage", target);
   const copies = letters.map((job) => copyOf(job, new StoredMessage(source, job.record, ports.hashing)));
   for (const result of await queues.send(caller, target, copies)) if (result instanceof Error) throw result;
   for (const result of await queues.settle(caller, source, receiptsOf(letters), { kind: "accept" }))

@@ -128,6 +128,7 @@ const rules: Readonly<Record<AttributeName, Rule>> = {
     isFifoOnly: true,
     isInert: true,
   },
+  // Its Allow statements are inert. `Policies` applies its Deny statements.
   Policy: { parse: json(() => undefined), isInert: true },
   KmsMasterKeyId: { parse: anyText, isInert: true },
   KmsDataKeyReusePeriodSeconds: { parse: integer(60, 86_400), isInert: true },

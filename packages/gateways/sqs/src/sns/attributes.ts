@@ -4,7 +4,7 @@ import { invalidValue, quoted } from "../errors.ts";
 import { snsPolicyLengthMax } from "../limits.ts";
 import { isFifoName, nameOfArn } from "../queues/names.ts";
 import { isAllowedText } from "../wire/bytes.ts";
-import { Input } from "../wire/input.ts";
+import { Input, integerOf } from "../wire/input.ts";
 import { compileFilterPolicy } from "./filter-policy.ts";
 import type { Attributes } from "./topics.ts";
 
@@ -12,6 +12,7 @@ import type { Attributes } from "./topics.ts";
 type Parse = (text: string, name: string) => string;
 
 const displayNameLengthMax = 100;
+const arnLengthMax = 2_048;
 /** Tools parse this attribute, so a topic always has one. */
 const emptyPolicy = JSON.stringify({ Version: "2012-10-17", Statement: [] });
 
@@ -40,12 +41,35 @@ const jsonObject: Parse = (text, name) => {
   throw invalidValue(`${name} must be a JSON object`);
 };
 
+const percentage: Parse = (text, name) => {
+  const value = integerOf(text, 0, 100);
+  if (value === undefined) throw invalidValue(`${name} must be an integer from 0 to 100, not ${quoted(text)}`);
+  return String(value);
+};
+
+const removable =
+  (parse: Parse): Parse =>
+  (text, name) =>
+    text && parse(text, name);
+
+/** Topic attributes that are stored for tools that compare them. Only a policy's Deny statements have an effect. */
+const inertRules: ReadonlyMap<string, Parse> = new Map([
+  ["Policy", jsonObject],
+  ["KmsMasterKeyId", shortText(arnLengthMax)],
+  ["SignatureVersion", removable(oneOf("1", "2"))],
+  ["TracingConfig", oneOf("PassThrough", "Active")],
+  ...["Application", "Firehose", "HTTP", "Lambda", "SQS"].flatMap((protocol): [string, Parse][] => [
+    [`${protocol}SuccessFeedbackSampleRate`, removable(percentage)],
+    [`${protocol}SuccessFeedbackRoleArn`, shortText(arnLengthMax)],
+    [`${protocol}FailureFeedbackRoleArn`, shortText(arnLengthMax)],
+  ]),
+]);
+
 const topicRules: ReadonlyMap<string, Parse> = new Map([
   ["FifoTopic", boolean],
   ["ContentBasedDeduplication", boolean],
   ["FifoThroughputScope", oneOf("Topic", "MessageGroup")],
-  ["TracingConfig", oneOf("PassThrough")],
-  ["Policy", jsonObject],
+  ...inertRules,
   // In SNS, these two affect only subscriptions by e-mail, SMS and HTTP.
   ["DisplayName", shortText(displayNameLengthMax)],
   ["DeliveryPolicy", jsonObject],
@@ -77,6 +101,10 @@ export function parseTopicAttributes(name: string, given: ReadonlyMap<string, st
     throw invalidValue("only a FIFO topic has ContentBasedDeduplication and FifoThroughputScope");
   return others;
 }
+
+/** The names of the topic attributes that ask for something which Varve does not do. */
+export const inertAttributesOf = (given: Attributes): string[] =>
+  Object.keys(given).filter((name) => inertRules.has(name) && !["", "0", "PassThrough"].includes(given[name]!));
 
 /** @returns canonical values. @throws {SqsError} */
 export const parseSubscriptionAttributes = (given: ReadonlyMap<string, string>): Attributes =>

@@ -1,10 +1,13 @@
 // Writes published messages to the queues whose subscriptions want them. Nothing is delivered in the
-// background: if a write fails, so does the publish, and the client repeats it.
+// background: if the cluster cannot write, the publish fails, and the client repeats it. A copy that fails
+// by its subscriber's rights or limits is dead-lettered or dropped, and the publish succeeds.
 
 import type { BusCaller, Row } from "@varve/gateway";
+import { ClusterError } from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
+import type { Requester } from "../access/policies.ts";
 import type { Call } from "../call.ts";
-import { invalidValue, SqsError, sqsErrorOf } from "../errors.ts";
+import { SqsError, sqsErrorOf } from "../errors.ts";
 import { snsParallelDeliveriesMax } from "../limits.ts";
 import { attributeBytes } from "../messages/message-attributes.ts";
 import type { NewMessage } from "../messages/new-message.ts";
@@ -15,19 +18,22 @@ import { utf8 } from "../wire/bytes.ts";
 import { deadLetterQueueOf } from "./attributes.ts";
 import { compileFilterPolicy } from "./filter-policy.ts";
 import { subscriptionsOf } from "./lookup.ts";
+import { topicArnOf } from "./names.ts";
 import { documentOf, envelopeOf, type Published } from "./notification.ts";
 import type { Subscription, Topic } from "./topics.ts";
+import type { Reason } from "./undelivered.ts";
 
 type Copy = Omit<NewMessage, "delayMs">;
 
-interface Undelivered {
-  readonly reason: "deleted" | "denied" | "too-large";
-  readonly copies: readonly Copy[];
+/** A copy that a queue did not take. */
+interface Rejection {
+  readonly copy: Copy;
+  readonly reason: Reason;
+  /** A broker's error, if there was one. */
+  readonly detail?: string;
 }
 
-const notTakenBy = (name: string) => `the subscribed queue ${name} did not take the message`;
-
-/** Resolves once every queue has its messages. @throws {SqsError | ClusterError}; other queues may then have them. */
+/** Resolves once every copy is stored or reported. @throws {SqsError | ClusterError}; some may then be stored. */
 export async function fanOut(call: Call, topic: Topic, messages: readonly Published[]): Promise<void> {
   if (messages.length === 0) return;
   const pending = await subscriptionsOf(call, topic);
@@ -68,8 +74,13 @@ async function deliver(call: Call, topic: Topic, row: Row<Subscription>, message
   // Those ACLs outlast the user, so that replacing a login loses no message.
   const permissions = node.permissionsOf({ ...owner, userId: undefined });
   const name = nameOfArn(endpoint, "Endpoint");
-  if (!permissions.allows("read", { type: "topic", name: topic.topic }))
-    throw errorOf(name, { reason: "denied", copies: [] });
+  const report = (outcome: "dropped" | "dead-lettered", { reason, detail }: Omit<Rejection, "copy">) =>
+    node.sns().reportUndelivered({ log: topic.topic, subscription: row.key, endpoint, reason, detail, outcome });
+  if (!permissions.allows("read", { type: "topic", name: topic.topic })) {
+    // The dead-letter queue is the subscriber's too, so it must not get the messages either.
+    for (const _message of messages) report("dropped", { reason: "unreadable" });
+    return;
+  }
   const sender: BusCaller = { ...caller, session: { principal, quotasOf, permissions } };
   const copies = messages.map((message) =>
     attributes.RawMessageDelivery === "true"
@@ -77,23 +88,14 @@ async function deliver(call: Call, topic: Topic, row: Row<Subscription>, message
       : copyOf(message, utf8(envelopeOf(call, topic, row.key, message)), []),
   );
   const deadLetterQueue = deadLetterQueueOf(attributes);
-  const first = await send({ ...call, caller: sender }, name, copies);
-  const rest =
-    first && deadLetterQueue !== undefined
-      ? await send({ ...call, caller: sender }, deadLetterQueue, first.copies)
-      : first;
-  if (first === undefined || rest === undefined) return;
-  if (first.reason !== "deleted") throw errorOf(name, first);
-  if (rest.reason !== "deleted") throw errorOf(deadLetterQueue!, rest);
-  node.sns().reportSkipped(row, messages.length);
-}
-
-/** SDKs do not repeat this error, so the other queues get no duplicates by themselves. */
-function errorOf(name: string, { reason, copies: [copy] }: Undelivered): SqsError {
-  const remedy = "subscribe again as a user who may read the topic and write to the queue, or unsubscribe";
-  if (reason === "denied") return invalidValue(`${notTakenBy(name)}: its subscription's owner lacks an ACL; ${remedy}`);
-  const size = `${copy!.sizeBytes} bytes, with its envelope unless delivery is raw`;
-  return invalidValue(`${notTakenBy(name)}: it has ${size}; raise the queue's MaximumMessageSize`);
+  const requester = { user: owner.user, sourceArn: topicArnOf(call.region, topic.name), isSecure: true };
+  const sendTo = (queue: string, some: readonly Copy[]) => send({ ...call, caller: sender }, requester, queue, some);
+  const rejections = await sendTo(name, copies);
+  if (rejections.length === 0) return;
+  const letters = rejections.map(({ copy }) => copy);
+  const dropped = deadLetterQueue === undefined ? rejections : await sendTo(deadLetterQueue, letters);
+  for (const rejection of rejections)
+    report(dropped.some(({ copy }) => copy === rejection.copy) ? "dropped" : "dead-lettered", rejection);
 }
 
 function copyOf(
@@ -104,33 +106,51 @@ function copyOf(
   return { body, attributes, trace, groupId, deduplicationId, sizeBytes: body.length + attributeBytes(attributes) };
 }
 
-/** @returns the copies that a repeat would not deliver either, if any. */
-async function send(call: Call, name: string, copies: readonly Copy[]): Promise<Undelivered | undefined> {
-  const { node, caller, signal } = call;
-  // This node's copy may be of a deleted queue that has a successor.
+/** @returns the copies that a repeat would not deliver either, in order. */
+async function send(call: Call, requester: Requester, name: string, copies: readonly Copy[]): Promise<Rejection[]> {
+  const { node, signal } = call;
+  // This node's cached queue may be outdated, so only the current one may reject a copy.
   for (const lookup of ["cached", "get"] as const) {
     const queue = await node.queues[lookup](name, signal);
-    if (queue === undefined || !node.queues.hasTopic(queue)) return { reason: "deleted", copies };
-    if (!caller.session.permissions.allows("write", { type: "topic", name: queue.topic }))
-      return { reason: "denied", copies };
-    const fits = ({ sizeBytes }: Copy) => sizeBytes <= Number(queue.attributes.attributes.MaximumMessageSize);
-    try {
-      const results = await storeInQueue(
-        call,
-        queue,
-        copies.filter(fits).map((copy) => messageFor(queue, copy)),
-      );
-      for (const result of results) if (result instanceof SqsError) throw result;
-      return copies.every(fits) ? undefined : { reason: "too-large", copies: copies.filter((copy) => !fits(copy)) };
-    } catch (thrown) {
-      const error = sqsErrorOf(thrown);
-      if (error.type === "QueueDoesNotExist") continue;
-      // A full queue is no limit of the topic, and a repeat may succeed.
-      const type = error.type === "OverLimit" ? "ServiceUnavailable" : error.type;
-      throw new SqsError(type, `${notTakenBy(name)}: ${error.message}`);
-    }
+    const reasons = copies.map((copy) => reasonAgainst(call, requester, queue, copy));
+    const accepted = copies.filter((_, at) => reasons[at] === undefined);
+    if (lookup === "cached" && accepted.length < copies.length) continue;
+    const errors = queue === undefined || accepted.length === 0 ? [] : await write(call, queue, accepted);
+    if (errors.some((error) => error?.type === "QueueDoesNotExist")) continue;
+    return copies.flatMap((copy, at): Rejection[] => {
+      const [reason, error] = [reasons[at], errors[accepted.indexOf(copy)]];
+      if (reason !== undefined) return [{ copy, reason }];
+      if (error === undefined) return [];
+      if (isSubscribersFault(error)) return [{ copy, reason: "rejected", detail: error.message }];
+      throw new SqsError(error.type, `the subscribed queue ${name} did not take the message: ${error.message}`);
+    });
   }
   throw new SqsError("ServiceUnavailable", `the subscribed queue ${name} is being deleted`);
+}
+
+function reasonAgainst(
+  { node, caller }: Call,
+  requester: Requester,
+  queue: Queue | undefined,
+  copy: Copy,
+): Reason | undefined {
+  if (queue === undefined || !node.queues.hasTopic(queue)) return "deleted";
+  if (!node.queues.allows(caller, "write", queue)) return "unwritable";
+  if (node.policies.denies(requester, "sqs:SendMessage", queue)) return "policy";
+  return copy.sizeBytes > Number(queue.attributes.attributes.MaximumMessageSize) ? "too-large" : undefined;
+}
+
+/** @returns each copy's error, or undefined if it is stored. */
+async function write(call: Call, queue: Queue, copies: readonly Copy[]): Promise<(SqsError | undefined)[]> {
+  const messages = copies.map((copy) => messageFor(queue, copy));
+  const results = await storeInQueue(call, queue, messages).catch((thrown) => copies.map(() => sqsErrorOf(thrown)));
+  return results.map((result) => (result instanceof SqsError ? result : undefined));
+}
+
+/** Whether the queue's ACLs, settings or backlog caused the error, and not the cluster or the publisher's quota. */
+function isSubscribersFault({ type, cause }: SqsError): boolean {
+  if (cause instanceof ClusterError) return cause.code === "INVALID_TIMESTAMP";
+  return type === "InvalidParameterValue" || type === "OverLimit" || type === "AccessDenied";
 }
 
 function messageFor({ name, attributes: { attributes } }: Queue, copy: Copy): NewMessage {

@@ -1,6 +1,7 @@
 // The conditions of a filter policy: a value, or an object with one operator.
 
 import { invalidValue, quoted, type SqsError } from "../errors.ts";
+import { wildcard } from "../wildcard.ts";
 import { parseAddress } from "./ip-address.ts";
 
 /** Of the scalars that a message has under one key. There are none if it lacks the key. */
@@ -96,22 +97,6 @@ function numeric(operand: unknown): Test {
 function equalsIgnoringCase(pattern: string): (text: string) => boolean {
   const lower = pattern.toLowerCase();
   return (text) => text.toLowerCase() === lower;
-}
-
-/** Each `*` matches any text. The earliest place of each part is the best, so it never backtracks. */
-function wildcard(pattern: string): (text: string) => boolean {
-  const [first = "", ...parts] = pattern.split("*");
-  const last = parts.pop();
-  if (last === undefined) return (text) => text === first;
-  return (text) => {
-    let at = text.startsWith(first) ? first.length : -1;
-    for (const part of parts) {
-      at = at < 0 ? at : text.indexOf(part, at);
-      if (at < 0) return false;
-      at += part.length;
-    }
-    return at >= 0 && at + last.length <= text.length && text.endsWith(last);
-  };
 }
 
 function cidr(pattern: string): (text: string) => boolean {

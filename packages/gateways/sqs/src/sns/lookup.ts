@@ -10,6 +10,10 @@ import type { Subscription, Topic } from "./topics.ts";
 export const topicNameOf = ({ input }: Call, parameter = "TopicArn"): string =>
   topicNameOfArn(input.requiredText(parameter), parameter);
 
+/** The topic of a `Publish`, which has two parameters for it. @throws {SqsError} */
+export const publishedTopicNameOf = (call: Call): string =>
+  topicNameOf(call, !call.input.text("TopicArn") && call.input.text("TargetArn") ? "TargetArn" : "TopicArn");
+
 /** Sees every change that was confirmed before, on any node. */
 export async function findTopic(call: Call, name: string, access: NamedAccess): Promise<Topic | undefined> {
   const { topics } = call.node.sns();

@@ -29,6 +29,8 @@ export interface Notification extends NewMessage {
 
 export type Published = Notification & Stored;
 
+const placeholderSignature = toBase64(utf8("unsigned"));
+
 /** @throws {SqsError} */
 export function parseNotification({ node, traceHeader }: Call, input: Input, topic: Topic): Notification {
   const message = input.requiredText("Message");
@@ -54,7 +56,7 @@ export function parseNotification({ node, traceHeader }: Call, input: Input, top
   return { text, subject, publishedMs, body, attributes, trace, groupId, deduplicationId, delayMs: 0, sizeBytes };
 }
 
-/** The body that a queue gets unless its subscription asks for raw delivery. It has no signature. */
+/** The body that a queue gets unless its subscription asks for raw delivery. */
 export function envelopeOf(
   { origin, region }: Call,
   topic: Topic,
@@ -73,6 +75,12 @@ export function envelopeOf(
     Subject: message.subject,
     Message: message.text,
     Timestamp: formatTime(message.publishedMs),
+    // Parsers require these fields. Verifiers trust only AWS's certificates, so a real signature would help none.
+    ...(!isFifoName(topic.name) && {
+      SignatureVersion: topic.attributes.attributes.SignatureVersion ?? "1",
+      Signature: placeholderSignature,
+      SigningCertURL: `${origin}/unsigned.pem`,
+    }),
     UnsubscribeURL: `${origin}/?Action=Unsubscribe&SubscriptionArn=${topicArnOf(region, subscriptionKey)}`,
     MessageAttributes: attributes.length === 0 ? undefined : Object.fromEntries(attributes),
   });

@@ -8,14 +8,13 @@ import { store } from "../messages/store.ts";
 import { isFifoName } from "../queues/names.ts";
 import type { Input } from "../wire/input.ts";
 import { fanOut } from "./fan-out.ts";
-import { requireTopic, topicNameOf } from "./lookup.ts";
+import { publishedTopicNameOf, requireTopic, topicNameOf } from "./lookup.ts";
 import { type Published, parseNotification } from "./notification.ts";
 
 export const publish: Action = async (call) => {
   const { input } = call;
   if (input.text("PhoneNumber")) throw invalidValue("Varve sends no SMS; publish to a topic");
-  const name = topicNameOf(call, !input.text("TopicArn") && input.text("TargetArn") ? "TargetArn" : "TopicArn");
-  return onlyResult(await publishAll(call, name, [input]));
+  return onlyResult(await publishAll(call, publishedTopicNameOf(call), [input]));
 };
 
 export const publishBatch: Action = async (call) => {
@@ -31,11 +30,9 @@ async function publishAll(call: Call, name: string, entries: readonly Input[]): 
   const isPerGroup = topic.attributes.attributes.FifoThroughputScope === "MessageGroup";
   const scope = isFifoName(name) ? { id: topic.id, isPerGroup } : undefined;
   const forward = (written: readonly Published[]) => fanOut(call, topic, written);
-  const groups = scope === undefined ? [] : messages.map(({ groupId }) => `${topic.id}/${groupId}`);
-  // Otherwise a later publish of a group could reach a queue first.
-  const results = await call.node
-    .sns()
-    .groupMutex.runAll(groups, () => store(call, { log: topic, scope, forward }, messages));
+  const write = () => store(call, { log: topic, scope, forward }, messages);
+  const groups = messages.flatMap(({ groupId }) => groupId ?? []);
+  const results = await (scope === undefined ? write() : call.node.sequencer.run(topic, groups, call.signal, write));
   return results.map((result) =>
     result instanceof SqsError
       ? snsErrorOf(result)

@@ -1,6 +1,6 @@
 // Subscribes SQS queues to SNS topics, and lists, changes and ends those subscriptions.
 
-import type { NamedAccess, Row } from "@varve/gateway";
+import { entryNameOf, homeTopicOf, type NamedAccess, type Row } from "@varve/gateway";
 import { nameOfToken, tokenOfName } from "../actions/lists.ts";
 import type { Action, Call } from "../call.ts";
 import { invalidValue, quoted, SqsError } from "../errors.ts";
@@ -57,7 +57,7 @@ const subscribe: Action = async (call) => {
 /** As in SNS, a missing subscription is no error. */
 const unsubscribe: Action = async (call) => {
   const topic = await findTopic(call, topicNameOfKey(subscriptionKeyOf(call)), "describe");
-  // A subscription can fail every publish, so the topic's administrator may end it without access to its queue.
+  // A subscription adds a write to every publish, so the topic's administrator may end it without access to its queue.
   const isAdministrator = topic !== undefined && call.node.sns().topics.allows(call.caller, "alter", topic);
   const row = await findSubscription(call, isAdministrator ? "alter" : "read");
   if (row === undefined) return undefined;
@@ -130,7 +130,8 @@ async function ownedByCaller(call: Call, subscription: Omit<Subscription, "owner
 /** As in SNS, the queue need not exist yet. */
 async function requireQueueAccess(call: Call, name: string): Promise<void> {
   if ((await findQueue(call, name, "write")) !== undefined) return;
-  const denial = call.caller.session.permissions.check("write", { type: "topic", name });
+  const home = homeTopicOf(entryNameOf("sqs", name, name));
+  const denial = call.caller.session.permissions.check("write", { type: "topic", name: home });
   if (denial !== undefined) throw new SqsError("AccessDenied", denial.message);
 }
 

@@ -7,7 +7,13 @@ import { invalidValue, noSuchTopic, SqsError } from "../errors.ts";
 import { snsPageSize, snsRetentionMs, sqsRecordBytesMax } from "../limits.ts";
 import { accountId, isFifoName } from "../queues/names.ts";
 import type { Input } from "../wire/input.ts";
-import { defaultTopicAttributes, differs, mergeAttributes, parseTopicAttributes } from "./attributes.ts";
+import {
+  defaultTopicAttributes,
+  differs,
+  inertAttributesOf,
+  mergeAttributes,
+  parseTopicAttributes,
+} from "./attributes.ts";
 import { findTopic, requireTopic, subscriptionRows, subscriptionsOf, topicNameOf } from "./lookup.ts";
 import { isTopicName, logNameOf, topicArnOf } from "./names.ts";
 import type { Attributes, Topic, TopicDefinition } from "./topics.ts";
@@ -25,6 +31,7 @@ const createTopic: Action = async (call) => {
   if (isFifoName(name) && given.FifoTopic === undefined)
     throw invalidValue("a name that ends with .fifo needs the attribute FifoTopic=true");
   if (input.text("DataProtectionPolicy")) throw invalidValue("Varve does not support DataProtectionPolicy");
+  node.policies.validate(given.Policy, "InvalidParameter");
   const tags = mergeTags({}, tagsOf(input));
   const { topics, requireLevel } = node.sns();
   requireLevel();
@@ -36,7 +43,7 @@ const createTopic: Action = async (call) => {
   if (isNew) await dropOrphans(call, name);
   else if (differs(attributesOf(entry), given) || differs(entry.attributes.tags, tags))
     throw invalidValue("a topic with this name exists, with different attributes or tags");
-  warnOfPolicy(call, given);
+  warnOfInert(call, given);
   return { TopicArn: topicArnOf(call.region, name) };
 };
 
@@ -77,12 +84,13 @@ const setTopicAttributes: Action = async (call) => {
   const name = topicNameOf(call);
   const given = new Map([[input.requiredText("AttributeName"), input.text("AttributeValue") ?? ""]]);
   const changes = parseTopicAttributes(name, given);
+  call.node.policies.validate(changes.Policy, "InvalidParameter");
   const change = (current: TopicDefinition) => ({
     ...current,
     attributes: mergeAttributes(current.attributes, changes),
   });
   if (!(await update(call, name, change))) throw noSuchTopic();
-  warnOfPolicy(call, changes);
+  warnOfInert(call, changes);
   return undefined;
 };
 
@@ -118,8 +126,8 @@ const attributesOf = ({ name, attributes }: Topic): Attributes => ({
   ...attributes.attributes,
 });
 
-function warnOfPolicy({ node }: Call, given: Attributes): void {
-  if (given.Policy) node.ignore("SNS topic attribute", "Policy");
+function warnOfInert({ node }: Call, given: Attributes): void {
+  for (const name of inertAttributesOf(given)) node.ignore("SNS topic attribute", name);
 }
 
 function tagsOf(input: Input): Map<string, string> {

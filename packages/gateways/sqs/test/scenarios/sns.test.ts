@@ -1,5 +1,6 @@
 // SNS under access control and through faults, on simulated nodes.
 
+import { entryNameOf, homeTopicOf } from "@varve/gateway";
 import type { AclOperation } from "@varve/model";
 import { afterEach, expect, test } from "vitest";
 import { Stage } from "../../../../../test/support/protocols/stage.ts";
@@ -69,6 +70,16 @@ async function bodiesIn(QueueUrl: string): Promise<string[]> {
   return Messages.map(({ Body }) => Body);
 }
 
+async function findingsOn(topic: string) {
+  const { findings = [] } = await stage.run(stage.varve.admin.describeHealth());
+  return findings.filter(({ resources }) => resources.some(({ name }) => name === topic));
+}
+
+const dropped = (cause: string) => [{ kind: "sns-undelivered", what: expect.stringMatching(`dropped 1 .*${cause}`) }];
+const redriveTo = (queue: string) => ({ RedrivePolicy: JSON.stringify({ deadLetterTargetArn: queueArn(queue) }) });
+const denying = (statement: object) =>
+  JSON.stringify({ Statement: [{ Effect: "Deny", Principal: "*", Resource: "*", ...statement }] });
+
 test("a publisher needs only the topic, and a subscriber the topic and the queue for as long as it lasts", async () => {
   const [{ TopicArn, Name, log }, queue] = [await newTopic(), await newQueue()];
   const publisher = await userWith(["write", log]);
@@ -97,54 +108,166 @@ test("a publisher needs only the topic, and a subscriber the topic and the queue
   await publisher.sns("Publish", { TopicArn, Message: "without the login" }, 3);
   await stage.run(security.deleteAcls({ principal: `User:${subscriber.user}` }));
   await stage.settle();
-  await expect(publisher.sns("Publish", { TopicArn, Message: "revoked" }, 3)).rejects.toThrow("subscribe again");
+  await publisher.sns("Publish", { TopicArn, Message: "revoked" }, 3);
+  expect(await findingsOn(log)).toMatchObject(dropped("may not read"));
   await subscribe(TopicArn, queue);
   await publisher.sns("Publish", { TopicArn, Message: "new owner" }, 3);
   expect(await bodiesIn(queue)).toEqual(["permitted", "without the login", "new owner"]);
 });
 
-test("a topic's administrator ends a subscription that fails publishes, without access to its queue", async () => {
-  const [{ TopicArn, log }, queue] = [await newTopic(), await newQueue("", { MaximumMessageSize: "1024" })];
-  const administrator = await userWith(["write", log], ["alter-configs", log]);
-  const SubscriptionArn = await subscribe(TopicArn, queue);
-  const publish = () => administrator.sns("Publish", { TopicArn, Message: "x".repeat(2_000) });
-  await expect(publish()).rejects.toThrow("did not take the message");
-  await administrator.sns("Unsubscribe", { SubscriptionArn });
-  expect(await publish()).toContain("<MessageId>");
+test("an owner that may no longer read the topic gets no dead letters either", async () => {
+  const [{ TopicArn, log }, queue, letters] = [await newTopic(), await newQueue(), await newQueue()];
+  const subscriber = await userWith(["read", log], ["write", queue], ["write", letters]);
+  await subscribe(TopicArn, queue, redriveTo(letters), subscriber);
+  await stage.run(security.deleteAcls({ principal: `User:${subscriber.user}`, resourceName: log }));
+  await stage.settle();
+  await root.sns("Publish", { TopicArn, Message: "secret" });
+  for (const name of [queue, letters]) expect(await bodiesIn(name)).toEqual([]);
 });
 
-test("a publish fails unless every queue has it, and its repeat gives each FIFO queue one copy", async () => {
-  const { TopicArn } = await newTopic(".fifo");
+test("a topic's administrator ends a subscription without access to its queue", async () => {
+  const [{ TopicArn, log }, queue] = [await newTopic(), await newQueue()];
+  const administrator = await userWith(["write", log], ["alter-configs", log]);
+  await administrator.sns("Unsubscribe", { SubscriptionArn: await subscribe(TopicArn, queue) });
+  await administrator.sns("Publish", { TopicArn, Message: "tea" });
+  expect(await bodiesIn(queue)).toEqual([]);
+});
+
+test("a queue's size limit drops only its own copy, which health reports", async () => {
+  const { TopicArn, log } = await newTopic(".fifo");
   const [large, small] = [await newQueue(".fifo"), await newQueue(".fifo", { MaximumMessageSize: "1024" })];
   for (const queue of [large, small]) await subscribe(TopicArn, queue);
   const input = { TopicArn, Message: "x".repeat(2_000), MessageGroupId: "g", MessageDeduplicationId: "1" };
-  await expect(root.sns("Publish", input)).rejects.toThrow(`the subscribed queue ${small} did not take the message`);
-  await root.sqs("SetQueueAttributes", { QueueUrl: small, Attributes: { MaximumMessageSize: "4096" } });
   const [first, duplicate] = [await root.sns("Publish", input, 2), await root.sns("Publish", input, 3)];
   for (const element of ["MessageId", "SequenceNumber"])
     expect(textOf(duplicate, element)).toBe(textOf(first, element));
-  for (const queue of [large, small]) expect(await bodiesIn(queue)).toEqual([input.Message]);
+  expect(await bodiesIn(large)).toEqual([input.Message]);
+  expect(await bodiesIn(small)).toEqual([]);
+  expect(await findingsOn(log)).toMatchObject(dropped(`${small}.*MaximumMessageSize`));
 });
 
-test("overlapping publishes of a group reach every queue in the order of their sequence numbers", async () => {
-  const { TopicArn } = await newTopic(".fifo");
-  const queues = [await newQueue(".fifo"), await newQueue(".fifo")];
-  for (const queue of queues) await subscribe(TopicArn, queue);
-  const publish = async (Message: string) => {
-    const input = { TopicArn, Message, MessageGroupId: "g", MessageDeduplicationId: Message };
-    return {
-      Message,
-      sequence: Number(textOf(await root.connect(1).callSns("Publish", input), "SequenceNumber").slice(-9)),
+test.each([{ "max.message.bytes": 1_024 }, { "cleanup.policy": "compact" }, { "message.timestamp.before.max.ms": 0 }])(
+  "a queue whose topic rejects a copy by %o fails no publish",
+  async (set) => {
+    const [{ TopicArn, log }, queue, letters] = [await newTopic(), await newQueue(), await newQueue()];
+    await subscribe(TopicArn, queue, redriveTo(letters));
+    await stage.run(stage.varve.admin.alterConfigs(queue, { set }));
+    await stage.settle();
+    const { leader } = (await stage.run(stage.varve.admin.describeTopic(queue))).partitions[0]!;
+    const Message = "x".repeat(2_000);
+    await root.sns("Publish", { TopicArn, Message }, (leader! % 3) + 1);
+    expect(await bodiesIn(letters)).toEqual([Message]);
+    expect(await findingsOn(log)).toMatchObject([{ what: expect.stringContaining("dead-lettered 1 ") }]);
+  },
+);
+
+test.each(["stays", "moves"])(
+  "publishes of a group through all nodes reach every queue in sequence, while the topic's leader %s",
+  async (leadership) => {
+    const { TopicArn, log } = await newTopic(".fifo");
+    const queues = [await newQueue(".fifo"), await newQueue(".fifo")];
+    for (const queue of queues) await subscribe(TopicArn, queue);
+    const published: [sequence: string, body: string][] = [];
+    const publisher = async (node: number, id: number) => {
+      const client = root.connect(node);
+      for (let at = 0; at < 15; at += 1) {
+        const Message = `${id}-${at}`;
+        const input = { TopicArn, Message, MessageGroupId: "g", MessageDeduplicationId: Message };
+        published.push([textOf(await client.callSns("Publish", input), "SequenceNumber"), Message]);
+      }
     };
-  };
-  const published = await stage.run(Promise.all(Array.from("abcdefghij", publish)));
-  const inSequence = published.toSorted((one, other) => one.sequence - other.sequence).map(({ Message }) => Message);
-  for (const queue of queues) expect(await bodiesIn(queue)).toEqual(inSequence);
+    const publishing = Promise.all([1, 1, 2, 3].map(publisher));
+    if (leadership === "moves") {
+      const { admin } = stage.varve;
+      const { leader } = (await stage.run(admin.describeTopic(log))).partitions[0]!;
+      await stage.until(() => published.length >= 5);
+      const replicas = [1, 2, 3].filter((node) => node !== leader);
+      await stage.run(admin.reassignPartitions([{ topic: log, partition: 0, replicas }]));
+    }
+    await stage.run(publishing);
+    const inSequence = published.toSorted().map(([, body]) => body);
+    for (const queue of queues) expect(await stage.stored(queue, "g")).toEqual(inSequence);
+  },
+);
+
+test("only a standard topic's envelope has the fields of a signature", async () => {
+  const [standard, fifo, queue] = [await newTopic(), await newTopic(".fifo"), await newQueue()];
+  for (const { TopicArn } of [standard, fifo]) await subscribe(TopicArn, queue, { RawMessageDelivery: "false" });
+  await root.sns("Publish", { TopicArn: standard.TopicArn, Message: "a" });
+  await root.sns("Publish", {
+    TopicArn: fifo.TopicArn,
+    Message: "b",
+    MessageGroupId: "g",
+    MessageDeduplicationId: "1",
+  });
+  const [first, second] = (await bodiesIn(queue)).map((body) => JSON.parse(body));
+  expect(first).toMatchObject({
+    SignatureVersion: "1",
+    Signature: btoa("unsigned"),
+    SigningCertURL: "http://n1:9324/unsigned.pem",
+  });
+  expect(Object.keys(second).filter((name) => name.startsWith("Sign"))).toEqual([]);
+});
+
+test("a queue's policy denies its owner, and only an administrator of ACLs can lift a deny of everything", async () => {
+  const QueueUrl = await newQueue("", { Policy: denying({ Action: "sqs:SendMessage" }) });
+  const send = () => root.sqs("SendMessage", { QueueUrl, MessageBody: "tea" });
+  await expect(send()).rejects.toThrow("AccessDenied");
+  const Entries = [{ Id: "a", MessageBody: "tea" }];
+  await expect(root.sqs("SendMessageBatch", { QueueUrl, Entries })).rejects.toThrow("AccessDenied");
+  expect(await bodiesIn(QueueUrl)).toEqual([]);
+
+  await root.sqs("SetQueueAttributes", { QueueUrl, Attributes: { Policy: denying({ Action: "sqs:*" }) } });
+  const lift = { QueueUrl, Attributes: { Policy: "" } };
+  await expect(root.sqs("SetQueueAttributes", lift)).rejects.toThrow("Policy");
+  const stranger = await userWith(["read", "other"]);
+  await expect(stranger.sqs("PurgeQueue", { QueueUrl })).rejects.toThrow(/^AccessDenied(?!.*Policy)/);
+  const administrator = await userWith(["all", "*"]);
+  await stage.grant({ principal: `User:${administrator.user}`, operation: "alter", resourceType: "cluster" });
+  await stage.settle();
+  await administrator.sqs("SetQueueAttributes", lift);
+  expect(await send()).toHaveProperty("MessageId");
+});
+
+test("denies apply to publishes and to their copies", async () => {
+  const [wanted, other] = [await newTopic(), await newTopic()];
+  const Condition = { ArnNotEquals: { "aws:SourceArn": wanted.TopicArn } };
+  const queue = await newQueue("", { Policy: denying({ Action: "sqs:SendMessage", Condition }) });
+  for (const { TopicArn, Name } of [wanted, other]) {
+    await subscribe(TopicArn, queue);
+    await root.sns("Publish", { TopicArn, Message: Name });
+  }
+  expect(await bodiesIn(queue)).toEqual([wanted.Name]);
+  expect(await findingsOn(other.log)).toMatchObject(dropped("Policy"));
+
+  const { TopicArn } = wanted;
+  const AttributeValue = denying({ Action: "SNS:Publish" });
+  await root.sns("SetTopicAttributes", { TopicArn, AttributeName: "Policy", AttributeValue });
+  for (const parameter of ["TopicArn", "TargetArn"])
+    await expect(root.sns("Publish", { [parameter]: TopicArn, Message: "a" })).rejects.toThrow("AuthorizationError");
+});
+
+test("a move task stops at a destination whose policy denies sending", async () => {
+  const [letters, target] = [await newQueue(), await newQueue("", { Policy: denying({ Action: "sqs:Send*" }) })];
+  await newQueue("", redriveTo(letters));
+  await root.sqs("SendMessage", { QueueUrl: letters, MessageBody: "tea" });
+  const SourceArn = queueArn(letters);
+  await root.sqs("StartMessageMoveTask", { SourceArn, DestinationArn: queueArn(target) });
+  await stage.world.runFor(3_000);
+  expect(await root.sqs("ListMessageMoveTasks", { SourceArn })).toMatchObject({ Results: [{ Status: "FAILED" }] });
+  expect(await bodiesIn(letters)).toEqual(["tea"]);
+});
+
+test("a deny that Varve cannot evaluate is rejected", async () => {
+  const Policy = denying({ Action: "*", Condition: { StringNotEquals: { "aws:SourceVpce": "vpce-1" } } });
+  await expect(newQueue("", { Policy })).rejects.toThrow(/InvalidAttributeValue.*aws:SourceVpce/);
+  const input = { TopicArn: (await newTopic()).TopicArn, AttributeName: "Policy", AttributeValue: Policy };
+  await expect(root.sns("SetTopicAttributes", input)).rejects.toThrow(/InvalidParameter.*aws:SourceVpce/);
 });
 
 test("a deleted queue's messages go to the subscription's dead-letter queue, until it has a successor", async () => {
   const [{ TopicArn }, queue, letters] = [await newTopic(), await newQueue(), await newQueue()];
-  await subscribe(TopicArn, queue, { RedrivePolicy: JSON.stringify({ deadLetterTargetArn: queueArn(letters) }) });
+  await subscribe(TopicArn, queue, redriveTo(letters));
   await root.sqs("DeleteQueue", { QueueUrl: queue });
   await root.sns("Publish", { TopicArn, Message: "dead" }, 2);
   await root.sqs("CreateQueue", { QueueName: queue });
@@ -153,10 +276,10 @@ test("a deleted queue's messages go to the subscription's dead-letter queue, unt
   expect(await bodiesIn(queue)).toEqual(["alive"]);
 });
 
-test("a message that is too large for a queue goes to the dead-letter queue, or else fails its publish", async () => {
-  const [{ TopicArn }, letters] = [await newTopic(), await newQueue()];
+test("a message that is too large for a queue goes to the dead-letter queue, or else is dropped", async () => {
+  const [{ TopicArn, log }, letters] = [await newTopic(), await newQueue()];
   const queue = await newQueue("", { MaximumMessageSize: "1024" });
-  await subscribe(TopicArn, queue, { RedrivePolicy: JSON.stringify({ deadLetterTargetArn: queueArn(letters) }) });
+  await subscribe(TopicArn, queue, redriveTo(letters));
   const large = "x".repeat(2_000);
   const entries = [large, "small"].flatMap((text, at) => [
     [`PublishBatchRequestEntries.member.${at + 1}.Id`, `m${at}`],
@@ -166,7 +289,8 @@ test("a message that is too large for a queue goes to the dead-letter queue, or 
   expect(await bodiesIn(queue)).toEqual(["small"]);
   expect(await bodiesIn(letters)).toEqual([large]);
   await root.sqs("DeleteQueue", { QueueUrl: letters });
-  await expect(root.sns("Publish", { TopicArn, Message: large })).rejects.toThrow("MaximumMessageSize");
+  await root.sns("Publish", { TopicArn, Message: large });
+  expect(await findingsOn(log)).toContainEqual(expect.objectContaining(dropped("MaximumMessageSize")[0]));
 });
 
 test("a topic that is created again has no subscriptions", async () => {
@@ -189,14 +313,50 @@ test("a topic has at most 100 subscriptions, and a listing comes in pages", asyn
   expect(first + (await root.sns("ListSubscriptions", { NextToken: textOf(first, "NextToken") }))).toContain(last);
 });
 
-test("what Varve does not do is rejected, and a stored policy is logged", async () => {
+test("what Varve does not do is rejected, and an attribute without effect is stored and logged", async () => {
   const { TopicArn } = await newTopic();
   const set = (AttributeName: string, AttributeValue: string) =>
     root.sns("SetTopicAttributes", { TopicArn, AttributeName, AttributeValue });
-  await expect(set("KmsMasterKeyId", "alias/key")).rejects.toThrow("InvalidParameter: Varve does not support");
+  await expect(set("ArchivePolicy", '{"MessageRetentionPeriod":1}')).rejects.toThrow(
+    "InvalidParameter: Varve does not support",
+  );
   await expect(root.sns("Subscribe", { TopicArn, Protocol: "email", Endpoint: "a" })).rejects.toThrow("protocol sqs");
   await expect(root.sns("AddPermission", { TopicArn })).rejects.toThrow("not an action of SNS");
   await expect(root.sns("Publish", { TopicArn, Message: "x".repeat(262_145) })).rejects.toThrow("InvalidParameter");
-  await set("Policy", '{"Statement":[]}');
-  expect(stage.logs()).toContainEqual(expect.objectContaining({ kind: "SNS topic attribute", option: "Policy" }));
+  const inert = {
+    Policy: "{}",
+    KmsMasterKeyId: "alias/key",
+    TracingConfig: "Active",
+    SQSSuccessFeedbackSampleRate: "5",
+  };
+  for (const [option, value] of Object.entries(inert)) {
+    await set(option, value);
+    expect(await root.sns("GetTopicAttributes", { TopicArn })).toContain(`<key>${option}</key><value>${value}<`);
+    expect(stage.logs()).toContainEqual(expect.objectContaining({ kind: "SNS topic attribute", option }));
+  }
+});
+
+test("subscribing a missing queue with a reserved name needs write on the topic that it will get", async () => {
+  const { TopicArn, log } = await newTopic();
+  const subscriber = await userWith(["read", log], ["write", homeTopicOf(entryNameOf("sqs", "mqtt", "mqtt"))]);
+  expect(await subscribe(TopicArn, "mqtt", {}, subscriber)).toContain(TopicArn);
+});
+
+test.each(["holds", "grants"])("a group goes on after the death of the node that %s its lock", async (role) => {
+  const [{ TopicArn, log }, queue] = [await newTopic(".fifo"), await newQueue(".fifo")];
+  await subscribe(TopicArn, queue);
+  const leader = (await stage.run(stage.varve.admin.describeTopic(log))).partitions[0]!.leader!;
+  const [holder, survivor] = [1, 2, 3].filter((node) => node !== leader) as [number, number];
+  const input = (Message: string) => ({ TopicArn, Message, MessageGroupId: "g", MessageDeduplicationId: Message });
+  const records = stage.varve.consume(log, { from: "earliest" })[Symbol.asyncIterator]();
+  const logged = records.next();
+  await stage.settle();
+  const first = Promise.allSettled([root.connect(holder).callSns("Publish", input("first"))]);
+  await stage.run(logged);
+  const victim = role === "holds" ? holder : leader;
+  stage.kill(victim);
+  await root.sns("Publish", input("second"), survivor);
+  await stage.run(Promise.all([first, records.return?.(), stage.boot(victim)]));
+  await stage.world.runFor(5_000);
+  expect((await bodiesIn(queue)).at(-1)).toBe("second");
 });

@@ -1,0 +1,78 @@
+// Applies the Deny statements in the `Policy` of queues and SNS topics, while ACLs are enforced.
+
+import type { Named, ProtocolContext } from "@varve/gateway";
+import { featureLevels } from "@varve/model";
+import { SqsError, type SqsErrorType } from "../errors.ts";
+import { userArnOf } from "../queues/names.ts";
+import type { RecentFindings } from "../recent-findings.ts";
+import { compileDenies, type Denies, type PolicyRequest } from "./deny-statements.ts";
+
+/** An SQS queue or an SNS topic. */
+export type Resource = Named<{ readonly attributes: { readonly Policy?: string } }>;
+
+export interface Requester extends Pick<PolicyRequest, "sourceArn" | "isSecure"> {
+  readonly user: string;
+}
+
+export class Policies {
+  /** Without enforced ACLs a caller can be anyone, so policies are only stored. */
+  readonly areEnforced: boolean;
+  readonly #node: ProtocolContext["gateway"]["node"];
+  readonly #findings: RecentFindings;
+  /** Compiled policies, by the attributes that hold them. */
+  readonly #compiled = new WeakMap<object, Denies>();
+
+  constructor({ config, gateway }: ProtocolContext, findings: RecentFindings) {
+    this.areEnforced = config["access.control"] === "enforce";
+    this.#node = gateway.node;
+    this.#findings = findings;
+  }
+
+  /** Checks a policy that a client sets. @throws {SqsError} of this type, for a deny that Varve cannot evaluate. */
+  validate(policy: string | undefined, type: SqsErrorType): void {
+    const unsupported = policy && this.areEnforced && this.#hasLevel && compileDenies(policy).unsupported;
+    if (unsupported)
+      throw new SqsError(type, `Varve cannot apply a Deny in Policy with ${unsupported}; use a deny ACL`);
+  }
+
+  /** Reports in health a deny that it does not apply. @param action as in `sqs:SendMessage`. */
+  denies({ user, ...context }: Requester, action: string, resource: Resource): boolean {
+    const { attributes } = resource.attributes;
+    if (!this.areEnforced || !attributes.Policy) return false;
+    const compiled = this.#compiled.get(attributes) ?? compileDenies(attributes.Policy);
+    this.#compiled.set(attributes, compiled);
+    if (compiled.unsupported !== undefined)
+      this.#report(
+        resource,
+        `has a Deny with ${compiled.unsupported}, which is not applied`,
+        "replace it with a deny ACL",
+      );
+    const resourceArn = `arn:aws:${action.split(":")[0]}:::${resource.name}`;
+    const request = { ...context, action, resourceArn, userArn: userArnOf(user) };
+    if (!compiled.tests.some((test) => test(request))) return false;
+    if (this.#hasLevel) return true;
+    const what = `denies ${action} to ${user}, whose calls will fail from feature level ${featureLevels.policyDenies}`;
+    this.#report(resource, what, "if those calls should work, change the Policy before the level rises");
+    return false;
+  }
+
+  /** As `denies`. @throws {SqsError} AccessDenied */
+  require(requester: Requester, action: string, resource: Resource): void {
+    if (this.denies(requester, action, resource))
+      throw new SqsError("AccessDenied", `the Policy of ${resource.name} denies ${action} to ${requester.user}`);
+  }
+
+  get #hasLevel(): boolean {
+    return this.#node.featureLevel >= featureLevels.policyDenies;
+  }
+
+  #report({ id, name, topic }: Resource, what: string, next: string): void {
+    this.#findings.note(`${id} ${what}`, 1, () => ({
+      kind: "unapplied-deny",
+      severity: "warning",
+      what: `the Policy of ${name} ${what}`,
+      next,
+      resources: [{ type: "topic", name: topic }],
+    }));
+  }
+}
