@@ -34,7 +34,7 @@ export interface Part extends Stage {
   /** Prefixes of the paths that belong to the part, besides its tests and the test code that they import. */
   readonly paths: readonly string[];
   /** What `.ci/run` must install or start for this part, beyond what all stages get. */
-  readonly tool?: "containers" | "kubernetes" | "proxies";
+  readonly tool?: "containers" | "kubernetes" | "proxies" | "terraform";
 }
 
 /** The wall-clock limit of `.ci/run` without parts. It leaves 5 of CI's 30 minutes free. */
@@ -234,6 +234,15 @@ export const parts: readonly Part[] = [
     files: /^test\/system\/proxies\/|\/h2spec\.test/,
     paths: ["deploy/haproxy.cfg", "packages/transports/grpc/src/node/", "packages/transports/grpc/src/sessions/"],
     tool: "proxies",
+  },
+  {
+    name: "terraform",
+    tier: "system",
+    load: "processes",
+    budgetSeconds: 300,
+    files: /\/system\/terraform\//,
+    paths: ["packages/gateways/sqs/src/", "packages/gateways/sqs/test/system/terraform/"],
+    tool: "terraform",
   },
   {
     name: "node-faults",
