@@ -2,15 +2,16 @@
 //
 // The node cannot tell which of a closed consumer's jobs was the cause, so it counts a last delivery only if the
 // consumer held nothing else. To get there, it delivers a suspect alone. That lasts a bounded time, because a
-// consumer may need more jobs before it acknowledges any. If it crashes only on such a batch, nothing tells its jobs
-// apart, and in the end the limit applies to each.
+// consumer may need more jobs before it acknowledges any. If it crashes only on such a batch, separation.ts looks
+// for the cause. Where that cannot tell the jobs apart either, in the end the limit applies to each.
 
 import type { Clock, Timer } from "@varve/runtime";
 import type { Verdict } from "./contract.ts";
 import type { HeldJob, ReceivedJob } from "./held-job.ts";
 import { batchCrashesMax, isolationMsMin, rotationMs } from "./limits.ts";
 import type { QueueLoop } from "./queue-loop.ts";
-import { Suspect, type Suspects } from "./suspects.ts";
+import { Separation } from "./separation.ts";
+import { type Crash, Suspect, type Suspects } from "./suspects.ts";
 
 /** "abandon" is for a job that its consumer still held when it closed. */
 export type DeliveryEnd = Verdict | "abandon";
@@ -21,6 +22,8 @@ export interface IsolatedConsumer {
   readonly deliveryLimit: number;
   /** The delivery count from which an abandoned job is a suspect. At most `deliveryLimit`. */
   readonly suspectFrom: number;
+  /** Whether later jobs may overtake suspects. Only for a consumer that has an `Isolation` of its own. */
+  readonly allowsOvertaking?: boolean;
   wake(): void;
 }
 
@@ -29,7 +32,7 @@ interface Turn {
   readonly consumer: IsolatedConsumer;
   readonly timer: Timer;
   /** Undefined until it is delivered. */
-  readonly running: Suspect | undefined;
+  readonly running: { readonly suspect: Suspect; readonly location: HeldJob } | undefined;
 }
 
 /** Covers consumers that crash together. */
@@ -46,10 +49,12 @@ export class Isolation {
   #cautious: IsolatedConsumer | undefined;
   /** A turn has timed out, so the client runs long jobs or acknowledges in batches. It gets no further turn. */
   #isLifted = false;
-  /** The suspect whose long turn timed out, and until when a crash is due to the jobs that followed. */
-  #outlasted: { readonly suspect: Suspect; readonly untilMs: number } | undefined;
-  /** The jobs that are being abandoned were more than one. */
-  #hadNeighbours = false;
+  /** The suspect whose long turn timed out, when, and for how long a crash is due to the jobs that followed. */
+  #outlasted: { readonly suspect: Suspect; readonly atMs: number; readonly forMs: number } | undefined;
+  /** Takes over when a turn times out, if the consumer allows overtaking. */
+  #separation: Separation | undefined;
+  /** The crash whose jobs are being abandoned. */
+  #closing: { readonly crash: Crash; readonly wasAlone: boolean; readonly blamed: Suspect | undefined } | undefined;
 
   constructor(clock: Clock, suspects: Suspects) {
     this.#clock = clock;
@@ -58,6 +63,7 @@ export class Isolation {
 
   /** The part of the consumer's credit that it may use now. */
   limit(consumer: IsolatedConsumer, credit: number): number {
+    if (this.#separation !== undefined) this.#separation.hasCredit = credit > 0;
     const turn = this.#turn;
     if (turn === undefined) return this.#cautious === consumer ? Math.min(credit, 1) : credit;
     this.#withheld.add(consumer);
@@ -70,6 +76,10 @@ export class Isolation {
    * this call has taken it over.
    */
   admit(consumer: IsolatedConsumer, job: ReceivedJob): "deliver" | "decline" | "set-aside" {
+    if (this.#separation !== undefined && job.location.deliveryCount > 1) {
+      const known = this.#suspects.find(consumer.loop.groupId, job.location);
+      if (!this.#separation.admit(job.location, known)) return "set-aside";
+    }
     const suspect = this.#isLifted ? undefined : this.#suspectOf(consumer, job.location);
     this.#cautious = suspect && consumer;
     if (suspect === undefined) {
@@ -84,18 +94,20 @@ export class Isolation {
       this.#startTurn(consumer, isolationMsMin, undefined);
       return "set-aside";
     } else {
-      this.#startTurn(consumer, suspect.isolationMs, suspect);
+      const isCleared = consumer.allowsOvertaking && suspect.crashes[0]?.isExplained;
+      this.#startTurn(consumer, isCleared ? isolationMsMin : suspect.isolationMs, { suspect, location: job.location });
     }
     this.#unsettled += 1;
-    this.#hadNeighbours = false;
+    this.#closing = undefined;
     return "deliver";
   }
 
   /** Call once for each delivered job. @returns the verdict to store. */
   settle(consumer: IsolatedConsumer, location: HeldJob, end: DeliveryEnd): Verdict {
     const verdict = end === "abandon" ? this.#abandon(consumer, location) : end;
-    if (end !== "abandon" && end !== "return" && location.deliveryCount >= consumer.suspectFrom)
+    if (end !== "abandon" && end !== "return" && location.deliveryCount >= Math.min(2, consumer.suspectFrom))
       this.#suspects.delete(consumer.loop.groupId, location);
+    this.#separation?.settle(location);
     this.#unsettled -= 1;
     if (this.#unsettled > 0) return verdict;
     if (this.#turn?.running !== undefined) this.#endTurn();
@@ -105,6 +117,7 @@ export class Isolation {
 
   /** The consumer takes no more jobs. It may still settle those that it has. */
   leave(consumer: IsolatedConsumer): void {
+    this.#separation?.giveBack();
     this.#withheld.delete(consumer);
     if (this.#cautious === consumer) this.#cautious = undefined;
     if (this.#turn?.consumer === consumer) this.#endTurn();
@@ -117,34 +130,48 @@ export class Isolation {
   }
 
   #abandon({ loop, deliveryLimit, suspectFrom }: IsolatedConsumer, location: HeldJob): Verdict {
-    this.#hadNeighbours ||= this.#unsettled > 1;
+    if (this.#closing === undefined) {
+      const crash = { isExplained: false };
+      this.#closing = { crash, wasAlone: this.#unsettled === 1, blamed: this.#separation?.crashed(crash) };
+    }
+    const { crash, wasAlone, blamed } = this.#closing;
     const isLast = location.deliveryCount >= deliveryLimit;
-    if (isLast && (!this.#hadNeighbours || this.#crashesInBatches(this.#suspects.find(loop.groupId, location)))) {
+    const suspect = isLast ? this.#suspects.find(loop.groupId, location) : undefined;
+    const isCause = wasAlone || (suspect !== undefined && suspect === blamed);
+    if (isLast && (isCause || this.#crashesInBatches(suspect))) {
+      if (isCause) for (const each of [crash, ...(suspect?.crashes ?? [])]) each.isExplained = true;
       this.#suspects.delete(loop.groupId, location);
       return "release";
     }
-    if (location.deliveryCount + 1 >= suspectFrom) this.#suspects.add(loop.groupId, location);
+    // A separated suspect must get other neighbours next time, so these are remembered too.
+    if (location.deliveryCount + 1 >= suspectFrom || this.#separation !== undefined)
+      this.#suspects.add(loop.groupId, location, crash);
     return isLast ? "return" : "release";
   }
 
   /** Call once for each abandoned job. */
   #crashesInBatches(suspect: Suspect | undefined): boolean {
     const outlasted = this.#outlasted;
-    if (suspect === undefined || suspect !== outlasted?.suspect || this.#clock.monotonicMs() > outlasted.untilMs)
-      return false;
+    if (suspect === undefined || suspect !== outlasted?.suspect) return false;
+    const sinceMs = Math.max(outlasted.atMs, this.#separation?.widenedMs ?? outlasted.atMs);
+    if (this.#clock.monotonicMs() > sinceMs + outlasted.forMs) return false;
     suspect.batchCrashes += 1;
     return suspect.batchCrashes >= batchCrashesMax;
   }
 
-  #startTurn(consumer: IsolatedConsumer, durationMs: number, running: Suspect | undefined): void {
+  #startTurn(consumer: IsolatedConsumer, durationMs: number, running: Turn["running"]): void {
     this.#turn?.timer.cancel();
     this.#withheld.add(consumer);
     const timer = this.#clock.setTimer(durationMs, () => {
       this.#isLifted = this.#unsettled > 0;
       this.#cautious = undefined;
       if (running !== undefined && durationMs >= rotationMs)
-        this.#outlasted = { suspect: running, untilMs: this.#clock.monotonicMs() + durationMs / 2 };
-      if (running !== undefined) running.outlastedIsolation();
+        this.#outlasted = { suspect: running.suspect, atMs: this.#clock.monotonicMs(), forMs: durationMs / 2 };
+      if (this.#isLifted && consumer.allowsOvertaking) {
+        this.#separation = new Separation(this.#clock, consumer.loop.held, Math.min(durationMs / 4, isolationMsMin));
+        if (running !== undefined) this.#separation.admit(running.location, running.suspect);
+      }
+      if (running !== undefined) running.suspect.outlastedIsolation();
       else for (const suspect of this.#setAside.values()) suspect.hasHadTurn = false;
       this.#endTurn();
     });

@@ -39,3 +39,5 @@ export const rotationMs = 8_000;
 export const isolationMsMax = 3_600_000;
 /** Each takes a rotation, in which a job that kills its consumer on its own would have been found. */
 export const batchCrashesMax = 3;
+/** The suspects that a node sets aside for one consumer. Beyond that, it no longer keeps them apart. */
+export const separatedJobsMax = 1_000;

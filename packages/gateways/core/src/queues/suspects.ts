@@ -6,7 +6,20 @@
 import type { HeldJob } from "./held-job.ts";
 import { isolationMsMax, isolationMsMin, rotationMs, suspectsMax } from "./limits.ts";
 
+/** The crashes that are remembered for one suspect. */
+const crashesMax = 8;
+
+/** One closing of a consumer. The jobs that it held share this object. */
+export interface Crash {
+  /** One of the jobs has been blamed, so this crash is no evidence against the others. */
+  isExplained: boolean;
+}
+
 export class Suspect {
+  /** The latest crashes that the job was in, the newest first. */
+  crashes: readonly Crash[] = [];
+  /** The job's last crash in which it had no neighbour from the crash before. */
+  separatedCrash: Crash | undefined;
   /** How long its consumer gets no other job. */
   isolationMs: number = isolationMsMin;
   /** It has run alone for long without a crash, so the other suspects go first. */
@@ -36,12 +49,14 @@ export class Suspects {
   }
 
   /** Records that the job's consumer has closed. */
-  add(groupId: string, location: HeldJob): void {
+  add(groupId: string, location: HeldJob, crash: Crash): void {
     const key = keyOf(groupId, location);
     const known = this.#suspects.get(key);
     known?.abandoned();
     this.#suspects.delete(key);
-    this.#suspects.set(key, known ?? new Suspect());
+    const suspect = known ?? new Suspect();
+    suspect.crashes = [crash, ...suspect.crashes].slice(0, crashesMax);
+    this.#suspects.set(key, suspect);
     if (this.#suspects.size > suspectsMax) this.#suspects.delete(this.#suspects.keys().next().value!);
   }
 

@@ -35,7 +35,7 @@ test("a consumer that acks in batches gets its whole prefetch of last deliveries
     const consumer = await run(client.consume("q", { accepts: false }));
     let acked = 0;
     consumer.credit = () => 10 - (consumer.received.length - acked);
-    await pass(1_000);
+    await pass(2_000);
     for (; acked < all.length; consumer.handle.wake()) {
       await pass(200);
       expect(consumer.texts).toEqual(all.slice(0, acked + 10));
@@ -125,6 +125,51 @@ test("a message that kills a worker only in a full batch is dead-lettered in the
     expect(finished.length).toBeGreaterThanOrEqual(2);
     expect([...dead, ...finished, ...(await run(getAll(client, "q")))].sort()).toEqual(all.toSorted());
   }));
+
+test.each([
+  { batchSize: 2, poisonAt: 0, nodes: 1 },
+  { batchSize: 2, poisonAt: 1, nodes: 1 },
+  { batchSize: 2, poisonAt: 9, nodes: 1 },
+  { batchSize: 2, poisonAt: 25, nodes: 1 },
+  { batchSize: 5, poisonAt: 3, nodes: 1 },
+  { batchSize: 2, poisonAt: 5, nodes: 3 },
+])("a message that kills a batching worker leaves soon, and alone: %o", ({ batchSize, poisonAt, nodes }) =>
+  inExchangesWorld(nodes === 1 ? single : {}, async ({ open, run, pass }) => {
+    const client = await open(1);
+    await run(client.queue("dead"));
+    await run(client.queue("q", {}, { ...quorum, "x-delivery-limit": 3n, ...toDead }));
+    const innocent = numbered("m", 30);
+    await run(sendAll(client, "q", innocent.toSpliced(poisonAt, 0, "poison")));
+    const finished: string[] = [];
+    let crashes = 0;
+    const startWorker = async () => {
+      const connection = await open(1 + (crashes % nodes));
+      const consumer = await run(connection.consume("q", { accepts: false }));
+      consumer.credit = () => 10 - consumer.received.length;
+      return { connection, consumer };
+    };
+    let worker = await startWorker();
+    for (let nowMs = 0; nowMs < 20_000; nowMs += 100) {
+      await pass(100);
+      if (nowMs % 1_000 === 0) await run(client.publish("", "q", "later"));
+      const { texts, received, handle } = worker.consumer;
+      if (texts.length < batchSize) continue;
+      if (texts.includes("poison")) {
+        crashes += 1;
+        await run(worker.connection.session.close());
+        worker = await startWorker();
+        continue;
+      }
+      finished.push(...texts);
+      for (const { delivery } of received.splice(0)) delivery.settle("accept");
+      handle.wake();
+    }
+    expect(await run(getAll(client, "dead"))).toEqual(["poison"]);
+    expect(finished).toEqual(expect.arrayContaining(innocent));
+    // Each node learns of the suspects by itself.
+    expect(crashes).toBeLessThanOrEqual(4 + 3 * nodes);
+  }),
+);
 
 /** Requeues one message until it is gone, or 30 times. @returns its deliveries. */
 async function deliveriesOfPoison({ run }: ExchangesWorld, client: TestClient, queue: string): Promise<number> {

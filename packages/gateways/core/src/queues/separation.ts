@@ -1,0 +1,103 @@
+// Finds the job that kills a consumer which starts work only once it has several jobs.
+//
+// Delivering a suspect alone tells nothing about such a consumer. So the jobs of one crash are delivered apart from
+// each other, among other jobs. The innocent ones are acknowledged, and the cause crashes with different neighbours
+// each time. If the queue has too few other jobs, more and more jobs of one crash are delivered together.
+
+import type { Clock, Timer } from "@varve/runtime";
+import type { HeldJob } from "./held-job.ts";
+import type { HeldJobs } from "./held-jobs.ts";
+import { separatedJobsMax } from "./limits.ts";
+import type { Crash, Suspect } from "./suspects.ts";
+
+/** Keeps apart the suspects of one consumer. */
+export class Separation {
+  /** Whether the consumer had credit when it was last asked. Without credit, it is not waiting for more jobs. */
+  hasCredit = true;
+  /** When the consumer was last allowed more jobs of one crash. Monotonic. */
+  widenedMs: number = Number.NEGATIVE_INFINITY;
+  readonly #clock: Clock;
+  readonly #held: HeldJobs;
+  readonly #waitMs: number;
+  /** The suspects that the consumer holds, each with the crash that it was last in. */
+  readonly #running = new Map<HeldJob, { readonly suspect: Suspect; readonly crash: Crash }>();
+  /** How many running jobs each crash has. No entry is 0. */
+  readonly #counts = new Map<Crash, number>();
+  /** Suspects that the node keeps locked, so that it can acquire the jobs behind them. */
+  readonly #setAside = new Map<HeldJob, Crash>();
+  #jobsPerCrashMax = 1;
+  #timer: Timer | undefined;
+
+  /** @param waitMs how long jobs stay set aside while the consumer settles no other job of their crash. */
+  constructor(clock: Clock, held: HeldJobs, waitMs: number) {
+    this.#clock = clock;
+    this.#held = held;
+    this.#waitMs = waitMs;
+  }
+
+  /** @returns true if the job may be delivered, after which `settle` must follow. Otherwise it is set aside. */
+  admit(location: HeldJob, suspect: Suspect | undefined): boolean {
+    const crash = suspect?.crashes[0];
+    if (suspect === undefined || crash === undefined || crash.isExplained) return true;
+    const count = this.#counts.get(crash) ?? 0;
+    if (count < this.#jobsPerCrashMax) {
+      this.#running.set(location, { suspect, crash });
+      this.#counts.set(crash, count + 1);
+      return true;
+    }
+    this.#setAside.set(location, crash);
+    if (this.#setAside.size >= separatedJobsMax) {
+      this.#jobsPerCrashMax = Number.POSITIVE_INFINITY;
+      this.#restartTimer(0);
+    } else if (this.#timer === undefined) this.#restartTimer(this.#waitMs);
+    return false;
+  }
+
+  /** Lets the next job of the same crash follow a settled one. */
+  settle(location: HeldJob): void {
+    const crash = this.#running.get(location)?.crash;
+    if (crash === undefined) return;
+    this.#running.delete(location);
+    const count = this.#counts.get(crash)! - 1;
+    if (count === 0) this.#counts.delete(crash);
+    else this.#counts.set(crash, count);
+    for (const [next, nextCrash] of this.#setAside) {
+      if (nextCrash !== crash) continue;
+      this.#setAside.delete(next);
+      this.#held.settle(next, "return");
+      return this.#restartTimer(this.#waitMs);
+    }
+  }
+
+  /**
+   * Records a crash, before its jobs are settled. A new neighbour may have caused one crash, so a suspect is blamed
+   * only for its second.
+   * @returns the suspect to blame, if there is exactly one.
+   */
+  crashed(crash: Crash): Suspect | undefined {
+    if (this.#running.size > this.#counts.size) return undefined;
+    const suspects = [...this.#running.values()].map(({ suspect }) => suspect);
+    const repeated = suspects.filter(({ separatedCrash }) => separatedCrash?.isExplained === false);
+    for (const suspect of suspects) suspect.separatedCrash = crash;
+    return repeated.length === 1 ? repeated[0] : undefined;
+  }
+
+  /** Returns the jobs that are set aside to the queue. */
+  giveBack(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    for (const location of this.#setAside.keys()) this.#held.settle(location, "return");
+    this.#setAside.clear();
+  }
+
+  #restartTimer(delayMs: number): void {
+    this.#timer?.cancel();
+    this.#timer = this.#clock.setTimer(delayMs, () => {
+      if (this.hasCredit && this.#setAside.size > 0) {
+        this.#jobsPerCrashMax *= 2;
+        this.widenedMs = this.#clock.monotonicMs();
+      }
+      this.giveBack();
+    });
+  }
+}
