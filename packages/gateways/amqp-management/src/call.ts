@@ -27,10 +27,19 @@ export class Status {
   }
 }
 
+/** The response of a health check that has failed, which is a 503. */
+export class FailedCheck {
+  readonly json: object;
+
+  constructor(json: object) {
+    this.json = json;
+  }
+}
+
 export interface Route {
   /** The query parameters that it takes. A GET also takes `columns`. */
   readonly query?: readonly string[];
-  /** Each `*` in the path is passed as an argument. @returns the response's JSON, or a `Status`. */
+  /** Each `*` in the path is passed as an argument. @returns the response's JSON, a `Status` or a `FailedCheck`. */
   handle(call: Call, ...segments: string[]): unknown;
 }
 

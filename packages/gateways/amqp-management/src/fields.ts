@@ -66,6 +66,19 @@ export class Fields {
     throw new RestError(400, `${name} must be a number`);
   }
 
+  /** A whole number from 0 to `max`. RabbitMQ also takes its digits as a string. */
+  count(name: string, max: number = Number.MAX_SAFE_INTEGER): number | undefined {
+    const value = this.#values[name] ?? undefined;
+    if (value === undefined) return undefined;
+    if (typeof value !== "object" && /^\d+$/.test(String(value)) && Number(value) <= max) return Number(value);
+    throw new RestError(400, `${name} must be a whole number from 0 to ${max}`);
+  }
+
+  /** A nested object, which is empty if it is absent. */
+  object(name: string): Fields {
+    return new Fields(JSON.parse(this.json(name)), name);
+  }
+
   /** A list, or one string with commas. */
   words(name: string): string[] | undefined {
     const value = this.#values[name] ?? undefined;

@@ -13,3 +13,11 @@ export const columnsMax = 100;
 export const countsInFlightMax = 16;
 /** A rate is the average since a request that was at least this long ago. */
 export const rateIntervalMs = 5_000;
+/** How long the overview waits for its queue totals. */
+export const totalsMsMax = 1_000;
+/** The samples of one queue's length that a node keeps. */
+export const lengthSamplesMax = 60;
+/** The messages that one request gets from a queue. */
+export const messagesPerGetMax = 500;
+/** The same in bytes. The last message may exceed it. */
+export const bytesPerGetMax = 4_194_304;

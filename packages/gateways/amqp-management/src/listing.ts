@@ -52,17 +52,22 @@ export function pageOf(
   return new Page(items, { ...pages, item_count: items.length, filtered_count: filtered, total_count: total });
 }
 
-/** @param describe is called for the items of the page only. */
+/**
+ * @param describe is called for the items of the page only, unless they are sorted by one of `numericFields`.
+ * @param numericFields the fields of a description that `sort` may name.
+ */
 export async function listNamed<Item extends { readonly virtualHost: string; readonly name: string }>(
   call: Call,
   all: readonly Item[],
   describe: (items: readonly Item[]) => readonly object[] | Promise<readonly object[]>,
+  numericFields: readonly string[] = [],
 ): Promise<Page | readonly object[]> {
   const range = rangeOf(call);
   const search = call.query.get("name") ?? "";
   const sort = call.query.get("sort") || "vhost";
-  if (sort !== "name" && sort !== "vhost") throw new RestError(400, "sort must be name or vhost");
-  const pattern = flagOf(call, "use_regex") ? compilePattern(`(?i)${search}`) : undefined;
+  const sorts = ["name", "vhost", ...numericFields];
+  if (!sorts.includes(sort)) throw new RestError(400, `sort must be ${sorts.join(" or ")}`);
+  const pattern = flagOf(call, "use_regex") ? compilePattern(search, "(?i)") : undefined;
   const lowered = search.toLowerCase();
   const kept: [key: string, Item][] = [];
   await forEachInSlices(call.context.gateway.ports.clock, all, (item) => {
@@ -73,6 +78,14 @@ export async function listNamed<Item extends { readonly virtualHost: string; rea
   checkRange(range, kept.length);
   const direction = flagOf(call, "sort_reverse") ? -1 : 1;
   kept.sort(([one], [other]) => (one < other ? -direction : direction));
+  if (numericFields.includes(sort)) {
+    if (kept.length > listedItemsMax)
+      throw new RestError(400, `at most ${listedItemsMax} items can be sorted by ${sort}; filter them by name`);
+    const numberOf = (item: object) => (item as Record<string, number>)[sort] ?? 0;
+    const described = await describe(kept.map(([, item]) => item));
+    const sorted = described.toSorted((one, other) => direction * (numberOf(one) - numberOf(other)));
+    return pageOf(range, sorted.slice(range.skip, range.skip + range.limit), kept.length, all.length);
+  }
   const items = kept.slice(range.skip, range.skip + range.limit).map(([, item]) => item);
   return pageOf(range, await describe(items), kept.length, all.length);
 }

@@ -12,7 +12,7 @@ import {
   RouteTable,
 } from "@varve/listener";
 import { ClusterError, type ErrorCode } from "@varve/model";
-import { type Call, type Routes, Status } from "./call.ts";
+import { type Call, FailedCheck, type Routes, Status } from "./call.ts";
 import { Fields } from "./fields.ts";
 import { requestBytesMax, requestsPerUserMax } from "./limits.ts";
 import { jsonOf } from "./listing.ts";
@@ -21,6 +21,8 @@ import { clusterRoutes } from "./routes/cluster.ts";
 import { connectionRoutes } from "./routes/connections.ts";
 import { definitionRoutes } from "./routes/definitions.ts";
 import { exchangeRoutes } from "./routes/exchanges.ts";
+import { healthRoutes } from "./routes/health.ts";
+import { messageRoutes } from "./routes/messages.ts";
 import { policyRoutes } from "./routes/policies.ts";
 import { queueRoutes } from "./routes/queues.ts";
 import { userRoutes } from "./routes/users.ts";
@@ -36,6 +38,8 @@ export const routes: Routes = {
   ...connectionRoutes,
   ...userRoutes,
   ...definitionRoutes,
+  ...messageRoutes,
+  ...healthRoutes,
 };
 
 const table = new RouteTable(routes);
@@ -117,7 +121,8 @@ async function respond(
   const result = await route.handle({ context, session, management, query, headers, body, signal }, ...wildcards);
   if (result instanceof Status)
     return { status: result.code, headers: result.location ? { location: result.location } : {} };
-  return { status: 200, headers: { "content-type": "application/json" }, body: jsonOf(result, query.get("columns")) };
+  const [status, json] = result instanceof FailedCheck ? [503, result.json] : [200, result];
+  return { status, headers: { "content-type": "application/json" }, body: jsonOf(json, query.get("columns")) };
 }
 
 /** @throws the error, if it is unexpected. */

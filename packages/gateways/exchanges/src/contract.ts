@@ -85,13 +85,23 @@ export interface Subscriber {
   /** The consumer has ended: its queue was deleted ("not-found"), or it may or can no longer read it. */
   cancelled(error: ExchangeError): void;
   /**
-   * A delivery has outlasted its queue's `x-consumer-timeout`, perhaps after the consumer was cancelled. Give back all
+   * A delivery has outlasted its `x-consumer-timeout`, perhaps after the consumer was cancelled. Give back all
    * deliveries. Without this method, the consumer is cancelled with the error.
    */
   timedOut?(error: ExchangeError): void;
 }
 
+/** What the management API shows of an AMQP 0-9-1 consumer. */
+export interface ConsumerDetails {
+  readonly tag: string;
+  readonly channel: number;
+  readonly needsAcks: boolean;
+  /** 0 for no limit. */
+  readonly prefetch: number;
+}
+
 export interface ConsumerOptions {
+  readonly details?: ConsumerDetails | undefined;
   /** No other consumer may have the queue. */
   readonly isExclusive?: boolean | undefined;
   /** A JMS message selector. Other messages stay in the queue. */
@@ -102,7 +112,10 @@ export interface ConsumerOptions {
   readonly followsGroups?: boolean | undefined;
   /** Reads the ready messages, and later ones, without taking them. `settle` does nothing. */
   readonly isBrowser?: boolean | undefined;
-  /** RabbitMQ's. A stream reads those that start with `x-stream-`; `x-priority` is given as `priority`. */
+  /**
+   * RabbitMQ's consumer arguments. `x-consumer-timeout` overrides the queue's, a stream reads those that start with
+   * `x-stream-`, and `x-priority` is given as `priority`.
+   */
   readonly arguments?: HeaderTable | undefined;
   /** Of a stream, the messages that it gets. */
   readonly matches?: ((message: Message) => boolean) | undefined;

@@ -3,6 +3,7 @@
 import { nodeNameOf, rabbitMqVersion } from "@varve/gateway-exchanges";
 import { featureLevels } from "@varve/model";
 import type { Call, Routes } from "../call.ts";
+import { queueTotalsOf } from "../queue-counts.ts";
 
 export const clusterRoutes: Routes = {
   "GET /overview": overview,
@@ -22,7 +23,8 @@ export const clusterRoutes: Routes = {
 };
 
 /** The totals count what the caller may see. */
-async function overview({ context, management }: Call): Promise<object> {
+async function overview(call: Call): Promise<object> {
+  const { context, management } = call;
   const queues = await management.list("queue", undefined);
   return {
     product_name: "Varve",
@@ -32,6 +34,7 @@ async function overview({ context, management }: Call): Promise<object> {
     cluster_name: context.clusterId,
     node: nodeNameOf(context.gateway.nodeId),
     disable_stats: false,
+    queue_totals: await queueTotalsOf(call, queues),
     object_totals: {
       queues: queues.length,
       exchanges: (await management.list("exchange", undefined)).length,

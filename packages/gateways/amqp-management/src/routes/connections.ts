@@ -1,7 +1,9 @@
-// The routes of AMQP connections.
+// The routes of AMQP connections and their consumers.
 
-import { type ListedConnection, type Management, nodeNameOf } from "@varve/gateway-exchanges";
+import { type ListedConnection, type ListedConsumer, type Management, nodeNameOf } from "@varve/gateway-exchanges";
+import { RestError } from "@varve/listener";
 import { type Call, found, type Routes, Status } from "../call.ts";
+import { listedItemsMax } from "../limits.ts";
 import { checkRange, pageOf, pageParameters, rangeOf } from "../listing.ts";
 
 type Selection = Parameters<Management["connections"]["list"]>[0];
@@ -15,7 +17,35 @@ export const connectionRoutes: Routes = {
   "DELETE /connections/username/*": (call: Call, user: string) => close(call, { user }).then(() => new Status()),
   "DELETE /connections/*": async (call: Call, name: string) =>
     found((await close(call, { name })) > 0 ? new Status() : undefined),
+  "GET /consumers": listConsumers,
+  "GET /consumers/*": listConsumers,
 };
+
+async function listConsumers({ management }: Call, virtualHost?: string): Promise<object[]> {
+  if (virtualHost !== undefined) management.virtualHosts.get(virtualHost);
+  const consumers = await management.connections.consumers({ virtualHost }, listedItemsMax + 1);
+  if (consumers.length > listedItemsMax)
+    throw new RestError(400, `the listing has more than ${listedItemsMax} items; ask for one vhost`);
+  return consumers.filter((each) => management.queue(each.virtualHost, each.queue) !== undefined).map(consumerJson);
+}
+
+function consumerJson(consumer: ListedConsumer): object {
+  const { details, user } = consumer;
+  return {
+    queue: { name: consumer.queue, vhost: consumer.virtualHost },
+    consumer_tag: details?.tag ?? "",
+    ack_required: details?.needsAcks,
+    prefetch_count: details?.prefetch,
+    exclusive: consumer.isExclusive,
+    active: consumer.isActive,
+    channel_details: {
+      connection_name: consumer.connection,
+      node: nodeNameOf(consumer.nodeId),
+      number: details?.channel,
+      user,
+    },
+  };
+}
 
 async function list(call: Call, selection: Selection): Promise<unknown> {
   const range = rangeOf(call);

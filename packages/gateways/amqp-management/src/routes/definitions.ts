@@ -12,6 +12,9 @@ import { policyJson, putPolicy } from "./policies.ts";
 import { putQueue, queueDefinitionOf } from "./queues.ts";
 import { hostJson, putHost } from "./virtual-hosts.ts";
 
+/** The global parameters that only describe the cluster that an export comes from. */
+const clusterLabels = ["cluster_name", "cluster_tags", "internal_cluster_id"];
+
 export const definitionRoutes: Routes = {
   "GET /definitions": exportAll,
   "GET /definitions/*": exportAll,
@@ -50,7 +53,13 @@ async function exportAll(call: Call, virtualHost?: string): Promise<object> {
 async function importAll(call: Call, onlyHost?: string): Promise<Status> {
   const { body, signal } = call;
   const sections = ["policies", "exchanges", "queues", "bindings", ...(onlyHost === undefined ? ["vhosts"] : [])];
-  body.only(...sections, "rabbit_version", "rabbitmq_version", "product_name", "product_version");
+  body.only(...sections, "global_parameters", "rabbit_version", "rabbitmq_version", "product_name", "product_version");
+  for (const parameter of body.list("global_parameters")) {
+    const name = parameter.required("name");
+    if (!clusterLabels.includes(name))
+      throw new RestError(400, `the global parameter '${name.slice(0, 100)}' is not supported`);
+    call.context.gateway.ignoredOptions.warn("amqp", "global parameter", name);
+  }
   const each = async (section: string, put: (virtualHost: string, fields: Fields) => Promise<unknown>) => {
     for (const fields of body.list(section)) {
       signal.throwIfAborted();

@@ -4,23 +4,21 @@ import { argumentsJson, nodeNameOf, type QueueEntry } from "@varve/gateway-excha
 import { RestError } from "@varve/listener";
 import { type Call, flagOf, found, type Route, type Routes, Status } from "../call.ts";
 import type { Fields } from "../fields.ts";
-import { countsInFlightMax } from "../limits.ts";
+import { lengthDetailsOf } from "../length-samples.ts";
 import { listingParameters, listNamed } from "../listing.ts";
+import { mapQueues } from "../queue-counts.ts";
 import { messageStatsOf } from "../rates.ts";
 
-const statsParameters = ["disable_stats", "enable_queue_totals"];
+const statsParameters = ["disable_stats", "enable_queue_totals", "lengths_age", "lengths_incr"];
+const lengthFields = ["messages", "messages_ready", "messages_unacknowledged"];
 
 const listQueues: Route = {
   query: [...listingParameters, ...statsParameters],
   async handle(call, virtualHost?: string) {
-    return listNamed(call, await call.management.list("queue", virtualHost), async (queues) => {
-      const described: object[] = [];
-      for (let at = 0; at < queues.length && !call.signal.aborted; at += countsInFlightMax)
-        described.push(
-          ...(await Promise.all(queues.slice(at, at + countsInFlightMax).map((queue) => queueJson(call, queue)))),
-        );
-      return described;
-    });
+    const describe = (queues: readonly QueueEntry[]) =>
+      mapQueues(queues, call.signal, (queue) => queueJson(call, queue));
+    const numericFields = ["consumers", ...(wantsFigures(call) ? lengthFields : [])];
+    return listNamed(call, await call.management.list("queue", virtualHost), describe, numericFields);
   },
 };
 
@@ -85,11 +83,15 @@ export function queueDefinitionOf({ management }: Call, queue: QueueEntry): obje
   };
 }
 
+function wantsFigures(call: Call): boolean {
+  return !flagOf(call, "disable_stats") || flagOf(call, "enable_queue_totals");
+}
+
 async function queueJson(call: Call, queue: QueueEntry): Promise<object> {
   const { management, context } = call;
   const { type, nodeId, replicas, appliedPolicy } = management.describeQueue(queue);
   const hasStats = !flagOf(call, "disable_stats");
-  const figures = hasStats || flagOf(call, "enable_queue_totals") ? await management.figuresOf(queue) : undefined;
+  const figures = wantsFigures(call) ? await management.figuresOf(queue) : undefined;
   const node = nodeId === undefined ? undefined : nodeNameOf(nodeId);
   return {
     ...queueDefinitionOf(call, queue),
@@ -105,6 +107,7 @@ async function queueJson(call: Call, queue: QueueEntry): Promise<object> {
     messages: figures && figures.ready + figures.unacked,
     messages_ready: figures?.ready,
     messages_unacknowledged: figures?.unacked,
+    ...(figures && lengthDetailsOf(call, queue, figures)),
     message_stats:
       hasStats && figures?.totals
         ? messageStatsOf(queue, figures.totals, context.gateway.ports.clock.monotonicMs())

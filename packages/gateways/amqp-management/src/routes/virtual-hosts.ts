@@ -18,6 +18,20 @@ export const hostRoutes: Routes = {
   "PUT /vhosts/*": async (call: Call, name: string) => new Status(await putHost(call, name, call.body)),
   "DELETE /vhosts/*": (call: Call, name: string) =>
     call.management.virtualHosts.delete(name, () => revokePermissions(call, name)).then(() => new Status()),
+  // No virtual host has limits. Terraform reads them with each host, and takes a 404 for a deleted host.
+  "GET /vhost-limits": () => [],
+  "GET /vhost-limits/*": ({ management }: Call, name: string) => {
+    management.virtualHosts.get(name);
+    return [];
+  },
+  "PUT /vhost-limits/*/*": ({ management }: Call, name: string) => {
+    management.virtualHosts.get(name);
+    throw new RestError(400, "a virtual host takes no limits; give its users quotas");
+  },
+  "DELETE /vhost-limits/*/*": ({ management }: Call, name: string) => {
+    management.virtualHosts.get(name);
+    return new Status();
+  },
 };
 
 export function hostJson({ management }: Call, name: string): object {

@@ -105,6 +105,20 @@ test("permissions for a virtual host let a user declare and connect there, and n
   ]);
 });
 
+test("alarms need a right on the cluster, and messages the rights that AMQP asks for", async () => {
+  expect((await root("GET /health/checks/alarms")).status).toBe(200);
+  await statusesOf(root, ["PUT /users/writer", { password }], ["PUT /permissions/secret/writer", { ...all, read: "" }]);
+  expect(
+    await statusesOf(
+      managementClient(stage, 1, "writer"),
+      "GET /health/checks/alarms",
+      "GET /aliveness-test/secret",
+      ["POST /exchanges/secret/secret/publish", { routing_key: "", payload: "a", payload_encoding: "string" }],
+      ["POST /queues/secret/secret/get", { ackmode: "ack_requeue_true" }],
+    ),
+  ).toEqual([401, 200, 200, 401]);
+});
+
 test("what ACLs cannot express is rejected", async () => {
   expect(
     await statusesOf(

@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import { superUser } from "../../../../../test/sim/security/plan.ts";
 import { password, Stage } from "../../../../../test/support/protocols/stage.ts";
 import { type Amqp10Client, amqp10, map, symbol } from "../../../amqp/test/v10/driver.ts";
+import { amqp091, consumeFrame } from "../../../amqp/test/v091/driver.ts";
 import { stomp } from "../../../stomp/test/driver.ts";
 import { managementClient, statusesOf } from "../driver.ts";
 
@@ -56,6 +57,11 @@ test("a virtual host with another gateway's prefix takes no permission", async (
   expect(grant).toMatchObject({ status: 400, json: { reason: expect.stringContaining("another gateway") } });
 });
 
+test("below the level a policy takes no lookahead, which an older node cannot compile", async () => {
+  const put = await asRoot()("PUT /policies/%2F/p", { pattern: "^(?!a)", definition: { "max-length": 5 } });
+  expect(put).toMatchObject({ status: 400, json: { reason: expect.stringContaining("feature level 7") } });
+});
+
 test("after the upgrade, the virtual hosts that exist keep working", async () => {
   await stage.stop(1);
   await stage.run(stage.boot(1, { "feature.level.max": featureLevels.virtualHostRights }));
@@ -78,6 +84,14 @@ test("a user opens only the virtual hosts in which it has a right", async () => 
 test("a user without any ACL gets no server-named queue in the default virtual host", async () => {
   const { errors } = await stage.subscriber(stomp, "news", { user: stranger });
   expect(errors).toEqual([expect.stringContaining("lacks any permission")]);
+});
+
+test("a user without any ACL gets no direct reply-to queue", async () => {
+  const client = await stage.dial(amqp091);
+  await client.logIn({ user: stranger, password });
+  client.send(consumeFrame("amq.rabbitmq.reply-to", {}, true));
+  await stage.settle();
+  expect(client.errors).toEqual([expect.stringContaining("lacks any permission")]);
 });
 
 test("a new virtual host gets neither a twin's prefix nor another gateway's", async () => {

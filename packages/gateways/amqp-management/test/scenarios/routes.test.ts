@@ -212,7 +212,7 @@ test.each<[string, unknown, number, string]>([
   ["GET /queues?page=0", "", 400, "at least 1"],
   ["GET /queues?page=99", "", 400, "page_out_of_range"],
   ["GET /queues?name=(&use_regex=true", "", 400, "RE2"],
-  ["GET /queues?lengths_age=60", "", 400, "'lengths_age'"],
+  ["GET /queues?msg_rates_age=60", "", 400, "'msg_rates_age'"],
   ["GET /queues/%zz", "", 400, "percent escape"],
   ["GET /queues/nowhere", "", 404, "no vhost"],
   ["GET /shovels", "", 404, "Not Found"],

@@ -94,8 +94,10 @@ export class Consuming {
       failure: undefined,
     };
     if (method.noLocal) this.#context.warnIgnored("consumer flag", "no-local");
+    const prefetch = consumer.prefetch === unlimited ? 0 : consumer.prefetch;
+    const details = { tag, channel: this.#channel, needsAcks: consumer.needsAcks, prefetch };
     account.take(endpointBytes);
-    consumer.source = await this.#openSource(queue, consumer, optionsOf(method)).catch((error) => {
+    consumer.source = await this.#openSource(queue, consumer, { ...optionsOf(method), details }).catch((error) => {
       account.release(endpointBytes);
       throw error;
     });

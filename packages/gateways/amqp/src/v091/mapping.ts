@@ -1,6 +1,12 @@
 // Turns published content into the shared model's message, and a message into the properties of a delivery.
 
-import type { Death, HeaderTable, HeaderValue, Message, MessageProperties } from "@varve/gateway-exchanges";
+import {
+  type Death,
+  deathHeaders,
+  type HeaderTable,
+  type Message,
+  type MessageProperties,
+} from "@varve/gateway-exchanges";
 import { AmqpError, preconditionFailed } from "./errors.ts";
 import { frameBytesMax } from "./limits.ts";
 import { type ContentProperties, changeProperties, encodeProperties, readProperties } from "./properties.ts";
@@ -137,30 +143,4 @@ function checked(bytes: Uint8Array): ContentProperties | undefined {
     if (error instanceof AmqpError) return undefined;
     throw error;
   }
-}
-
-function deathHeaders(deaths: readonly Death[]): [string, HeaderValue][] {
-  const [last] = deaths;
-  if (last === undefined) return [];
-  const first = deaths.reduce((earliest, death) => (death.firstTimeMs <= earliest.firstTimeMs ? death : earliest));
-  const summary = (prefix: string, death: Death) =>
-    (["exchange", "queue", "reason"] as const).map((field): [string, string] => [prefix + field, death[field]]);
-  return [
-    ["x-death", { kind: "list", items: deaths.map(deathTable) }],
-    ...summary("x-first-death-", first),
-    ...summary("x-last-death-", last),
-  ];
-}
-
-function deathTable(death: Death): HeaderValue {
-  const entries: [string, HeaderValue][] = [
-    ["count", BigInt(death.count)],
-    ["reason", death.reason],
-    ["queue", death.queue],
-    ["time", { kind: "timestamp", ms: death.firstTimeMs }],
-    ["exchange", death.exchange],
-    ["routing-keys", { kind: "list", items: death.routingKeys }],
-  ];
-  if (death.ttlMs !== undefined) entries.push(["original-expiration", String(death.ttlMs)]);
-  return { kind: "table", entries };
 }

@@ -23,9 +23,18 @@ const method = (channel: number, classId: number, methodId: number, ...fields: s
 const [ticket, noTable, lastQueue] = [short(0), long(0), shortString("")];
 const frameMax = 131_072;
 
-export function consumeFrame(queue: string, textArguments: Readonly<Record<string, string>>): string {
+export function consumeFrame(queue: string, textArguments: Readonly<Record<string, string>>, noAck = false): string {
   const entries = Object.entries(textArguments).map(([name, text]) => `${shortString(name)}S${longString(text)}`);
-  return method(1, 60, 20, ticket, shortString(queue), shortString(""), "\0", longString(entries.join("")));
+  return method(
+    1,
+    60,
+    20,
+    ticket,
+    shortString(queue),
+    shortString(""),
+    noAck ? "\x02" : "\0",
+    longString(entries.join("")),
+  );
 }
 
 class Fields {

@@ -8,7 +8,9 @@ import {
   type ConnectionsRequest,
   type ConnectionsResponse,
   connectionsService,
+  consumersService,
   type ListedConnection,
+  type ListedConsumer,
 } from "../session/directory.ts";
 import type { Model } from "../topology/model.ts";
 import { callJson } from "../topology/node-calls.ts";
@@ -45,6 +47,22 @@ export class Connections {
     return { selected, connections };
   }
 
+  /** The consumers of the selected connections, in the order of `list`. */
+  async consumers(selection: ConnectionSelection, limit: number): Promise<ListedConsumer[]> {
+    const allowed = this.#within("describe", selection);
+    const found: ListedConsumer[] = [];
+    for (const nodeId of this.#model.context.gateway.links.liveNodes().toSorted((one, other) => one - other)) {
+      const start = found.length;
+      while (found.length < limit) {
+        const request = { ...allowed, skip: found.length - start, limit: limit - found.length };
+        const page = await this.#call<ListedConsumer[]>(nodeId, consumersService, request);
+        if (!page?.length) break;
+        found.push(...page);
+      }
+    }
+    return found;
+  }
+
   /** @returns how many it has closed. */
   async close(selection: ConnectionSelection, reason: string): Promise<number> {
     const allowed = this.#within("alter", selection);
@@ -60,13 +78,16 @@ export class Connections {
   }
 
   async #ask(nodeId: NodeId, request: ConnectionsRequest): Promise<ConnectionsResponse> {
+    return (await this.#call<ConnectionsResponse>(nodeId, connectionsService, request)) ?? none;
+  }
+
+  async #call<Response>(nodeId: NodeId, service: string, request: ConnectionsRequest): Promise<Response | undefined> {
     const { tasks, context } = this.#model;
-    const call = (signal: AbortSignal) =>
-      callJson<ConnectionsResponse>(context.gateway.links, nodeId, connectionsService, request, signal);
+    const call = (signal: AbortSignal) => callJson<Response>(context.gateway.links, nodeId, service, request, signal);
     try {
-      return (await tasks.run(`reach node ${nodeId}`, call, callMsMax)) ?? none;
+      return await tasks.run(`reach node ${nodeId}`, call, callMsMax);
     } catch (error) {
-      if (error instanceof ExchangeError) return none;
+      if (error instanceof ExchangeError) return undefined;
       throw error;
     }
   }

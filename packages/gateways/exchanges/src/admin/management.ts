@@ -59,9 +59,20 @@ export class Management {
     if (virtualHost !== defaultVirtualHost) this.#model.hostRights.require(this.#caller, virtualHost);
     if (!this.#model.state.hasVirtualHost(virtualHost))
       throw new ExchangeError("not-found", `no vhost '${virtualHost}'`);
-    const options = { hold: () => () => {}, lost() {} };
+    // A request has no connection to pause, so a quota delays its response.
+    const holds: Promise<void>[] = [];
+    const hold = () => {
+      const { promise, resolve } = Promise.withResolvers<void>();
+      holds.push(promise);
+      return () => resolve();
+    };
+    const options = { hold, lost() {} };
     const session = await exchangesOf(this.#model.context).open(this.#caller, virtualHost, options);
-    return work(session).finally(() => session.close());
+    try {
+      return await work(session);
+    } finally {
+      await Promise.all([session.close(), ...holds]);
+    }
   }
 
   /** The names of those that the caller may see, sorted. */

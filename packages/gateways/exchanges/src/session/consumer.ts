@@ -4,9 +4,11 @@ import type { Clock } from "@varve/runtime";
 import type { Consumer, ConsumerOptions, Delivery, Subscriber } from "../contract.ts";
 import { ExchangeError } from "../errors.ts";
 import type { Message } from "../message/message.ts";
+import { consumerTimeoutOf } from "../topology/arguments.ts";
 import type { Queue } from "../topology/contract.ts";
 import type { Claimant } from "./claims.ts";
 import type { Deliveries } from "./deliveries.ts";
+import type { ConsumerStatus } from "./directory.ts";
 import type { LocalConsumer, LocalConsumers } from "./local-consumers.ts";
 import { closedError } from "./queues.ts";
 
@@ -25,6 +27,8 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant, LocalCon
   readonly hasSelector: boolean;
   readonly #host: ConsumerHost;
   readonly #queue: Queue;
+  readonly #timeoutMs: number | undefined;
+  readonly #details: ConsumerOptions["details"];
   readonly #subscriber: Subscriber;
   readonly #leave: (hasConsumed: boolean) => Promise<void>;
   readonly #awaitReturns: ((signal: AbortSignal) => Promise<void>) | undefined;
@@ -57,6 +61,8 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant, LocalCon
     this.hasSelector = options.selector !== undefined;
     this.#host = host;
     this.#queue = queue;
+    this.#timeoutMs = consumerTimeoutOf(options.arguments) ?? queue.rules.consumerTimeoutMs;
+    this.#details = options.details;
     this.#subscriber = subscriber;
     this.#leave = leave;
     this.#awaitReturns = awaitReturns;
@@ -78,6 +84,10 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant, LocalCon
       void Promise.resolve(inner?.cancel()).then(() => this.#leave(false));
       throw this.#failure ?? error;
     }
+  }
+
+  get status(): ConsumerStatus {
+    return { queue: this.#queue.name, isExclusive: this.isExclusive, isActive: this.#isActive, details: this.#details };
   }
 
   wake(): void {
@@ -119,7 +129,7 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant, LocalCon
     const isCounted = this.#queue.rules.hasTakeovers === true;
     if (isCounted) this.#unsettled += 1;
     const ended = isCounted ? this.#ended : undefined;
-    this.#subscriber.deliver(message, deliveries.track(delivery, this.#queue, this.#timedOut, ended));
+    this.#subscriber.deliver(message, deliveries.track(delivery, this.#queue, this.#timeoutMs, this.#timedOut, ended));
   }
 
   get hasUnsettled(): boolean {

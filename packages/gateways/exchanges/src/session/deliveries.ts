@@ -73,8 +73,14 @@ export class Deliveries {
   }
 
   /** @param ended called once its verdict is durable or has failed. */
-  track(delivery: Delivery, queue: Queue, timedOut: (error: ExchangeError) => void, ended?: () => void): Delivery {
-    const timer = queue.rules.consumerTimeoutMs === undefined ? undefined : this.#startTimer(queue, timedOut);
+  track(
+    delivery: Delivery,
+    queue: Queue,
+    timeoutMs: number | undefined,
+    timedOut: (error: ExchangeError) => void,
+    ended?: () => void,
+  ): Delivery {
+    const timer = timeoutMs === undefined ? undefined : this.#startTimer(queue, timeoutMs, timedOut);
     const tracked = new TrackedDelivery(this, delivery, timer || ended ? { timer, ended } : undefined);
     tracked.previous = this.#last;
     if (this.#last === undefined) this.#first = tracked;
@@ -114,8 +120,8 @@ export class Deliveries {
     tracked.inner.settle(verdict, ended, stored === undefined);
   }
 
-  #startTimer(queue: Queue, timedOut: (error: ExchangeError) => void): Timer | undefined {
-    return this.#tasks.after(queue.rules.consumerTimeoutMs!, () => timedOut(timeoutError(queue)));
+  #startTimer(queue: Queue, timeoutMs: number, timedOut: (error: ExchangeError) => void): Timer | undefined {
+    return this.#tasks.after(timeoutMs, () => timedOut(timeoutError(queue, timeoutMs)));
   }
 }
 
@@ -126,7 +132,8 @@ function inOrder(...callbacks: (Stored | undefined)[]): Stored {
 }
 
 /** It starts with RabbitMQ's words. */
-function timeoutError({ virtualHost, name, rules }: Queue): ExchangeError {
-  const cause = `${describe("queue", virtualHost, name)} has an x-consumer-timeout of ${rules.consumerTimeoutMs} ms`;
+function timeoutError({ virtualHost, name, rules }: Queue, timeoutMs: number): ExchangeError {
+  const owner = timeoutMs === rules.consumerTimeoutMs ? "" : "the consumer of ";
+  const cause = `${owner}${describe("queue", virtualHost, name)} has an x-consumer-timeout of ${timeoutMs} ms`;
   return new ExchangeError("precondition", `delivery acknowledgement timed out: ${cause}`);
 }

@@ -3,11 +3,12 @@
 import type { BusCaller, Gateway } from "@varve/gateway";
 import type { NodeId } from "@varve/model";
 import { argumentsJson } from "../admin/json-arguments.ts";
-import type { ClientConnection } from "../contract.ts";
+import type { ClientConnection, ConsumerDetails } from "../contract.ts";
 import { nodeNameOf } from "../rabbitmq.ts";
 import { serveJson } from "../topology/node-calls.ts";
 
 export const connectionsService = "amqp.connections";
+export const consumersService = "amqp.consumers";
 /** In one response. */
 export const connectionsPerCallMax = 500;
 /** Of larger client properties, only the connection's name is kept. */
@@ -45,7 +46,20 @@ export interface ConnectionsResponse {
   readonly connections: readonly ListedConnection[];
 }
 
+export interface ConsumerStatus {
+  readonly queue: string;
+  readonly isExclusive: boolean;
+  readonly isActive: boolean;
+  readonly details: ConsumerDetails | undefined;
+}
+
+export interface ListedConsumer extends ConsumerStatus, Pick<ListedConnection, "nodeId" | "virtualHost" | "user"> {
+  /** The name of the consumer's connection. */
+  readonly connection: string;
+}
+
 interface Member {
+  readonly consumers: Iterable<{ readonly status: ConsumerStatus }>;
   readonly caller: BusCaller;
   readonly virtualHost: string;
   end(message: string): void;
@@ -59,6 +73,7 @@ export class Directory {
   constructor(gateway: Gateway) {
     this.#gateway = gateway;
     serveJson(gateway.links, connectionsService, (request: ConnectionsRequest) => this.#respond(request));
+    serveJson(gateway.links, consumersService, (request: ConnectionsRequest) => this.#consumers(request));
   }
 
   add(member: Member, { properties, ...connection }: ClientConnection): void {
@@ -81,15 +96,32 @@ export class Directory {
     this.#members.delete(member);
   }
 
+  *#select(selection: ConnectionSelection) {
+    for (const [member, listed] of this.#members) {
+      const { name = listed.name, virtualHost = listed.virtualHost, user = listed.user, principal } = selection;
+      if (name !== listed.name || virtualHost !== listed.virtualHost || user !== listed.user) continue;
+      if (principal === undefined || principal === member.caller.session.principal.user)
+        yield [member, listed] as const;
+    }
+  }
+
+  #consumers(request: ConnectionsRequest): ListedConsumer[] {
+    const page: ListedConsumer[] = [];
+    let seen = 0;
+    for (const [member, { name, nodeId, virtualHost, user }] of this.#select(request))
+      for (const consumer of member.consumers) {
+        if (page.length >= Math.min(request.limit, connectionsPerCallMax)) return page;
+        if (seen++ >= request.skip) page.push({ ...consumer.status, connection: name, nodeId, virtualHost, user });
+      }
+    return page;
+  }
+
   #respond(request: ConnectionsRequest): ConnectionsResponse {
     const { skip, closeWith } = request;
     const limit = Math.min(request.limit, connectionsPerCallMax);
     const connections: ListedConnection[] = [];
     let selected = 0;
-    for (const [member, listed] of this.#members) {
-      const { name = listed.name, virtualHost = listed.virtualHost, user = listed.user } = request;
-      if (name !== listed.name || virtualHost !== listed.virtualHost || user !== listed.user) continue;
-      if (request.principal !== undefined && request.principal !== member.caller.session.principal.user) continue;
+    for (const [member, listed] of this.#select(request)) {
       if (selected++ >= skip && connections.length < limit)
         connections.push({ ...listed, channels: listed.channels() });
       if (closeWith === undefined) continue;

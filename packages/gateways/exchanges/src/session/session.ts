@@ -22,7 +22,9 @@ import { requireNoUserId, selectorOf } from "../message/selector.ts";
 import type { Senders } from "../sending/senders.ts";
 import { newReplyAddress, replyQueueOf } from "../stores/exclusive-store.ts";
 import { streamConsumerArguments } from "../stores/stream/query.ts";
+import { consumerTimeoutArgument, consumerTimeoutOf } from "../topology/arguments.ts";
 import { bindingSpecOf, type QueueEntry } from "../topology/entries.ts";
+import { noRightsError } from "../topology/host-rights.ts";
 import type { Model } from "../topology/model.ts";
 import { notFound, replyName, replyPrefix } from "../topology/names.ts";
 import { exchangeErrorOf } from "../topology/tasks.ts";
@@ -165,7 +167,8 @@ export class Session implements HostSession, Declarer, ConsumerHost {
       if (options.selector !== undefined) selectorOf(options.selector);
       const queue = await queues.require(this, name, "read", signal);
       const isStream = queue.rules.stream !== undefined;
-      const honoured = isStream ? streamConsumerArguments : options.priority === undefined ? [] : ["x-priority"];
+      const honoured = isStream ? [...streamConsumerArguments] : options.priority === undefined ? [] : ["x-priority"];
+      if (consumerTimeoutOf(options.arguments) !== undefined) honoured.push(consumerTimeoutArgument);
       model.warnIgnored(
         "consumer argument",
         options.arguments?.map(([key]) => key).filter((key) => !honoured.includes(key)) ?? [],
@@ -209,7 +212,8 @@ export class Session implements HostSession, Declarer, ConsumerHost {
         const left = await store.depth(queue, signal);
         signal.throwIfAborted();
         if (this.isClosed) throw closedError();
-        return { message: found.message, delivery: this.deliveries.track(found.delivery, queue, timedOut), left };
+        const delivery = this.deliveries.track(found.delivery, queue, queue.rules.consumerTimeoutMs, timedOut);
+        return { message: found.message, delivery, left };
       } catch (error) {
         found.delivery.settle("return");
         throw error;
@@ -220,6 +224,7 @@ export class Session implements HostSession, Declarer, ConsumerHost {
   consumeReplies(subscriber: Subscriber): Promise<{ readonly address: string; readonly consumer: Consumer }> {
     const { model, queues } = this.#node;
     return this.#run("start the consumer", async (signal) => {
+      if (!model.hostRights.admits(this.caller, this.virtualHost)) throw noRightsError(this.caller, this.virtualHost);
       const address = newReplyAddress(model.context.gateway.ports.entropy);
       const queue = replyQueueOf(this.virtualHost, address)!;
       const store = queues.exclusiveStore;

@@ -36,7 +36,7 @@ const hashArguments = ["hash-header", "hash-property"];
 const hashProperties = ["message_id", "correlation_id", "timestamp"] as const;
 const ageUnitsMs = { s: 1_000, m: 60_000, h: 3_600_000, D: 86_400_000, M: 2_592_000_000, Y: 31_536_000_000 };
 /** It has an effect too, but a redeclaration need not repeat it. */
-const consumerTimeoutArgument = "x-consumer-timeout";
+export const consumerTimeoutArgument = "x-consumer-timeout";
 /** RabbitMQ ignores a difference in any other but `x-queue-type`, whose classic and quorum are the same here. */
 const comparedQueueArguments = [
   ...effectiveQueueArguments,
@@ -172,6 +172,11 @@ function streamRulesOf(read: ArgumentReader, queue: QueueSpec): StreamRules {
 function timeoutOf(value: HeaderValue | undefined): number | undefined {
   const isNumeric = typeof value === "bigint" || typeof value === "number" || typeof value === "string";
   return isNumeric && Number(value) >= 1 ? Math.min(Math.ceil(Number(value)), durationMsMax) : undefined;
+}
+
+/** The `x-consumer-timeout` among a consumer's arguments, in milliseconds. Undefined unless it is valid. */
+export function consumerTimeoutOf(table: HeaderTable = []): number | undefined {
+  return timeoutOf(argumentOf(table, consumerTimeoutArgument));
 }
 
 export interface ExchangeRules {

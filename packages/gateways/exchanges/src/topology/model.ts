@@ -88,8 +88,7 @@ export class Model implements Topology {
   }
 
   /** @throws {ExchangeError} "precondition" while a node may not know the stored form. */
-  requireManagementLevel(feature: string): void {
-    const level = featureLevels.amqpManagement;
+  requireManagementLevel(feature: string, level: number = featureLevels.amqpManagement): void {
     if (this.context.gateway.cluster.featureLevel() < level)
       throw new ExchangeError("precondition", `${feature} needs feature level ${level}; upgrade every node`);
   }

@@ -279,6 +279,21 @@ test("x-consumer-timeout cancels only a consumer whose ack is late", () =>
     expect(consumer.cancels).toMatchObject([{ kind: "precondition" }]);
   }));
 
+test.each([{}, { "x-consumer-timeout": 1_000n }, { "x-consumer-timeout": 60_000n }])(
+  "a consumer's own x-consumer-timeout applies on a queue with %o",
+  (queueArguments) =>
+    inExchangesWorld(single, async ({ open, run, pass }) => {
+      const client = await open(1);
+      await run(client.queue("q", {}, queueArguments));
+      const consumer = await run(client.consume("q", { accepts: false, arguments: [["x-consumer-timeout", 5_000n]] }));
+      await run(sendAll(client, "q", ["late"]));
+      await pass(4_000);
+      expect(consumer.cancels).toEqual([]);
+      await pass(1_500);
+      expect(consumer.cancels).toMatchObject([{ message: expect.stringContaining("5000 ms") }]);
+    }),
+);
+
 test("a node that cannot store acks delivers no message again that its consumer holds or has acked", () =>
   inExchangesWorld(single, async ({ open, run, pass, gateway, varve }) => {
     const { queues } = gateway(1).cluster;

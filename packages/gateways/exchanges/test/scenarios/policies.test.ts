@@ -97,6 +97,7 @@ test("a policy that could not be honoured is rejected", () =>
     await rejects(".", { "dead-letter-routing-key": 7 }, "'x-dead-letter-routing-key'");
     await rejects(".", { "alternate-exchange": 7 }, "'alternate-exchange'");
     await rejects(".", {}, "is empty");
-    await rejects("^(?!amq)", { expires: 1 }, "not valid RE2");
+    for (const pattern of ["a(?!b)", "^(?!a)b|c", "^(?!a)?b", "^(?!a"])
+      await rejects(pattern, { expires: 1 }, "not valid RE2");
     await rejects("(a{900}){900}", { expires: 1 }, "repeats written out");
   }));
