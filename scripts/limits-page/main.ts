@@ -309,6 +309,7 @@ ${header}
 | An SNS message with its attributes, or a batch; its attributes | ${size(sqs.snsMessageBytesMax)}; ${sqs.snsMessageAttributesMax} | \`InvalidParameter\`, \`BatchRequestTooLong\`; \`ParameterValueInvalid\` |
 | SNS topics per cluster; subscriptions per cluster | ${count(sqs.snsTopicsMax)}, each with a partition; ${count(sqs.snsClusterSubscriptionsMax)} | \`TopicLimitExceeded\` |
 | Subscriptions of an SNS topic | ${sqs.snsSubscriptionsMax} | \`SubscriptionLimitExceeded\` |
+| A node's concurrent publishes to FIFO topics | ${sqs.snsLockCallsMax} | Others wait, and after ${sqs.snsLockWaitMsMax / 1_000} s get \`ServiceUnavailable\` |
 | A filter policy's characters; keys; combinations of values | ${count(sqs.snsPolicyLengthMax)}; ${sqs.snsFilterKeysMax}; ${sqs.snsFilterCombinationsMax} | \`InvalidParameter\` |
 | Distance of a signature's date from the node's time | ${time(sqs.sqsClockSkewMsMax)} | \`SignatureDoesNotMatch\` |
 | Request body; its JSON values; attribute prefixes of a receive | ${count(sqs.sqsRequestBytesMax)} bytes; ${count(sqs.sqsJsonValuesMax)}; ${sqs.sqsAttributePrefixesMax} | \`InvalidParameterValue\` |
