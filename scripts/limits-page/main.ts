@@ -251,7 +251,7 @@ ${header}
 | Request | ${size(management.requestBytesMax)} | 413 |
 | Items of a page; of a listing without pages, or of exported definitions | ${count(management.pageSizeMax)}; ${count(management.listedItemsMax)} | 400 |
 | One user's requests in progress on a node | ${count(management.requestsPerUserMax)} | 429 |
-| Messages of one `get`; their JSON | ${count(management.messagesPerGetMax)}; ${size(management.bytesPerGetMax)} | 400; the rest stay in the queue |
+| Messages of one \`get\`; their JSON | ${count(management.messagesPerGetMax)}; ${size(management.bytesPerGetMax)} | 400; the rest stay in the queue |
 | Policies per virtual host; characters of a pattern, with its repeats written out | ${count(exchanges.policiesPerHostMax)}; ${count(exchanges.patternSizeMax)} | 400 |
 
 ## Registered records
