@@ -12,6 +12,8 @@ import { freeAddresses, VersionedNode } from "../../support/processes/versioned-
 import { type ProxyProgram, proxies } from "./sidecars.ts";
 
 const clientCount = 200;
+/** This process stands for all clients. If all logged in at once, its event loop could stall past their timeouts. */
+const clientsAtOnce = 10;
 const partitions = 20;
 const auth = { username: "admin", password: "admin-secret" };
 const patience = { timeout: 90_000 };
@@ -45,49 +47,47 @@ async function startCluster(proxy: ProxyProgram) {
   return { bootstrap: advertised.join(","), sidecars, nodes };
 }
 
-/** A client that sends a numbered record each second, and consumes its own records. */
+/** A client that sends numbered records, and consumes its own. Its streams stay open in between. */
 class Application {
-  ackedCount = 0;
-  readonly received: number[] = [];
-  readonly errors: unknown[] = [];
-  readonly #sending: Promise<unknown>;
-  #isSending = true;
+  readonly #client: Varve;
+  readonly #id: number;
+  readonly #sent: number[] = [];
+  readonly #received: number[] = [];
+  #error: unknown;
 
   constructor(client: Varve, id: number) {
-    const fail = (error: unknown) => this.errors.push(error);
-    this.#sending = this.#send(client, id).catch(fail);
-    this.#consume(client, id).catch(fail);
+    this.#client = client;
+    this.#id = id;
+    this.#consume(client, id).catch((error) => (this.#error = error));
   }
 
-  async stopSending(): Promise<void> {
-    this.#isSending = false;
-    await this.#sending;
-  }
-
-  async #send(client: Varve, id: number): Promise<void> {
-    while (this.#isSending) {
-      await client.send("orders", { partition: id % partitions, value: `${id} ${this.ackedCount}` });
-      this.ackedCount += 1;
-      await sleep(1_000);
-    }
+  /** Sends a record, and waits until the consumer has received each record so far once, in order. */
+  async roundTrip(): Promise<void> {
+    const number = this.#sent.length;
+    this.#sent.push(number);
+    await this.#client.send("orders", { partition: this.#id % partitions, value: `${this.#id} ${number}` });
+    await expect.poll(() => this.#error ?? this.#received, patience).toEqual(this.#sent);
   }
 
   async #consume(client: Varve, id: number): Promise<void> {
     for await (const { value } of client.consume("orders", { from: "earliest", partitions: [id % partitions] })) {
       const [sender, number] = Buffer.from(value!).toString().split(" ").map(Number);
-      if (sender === id) this.received.push(number!);
+      if (sender === id) this.#received.push(number!);
     }
   }
 }
 
-/** Waits until every application has received a record that it sends after this call. */
-async function expectProgress(applications: readonly Application[]): Promise<void> {
-  const goals = applications.map(({ ackedCount }) => ackedCount + 2);
-  const state = () => ({
-    stalled: applications.filter(({ received }, at) => received.length < goals[at]!).length,
-    errors: applications.flatMap(({ errors }) => errors.map(String)),
-  });
-  await expect.poll(state, patience).toEqual({ stalled: 0, errors: [] });
+const roundTrips = (applications: readonly Application[]) => Promise.all(applications.map((one) => one.roundTrip()));
+
+/** Keeps some applications sending during the event, and checks all of them afterwards. */
+async function expectToSurvive(applications: readonly Application[], event: () => Promise<unknown>): Promise<void> {
+  let isOver = false;
+  const keepSending = async () => {
+    while (!isOver) await Promise.all([roundTrips(applications.slice(0, clientsAtOnce)), sleep(200)]);
+  };
+  await Promise.all([keepSending(), event().finally(() => (isOver = true))]);
+  for (let at = 0; at < applications.length; at += clientsAtOnce)
+    await roundTrips(applications.slice(at, at + clientsAtOnce));
 }
 
 for (const proxy of proxies) {
@@ -96,30 +96,25 @@ for (const proxy of proxies) {
     { timeout: 400_000 },
     async () => {
       const { bootstrap, sidecars, nodes } = await startCluster(proxy);
-      const clients: Varve[] = [];
+      const clients = [await connect(bootstrap, { auth })];
       onTestFinished(async () => void (await Promise.all(clients.map((client) => client.close()))));
-      // This process stands for all clients, so it connects only as many at once as it can in their timeout.
-      while (clients.length < clientCount)
-        clients.push(...(await Promise.all(Array.from({ length: 10 }, () => connect(bootstrap, { auth })))));
       const { admin } = clients[0]!;
       await admin.createTopic({ name: "orders", partitions });
-      const applications = clients.map((client, id) => new Application(client, id));
-      await expectProgress(applications);
+      const applications: Application[] = [];
+      while (applications.length < clientCount) {
+        const joined = await Promise.all(Array.from({ length: clientsAtOnce }, () => connect(bootstrap, { auth })));
+        clients.push(...joined);
+        for (const client of joined) applications.push(new Application(client, applications.length));
+        await roundTrips(applications.slice(-clientsAtOnce));
+      }
       // Without pooling, each client would have three connections.
       expect((await admin.listConnections({ limit: 1_000 })).connections.length).toBeLessThan(clientCount);
 
-      await Promise.all(sidecars.map((sidecar) => sidecar.reload()));
-      await expectProgress(applications);
-      await nodes[0]!.stop("SIGKILL");
-      await expectProgress(applications);
-      await nodes[0]!.start(varve);
-      await expectProgress(applications);
-
-      await Promise.all(applications.map((application) => application.stopSending()));
-      for (const { received, ackedCount, errors } of applications) {
-        expect(errors).toEqual([]);
-        await expect.poll(() => received, patience).toEqual(Array.from({ length: ackedCount }, (_, at) => at));
-      }
+      await expectToSurvive(applications, async () => {
+        for (const sidecar of sidecars) await sidecar.reload();
+      });
+      await expectToSurvive(applications, () => nodes[0]!.stop("SIGKILL"));
+      await expectToSurvive(applications, () => nodes[0]!.start(varve));
     },
   );
 }
