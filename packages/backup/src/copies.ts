@@ -1,5 +1,6 @@
 // The copies of all partitions of one backup.
 
+import { overridesOf } from "@varve/api";
 import { partitionKey } from "@varve/model";
 import type { MeasuredTopic } from "./cluster-view.ts";
 import { type BackedUpTopic, chunksOf, type Manifest, type PlacedChunk } from "./manifest.ts";
@@ -64,7 +65,7 @@ export class Copies {
 
   describe(cut: readonly MeasuredTopic[]): BackedUpTopic[] {
     return cut.map((topic) => {
-      const { leaders: _, extents, ...described } = topic;
+      const { leaders: _, extents, stagedSince: __, ...described } = { ...topic, config: overridesOf(topic) };
       return {
         ...described,
         partitions: extents.map((extent, at) => ({ ...extent, chunks: this.#copyOf(topic, at).chunks })),

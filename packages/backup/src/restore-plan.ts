@@ -1,7 +1,13 @@
 // Decides which topics a restore creates, with which names, settings and epochs.
 
 import type { ExportedTopic, MetadataExport, RestoredTopicSpec } from "@varve/api";
-import { ClusterError, isManagedTopicKey, parseTopicConfig, throttledReplicasTable } from "@varve/model";
+import {
+  ClusterError,
+  isManagedTopicKey,
+  isPromotionKey,
+  parseTopicConfig,
+  throttledReplicasTable,
+} from "@varve/model";
 import { murmur2 } from "@varve/record";
 import { type Gap, gapsOf, lossWarnings, type PartitionLoss, stateConsequences } from "./losses.ts";
 import type { BackedUpTopic, Manifest } from "./manifest.ts";
@@ -114,8 +120,7 @@ function specOf(
   options: PlanOptions,
 ): RestoredTopicSpec {
   // Throttle lists name the other cluster's brokers, and a backup holds no mirror.
-  const isDropped = (key: string) =>
-    key in throttledReplicasTable || (isManagedTopicKey(key) && key !== "mirror.promoted.epoch");
+  const isDropped = (key: string) => key in throttledReplicasTable || (isManagedTopicKey(key) && !isPromotionKey(key));
   const own = [...source.config].filter(([key]) => !isDropped(key));
   const overrides = holdsState(source) ? [] : Object.entries(options.config ?? {});
   return {

@@ -14,6 +14,13 @@ export interface ExportedTopic {
   readonly replicationFactor: number;
   /** By partition; -1 if it has none. */
   readonly leaders: readonly NodeId[];
+  /** The setting `mirror.staged.since`. It is not in `config`, since an earlier release would fail to restore it. */
+  readonly stagedSince?: string | undefined;
+}
+
+/** All overrides of an exported topic. */
+export function overridesOf({ config, stagedSince }: ExportedTopic): ReadonlyMap<string, string> {
+  return stagedSince ? new Map(config).set("mirror.staged.since", stagedSince) : config;
 }
 
 /** A page of the metadata. Records are in their stored form, and include credentials. */

@@ -1309,6 +1309,11 @@ export interface ExportedTopicInput {
    * By partition; -1 if it has none.
    */
   leaders?: readonly number[] | undefined;
+  /**
+   * The setting `mirror.staged.since`. It is not in `config`, since an earlier release would fail to restore it.
+   */
+  stagedSince?: string | undefined;
+  _stagedSince?: "stagedSince" | undefined;
 }
 
 export interface ExportedTopic {
@@ -1324,6 +1329,11 @@ export interface ExportedTopic {
    * By partition; -1 if it has none.
    */
   leaders: readonly number[];
+  /**
+   * The setting `mirror.staged.since`. It is not in `config`, since an earlier release would fail to restore it.
+   */
+  stagedSince?: string | undefined;
+  _stagedSince?: "stagedSince" | undefined;
 }
 
 export interface HealthFindingInput {

@@ -9143,6 +9143,13 @@ ExportedTopic.prototype.config = $util.emptyObject;
 ExportedTopic.prototype.inherited = $util.emptyObject;
 ExportedTopic.prototype.replicationFactor = 0;
 ExportedTopic.prototype.leaders = $util.emptyArray;
+ExportedTopic.prototype.stagedSince = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ExportedTopic.prototype, "_stagedSince", {
+get: $util.oneOfGetter($oneOfFields = ["stagedSince"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 ExportedTopic.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -9172,6 +9179,8 @@ for (var i = 0; i < m.leaders.length; ++i)
 w.int32(m.leaders[i]);
 w.ldelim();
 }
+if (m.stagedSince != null && Object.hasOwnProperty.call(m, "stagedSince"))
+w.uint32(58).string(m.stagedSince);
 return w;
 };
 ExportedTopic.decode = function decode(r, l, e, n) {
@@ -9260,6 +9269,10 @@ m.leaders.push(r.int32());
 m.leaders.push(r.int32());
 break;
 }
+case 7: {
+m.stagedSince = r.string();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -9324,6 +9337,11 @@ d.leaders = [];
 for (var j = 0; j < m.leaders.length; ++j) {
 d.leaders[j] = m.leaders[j];
 }
+}
+if (m.stagedSince != null && Object.hasOwnProperty.call(m, "stagedSince")) {
+d.stagedSince = m.stagedSince;
+if (o.oneofs)
+d._stagedSince = "stagedSince";
 }
 return d;
 };

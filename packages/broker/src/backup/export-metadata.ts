@@ -72,7 +72,7 @@ function exportTopic({ topicId, name, config, configTexts, partitions }: TopicIm
   return {
     topicId,
     name,
-    // No copy keeps this setting, and an earlier release does not know it.
+    stagedSince: configTexts.get("mirror.staged.since"),
     config: new Map([...configTexts].filter(([key]) => key !== "mirror.staged.since")),
     inherited: new Map(inherited.map((key) => [key, printValue(config[key])])),
     replicationFactor: targetReplicas.length || replicas.length,

@@ -19,6 +19,7 @@ import {
   type MirrorConfig,
   mirrorsMax,
   parseMirrorConfig,
+  parseStagedEpochs,
   requireFeature,
   topicMatcher,
   topicPatternProblem,
@@ -26,12 +27,17 @@ import {
 import type { Draft } from "./mirrored-topics.ts";
 import { successorEpoch } from "./successor-epoch.ts";
 
+/** A pipeline can continue after this many promotions without a commit between them. */
+const stagedEpochsMax = 8;
+
 /** No leader of an earlier epoch can commit a copy afterwards. */
 export function beginPromotion(draft: Draft, { name }: MirrorConfig): void {
   draft.setMirrorKeys("mirror", name, [["promoting", "true"]]);
   for (const { topicId, name: topicName, config, partitions } of mirroredTopics(draft.image, name)) {
-    const isBehindOutput = topicName.endsWith(".changelog") && isStaged(draft.image, name);
-    const since = isBehindOutput ? String(config["mirror.promoted.epoch"]) : undefined;
+    const epochs = [...parseStagedEpochs(config["mirror.staged.since"]), config["mirror.promoted.epoch"]];
+    // A pipeline needs an input's earlier epochs only from its second promotion on.
+    const isNeeded = topicName.endsWith(".changelog") || config["mirror.promoted.epoch"] > 0;
+    const since = isNeeded && isStaged(draft.image, name) ? epochs.slice(-stagedEpochsMax).join() : undefined;
     draft.setTopicKeys(topicId, { "mirror.staged.since": since });
     const highest = [...partitions.values()].reduce((most, { leaderEpoch }) => Math.max(most, leaderEpoch), 0);
     const epoch = successorEpoch(draft.image, topicName, highest);

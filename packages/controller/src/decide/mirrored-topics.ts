@@ -14,8 +14,10 @@ import {
   countNodes,
   epochMargin,
   isManagedTopicKey,
+  isPromotionKey,
   kafkaCopyTopicId,
   type MirrorConfig,
+  parseStagedEpochs,
   type TopicId,
   throttledReplicasTable,
 } from "@varve/model";
@@ -87,7 +89,7 @@ export function followTopic(
   if (leaderEpochs.some((epoch) => epoch > sourceEpochMax))
     throw new ClusterError("INVALID_REQUEST", `${name} has a leader epoch above ${sourceEpochMax} in the source`);
   const promotedEpoch = Math.min(sourceEpochMax, Math.max(0, Math.trunc(Number(spec.config.get(promotedKey))) || 0));
-  const config = new Map([...spec.config].filter(([key]) => key !== promotedKey));
+  const config = new Map([...spec.config].filter(([key]) => !isPromotionKey(key)));
   const draft = new Draft(image);
   const existing = topicByName(image, name);
   if (existing === undefined) draft.add(newTopic(image, mirror, { ...spec, config }, placement));
@@ -100,6 +102,7 @@ export function followTopic(
     "mirror.name": mirror.name,
     "mirror.source.id": spec.topicId,
     [promotedKey]: promotedEpoch === 0 ? undefined : String(promotedEpoch),
+    "mirror.staged.since": parseStagedEpochs(spec.config.get("mirror.staged.since")).join() || undefined,
   });
   if (leaderEpochs.length > partitions.size) {
     const request = { topicName: name, partitionCount: leaderEpochs.length, validateOnly: false };

@@ -18,6 +18,7 @@ import {
   catalogTopicName,
   featureLevels,
   holdsKafkaTransactions,
+  isPromotionKey,
   kafkaCopyTopicId,
   parseTopicConfig,
   printValue,
@@ -141,7 +142,7 @@ function newTopics(image: MetadataImage, request: MetadataRestore, freshIds: rea
     if (record.kind !== "topic") return [record];
     const { topicId } = record;
     const { restoreId, config } = byId.get(topicId)!;
-    const managed = [[restoreKey, restoreId], ...[...config].filter(([key]) => key === promotedKey)] as const;
+    const managed = [[restoreKey, restoreId], ...[...config].filter(([key]) => isPromotionKey(key))] as const;
     return [record, ...managed.map(([key, value]) => ({ kind: "topic-config", topicId, key, value }) as const)];
   });
 }
@@ -162,10 +163,9 @@ function configOf({ topicDefaults }: MetadataImage, { config, inherited }: Resto
   const isShared = (key: string, text: string) =>
     Object.hasOwn(topicDefaults, key) && printValue(topicDefaults[key as TopicConfigKey]) === text;
   const all = new Map([...[...inherited].filter(([key, text]) => !isShared(key, text)), ...config]);
-  const promoted = parseTopicConfig(new Map([[promotedKey, all.get(promotedKey) ?? "0"]]));
+  const promoted = parseTopicConfig(new Map([...all].filter(([key]) => isPromotionKey(key))));
   if ("problems" in promoted) throw new ClusterError("INVALID_CONFIG", promoted.problems.join("; "));
-  all.delete(promotedKey);
-  return all;
+  return new Map([...all].filter(([key]) => !isPromotionKey(key)));
 }
 
 function notInBackups(what: string): ClusterError {

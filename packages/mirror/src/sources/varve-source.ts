@@ -18,6 +18,7 @@ import type {
   SourceTopic,
   VersionedSchema,
 } from "@varve/api";
+import { overridesOf } from "@varve/api";
 import {
   ClusterError,
   catalogTopicName,
@@ -80,7 +81,7 @@ export class VarveSource implements MirrorSource {
       const differing = [...topic.inherited].filter(
         ([key, text]) => printValue(defaults[key as TopicConfigKey]) !== text,
       );
-      return { kind: "ok", value: new Map([...differing, ...topic.config]) };
+      return { kind: "ok", value: new Map([...differing, ...overridesOf(topic)]) };
     });
   }
 

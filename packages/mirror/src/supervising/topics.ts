@@ -11,8 +11,10 @@ import {
   topicByName,
 } from "@varve/metadata";
 import {
+  featureLevels,
   internalTopicNames,
   isManagedTopicKey,
+  isPromotionKey,
   type MirrorConfig,
   parseTopicConfig,
   printValue,
@@ -78,7 +80,10 @@ export interface TopicSpecs {
 }
 
 /** @throws {ClusterError} */
-export async function specsOf({ source, signal }: MirrorContext, topics: readonly SourceTopic[]): Promise<TopicSpecs> {
+export async function specsOf(
+  { host, source, signal }: MirrorContext,
+  topics: readonly SourceTopic[],
+): Promise<TopicSpecs> {
   const found = {
     specs: [] as MirroredTopicSpec[],
     problems: new Map<string, string>(),
@@ -93,7 +98,11 @@ export async function specsOf({ source, signal }: MirrorContext, topics: readonl
       if (outcome.kind === "failed") found.problems.set(name, outcome.failure.message);
       else if (partitions.length === 0)
         found.problems.set(name, "the source does not describe its partitions; may the login read it?");
-      else found.specs.push({ topicId, name, config: localConfig(outcome.value, found.dropped), leaderEpochs });
+      else {
+        const config = localConfig(outcome.value, found.dropped);
+        if (host.metadata.image.featureLevel < featureLevels.mirroredPipelines) config.delete("mirror.staged.since");
+        found.specs.push({ topicId, name, config, leaderEpochs });
+      }
     }
   }
   return found;
@@ -160,7 +169,7 @@ function hasConfigOf(local: TopicImage | undefined, { config }: MirroredTopicSpe
 
 /** Throttles name the source's brokers, and a mirror keeps its records on disk. */
 function isCopied(key: string): boolean {
-  if (isManagedTopicKey(key)) return key === "mirror.promoted.epoch";
+  if (isManagedTopicKey(key)) return isPromotionKey(key);
   return !(key in throttledReplicasTable) && !/^(remote|local\.retention)\./.test(key);
 }
 

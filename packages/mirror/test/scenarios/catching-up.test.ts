@@ -187,7 +187,7 @@ test.each(pipelineKinds)(
   },
 );
 
-test("a groupBy state that is still ahead of its offsets at a second promotion stops", async () => {
+test("a groupBy state that is still ahead of its offsets at a second promotion has exact totals", async () => {
   using m = await counting({ groupBy: byKey });
   await m.follow();
   let stalled = "count.repartition";
@@ -200,7 +200,26 @@ test("a groupBy state that is still ahead of its offsets at a second promotion s
   const third = await m.site("c");
   await m.run(third.mirrors.create({ name: "dr", from: m.target.url }));
   await m.run(third.mirrors.promote("dr"));
-  expect(await m.resume(third)).toMatchObject(stopped("rewound", "of count.repartition-0 may not have been copied"));
+  expect(await m.resume(third)).toEqual({ a: 4, b: 2 });
+});
+
+test("a state stops if the first of two promotions has lost its input, although new records have those offsets", async () => {
+  using m = await counting({});
+  await m.follow();
+  let isLost = true;
+  limitAppends((topic, below) => {
+    if (isLost && topic === "in") throw new CopyError("a planned failure");
+    return isLost && topic === "__consumer_offsets" ? 0 : below;
+  });
+  await m.send(m.source, "aa");
+  await m.world.runFor(8_000);
+  await m.run(m.target.mirrors.promote("dr", { force: true }));
+  isLost = false;
+  await m.send(m.target, "bbb");
+  const third = await m.site("c");
+  await m.run(third.mirrors.create({ name: "dr", from: m.target.url }));
+  await m.run(third.mirrors.promote("dr"));
+  expect(await m.resume(third)).toMatchObject(stopped("rewound", "in-0 lacks records below offset 4"));
 });
 
 test("a groupBy pipeline stops if its copy has the second owner's commit marker, and lacks the first's", async () => {

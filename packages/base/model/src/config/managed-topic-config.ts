@@ -41,10 +41,20 @@ export const managedTopicConfigTable = {
     default: "",
     restart: false,
     about:
-      "A changelog's `mirror.promoted.epoch` before its last promotion, if the mirror kept the changelog behind its pipeline's output.",
+      "The earlier values of `mirror.promoted.epoch`, as far back as each mirror kept the changelogs behind their pipelines' output.",
   },
 } as const;
 managedTopicConfigTable satisfies Table;
+
+/** Whether a managed setting describes the topic's past promotions, so that mirrors and backups copy it. */
+export function isPromotionKey(key: string): boolean {
+  return key === "mirror.promoted.epoch" || key === "mirror.staged.since";
+}
+
+/** Parses `mirror.staged.since`. @returns the epochs, oldest first. */
+export function parseStagedEpochs(text = ""): number[] {
+  return /^\d+(,\d+)*$/.test(text) ? text.split(",").map(Number) : [];
+}
 
 export function isManagedTopicKey(key: string): boolean {
   return Object.hasOwn(managedTopicConfigTable, key);

@@ -4,7 +4,7 @@
 // The state may also be ahead of its repartition topic. The pipeline then writes the missing records again, at other
 // offsets, and the header's offsets of their origins tell which of them the state includes.
 
-import { partitionKey, toFailure } from "@varve/model";
+import { parseStagedEpochs, partitionKey, toFailure } from "@varve/model";
 import type { ClientContext } from "../../client-context.ts";
 import { Consumer } from "../../consumer/consumer.ts";
 import type { Member } from "../../group/member.ts";
@@ -18,6 +18,13 @@ import type { StateTopics } from "./topics.ts";
 
 /** How far back an input is checked. Its last offsets may be markers, which a consumer does not see. */
 const checkedOffsets = 1_000;
+
+interface CheckedRange {
+  readonly from: number;
+  readonly below: number;
+  /** The promotions since the state was written, besides the last one. */
+  readonly earlierPromotions?: number;
+}
 
 /** @throws {StateError} if the mirror has not copied what the state depends on, or may not have. */
 export async function alignPromotedInput(
@@ -34,15 +41,16 @@ export async function alignPromotedInput(
   const [start, end] = await topics.retry(signal, () => listPositions(context, queries, signal));
   if (included < start!.offset!) throw expiredError(topics, name, included, start!.offset!);
   if (next === included) return;
-  // After two promotions, the first one's order is unknown, and its repartition records look like copied ones.
-  if (next! < included && (header.promotedEpoch ?? 0) < topics.changelog.stagedSince)
+  const { stagedEpochs } = topics.changelog;
+  const earlierPromotions = stagedEpochs.filter((epoch) => epoch > (header.promotedEpoch ?? 0)).length;
+  if (next! < included && earlierPromotions === stagedEpochs.length)
     throw promotionError(
       topics,
       `the output for offsets ${next} to ${included - 1} of ${name} may not have been copied`,
     );
   const isRepartition = topic === topics.repartition;
   const from = Math.max(next!, start!.offset!, isRepartition ? 0 : included - checkedOffsets);
-  const range = { from, below: Math.min(included, end!.offset!) };
+  const range = { from, below: Math.min(included, end!.offset!), earlierPromotions };
   const offset = included > from ? await copiedEnd(context, topics, input.partition, range, signal) : included;
   if (offset < included && !isRepartition)
     throw promotionError(topics, `${name} lacks records below offset ${included} that the state includes`);
@@ -119,7 +127,7 @@ async function copiedEnd(
   context: ClientContext,
   topics: StateTopics,
   { topic, partition }: Pick<OwnedPartition, "topic" | "partition">,
-  { from, below }: { readonly from: number; readonly below: number },
+  { from, below, earlierPromotions = 0 }: CheckedRange,
   signal: AbortSignal,
 ): Promise<number> {
   if (from >= below) return below;
@@ -133,11 +141,13 @@ async function copiedEnd(
   const promotedEpoch = Number(entries.find(({ key }) => key === "mirror.promoted.epoch")?.value ?? 0);
   // The topic's own promotion may be still to come.
   if (promotedEpoch === 0 || entries.some(({ key }) => key === "mirror.name")) return below;
+  const stagedEpochs = parseStagedEpochs(entries.find(({ key }) => key === "mirror.staged.since")?.value);
+  const [firstOwnEpoch] = [...stagedEpochs, promotedEpoch].slice(-1 - earlierPromotions);
   const firstBatchWithOwn = async (start: number, end: number) => {
     const options = { until: { offset: end }, isolation: "read-uncommitted", signal } as const;
     const consumer = new Consumer(context, [{ topic, partition, from: { offset: start } }], options, () => {});
     for await (const batch of consumer.batches())
-      if ((batch.leaderEpoch ?? 0) >= promotedEpoch) return { low: batch.from as number, high: batch.nextOffset - 1 };
+      if ((batch.leaderEpoch ?? 0) >= firstOwnEpoch!) return { low: batch.from as number, high: batch.nextOffset - 1 };
     return undefined;
   };
   // A batch tells only the epoch of its last offset, so the first own record is found by bisection.

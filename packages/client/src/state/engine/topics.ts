@@ -1,6 +1,6 @@
 // The topics of a pipeline with state: creates its own, and checks that they still fit its inputs.
 
-import { validateTopicName } from "@varve/model";
+import { parseStagedEpochs, validateTopicName } from "@varve/model";
 import { Backoff } from "@varve/runtime";
 import { Admin } from "../../admin/admin.ts";
 import type { TopicSpec } from "../../admin/admin-options.ts";
@@ -37,8 +37,8 @@ export interface Changelog {
   readonly tombstoneMs: number;
   /** The topic's `mirror.promoted.epoch`, which rises with each promotion of a mirror. Undefined before the first. */
   readonly promotedEpoch: number | undefined;
-  /** A state whose header has at least this `promotedEpoch` was copied behind its output. Infinite if none was. */
-  readonly stagedSince: number;
+  /** The earlier values of `promotedEpoch`, oldest first. A state from any of them was copied behind its output. */
+  readonly stagedEpochs: readonly number[];
 }
 
 export class StateTopics {
@@ -113,10 +113,11 @@ export class StateTopics {
     }
     const tombstoneMs = Number(config.get("delete.retention.ms"));
     const promotedEpoch = Number(config.get("mirror.promoted.epoch")) || undefined;
-    const stagedSince = Number(config.get("mirror.staged.since") || Number.POSITIVE_INFINITY);
+    // Until its promotion, a copy has only its source's epochs.
+    const stagedEpochs = config.get("mirror.name") ? [] : parseStagedEpochs(config.get("mirror.staged.since"));
     // A cluster that returns keeps both ids, although it discards the changes that its standby lacked.
     const source = [clusterId, topicId, promotedEpoch ?? []].flat().join(" ");
-    this.changelog = { topicId, partitionCount: partitions.length, source, tombstoneMs, promotedEpoch, stagedSince };
+    this.changelog = { topicId, partitionCount: partitions.length, source, tombstoneMs, promotedEpoch, stagedEpochs };
     if (repartition !== undefined)
       await create({
         name: repartition,

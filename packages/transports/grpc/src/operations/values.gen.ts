@@ -2707,6 +2707,7 @@ export type ExportedTopic = {
   readonly inherited: ReadonlyMap<string, string>;
   readonly replicationFactor: number;
   readonly leaders: readonly number[];
+  readonly stagedSince: string | undefined;
 };
 export type ExportedTopicInput = {
   readonly topicId?: TopicId | undefined;
@@ -2715,6 +2716,7 @@ export type ExportedTopicInput = {
   readonly inherited?: ReadonlyMap<string, string> | undefined;
   readonly replicationFactor?: number | undefined;
   readonly leaders?: readonly number[] | undefined;
+  readonly stagedSince?: string | undefined;
 };
 export function toExportedTopic(message: contract.ExportedTopic, bounds: Bounds): ExportedTopic {
 return {
@@ -2724,6 +2726,7 @@ return {
   inherited: toConfig(message.inherited),
   replicationFactor: message.replicationFactor,
   leaders: withinBound(message.leaders, "leaders", bounds.leaders).map((item) => atLeast(-1, item, "leaders")),
+  stagedSince: message.stagedSince != null ? message.stagedSince : undefined,
 };
 }
 export function fromExportedTopic(value: ExportedTopicInput): contract.ExportedTopicInput {
@@ -2734,6 +2737,7 @@ return {
   inherited: value.inherited === undefined ? undefined : Object.fromEntries(value.inherited),
   replicationFactor: value.replicationFactor,
   leaders: value.leaders,
+  stagedSince: value.stagedSince,
 };
 }
 
