@@ -1,9 +1,10 @@
+import { hashedName } from "@varve/model";
 import { describe, expect, test } from "vitest";
 import { ExchangeError, type HeaderValue, type Message } from "../src/index.ts";
 import { queueRulesOf, requireEquivalentQueue } from "../src/topology/arguments.ts";
 import { Declarations } from "../src/topology/declarations.ts";
 import { type BindingValue, decodeEntry, encodeValue, keys, type Value } from "../src/topology/entries.ts";
-import { hashedTopicNameOf, topicNameOf } from "../src/topology/names.ts";
+import { topicNameOf } from "../src/topology/names.ts";
 import { route } from "../src/topology/routing/route.ts";
 import { TopicTrie, wordsOf } from "../src/topology/routing/topic-trie.ts";
 import { UsageTable } from "../src/topology/usage.ts";
@@ -184,7 +185,7 @@ describe("declarations", () => {
     expect([topicNameOf("/", "mail"), topicNameOf("shop", "mail")]).toEqual(["mail", "shop.mail"]);
     expect(topicNameOf("/", "celery@host")).toMatchInlineSnapshot(`"celery-host-c15797732d30fa98"`);
     for (const name of ["mqtt", "amqp.exclusive", "__consumer_offsets", "é".repeat(120)])
-      expect(topicNameOf("/", name)).toBe(hashedTopicNameOf("/", name));
+      expect(topicNameOf("/", name)).toBe(hashedName(name, ["/", name]));
   });
 
   test("a virtual host's topics have a prefix that covers no other host's, and none starts like an option", () => {
