@@ -203,24 +203,27 @@ test("a groupBy state that is still ahead of its offsets at a second promotion h
   expect(await m.resume(third)).toEqual({ a: 4, b: 2 });
 });
 
-test("a state stops if the first of two promotions has lost its input, although new records have those offsets", async () => {
-  using m = await counting({});
-  await m.follow();
-  let isLost = true;
-  limitAppends((topic, below) => {
-    if (isLost && topic === "in") throw new CopyError("a planned failure");
-    return isLost && topic === "__consumer_offsets" ? 0 : below;
-  });
-  await m.send(m.source, "aa");
-  await m.world.runFor(8_000);
-  await m.run(m.target.mirrors.promote("dr", { force: true }));
-  isLost = false;
-  await m.send(m.target, "bbb");
-  const third = await m.site("c");
-  await m.run(third.mirrors.create({ name: "dr", from: m.target.url }));
-  await m.run(third.mirrors.promote("dr"));
-  expect(await m.resume(third)).toMatchObject(stopped("rewound", "in-0 lacks records below offset 4"));
-});
+test.each(pipelineKinds)(
+  "a $kind state stops if the first of two promotions has lost its input",
+  async ({ groupBy }) => {
+    using m = await counting({ groupBy });
+    await m.follow();
+    let isLost = true;
+    limitAppends((topic, below) => {
+      if (isLost && topic === "in") throw new CopyError("a planned failure");
+      return isLost && topic === "__consumer_offsets" ? 0 : below;
+    });
+    await m.send(m.source, "aa");
+    await m.world.runFor(8_000);
+    await m.run(m.target.mirrors.promote("dr", { force: true }));
+    isLost = false;
+    await m.send(m.target, "bbb");
+    const third = await m.site("c");
+    await m.run(third.mirrors.create({ name: "dr", from: m.target.url }));
+    await m.run(third.mirrors.promote("dr"));
+    expect(await m.resume(third)).toMatchObject(stopped("rewound", "in-0 lacks records below offset 4"));
+  },
+);
 
 test("a groupBy pipeline stops if its copy has the second owner's commit marker, and lacks the first's", async () => {
   using m = await counting({ groupBy: byKey });

@@ -23,7 +23,7 @@ interface CheckedRange {
   readonly from: number;
   readonly below: number;
   /** The promotions since the state was written, besides the last one. */
-  readonly earlierPromotions?: number;
+  readonly earlierPromotions: number;
 }
 
 /** @throws {StateError} if the mirror has not copied what the state depends on, or may not have. */
@@ -32,6 +32,7 @@ export async function alignPromotedInput(
   topics: StateTopics,
   input: InputQueue,
   header: StateHeader,
+  earlierPromotions: number,
   signal: AbortSignal,
 ): Promise<void> {
   const { context } = member;
@@ -41,9 +42,7 @@ export async function alignPromotedInput(
   const [start, end] = await topics.retry(signal, () => listPositions(context, queries, signal));
   if (included < start!.offset!) throw expiredError(topics, name, included, start!.offset!);
   if (next === included) return;
-  const { stagedEpochs } = topics.changelog;
-  const earlierPromotions = stagedEpochs.filter((epoch) => epoch > (header.promotedEpoch ?? 0)).length;
-  if (next! < included && earlierPromotions === stagedEpochs.length)
+  if (next! < included && earlierPromotions === topics.changelog.stagedEpochs.length)
     throw promotionError(
       topics,
       `the output for offsets ${next} to ${included - 1} of ${name} may not have been copied`,
@@ -70,6 +69,7 @@ export async function checkPromotedSources(
   { context }: Member,
   topics: StateTopics,
   offsets: Readonly<Record<string, number>>,
+  earlierPromotions: number,
   signal: AbortSignal,
 ): Promise<void> {
   for (const topic of topics.sources) {
@@ -79,7 +79,11 @@ export async function checkPromotedSources(
       if (included === 0) continue;
       const queries = (["earliest", "latest"] as const).map((position) => ({ topic, partition, position }));
       const [start, end] = await topics.retry(signal, () => listPositions(context, queries, signal));
-      const range = { from: Math.max(start!.offset!, included - 1), below: Math.min(included, end!.offset!) };
+      const range = {
+        from: Math.max(start!.offset!, included - 1),
+        below: Math.min(included, end!.offset!),
+        earlierPromotions,
+      };
       if ((await copiedEnd(context, topics, { topic, partition }, range, signal)) < included)
         throw promotionError(
           topics,
@@ -127,7 +131,7 @@ async function copiedEnd(
   context: ClientContext,
   topics: StateTopics,
   { topic, partition }: Pick<OwnedPartition, "topic" | "partition">,
-  { from, below, earlierPromotions = 0 }: CheckedRange,
+  { from, below, earlierPromotions }: CheckedRange,
   signal: AbortSignal,
 ): Promise<number> {
   if (from >= below) return below;

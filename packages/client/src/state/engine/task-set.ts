@@ -152,13 +152,15 @@ export class TaskSet {
     const state = new PartitionState(store, signature);
     this.#verify(task, state);
     await state.measure();
-    const { promotedEpoch = 0 } = topics.changelog;
+    const { promotedEpoch = 0, stagedEpochs } = topics.changelog;
     const hasOldHeader = (state.header.promotedEpoch ?? 0) < promotedEpoch;
     // An older SDK, or an instance that began before the promotion, commits here without updating the header.
     const isFirstSincePromotion = hasOldHeader && writtenEpoch < promotedEpoch;
     const isCopied = !state.isNew && isFirstSincePromotion;
     task.mustCommit = !state.isNew && hasOldHeader;
-    if (isCopied) await checkPromotedSources(member, topics, state.header.offsets, signal);
+    const stateEpoch = Math.max(state.header.promotedEpoch ?? 0, writtenEpoch);
+    const earlierPromotions = stagedEpochs.filter((epoch) => epoch > stateEpoch).length;
+    if (isCopied) await checkPromotedSources(member, topics, state.header.offsets, earlierPromotions, signal);
     for (const input of task.inputs) {
       const { id, topic, next, startMetadata } = input.partition;
       const included = state.header.offsets[partitionKey(id)] ?? 0;
@@ -167,7 +169,7 @@ export class TaskSet {
       const isSkipping = next! > included && changelog === undefined;
       const needsAligning = isDefault ? isFirstSincePromotion : isCopied && !isSkipping;
       if (topic === topics.table) await alignTable(member, topics, input, state, signal);
-      else if (needsAligning) await alignPromotedInput(member, topics, input, state.header, signal);
+      else if (needsAligning) await alignPromotedInput(member, topics, input, state.header, earlierPromotions, signal);
       else this.#checkOffset(input.partition, included, state);
       if (!isFirstSincePromotion || topic !== topics.repartition) continue;
       const lost = await findOvertakenRecord(member.context, input.partition, state.header.offsets, signal);

@@ -118,11 +118,13 @@ export class Task {
 
   /** After an unknown outcome the older time is safe, since it only delays a close. */
   endTransaction(isCommitted: boolean): void {
-    this.mustCommit &&= !isCommitted;
     for (const input of this.inputs) {
       if (isCommitted) input.note = parseNote(input.progress!.metadata);
       input.dropIfMoved();
     }
+    // A split key may have been found while the commit was in flight.
+    const isUnreported = this.hasMisplacedKeys && !this.inputs[0]!.note.status?.hasMisplacedKeys;
+    this.mustCommit &&= !isCommitted || isUnreported;
     this.#clock = this.#committedClock();
   }
 
