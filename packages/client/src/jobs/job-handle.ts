@@ -19,6 +19,7 @@ import {
 import { isTransient } from "../routing/brokers.ts";
 import { knownTopic } from "../routing/leader-calls.ts";
 import { inCurrentTopic } from "./current-topic.ts";
+import { survivesAsLetter } from "./deleted-record.ts";
 import type { JobLookups } from "./job-lookups.ts";
 import {
   isForgotten,
@@ -188,7 +189,12 @@ export class JobHandle<Result = unknown> {
 
   async #describe(signal: AbortSignal | undefined): Promise<JobDescription> {
     const describe = async () => this.#lookups.describe(await this.#lookup(signal), signal);
-    return inCurrentTopic(this.#lookups.context, this.#position?.topic, describe, signal);
+    const { context } = this.#lookups;
+    const job = await inCurrentTopic(context, this.#position?.topic, describe, signal);
+    if (!this.#isLost(job) || this.#leaderEpoch === undefined || this.#timestamp === undefined) return job;
+    if (!(await survivesAsLetter(context, this.group, { ...this.#position!, timestamp: this.#timestamp }, signal)))
+      return job;
+    return this.#lookups.describe({ ...(await this.#lookup(signal)), leaderEpoch: undefined }, signal);
   }
 
   async #orLetter(status: JobStatus, signal: AbortSignal | undefined): Promise<JobStatus> {

@@ -189,3 +189,16 @@ test("a cancel that is under way while its job is lost leaves the job at its off
   expect(await run(cancelled)).toMatchObject({ code: "INVALID_RECORD_STATE" });
   expect(await run(bob.status())).toMatchObject({ state: "ready" });
 });
+
+test("a receipt finds its dead letter after a promotion, once the topic has deleted all earlier records", async () => {
+  const receipts = [];
+  using sites = await diverged(async (_, { varve }) => {
+    await varve.admin.createTopic({ name: "mail", partitions: 1 });
+    receipts.push(await varve.send("mail", { value: "alice" }));
+    for await (const job of varve.work("mail", { group: "mailer" })) return await job.reject("bad");
+  });
+  const { run, promoted } = sites;
+  await run(promoted.varve.send("mail", [{ value: "bob" }, { value: "carol" }]));
+  await run(promoted.admin.deleteRecords("mail", [{ partition: 0, before: 2 }]));
+  expect(await run(promoted.varve.job("mailer", receipts[0]).retry())).toEqual({ changed: true, outcome: "redriven" });
+});
