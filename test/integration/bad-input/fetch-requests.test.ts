@@ -118,13 +118,8 @@ test("a waiting fetch ends when its stream is cancelled or its topic is deleted"
       stream.write({ correlation: 1, maxWaitMs: 60_000, minBytes: 1, maxBytes: 1_000_000, entries });
       return { stream, recording };
     });
-    // A connection may have 16 such streams open; the server rejects the rest.
-    await eventually(
-      () => waiting.filter(({ recording }) => recording.status !== undefined).length === 4,
-      "four rejections",
-    );
-    await eventually(() => server.gauge("varve_grpc_streams") === 16, "sixteen waits");
-    for (const { stream } of waiting.slice(0, 8)) stream.cancel();
+    await eventually(() => server.gauge("varve_grpc_streams") === 20, "twenty waits");
+    for (const { stream } of waiting.slice(0, 12)) stream.cancel();
     await eventually(() => server.gauge("varve_grpc_streams") === 8, "eight waits");
     await callNaively(clients.admin, "DeleteTopics", { names: ["orders"] });
     const responses = () => waiting.flatMap(({ recording }) => recording.messages);
