@@ -215,7 +215,7 @@ test.each([
 ])("there is no warning for $what", async ({ keyOf, checkKeys }) => {
   const stage = await startStage({ orders: 4 });
   const options = { id: "p", topics: "orders", state: keyedState(), checkKeys };
-  for (const _ of [1, 2]) stage.varve.pipeline(options, (order, tx) => tx.state.set(keyOf(order), 1));
+  for (const _ of [1, 2]) void stage.varve.pipeline(options, (order, tx) => tx.state.set(keyOf(order), 1));
   await stage.send("orders", ...each("a"));
   await stage.cluster.pass(30_000);
   expect(stage.warnings).toEqual([]);
