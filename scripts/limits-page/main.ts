@@ -64,7 +64,7 @@ import { count, rate, size, time } from "./units.ts";
 
 const socketsUnder = (limit: number): string =>
   count(
-    descriptorBudget(model.defaults(model.serverConfigTable), { disk: { descriptorLimit: () => limit } })
+    descriptorBudget(model.defaults(model.serverConfigTable), { disk: { descriptorLimit: () => limit } as never })
       .clientSocketsMax,
   );
 
