@@ -69,7 +69,7 @@ export class Member implements OwnershipHost {
 
   /**
    * @param members The client's open members. This one is among them until it has closed.
-   * @param prepare Runs before the member joins.
+   * @param prepare Runs before the member joins, and again after a transient error.
    * @throws {ClusterError} For invalid options.
    */
   constructor(
@@ -211,7 +211,7 @@ export class Member implements OwnershipHost {
           retryIndefinitely(context, backoff, closing, () => context.metadata.resolve(name, closing)),
         ),
       );
-      await prepare?.(closing);
+      if (prepare) await retryIndefinitely(context, backoff, closing, () => prepare(closing).then(() => true));
       while (!closing.aborted) {
         await this.#runSession();
         await sleep(context.ports.clock, backoff.delayMs(1), closing);

@@ -78,7 +78,8 @@ function attach(
     startMetadata: () => (topics.changelog.promotedEpoch ? formatNote({ isDefault: true }) : ""),
     hasReachedEnd: () => feed.hasReachedEnd(),
     async prepare(signal) {
-      if (operator.directory !== undefined) stores = await openDiskStores(id, operator.directory, fail);
+      if (operator.directory !== undefined && stores === memoryStores)
+        stores = await openDiskStores(id, operator.directory, fail);
       await topics.prepare(signal);
       await warnOfInputs(topics, host, signal);
     },
