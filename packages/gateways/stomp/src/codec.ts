@@ -7,7 +7,7 @@ import { stompHeadBytesMax, stompHeadersMax } from "./limits.ts";
 export type Version = "1.0" | "1.1" | "1.2";
 
 // biome-ignore format: keeps the list compact
-const commands = [
+export const commands = [
   "SEND", "ACK", "NACK", "SUBSCRIBE", "UNSUBSCRIBE", "BEGIN", "COMMIT", "ABORT", "CONNECT", "STOMP", "DISCONNECT",
 ] as const;
 

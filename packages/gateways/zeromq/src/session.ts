@@ -43,7 +43,7 @@ interface Pairing {
 const publisher: Pairing = { socketType: "SUB", role: (peer) => new Sender(peer, undefined) };
 const subscriber: Pairing = { socketType: "PUB", role: (peer) => new Subscriber(peer) };
 const responder: Pairing = { socketType: "DEALER", role: (peer) => new Responder(peer) };
-const pairings = new Map<string, Pairing>([
+export const pairings: ReadonlyMap<string, Pairing> = new Map<string, Pairing>([
   ["PUB", publisher],
   ["XPUB", publisher],
   ["SUB", subscriber],

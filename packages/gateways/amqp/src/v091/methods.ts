@@ -20,7 +20,7 @@ interface FieldTypes {
 
 /** Each has its class id, its method id and its fields in order. */
 // biome-ignore format: one method per row
-const methods = {
+export const methods = {
   "connection.start": [10, 10, { major: "octet", minor: "octet", properties: "table", mechanisms: "bytes", locales: "bytes" }],
   "connection.start-ok": [10, 11, { properties: "table", mechanism: "text", response: "bytes", locale: "text" }],
   "connection.tune": [10, 30, { channelMax: "short", frameMax: "long", heartbeat: "short" }],

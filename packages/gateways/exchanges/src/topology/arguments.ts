@@ -31,14 +31,18 @@ const effectiveQueueArguments = [
   "x-max-priority",
   "x-single-active-consumer",
 ];
-const streamArguments = ["x-max-age", "x-max-length-bytes", "x-stream-max-segment-size-bytes"];
+export const streamArguments: readonly string[] = [
+  "x-max-age",
+  "x-max-length-bytes",
+  "x-stream-max-segment-size-bytes",
+];
 const hashArguments = ["hash-header", "hash-property"];
 const hashProperties = ["message_id", "correlation_id", "timestamp"] as const;
 const ageUnitsMs = { s: 1_000, m: 60_000, h: 3_600_000, D: 86_400_000, M: 2_592_000_000, Y: 31_536_000_000 };
 /** It has an effect too, but a redeclaration need not repeat it. */
 export const consumerTimeoutArgument = "x-consumer-timeout";
 /** RabbitMQ ignores a difference in any other but `x-queue-type`, whose classic and quorum are the same here. */
-const comparedQueueArguments = [
+export const comparedQueueArguments: readonly string[] = [
   ...effectiveQueueArguments,
   "x-max-in-memory-length",
   "x-max-in-memory-bytes",

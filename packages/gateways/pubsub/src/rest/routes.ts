@@ -21,7 +21,7 @@ const iamRoutes = (collection: string): Record<string, Route> => ({
 });
 
 /** By HTTP method, and the path after /v1/projects/PROJECT/. */
-const routes: ReadonlyMap<string, Route> = new Map(
+export const routes: ReadonlyMap<string, Route> = new Map(
   Object.entries<Route>({
     "GET topics": ["ListTopics", "parent"],
     "PUT topics/*": ["CreateTopic", "name"],

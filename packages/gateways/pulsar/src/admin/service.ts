@@ -36,16 +36,18 @@ const statuses: { readonly [Code in ErrorCode | ServerError]?: number } = {
   THROTTLING_QUOTA_EXCEEDED: 429,
 };
 
+export const adminRoutes: Routes = {
+  ...namespaceRoutes,
+  ...policyRoutes,
+  ...topicRoutes,
+  ...subscriptionRoutes,
+  ...statsRoutes,
+  ...schemaRoutes,
+};
+
 export function adminService(context: ProtocolContext, node: PulsarNode, namespaces: Namespaces): HttpService {
   const logins = new HttpLogins();
-  const routes = new RouteTable<Routes[string]>({
-    ...namespaceRoutes,
-    ...policyRoutes,
-    ...topicRoutes,
-    ...subscriptionRoutes,
-    ...statsRoutes,
-    ...schemaRoutes,
-  });
+  const routes = new RouteTable(adminRoutes);
   return {
     bodyBytesMax: pulsarAdminBodyBytesMax,
     allowedHosts: context.config["gateway.allowed.hosts"],

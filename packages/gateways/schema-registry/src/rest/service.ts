@@ -36,16 +36,20 @@ const codeOfError: { readonly [Code in ErrorCode]?: number } = {
   REQUEST_TIMED_OUT: 50002,
 };
 
+export function registryRoutes(clusterId: string): Routes {
+  return {
+    "GET /": () => ({}),
+    "GET /contexts": () => ["."],
+    "GET /v1/metadata/id": () => ({ scope: { path: [], clusters: { "kafka-cluster": clusterId } } }),
+    ...schemaRoutes,
+    ...settingsRoutes,
+  };
+}
+
 export function registryService(context: ProtocolContext): HttpService {
   const { ignoredOptions } = context.gateway;
   const logins = new HttpLogins();
-  const routes = new RouteTable<Routes[string]>({
-    "GET /": () => ({}),
-    "GET /contexts": () => ["."],
-    "GET /v1/metadata/id": () => ({ scope: { path: [], clusters: { "kafka-cluster": context.clusterId } } }),
-    ...schemaRoutes,
-    ...settingsRoutes,
-  });
+  const routes = new RouteTable(registryRoutes(context.clusterId));
   return {
     bodyBytesMax: requestBytesMax,
     allowedHosts: context.config["gateway.allowed.hosts"],

@@ -111,7 +111,7 @@ export type AttributeName =
   | "KmsDataKeyReusePeriodSeconds"
   | "SqsManagedSseEnabled";
 
-const rules: Readonly<Record<AttributeName, Rule>> = {
+export const rules: Readonly<Record<AttributeName, Rule>> = {
   DelaySeconds: { parse: integer(0, sqsDelaySecondsMax), default: "0" },
   MaximumMessageSize: { parse: integer(1_024, sqsMessageBytesMax), default: String(sqsMessageBytesMax) },
   MessageRetentionPeriod: { parse: integer(60, 1_209_600), default: "345600" },

@@ -65,7 +65,7 @@ const inertRules: ReadonlyMap<string, Parse> = new Map([
   ]),
 ]);
 
-const topicRules: ReadonlyMap<string, Parse> = new Map([
+export const topicRules: ReadonlyMap<string, Parse> = new Map([
   ["FifoTopic", boolean],
   ["ContentBasedDeduplication", boolean],
   ["FifoThroughputScope", oneOf("Topic", "MessageGroup")],
@@ -75,7 +75,7 @@ const topicRules: ReadonlyMap<string, Parse> = new Map([
   ["DeliveryPolicy", jsonObject],
 ]);
 
-const subscriptionRules: ReadonlyMap<string, Parse> = new Map([
+export const subscriptionRules: ReadonlyMap<string, Parse> = new Map([
   ["RawMessageDelivery", boolean],
   ["FilterPolicy", (text, name) => (/^\s*\{\s*\}\s*$/.test(jsonObject(text, name)) ? "" : text)],
   ["FilterPolicyScope", oneOf("MessageAttributes", "MessageBody")],

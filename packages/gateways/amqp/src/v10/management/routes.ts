@@ -49,7 +49,7 @@ const statuses: Readonly<Record<ExchangeErrorKind, number>> = {
 };
 const noContent: Response = { status: 204 };
 
-const routes = new RouteTable<(call: Call, name: string) => Promise<Response>>({
+export const routes: Readonly<Record<string, (call: Call, name: string) => Promise<Response>>> = {
   "GET /queues/*": async ({ host }, name) => ({ status: 200, value: queueField(host, await host.checkQueue(name)) }),
   "PUT /queues": (call) => declareQueue(call, ""),
   "PUT /queues/*": declareQueue,
@@ -102,12 +102,13 @@ const routes = new RouteTable<(call: Call, name: string) => Promise<Response>>({
     await peer.renewLogin(token);
     return noContent;
   },
-});
+};
+const routeTable = new RouteTable(routes);
 
 export async function respond(peer: Peer, method: string, path: string, body: Value): Promise<Response> {
   try {
     const { segments, query } = parseTarget(path);
-    const { handler, wildcards } = routes.find(method, segments);
+    const { handler, wildcards } = routeTable.find(method, segments);
     return await handler({ peer, host: peer.host, body, path, query }, wildcards[0] ?? "");
   } catch (error) {
     return { status: statusOf(error), value: (error as Error).message };
