@@ -21,6 +21,12 @@ const exceptions: readonly RegExp[] = [
   /"content-length" .* the multiple DATA frames/,
 ];
 
+/**
+ * Closing a socket with unread input sends a reset. h2spec means to count that as a closed connection, but
+ * does not recognize the error that current versions of Go return for it.
+ */
+const closedByReset = /Connection closed\s+Actual: Error: read .*connection reset by peer/;
+
 function serve(socket: Socket): void {
   const start = () => {
     const preface: Buffer | null = socket.read(clientPreface.length);
@@ -54,7 +60,11 @@ test.skipIf(!hasH2spec)(
     onTestFinished(() => void child.kill());
     const report = await text(child.stdout);
     const summary = report.split("Failures:")[1] ?? "";
-    const failures = [...summary.matchAll(/× \d+: (.*)/g)].map((match) => match[1]);
+    const failures = summary
+      .split(/× \d+: /)
+      .slice(1)
+      .filter((failure) => !closedByReset.test(failure))
+      .map((failure) => failure.split("\n")[0]);
     expect(failures, summary).toEqual(exceptions.map((pattern) => expect.stringMatching(pattern)));
     expect(report).toMatch(/ passed, 0 skipped/);
   },

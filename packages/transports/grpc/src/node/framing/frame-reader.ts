@@ -174,11 +174,11 @@ export class FrameReader {
 function checkFrame(type: number, flags: number, streamId: number, length: number): void {
   if (type > frameTypes.continuation) return;
   if (type === frameTypes.pushPromise) throw malformed("the peer has pushed a stream");
+  if (!isValidLength(type, flags, length))
+    throw new ProtocolError(errorCodes.frameSize, `a frame of type ${type} has ${length} bytes`);
   const isOfConnection = type === frameTypes.settings || type === frameTypes.ping || type === frameTypes.goAway;
   if (type !== frameTypes.windowUpdate && isOfConnection !== (streamId === 0))
     throw malformed(`a frame of type ${type} names stream ${streamId}`);
-  if (!isValidLength(type, flags, length))
-    throw new ProtocolError(errorCodes.frameSize, `a frame of type ${type} has ${length} bytes`);
 }
 
 function isValidLength(type: number, flags: number, length: number): boolean {
