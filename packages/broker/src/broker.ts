@@ -182,6 +182,7 @@ export function createBroker(
     metadata,
     link,
     membership,
+    silentBrokers: () => peerMonitor.report.silentBrokers ?? [],
     peers,
     repairs,
     deadlines,

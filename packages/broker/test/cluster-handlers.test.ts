@@ -6,6 +6,7 @@ import { describe, expect, test } from "vitest";
 import type { BrokerContext } from "../src/context.ts";
 import { namedPartitionsMax } from "../src/handlers/health.ts";
 import { removeBroker } from "../src/handlers/remove-broker.ts";
+import { describeCluster } from "../src/handlers/topics.ts";
 import {
   batchOf,
   machine,
@@ -177,6 +178,19 @@ describe("a decommissioned broker", () => {
       expect(asked).toEqual(["broker 3", "controller 3", "controller 3"]);
     }));
 });
+
+test("only a Kafka listener omits a silent broker, and only once it leads nothing", () =>
+  inCluster([{ replicas: [2, 3], inSyncReplicas: [3], leader: 3 }], async ({ broker, commit }) => {
+    const listeners = [{ name: "kafka", protocol: "kafka", security: "plaintext", address: "host:9092" }];
+    for (const id of [2, 3]) await commit({ ...brokerRecord(id, { epoch: id }), listeners });
+    const listed = (listener: number | string, silent: number[]) => {
+      const context = { link: {}, metadata: broker, silentBrokers: () => silent } as unknown as BrokerContext;
+      return describeCluster(context, listener).brokers.map(({ id }) => id);
+    };
+    expect(listed("kafka", [])).toEqual([2, 3]);
+    expect(listed("kafka", [2, 3])).toEqual([3]);
+    expect(listed(0, [2, 3])).toEqual([1, 2, 3]);
+  }));
 
 test("health lists all brokers, counts unhealthy partitions and names the first 100", () => {
   const partitions: Partial<PartitionRecord>[] = [

@@ -24,13 +24,14 @@ import {
 } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 import { isInternal } from "../coordinators/internal-topic.ts";
+import { isHungAndDeposed } from "../membership/hung-brokers.ts";
 import { inheritedValues } from "../settings/describe-settings.ts";
 
 /** The default and maximum page size. */
 export const topicsPerPageMax = 1000;
 
-/** As in Kafka, omits brokers that are fenced or lack this listener. */
-export function describeCluster({ metadata, link }: BrokerContext, listener: ListenerId): ClusterLayout {
+/** As in Kafka, omits brokers that are fenced or lack this listener. A Kafka listener also omits hung ones. */
+export function describeCluster({ metadata, link, silentBrokers }: BrokerContext, listener: ListenerId): ClusterLayout {
   const { clusterId, brokers } = metadata.image;
   if (clusterId === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", "cluster metadata has not loaded yet");
   return {
@@ -39,6 +40,8 @@ export function describeCluster({ metadata, link }: BrokerContext, listener: Lis
     brokers: [...brokers.values()].flatMap((broker) => {
       const { id, epoch, rack, isFenced } = broker;
       const address = brokerAddress(broker, listener);
+      const isKafka = broker.listeners?.some(({ name, protocol }) => name === listener && protocol === "kafka");
+      if (isKafka && isHungAndDeposed(metadata.image, silentBrokers(), id)) return [];
       return isFenced || address === undefined ? [] : [{ id, address, epoch, rack }];
     }),
   };
