@@ -22,8 +22,10 @@ export interface IsolatedConsumer {
   readonly deliveryLimit: number;
   /** The delivery count from which an abandoned job is a suspect. At most `deliveryLimit`. */
   readonly suspectFrom: number;
-  /** Whether later jobs may overtake suspects. Only for a consumer that has an `Isolation` of its own. */
-  readonly allowsOvertaking?: boolean;
+  /** The consumer relies on the queue's order, so later jobs overtake suspects only once these take turns. */
+  readonly keepsOrder?: boolean;
+  /** The consumer gets several jobs of one key, so setting one of them aside would reorder the key. */
+  readonly followsKeys?: boolean;
   wake(): void;
 }
 
@@ -51,7 +53,7 @@ export class Isolation {
   #isLifted = false;
   /** The suspect whose long turn timed out, when, and for how long a crash is due to the jobs that followed. */
   #outlasted: { readonly suspect: Suspect; readonly atMs: number; readonly forMs: number } | undefined;
-  /** Takes over when a turn times out, if the consumer allows overtaking. */
+  /** Takes over when a turn times out. */
   #separation: Separation | undefined;
   /** The crash whose jobs are being abandoned. */
   #closing: { readonly crash: Crash; readonly wasAlone: boolean; readonly blamed: Suspect | undefined } | undefined;
@@ -63,7 +65,7 @@ export class Isolation {
 
   /** The part of the consumer's credit that it may use now. */
   limit(consumer: IsolatedConsumer, credit: number): number {
-    if (this.#separation !== undefined) this.#separation.hasCredit = credit > 0;
+    this.#separation?.noteCredit(consumer.loop.held, credit);
     const turn = this.#turn;
     if (turn === undefined) return this.#cautious === consumer ? Math.min(credit, 1) : credit;
     this.#withheld.add(consumer);
@@ -78,7 +80,9 @@ export class Isolation {
   admit(consumer: IsolatedConsumer, job: ReceivedJob): "deliver" | "decline" | "set-aside" {
     if (this.#separation !== undefined && job.location.deliveryCount > 1) {
       const known = this.#suspects.find(consumer.loop.groupId, job.location);
-      if (!this.#separation.admit(job.location, known)) return "set-aside";
+      const mayWait = !consumer.followsKeys || job.record.key === null;
+      if (mayWait && this.#separation.setAside(consumer.loop.held, job.location, known)) return "set-aside";
+      this.#separation.deliver(job.location, known);
     }
     const suspect = this.#isLifted ? undefined : this.#suspectOf(consumer, job.location);
     this.#cautious = suspect && consumer;
@@ -94,7 +98,7 @@ export class Isolation {
       this.#startTurn(consumer, isolationMsMin, undefined);
       return "set-aside";
     } else {
-      const isCleared = consumer.allowsOvertaking && suspect.crashes[0]?.isExplained;
+      const isCleared = suspect.crashes[0]?.isExplained;
       this.#startTurn(consumer, isCleared ? isolationMsMin : suspect.isolationMs, { suspect, location: job.location });
     }
     this.#unsettled += 1;
@@ -167,9 +171,9 @@ export class Isolation {
       this.#cautious = undefined;
       if (running !== undefined && durationMs >= rotationMs)
         this.#outlasted = { suspect: running.suspect, atMs: this.#clock.monotonicMs(), forMs: durationMs / 2 };
-      if (this.#isLifted && consumer.allowsOvertaking) {
-        this.#separation = new Separation(this.#clock, consumer.loop.held, Math.min(durationMs / 4, isolationMsMin));
-        if (running !== undefined) this.#separation.admit(running.location, running.suspect);
+      if (this.#isLifted && (!consumer.keepsOrder || durationMs >= rotationMs)) {
+        this.#separation = new Separation(this.#clock, Math.min(durationMs / 4, isolationMsMin));
+        if (running !== undefined) this.#separation.deliver(running.location, running.suspect);
       }
       if (running !== undefined) running.suspect.outlastedIsolation();
       else for (const suspect of this.#setAside.values()) suspect.hasHadTurn = false;

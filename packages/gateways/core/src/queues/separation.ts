@@ -10,47 +10,53 @@ import type { HeldJobs } from "./held-jobs.ts";
 import { separatedJobsMax } from "./limits.ts";
 import type { Crash, Suspect } from "./suspects.ts";
 
-/** Keeps apart the suspects of one consumer. */
+/** Keeps apart the suspects of consumers that crash together. */
 export class Separation {
-  /** Whether the consumer had credit when it was last asked. Without credit, it is not waiting for more jobs. */
-  hasCredit = true;
   /** When the consumer was last allowed more jobs of one crash. Monotonic. */
   widenedMs: number = Number.NEGATIVE_INFINITY;
   readonly #clock: Clock;
-  readonly #held: HeldJobs;
+  /** The queues whose consumer had no credit when it was last asked, and so is not waiting for more jobs. */
+  readonly #withoutCredit = new WeakSet<HeldJobs>();
   readonly #waitMs: number;
   /** The suspects that the consumer holds, each with the crash that it was last in. */
   readonly #running = new Map<HeldJob, { readonly suspect: Suspect; readonly crash: Crash }>();
   /** How many running jobs each crash has. No entry is 0. */
   readonly #counts = new Map<Crash, number>();
   /** Suspects that the node keeps locked, so that it can acquire the jobs behind them. */
-  readonly #setAside = new Map<HeldJob, Crash>();
+  readonly #setAside = new Map<HeldJob, { readonly queue: HeldJobs; readonly crash: Crash }>();
   #jobsPerCrashMax = 1;
   #timer: Timer | undefined;
 
   /** @param waitMs how long jobs stay set aside while the consumer settles no other job of their crash. */
-  constructor(clock: Clock, held: HeldJobs, waitMs: number) {
+  constructor(clock: Clock, waitMs: number) {
     this.#clock = clock;
-    this.#held = held;
     this.#waitMs = waitMs;
   }
 
-  /** @returns true if the job may be delivered, after which `settle` must follow. Otherwise it is set aside. */
-  admit(location: HeldJob, suspect: Suspect | undefined): boolean {
-    const crash = suspect?.crashes[0];
-    if (suspect === undefined || crash === undefined || crash.isExplained) return true;
-    const count = this.#counts.get(crash) ?? 0;
-    if (count < this.#jobsPerCrashMax) {
-      this.#running.set(location, { suspect, crash });
-      this.#counts.set(crash, count + 1);
-      return true;
-    }
-    this.#setAside.set(location, crash);
+  /** Records the credit of a queue's consumer. */
+  noteCredit(queue: HeldJobs, credit: number): void {
+    if (credit > 0) this.#withoutCredit.delete(queue);
+    else this.#withoutCredit.add(queue);
+  }
+
+  /** Keeps a job back if the consumer has enough others of its crash. @returns whether it did. */
+  setAside(queue: HeldJobs, location: HeldJob, suspect: Suspect | undefined): boolean {
+    const crash = unexplainedCrashOf(suspect);
+    if (crash === undefined || (this.#counts.get(crash) ?? 0) < this.#jobsPerCrashMax) return false;
+    this.#setAside.set(location, { queue, crash });
     if (this.#setAside.size >= separatedJobsMax) {
       this.#jobsPerCrashMax = Number.POSITIVE_INFINITY;
       this.#restartTimer(0);
     } else if (this.#timer === undefined) this.#restartTimer(this.#waitMs);
-    return false;
+    return true;
+  }
+
+  /** Records a delivery, after which `settle` must follow. */
+  deliver(location: HeldJob, suspect: Suspect | undefined): void {
+    const crash = unexplainedCrashOf(suspect);
+    if (suspect === undefined || crash === undefined) return;
+    this.#running.set(location, { suspect, crash });
+    this.#counts.set(crash, (this.#counts.get(crash) ?? 0) + 1);
   }
 
   /** Lets the next job of the same crash follow a settled one. */
@@ -61,10 +67,10 @@ export class Separation {
     const count = this.#counts.get(crash)! - 1;
     if (count === 0) this.#counts.delete(crash);
     else this.#counts.set(crash, count);
-    for (const [next, nextCrash] of this.#setAside) {
+    for (const [next, { queue, crash: nextCrash }] of this.#setAside) {
       if (nextCrash !== crash) continue;
       this.#setAside.delete(next);
-      this.#held.settle(next, "return");
+      queue.settle(next, "return");
       return this.#restartTimer(this.#waitMs);
     }
   }
@@ -86,18 +92,23 @@ export class Separation {
   giveBack(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
-    for (const location of this.#setAside.keys()) this.#held.settle(location, "return");
+    for (const [location, { queue }] of this.#setAside) queue.settle(location, "return");
     this.#setAside.clear();
   }
 
   #restartTimer(delayMs: number): void {
     this.#timer?.cancel();
     this.#timer = this.#clock.setTimer(delayMs, () => {
-      if (this.hasCredit && this.#setAside.size > 0) {
+      if ([...this.#setAside.values()].some(({ queue }) => !this.#withoutCredit.has(queue))) {
         this.#jobsPerCrashMax *= 2;
         this.widenedMs = this.#clock.monotonicMs();
       }
       this.giveBack();
     });
   }
+}
+
+function unexplainedCrashOf(suspect: Suspect | undefined): Crash | undefined {
+  const crash = suspect?.crashes[0];
+  return crash?.isExplained ? undefined : crash;
 }

@@ -133,23 +133,29 @@ test.each([
   { batchSize: 2, poisonAt: 25, nodes: 1 },
   { batchSize: 5, poisonAt: 3, nodes: 1 },
   { batchSize: 2, poisonAt: 5, nodes: 3 },
-])("a message that kills a batching worker leaves soon, and alone: %o", ({ batchSize, poisonAt, nodes }) =>
-  inExchangesWorld(nodes === 1 ? single : {}, async ({ open, run, pass }) => {
+  { batchSize: 2, poisonAt: 5, nodes: 1, followsGroups: true },
+  { batchSize: 2, poisonAt: 0, nodes: 1, isSingle: true },
+  { batchSize: 2, poisonAt: 5, nodes: 1, isSingle: true },
+])("a message that kills a batching worker leaves soon, and alone: %o", (plan) =>
+  inExchangesWorld(plan.nodes === 1 ? single : {}, async ({ open, run, pass }) => {
+    const { batchSize, poisonAt, nodes, followsGroups, isSingle = false } = plan;
     const client = await open(1);
     await run(client.queue("dead"));
-    await run(client.queue("q", {}, { ...quorum, "x-delivery-limit": 3n, ...toDead }));
+    await run(
+      client.queue("q", {}, { ...quorum, "x-delivery-limit": 3n, "x-single-active-consumer": isSingle, ...toDead }),
+    );
     const innocent = numbered("m", 30);
     await run(sendAll(client, "q", innocent.toSpliced(poisonAt, 0, "poison")));
     const finished: string[] = [];
     let crashes = 0;
     const startWorker = async () => {
       const connection = await open(1 + (crashes % nodes));
-      const consumer = await run(connection.consume("q", { accepts: false }));
+      const consumer = await run(connection.consume("q", { accepts: false, followsGroups }));
       consumer.credit = () => 10 - consumer.received.length;
       return { connection, consumer };
     };
     let worker = await startWorker();
-    for (let nowMs = 0; nowMs < 20_000; nowMs += 100) {
+    for (let nowMs = 0; nowMs < (isSingle ? 60_000 : 20_000); nowMs += 100) {
       await pass(100);
       if (nowMs % 1_000 === 0) await run(client.publish("", "q", "later"));
       const { texts, received, handle } = worker.consumer;
@@ -166,8 +172,8 @@ test.each([
     }
     expect(await run(getAll(client, "dead"))).toEqual(["poison"]);
     expect(finished).toEqual(expect.arrayContaining(innocent));
-    // Each node learns of the suspects by itself.
-    expect(crashes).toBeLessThanOrEqual(4 + 3 * nodes);
+    // Each node learns of the suspects by itself. A single active consumer keeps its order for three more crashes.
+    expect(crashes).toBeLessThanOrEqual(4 + 3 * nodes + (isSingle ? 3 : 0));
   }),
 );
 

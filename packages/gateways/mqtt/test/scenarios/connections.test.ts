@@ -156,6 +156,43 @@ describe("a connection", () => {
     }),
   );
 
+  test.each([1, 2])(
+    "that works in batches soon loses the message that kills it, and no other, in %i groups",
+    (groups) =>
+      onOneNode(async ({ connect, world, varve }, node) => {
+        const options = { clean: false, protocolVersion: 4 } as const;
+        let worker = await connect(node, "worker", options);
+        for (const group of numbers(0, groups)) await worker.subscribe(`$share/workers/jobs/${group}`, 1);
+        const set = { "share.delivery.count.limit": 4, "errors.deadletterqueue.topic.name": "dlq.workers" };
+        for (const { groupId } of await world.run(varve.admin.queues.list()))
+          await world.run(varve.admin.queues.configure(groupId, { set }));
+        await world.runFor(10_000);
+        const writer = await connect(node, "writer");
+        writer.send(...numbers(0, 10).map((payload, at) => publishOf(`jobs/${at % groups}`, payload, 1, at + 1)));
+        const finished: string[] = [];
+        for (let nowMs = 0; nowMs < 40_000; nowMs += 100) {
+          await world.runFor(100);
+          if (nowMs % 200 === 0) writer.send(publishOf("jobs/0", "later", 1, nowMs + 100));
+          if (worker.packets.length < 2) continue;
+          const batch = [];
+          while (worker.packets.length > 0) batch.push(await worker.next("publish"));
+          const payloads = batch.map(({ payload }) => String(payload));
+          if (payloads.includes("3")) {
+            await worker.disconnect();
+            worker = await connect(node, "worker", options);
+            continue;
+          }
+          finished.push(...payloads);
+          for (const { messageId } of batch) worker.send({ cmd: "puback", messageId: messageId! });
+        }
+        expect(finished).toEqual(expect.arrayContaining(numbers(0, 10).toSpliced(3, 1)));
+        const letters = await world.run(
+          Array.fromAsync(varve.consume("dlq.workers", { from: "earliest", until: "end" })),
+        );
+        expect(letters.map(({ value }) => Buffer.from(value!).toString())).toEqual(["3"]);
+      }),
+  );
+
   test("can get one copy for overlapping filters, with their options, aliases and its own limits", () =>
     inMqttCluster({ nodes: 1, config: { "mqtt.copy.per.identifier": false } }, async ({ connect, world, servers }) => {
       const node = servers[0]!;

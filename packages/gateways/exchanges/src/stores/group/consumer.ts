@@ -53,7 +53,8 @@ export class GroupConsumer extends SubscriberLink implements Consumer, LoopConsu
   readonly loop: QueueLoop;
   readonly deliveryLimit: number;
   readonly suspectFrom: number;
-  readonly allowsOvertaking: boolean;
+  readonly keepsOrder: boolean;
+  readonly followsKeys: boolean;
   /**
    * Only for a queue that redelivers up to a limit. A client may wait for one consumer's message before it acks
    * another's, so the consumers of a connection do not share it.
@@ -69,7 +70,8 @@ export class GroupConsumer extends SubscriberLink implements Consumer, LoopConsu
     const redeliveries = options.queue.rules.deliveryLimit;
     this.deliveryLimit = (redeliveries ?? Infinity) + 1;
     this.suspectFrom = this.deliveryLimit;
-    this.allowsOvertaking = !followsKeys && !options.queue.rules.isSingleActiveConsumer;
+    this.keepsOrder = options.queue.rules.isSingleActiveConsumer;
+    this.followsKeys = followsKeys;
     this.isolation = redeliveries ? new Isolation(options.ports.clock, suspects) : undefined;
     this.#follower = followsKeys ? new KeyFollower(loop, this) : undefined;
     loop.add(this);
