@@ -230,9 +230,14 @@ export const parts: readonly Part[] = [
     name: "proxies",
     tier: "system",
     load: "processes",
-    budgetSeconds: 100,
+    budgetSeconds: 180,
     files: /^test\/system\/proxies\/|\/h2spec\.test/,
-    paths: ["deploy/haproxy.cfg", "packages/transports/grpc/src/node/", "packages/transports/grpc/src/sessions/"],
+    paths: [
+      "deploy/envoy.yaml",
+      "deploy/haproxy.cfg",
+      "packages/transports/grpc/src/node/",
+      "packages/transports/grpc/src/sessions/",
+    ],
     tool: "proxies",
   },
   {
@@ -241,7 +246,12 @@ export const parts: readonly Part[] = [
     load: "processes",
     budgetSeconds: 300,
     files: /\/system\/terraform\//,
-    paths: ["packages/gateways/sqs/src/", "packages/gateways/sqs/test/system/terraform/"],
+    paths: [
+      "packages/gateways/amqp-management/src/",
+      "packages/gateways/amqp-management/test/system/terraform/",
+      "packages/gateways/sqs/src/",
+      "packages/gateways/sqs/test/system/terraform/",
+    ],
     tool: "terraform",
   },
   {

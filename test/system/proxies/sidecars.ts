@@ -2,7 +2,7 @@
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { splitAddress } from "@varve/runtime";
@@ -46,7 +46,28 @@ const haproxy: ProxyProgram = {
   },
 };
 
-export const proxies: readonly ProxyProgram[] = [haproxy];
+const envoy: ProxyProgram = {
+  name: "Envoy",
+  isInstalled: spawnSync("envoy", ["--version"], { env }).status === 0,
+  async start(options) {
+    // The base id tells the processes of one hot restart from other sidecars, and names their shared memory.
+    const baseId = splitAddress(options.address).port;
+    onTestFinished(() => rmSync(`/dev/shm/envoy_shared_memory_${baseId}0`, { force: true }));
+    const flags = `--base-id ${baseId} --concurrency 1 --log-level error --drain-time-s 2 --parent-shutdown-time-s 4`;
+    const args = ["-c", writeConfig("envoy.yaml", options), ...flags.split(" "), "--restart-epoch"];
+    let epoch = 0;
+    let child = await run("envoy", [...args, "0"], options.address);
+    return {
+      async reload() {
+        const exited = once(child, "exit");
+        child = await run("envoy", [...args, String(++epoch)], options.address);
+        await exited;
+      },
+    };
+  },
+};
+
+export const proxies: readonly ProxyProgram[] = [haproxy, envoy];
 
 /** Copies a file of `deploy/` with this test's ports. @returns the copy's path. */
 function writeConfig(name: string, { directory, address, nodeAddress }: SidecarOptions): string {
