@@ -8,6 +8,7 @@ import {
   parseArguments,
 } from "@varve/gateway-exchanges";
 import { RestError } from "@varve/listener";
+import { subjectOfBytes } from "@varve/model";
 import type { Fields } from "./fields.ts";
 
 const textProperties = Object.entries({
@@ -52,7 +53,7 @@ export function messageJson(message: Message, encoding: "auto" | "base64", bytes
     exchange: message.exchange,
     routing_key: message.routingKey,
     payload_bytes: body.length,
-    payload: text ?? toBase64(payload),
+    payload: text ?? btoa(subjectOfBytes(payload)),
     payload_encoding: text === undefined ? "base64" : "string",
     properties: {
       ...Object.fromEntries(textProperties.map(([name, key]) => [name, properties[key]])),
@@ -90,12 +91,6 @@ function bodyOf(payload: string, encoding: string): Uint8Array {
   } catch {
     throw new RestError(400, "the payload is not valid base64");
   }
-}
-
-function toBase64(bytes: Uint8Array): string {
-  let binary = "";
-  for (let at = 0; at < bytes.length; at += 8_192) binary += String.fromCharCode(...bytes.subarray(at, at + 8_192));
-  return btoa(binary);
 }
 
 function textOf(bytes: Uint8Array): string | undefined {
