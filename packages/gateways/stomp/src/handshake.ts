@@ -47,7 +47,10 @@ export function parseConnect(headers: Headers): Handshake {
   };
 }
 
-/** Most clients send the server's host name, so a name that could be one counts only if it has declarations. */
+/**
+ * Most clients send the server's host name, so a name that could be one counts only if it has declarations.
+ * It then counts even if the user is denied it, or the user's messages would go to `/` without an error.
+ */
 export async function virtualHostOf(caller: BusCaller, host: string, exchanges: Exchanges): Promise<string> {
   if (host.startsWith(virtualHostPrefix)) return host.slice(virtualHostPrefix.length);
   return host.startsWith("/") || (host !== "" && (await exchanges.hasVirtualHost(caller, host))) ? host : "/";

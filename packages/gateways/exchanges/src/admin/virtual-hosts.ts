@@ -6,7 +6,7 @@ import { keys, type VirtualHostValue } from "../topology/entries.ts";
 import type { Model } from "../topology/model.ts";
 import { checkName, defaultVirtualHost } from "../topology/names.ts";
 import { dropExchange, dropQueue } from "../topology/removal.ts";
-import { requireNoGatewayPrefix, requireNoTwin, requireOwnPrefix } from "../topology/twins.ts";
+import { claimPrefix, requireNoGatewayPrefix, requireNoTwin } from "../topology/twins.ts";
 import { hostResourceOf, isHostShown } from "../topology/visibility.ts";
 import type { Draft } from "../topology/writer.ts";
 import { audited, requireAcl } from "./audit.ts";
@@ -49,7 +49,7 @@ export class VirtualHosts {
     const isNew = !state.hasVirtualHost(name);
     const decide = (draft: Draft) => {
       const current = state.virtualHost(name);
-      requireOwnPrefix(model, name);
+      claimPrefix(model, draft, name);
       if (current === undefined) requireNoTwin(draft, name);
       const before = current ?? defaults;
       const {
@@ -86,6 +86,7 @@ export class VirtualHosts {
     const decide = (draft: Draft) => {
       requireNoTwin(draft, name);
       if (state.virtualHost(name) !== undefined) return;
+      claimPrefix(this.#model, draft, name);
       draft.add(keys.virtualHost(name), { ...defaults, virtualHost: name, user: this.#caller.session.principal.user });
     };
     await tasks.run("create the virtual host", (signal) => writer.change(decide, signal));

@@ -22,7 +22,7 @@ import { policyFor } from "../topology/policies.ts";
 import { collect, dropExchange } from "../topology/removal.ts";
 import { checkWeight } from "../topology/routing/consistent-hash.ts";
 import { checkLocalRandomBinding } from "../topology/routing/local-random.ts";
-import { requireOwnPrefix } from "../topology/twins.ts";
+import { claimPrefix } from "../topology/twins.ts";
 import { storeTable } from "../topology/values.ts";
 import type { Draft } from "../topology/writer.ts";
 
@@ -67,7 +67,7 @@ export function decideExchange(
     }
     requireUnreserved("exchange", name);
     unwrap(access.check(caller, "create", target));
-    requireOwnPrefix(model, virtualHost);
+    claimPrefix(model, draft, virtualHost);
     if (alternate !== undefined)
       unwrap(access.check(caller, "read", target) ?? access.checkWrite(caller, virtualHost, alternate));
     if (spec.type === hashType || spec.type === localRandomType)

@@ -73,7 +73,8 @@ class NodeExchanges implements Exchanges {
     if (name === defaultVirtualHost) return true;
     const { model } = this.#node;
     await model.whenCurrent();
-    return model.state.hasVirtualHost(name) && model.hostRights.admits(caller, name);
+    const { state, hostRights } = model;
+    return state.hasVirtualHost(name) && (!hostRights.isEnforced || hostRights.has(caller, defaultVirtualHost));
   }
 
   async close(signal: AbortSignal): Promise<void> {

@@ -20,10 +20,10 @@ import {
   rulesOf,
 } from "../topology/entries.ts";
 import type { Model } from "../topology/model.ts";
-import { checkName, describe, notFound, serverNamePrefix } from "../topology/names.ts";
+import { checkName, describe, isSecretName, notFound, serverNamePrefix } from "../topology/names.ts";
 import { policyFor, warnAboutStreamPolicies } from "../topology/policies.ts";
 import { dropQueue, expirySlackMs, isAbandoned } from "../topology/removal.ts";
-import { requireOwnPrefix } from "../topology/twins.ts";
+import { claimPrefix, requireOwnPrefix } from "../topology/twins.ts";
 import { argumentOf } from "../topology/values.ts";
 import type { Draft } from "../topology/writer.ts";
 import {
@@ -320,7 +320,9 @@ export class Queues {
     await this.exclusiveStore.create(queue, signal);
     const owner: CatalogOwnership = { ...this.#model.owner(), onFenced: "delete" };
     await this.#model.writer.store((draft) => {
-      if (draft.state.versionOf(key) === 0) draft.add(key, queueValueOf(queue), owner);
+      if (draft.state.versionOf(key) > 0) return;
+      if (!isSecretName(queue.name)) claimPrefix(this.#model, draft, queue.virtualHost);
+      draft.add(key, queueValueOf(queue), owner);
     }, signal);
   }
 
@@ -347,8 +349,9 @@ export class Queues {
         : queue,
     );
     await writer.store((draft) => {
-      if (state.versionOf(key) === creating.version && creating.owner !== undefined)
-        draft.put(key, ready, queue.isExclusive ? owner : undefined);
+      if (state.versionOf(key) !== creating.version || creating.owner === undefined) return;
+      if (!isSecretName(queue.name)) claimPrefix(this.#model, draft, queue.virtualHost);
+      draft.put(key, ready, queue.isExclusive ? owner : undefined);
     }, signal);
     // This node was fenced, and the reaper may have looked for the group before it existed.
     if (storage.kind === "shared" && state.queueById(id) === undefined) await groupStore.remove(queue, signal);

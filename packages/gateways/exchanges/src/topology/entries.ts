@@ -20,6 +20,7 @@ export const keys = {
   removed: (queueId: string): string => `removed\0${queueId}`,
   lease: (nodeId: NodeId): string => `lease\0${nodeId}`,
   secret: "secret\0",
+  newestHost: "newest-vhost\0",
   virtualHost: (virtualHost: string): string => `vhost\0${virtualHost}`,
   policy: (virtualHost: string, name: string): string => `policy\0${virtualHost}\0${name}`,
 } as const;
@@ -123,6 +124,11 @@ export interface SecretValue {
   readonly secret: string;
 }
 
+/** Names the virtual host that came into use last. Only its version matters: see `claimPrefix`. */
+export interface NewestHostValue {
+  readonly name: string;
+}
+
 interface Stored<Kind> {
   readonly kind: Kind;
   readonly key: string;
@@ -157,6 +163,7 @@ export type Entry =
   | (Stored<"use"> & UseValue)
   | (Stored<"topic"> & TopicValue)
   | (Stored<"lease"> & LeaseValue)
+  | (Stored<"newest-vhost"> & NewestHostValue)
   | (Stored<"secret"> & SecretValue);
 
 export type Value =
@@ -170,6 +177,7 @@ export type Value =
   | UseValue
   | TopicValue
   | LeaseValue
+  | NewestHostValue
   | SecretValue;
 
 export const exclusiveStorage: QueueStorage = { kind: "exclusive" };
@@ -188,6 +196,7 @@ const kinds = [
   "lease",
   "secret",
   "vhost",
+  "newest-vhost",
   "policy",
 ] as const;
 

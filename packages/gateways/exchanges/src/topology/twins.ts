@@ -8,7 +8,7 @@ import type { Declarations } from "./declarations.ts";
 import { keys } from "./entries.ts";
 import type { HostRights } from "./host-rights.ts";
 import type { Mirror } from "./mirror.ts";
-import { topicPrefixOf } from "./names.ts";
+import { defaultVirtualHost, topicPrefixOf } from "./names.ts";
 import { hostResourceOf } from "./visibility.ts";
 import type { Draft } from "./writer.ts";
 
@@ -17,6 +17,11 @@ const warningsMax = 256;
 const namedPrincipalsMax = 5;
 
 type Rejection = "precondition" | "not-found";
+
+interface Hosts {
+  readonly state: Declarations;
+  readonly hostRights: HostRights;
+}
 
 function twinProblem(name: string, twin: string): string {
   return (
@@ -48,17 +53,25 @@ export function requireNoGatewayPrefix(name: string, kind: Rejection = "precondi
  * with any twin, or with a gateway's prefix.
  * @throws {ExchangeError} of that kind.
  */
-export function requireOwnPrefix(
-  { state, hostRights }: { readonly state: Declarations; readonly hostRights: HostRights },
-  name: string,
-  kind: Rejection = "precondition",
-): void {
+export function requireOwnPrefix({ state, hostRights }: Hosts, name: string, kind: Rejection = "precondition"): void {
   const { isEnforced } = hostRights;
   const twin = state.twinsOf(name).find((other) => isEnforced || state.virtualHost(other) !== undefined);
   const isReserved = isEnforced && gatewayPrefixes.includes(topicPrefixOf(name));
   if ((twin === undefined && !isReserved) || state.hasVirtualHost(name)) return;
   if (twin !== undefined) throw new ExchangeError(kind, twinProblem(name, twin));
   requireNoGatewayPrefix(name, kind);
+}
+
+/**
+ * As `requireOwnPrefix`, for a draft that may bring the host into use. Twins' declarations have different keys, so
+ * two nodes could store one each. So every first declaration also rewrites one shared entry, and the loser decides again.
+ */
+export function claimPrefix(hosts: Hosts, draft: Draft, name: string): void {
+  requireOwnPrefix(hosts, name);
+  if (!hosts.hostRights.isEnforced || name === defaultVirtualHost) return;
+  if (!hosts.state.hasVirtualHost(name)) draft.put(keys.newestHost, { name });
+  // The host may just have lost its last declaration, and a twin may have taken its place.
+  else draft.check(keys.newestHost);
 }
 
 /** Names the existing virtual hosts that have no prefix of their own, and the grants on those prefixes. */
