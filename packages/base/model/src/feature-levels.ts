@@ -145,6 +145,8 @@ export const featureLevels = {
   policyLookaheads: 7,
   /** With ACLs enforced, a Deny in the `Policy` of an SQS queue or an SNS topic is applied or rejected. */
   policyDenies: 7,
+  /** The catalog lists the SNS copies that their queues have yet to take. */
+  snsOutbox: 7,
 } as const;
 
 /** Both bounds are inclusive. */

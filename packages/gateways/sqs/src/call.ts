@@ -8,6 +8,8 @@ import type { SqsPorts } from "./ports.ts";
 import type { QueueRegistry } from "./queues/definition.ts";
 import type { MoveTasks } from "./queues/move-tasks.ts";
 import type { GroupSequencer } from "./sns/group-sequencer.ts";
+import type { Outbox } from "./sns/outbox.ts";
+import type { Stalls } from "./sns/stalls.ts";
 import type { Sns } from "./sns/topics.ts";
 import type { Output } from "./wire/codec.ts";
 import type { Input } from "./wire/input.ts";
@@ -18,12 +20,16 @@ export interface SqsNode {
   readonly isStrict: boolean;
   readonly topicOf: Gateway["topicOf"];
   readonly permissionsOf: Gateway["permissionsOf"];
+  readonly quotasOf: Gateway["quotasOf"];
+  readonly client: Gateway["node"];
   readonly queues: QueueRegistry;
   readonly deduplication: Deduplication;
   readonly attempts: ReceiveAttempts;
   readonly moves: MoveTasks;
   readonly policies: Policies;
   readonly sequencer: GroupSequencer;
+  readonly outbox: Outbox;
+  readonly stalls: Stalls;
   /** The first call opens SNS's tables. */
   sns(): Sns;
   /** Warns once about something that a client has set, and that has no effect. */
@@ -36,6 +42,8 @@ export interface Call {
   readonly input: Input;
   /** The scheme and host that the client used. SDKs may follow a queue's URL, so it has these. */
   readonly origin: string;
+  /** Whether the client used TLS, to this node or to a trusted proxy. */
+  readonly isSecure: boolean;
   readonly region: string;
   /** The request's X-Amzn-Trace-Id. */
   readonly traceHeader: string | undefined;

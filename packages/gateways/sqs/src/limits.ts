@@ -37,7 +37,7 @@ export const sqsQueuesMax = 80_000;
 export const sqsDeduplicationIdsMax = 250_000;
 /** A response waits this long for a catalog write that only saves work on a retry. */
 export const sqsOptionalWriteMsMax = 1_000;
-/** Of one topic. A publish waits for all of them. */
+/** The subscriptions of one topic. */
 export const snsSubscriptionsMax = 100;
 export const snsClusterSubscriptionsMax = 200_000;
 /** The queues that one publish writes to at a time. Each gets a copy of the message. */
@@ -45,12 +45,19 @@ export const snsParallelDeliveriesMax = 10;
 export const snsMessageAttributesMax = 100;
 /** Levels of a filter policy, and of the nested arrays of a message that it is matched against. */
 export const snsFilterDepthMax = 32;
-/** How long a topic's log keeps what was published. The queues have their own copies. */
+/** How long a topic's log keeps what was published. A copy can wait this long for its queue. */
 export const snsRetentionMs = 3_600_000;
 /** How long a publish to a FIFO topic goes on requesting the locks of its message groups. */
 export const snsLockWaitMsMax = 20_000;
 /** One node's concurrent publishes to FIFO topics. Each takes two of the 1,000 streams between two nodes. */
 export const snsLockCallsMax = 400;
+/** How long a publish waits for a subscribed queue, before it leaves the copy to the outbox. */
+export const snsDeliveryWaitMsMax = 3_000;
+/** The publishes that may wait for one subscription, so that it cannot fill the outbox. */
+export const snsBacklogMax = 100_000;
+/** Waiting publishes and recent FIFO groups, in each shard of the catalog. */
+export const snsOutboxEntriesMax = 1_000_000;
+export const snsOutboxBytesMax = 536_870_912;
 /** How long health reports an undelivered copy or an unapplied deny. */
 export const sqsFindingMs = 3_600_000;
 /** The findings that a node remembers. */

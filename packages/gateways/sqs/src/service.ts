@@ -9,6 +9,7 @@ import { type Apis, apiOf } from "./apis.ts";
 import type { SqsNode } from "./call.ts";
 import { quoted, SqsError, type SqsErrorType, snsErrorOf, sqsErrorOf } from "./errors.ts";
 import { sqsRequestBytesMax } from "./limits.ts";
+import type { OutboxSweeper } from "./sns/outbox-sweeper.ts";
 import { uuidOf } from "./wire/bytes.ts";
 import type { Codec } from "./wire/codec.ts";
 import { jsonCodec } from "./wire/json-codec.ts";
@@ -16,9 +17,11 @@ import { QueryCodec } from "./wire/query-codec.ts";
 
 export interface SqsServiceOptions {
   readonly node: SqsNode;
+  readonly sweeper: OutboxSweeper;
   readonly apis: Apis;
   readonly metrics: Metrics;
   readonly allowedHosts: readonly string[];
+  readonly isSecure: (request: HttpRequest) => boolean;
   /** False while access control is off. */
   readonly checksSignatures: boolean;
 }
@@ -69,11 +72,12 @@ export class SqsService implements HttpService {
       if (action === undefined) throw new SqsError("InvalidAction", `${quoted(name)} is not an action of ${codec.api}`);
       label = name;
       const caller = { protocol: "sqs", session, clientId: "" } as const;
-      // The header shapes URLs and `aws:SecureTransport`. A client that forges it exposes only its own traffic.
+      // This only shapes URLs, so it needs no more trust than `Host`.
       const isTls = connection.isTls || headers.get("x-forwarded-proto") === "https";
       const origin = `${isTls ? "https" : "http"}://${headers.get("host") ?? "localhost"}`;
       const [region, traceHeader] = [regionOf(request), headers.get("x-amzn-trace-id")];
-      const call = { node, caller, input, origin, region, traceHeader, signal, draining };
+      const isSecure = this.#options.isSecure(request);
+      const call = { node, caller, input, origin, isSecure, region, traceHeader, signal, draining };
       await requirePolicy(call, codec.api, name);
       const output = await action(call);
       for (const unread of input.unreadNames()) node.ignore(`parameter of ${name}`, unread);
@@ -94,6 +98,7 @@ export class SqsService implements HttpService {
 
   close(): Promise<void> {
     this.#options.node.sequencer.close();
+    this.#options.sweeper.close();
     return this.#options.node.moves.close();
   }
 

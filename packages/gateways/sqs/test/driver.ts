@@ -47,10 +47,10 @@ export class SqsClient implements QueueClient {
 
   /** @throws {QueueError} whose message starts with the error's name. */
   // biome-ignore lint/suspicious/noExplicitAny: each action has its own result
-  async call(action: string, input: object): Promise<any> {
+  async call(action: string, input: object, moreHeaders = {}): Promise<any> {
     const text = JSON.stringify(input);
     const headers = { "content-type": "application/x-amz-json-1.0", "x-amz-target": `AmazonSQS.${action}` };
-    const response = await this.request("POST /", this.#signed(headers, text), text);
+    const response = await this.request("POST /", this.#signed({ ...headers, ...moreHeaders }, text), text);
     const output = JSON.parse(response.body);
     if (response.status === 200) return output;
     demand(/^[\w.]+;(Sender|Receiver)$/.test(response.headers["x-amzn-query-error"] ?? ""), "no query error");

@@ -112,7 +112,7 @@ const generalConfigTable = {
     default: [],
     restart: true,
     about:
-      "IP addresses or CIDR ranges of the proxies whose X-Forwarded-For, -Host, -Proto and -Prefix headers gateway.listener uses.",
+      "IP addresses or CIDR ranges of the proxies whose X-Forwarded-For, -Host, -Proto and -Prefix headers gateway.listener uses. SQS policies use their -Proto.",
   },
   "controller.quorum.voters": {
     type: "list",

@@ -14,8 +14,8 @@ import type { Requester, Resource } from "./policies.ts";
 
 const accesses = ["describe", "write", "read", "alter", "delete"] as const;
 
-export function requesterOf({ caller, origin }: Call): Requester {
-  return { user: caller.session.principal.user, isSecure: origin.startsWith("https:") };
+export function requesterOf({ caller, isSecure }: Call): Requester {
+  return { user: caller.session.principal.user, isSecure };
 }
 
 /** Leaves bad names, missing resources and ACLs to the action. @throws {SqsError} AccessDenied */

@@ -62,19 +62,29 @@ export class Deduplication {
     // Only a duplicate needs it.
     const lastPurge = () => (purge ??= this.#storesPurges ? this.#purges.last(id, signal) : Promise.resolve(undefined));
     return Promise.all(
-      messages.map(({ groupId = "", deduplicationId = "" }) => {
+      messages.map(({ groupId = "", deduplicationId = "", fixedId }) => {
         const key = this.#claims.keyOf(id, isPerGroup ? groupId : "", deduplicationId);
-        const claim = claims.get(key) ?? this.#claim(key, lastPurge, signal).catch(throttleIfFull);
+        const claim = claims.get(key) ?? this.#claim(key, fixedId, lastPurge, signal).catch(throttleIfFull);
         claims.set(key, claim);
         return claim;
       }),
     );
   }
 
-  /** Saves later duplicates their write, and lets them report the original's sequence number. */
-  confirm(claim: Claim, { partition, offset }: RecordPosition): Promise<void> {
+  /** The claim as it is to be confirmed, once its record is stored. */
+  withPosition(claim: Claim, { partition, offset }: RecordPosition): Claim {
     const position = partition > 0 && this.#storesPurges ? { partition, offset } : { offset };
-    return this.#claims.tryPut({ ...claim, value: { ...claim.value, ...position } });
+    return { ...claim, value: { ...claim.value, ...position } };
+  }
+
+  /** Saves later duplicates their write, and lets them report the original's sequence number. Safe to repeat. */
+  async confirm(claim: Claim, signal: AbortSignal): Promise<void> {
+    await this.#claims.put(claim, signal);
+  }
+
+  /** As `confirm`, but it gives up soon, and ignores a failure. */
+  tryConfirm(claim: Claim): Promise<void> {
+    return this.#claims.tryPut(claim);
   }
 
   /** Voids the queue's claims. @param ends each partition's end at the time of the purge. */
@@ -86,9 +96,14 @@ export class Deduplication {
     return this.#node.featureLevel >= featureLevels.fifoPurges;
   }
 
-  async #claim(key: string, lastPurge: () => Promise<Purge | undefined>, signal: AbortSignal): Promise<Claim> {
+  async #claim(
+    key: string,
+    fixedId: string | undefined,
+    lastPurge: () => Promise<Purge | undefined>,
+    signal: AbortSignal,
+  ): Promise<Claim> {
     const { clock, entropy } = this.#ports;
-    const value = { messageId: uuidOf(entropy.bytes(16)) };
+    const value = { messageId: fixedId ?? uuidOf(entropy.bytes(16)) };
     for (let version = 0; ; ) {
       const expiresAtMs = Math.ceil(clock.wallMs()) + sqsDeduplicationMs;
       const current = await this.#claims.put({ key, value, expiresAtMs, version }, signal);

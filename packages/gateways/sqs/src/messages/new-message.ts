@@ -9,6 +9,10 @@ import { type Input, missing } from "../wire/input.ts";
 import { attributeBytes, type MessageAttribute, parseMessageAttributes } from "./message-attributes.ts";
 
 export interface NewMessage {
+  /** A MessageId that every attempt to write this message shares, so that the queue skips the repeats. */
+  readonly fixedId?: string | undefined;
+  /** The SenderId, if it is not the user who writes the message. */
+  readonly sender?: string | undefined;
   readonly body: Uint8Array;
   readonly attributes: readonly MessageAttribute[];
   /** The system attribute AWSTraceHeader. */

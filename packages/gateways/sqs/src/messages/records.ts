@@ -1,10 +1,9 @@
 // Maps a message to a record, and any producer's record to a message. Format: docs/formats/sqs.md.
 
 import type { ConsumerRecord } from "@varve/client";
-import type { NamedRecord } from "@varve/gateway";
+import type { Named, NamedRecord } from "@varve/gateway";
 import { deadLetterHeaderPrefix, queueHeaders } from "@varve/model";
 import type { Hashing } from "@varve/runtime";
-import type { Queue } from "../queues/definition.ts";
 import { isFifoName, isQueueName } from "../queues/names.ts";
 import { allowedTextOf, hexOf, toBase64, utf8, uuidOf } from "../wire/bytes.ts";
 import { integerOf } from "../wire/input.ts";
@@ -36,8 +35,8 @@ export function recordOf(message: NewMessage, messageId: string, sender: string,
   for (const { name, type } of attributes) if (type !== "String") control.push([sqsHeaders.typePrefix + name, type]);
   if (trace !== undefined) control.push([sqsHeaders.trace, trace.value]);
   if (delayMs > 0) control.push([queueHeaders.deliverAt, String(Math.ceil(nowMs + delayMs))]);
-  if (deduplicationId !== undefined)
-    control.push([sqsHeaders.deduplicationId, deduplicationId], [queueHeaders.jobId, messageId]);
+  if (deduplicationId !== undefined) control.push([sqsHeaders.deduplicationId, deduplicationId]);
+  if ((deduplicationId ?? message.fixedId) !== undefined) control.push([queueHeaders.jobId, messageId]);
   const headers = attributes.map(({ name, value }) => [name, value] as const);
   return { key: groupId ?? null, value: body, headers, controlHeaders: control };
 }
@@ -46,13 +45,13 @@ export const sequenceNumberOf = (offset: number): string => `1${String(Math.max(
 
 /** A record as SQS sees it. Its headers may come from any producer, so each is checked. */
 export class StoredMessage {
-  readonly #queue: Queue;
+  readonly #queue: Named<unknown>;
   readonly #record: ConsumerRecord;
   readonly #hashing: Hashing;
   /** The last of each name. */
   readonly #headers = new Map<string, Uint8Array | null>();
 
-  constructor(queue: Queue, record: ConsumerRecord, hashing: Hashing) {
+  constructor(queue: Named<unknown>, record: ConsumerRecord, hashing: Hashing) {
     this.#queue = queue;
     this.#record = record;
     this.#hashing = hashing;

@@ -1,12 +1,12 @@
 // Writes checked messages to the log of an SQS queue or an SNS topic. It resolves once they are replicated and fsynced.
 
-import type { RecordPosition, TopicRef } from "@varve/gateway";
+import type { NamedRecord, NamedWriter, RecordPosition, TopicRef } from "@varve/gateway";
 import type { Call } from "../call.ts";
 import { SqsError, sqsErrorOf } from "../errors.ts";
 import type { Queue } from "../queues/definition.ts";
 import { isFifoName } from "../queues/names.ts";
 import { uuidOf } from "../wire/bytes.ts";
-import type { DeduplicationScope } from "./deduplication.ts";
+import type { Claim, DeduplicationScope } from "./deduplication.ts";
 import type { NewMessage } from "./new-message.ts";
 import { recordOf, sequenceNumberOf } from "./records.ts";
 
@@ -16,21 +16,37 @@ export interface Stored {
   readonly sequenceNumber?: string;
 }
 
+/** A message that this call has written. */
+export interface Appended extends Stored {
+  readonly position: RecordPosition;
+  /** In a FIFO queue or topic, the claim that is yet to be confirmed. */
+  readonly claim?: Claim;
+}
+
 export interface Destination<Message> {
   readonly log: TopicRef;
+  /** The partition for all messages. By default their groups choose. */
+  readonly partition?: number | undefined;
   /** Set if it is FIFO. */
   readonly scope: DeduplicationScope | undefined;
   /** Gets the messages that were written. If it throws, a repeat of them does not count as a duplicate. */
-  readonly forward?: (written: readonly (Message & Stored)[]) => Promise<void>;
+  readonly forward?: (written: readonly (Message & Appended)[]) => Promise<void>;
 }
 
-type Writer = Pick<Call, "node" | "caller" | "signal">;
+export interface Writer extends Pick<Call, "node" | "caller" | "signal"> {
+  /** Waits for a write's outcome without a timeout. The node retries a write anyway, so repeats would pile up. */
+  readonly waitsForOutcome?: boolean;
+}
+
 type Written = RecordPosition | SqsError;
 
 interface Identified {
   readonly message: NewMessage;
   readonly messageId: string;
 }
+
+/** A request has no connection to pause. */
+const noHold = () => () => {};
 
 /** As `store`. */
 export function storeInQueue(
@@ -52,21 +68,29 @@ export async function store<Message extends NewMessage>(
   destination: Destination<Message>,
   messages: readonly Message[],
 ): Promise<(Stored | SqsError)[]> {
-  const { log, scope, forward } = destination;
+  const { scope, forward } = destination;
   if (scope !== undefined) return storeOnce(call, destination, scope, messages);
   const random = call.node.ports.entropy.bytes(16 * messages.length);
-  const identified = messages.map((message, at) => ({ message, messageId: uuidOf(random.subarray(16 * at)) }));
-  const written = await write(call, log, identified);
+  const identified = messages.map((message, at) => ({
+    message,
+    messageId: message.fixedId ?? uuidOf(random.subarray(16 * at)),
+  }));
+  const written = await write(call, destination, identified);
   const results = identified.map(({ messageId }, at) =>
     written[at] instanceof SqsError ? written[at] : { messageId },
   );
-  await forward?.(withResults(messages, results));
+  await forward?.(
+    identified.flatMap(({ message, messageId }, at) => {
+      const position = written[at] as Written;
+      return position instanceof SqsError ? [] : [{ ...message, messageId, position }];
+    }),
+  );
   return results;
 }
 
 async function storeOnce<Message extends NewMessage>(
   call: Writer,
-  { log, forward }: Destination<Message>,
+  destination: Destination<Message>,
   scope: DeduplicationScope,
   messages: readonly Message[],
 ): Promise<(Stored | SqsError)[]> {
@@ -78,7 +102,7 @@ async function storeOnce<Message extends NewMessage>(
     messageId: claim.value.messageId,
   }));
   const unstored = sends.filter(({ claim }, at) => claim.value.offset === undefined && claims.indexOf(claim) === at);
-  const results = await write(call, log, unstored);
+  const results = await write(call, destination, unstored);
   const written = new Map(unstored.map(({ claim }, at) => [claim, results[at] as Written]));
   // SDKs repeat a failed request, in order, but leave a failed entry to the application.
   for (const result of results) if (result instanceof SqsError && result.fault === "Receiver") throw result;
@@ -88,35 +112,47 @@ async function storeOnce<Message extends NewMessage>(
       ? result
       : { messageId, sequenceNumber: sequenceNumberOf(result.offset as number) };
   };
-  await forward?.(
-    withResults(
-      unstored.map(({ message }) => message),
-      unstored.map(resultOf),
-    ),
-  );
-  await Promise.all(
-    Array.from(written, ([claim, result]) => result instanceof SqsError || deduplication.confirm(claim, result)),
-  );
+  const appended = unstored.flatMap(({ claim, message, messageId }, at) => {
+    const position = results[at] as Written;
+    if (position instanceof SqsError) return [];
+    const sequenceNumber = sequenceNumberOf(position.offset);
+    return [{ ...message, messageId, sequenceNumber, position, claim: deduplication.withPosition(claim, position) }];
+  });
+  await destination.forward?.(appended);
+  await Promise.all(appended.map(({ claim }) => deduplication.tryConfirm(claim)));
   return sends.map(resultOf);
 }
 
-/** Leaves out those that failed. */
-function withResults<Message>(messages: readonly Message[], results: readonly (Stored | SqsError)[]) {
-  return results.flatMap((result, at) =>
-    result instanceof SqsError ? [] : [{ ...(messages[at] as Message), ...result }],
-  );
-}
-
 /** @returns the position of each. */
-async function write({ node, caller }: Writer, log: TopicRef, all: readonly Identified[]): Promise<Written[]> {
+async function write(
+  { node, caller, waitsForOutcome }: Writer,
+  { log, partition }: Destination<never>,
+  all: readonly Identified[],
+): Promise<Written[]> {
   if (all.length === 0) return [];
   const nowMs = node.ports.clock.wallMs();
   const { user } = caller.session.principal;
-  const records = all.map(({ message, messageId }) => recordOf(message, messageId, user, nowMs));
-  const results = (await node.queues.send(caller, log, records)).map((result) =>
-    result instanceof Error ? sqsErrorOf(result) : result,
-  );
+  const records = all.map(({ message, messageId }) => ({
+    ...recordOf(message, messageId, message.sender ?? user, nowMs),
+    partition,
+  }));
+  const sent = waitsForOutcome
+    ? outcomesOf(node.queues.writer(caller, noHold), log, records)
+    : node.queues.send(caller, log, records);
+  const results = (await sent).map((result) => (result instanceof Error ? sqsErrorOf(result) : result));
   if (results.every((result) => result instanceof SqsError && result.type !== "InvalidParameterValue"))
     throw results[0];
   return results;
+}
+
+function outcomesOf(
+  writer: NamedWriter,
+  log: TopicRef,
+  records: readonly NamedRecord[],
+): Promise<(RecordPosition | Error)[]> {
+  const outcomeOf = (record: NamedRecord) =>
+    new Promise<RecordPosition | Error>((resolve) =>
+      writer.write(log, record, (failure, position) => resolve(failure ?? position!)),
+    );
+  return Promise.all(records.map(outcomeOf));
 }

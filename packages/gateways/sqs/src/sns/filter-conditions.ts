@@ -1,8 +1,8 @@
 // The conditions of a filter policy: a value, or an object with one operator.
 
 import { invalidValue, quoted, type SqsError } from "../errors.ts";
+import { compileRange } from "../ip-address.ts";
 import { wildcard } from "../wildcard.ts";
-import { parseAddress } from "./ip-address.ts";
 
 /** Of the scalars that a message has under one key. There are none if it lacks the key. */
 type Condition = (leaves: readonly unknown[]) => boolean;
@@ -100,12 +100,7 @@ function equalsIgnoringCase(pattern: string): (text: string) => boolean {
 }
 
 function cidr(pattern: string): (text: string) => boolean {
-  const [, address = "", length] = /^([^/]*)\/(\d{1,3})$/.exec(pattern) ?? [];
-  const network = parseAddress(address);
-  if (network === undefined || Number(length) > network.bits) throw badFilter(`${quoted(pattern)} is not a CIDR range`);
-  const shift = BigInt(network.bits - Number(length));
-  return (text) => {
-    const host = parseAddress(text);
-    return host?.bits === network.bits && host.value >> shift === network.value >> shift;
-  };
+  const contains = pattern.includes("/") ? compileRange(pattern) : undefined;
+  if (contains === undefined) throw badFilter(`${quoted(pattern)} is not a CIDR range`);
+  return contains;
 }

@@ -1,5 +1,5 @@
-// Runs the publishes of a FIFO topic's message group one at a time in the whole cluster. Otherwise a later
-// publish could reach a queue first.
+// Runs the publishes of a FIFO topic's message group one at a time in the whole cluster. Otherwise they would
+// conflict in the outbox, or below its feature level overtake each other.
 //
 // The topic's leader holds the groups' locks in memory. A node requests them with one call, and the leader
 // grants them with a call back, during which the node publishes. So a lock ends with its holder's connection,

@@ -11,7 +11,7 @@ import {
   parseMessageAttributes,
 } from "../messages/message-attributes.ts";
 import { type NewMessage, tokenOf, traceOfHeader } from "../messages/new-message.ts";
-import type { Stored } from "../messages/store.ts";
+import type { Appended, Stored } from "../messages/store.ts";
 import { isFifoName } from "../queues/names.ts";
 import { hexOf, textOf, toBase64, utf8 } from "../wire/bytes.ts";
 import type { Input } from "../wire/input.ts";
@@ -20,7 +20,7 @@ import { topicArnOf } from "./names.ts";
 import type { Topic } from "./topics.ts";
 
 /** Its body is the text for queues, in UTF-8. */
-export interface Notification extends NewMessage {
+export interface Notification extends NewMessage, Pick<Call, "origin" | "region"> {
   readonly text: string;
   readonly subject: string | undefined;
   /** Unix ms. */
@@ -29,10 +29,17 @@ export interface Notification extends NewMessage {
 
 export type Published = Notification & Stored;
 
+/** A message that the running publish has written to its topic's log. */
+export type Logged = Notification & Appended;
+
 const placeholderSignature = toBase64(utf8("unsigned"));
 
 /** @throws {SqsError} */
-export function parseNotification({ node, traceHeader }: Call, input: Input, topic: Topic): Notification {
+export function parseNotification(
+  { node, caller, traceHeader, origin, region }: Call,
+  input: Input,
+  topic: Topic,
+): Notification {
   const message = input.requiredText("Message");
   const attributes = attributesOf(input);
   const sizeBytes = utf8(message).length + attributeBytes(attributes);
@@ -53,16 +60,13 @@ export function parseNotification({ node, traceHeader }: Call, input: Input, top
   } else if (deduplicationId !== undefined) throw invalidValue("only a FIFO topic takes a MessageDeduplicationId");
   const publishedMs = Math.floor(node.ports.clock.wallMs());
   const trace = traceOfHeader(traceHeader);
-  return { text, subject, publishedMs, body, attributes, trace, groupId, deduplicationId, delayMs: 0, sizeBytes };
+  const content = { body, attributes, trace, groupId, deduplicationId, delayMs: 0, sizeBytes };
+  return { ...content, sender: caller.session.principal.user, text, subject, publishedMs, origin, region };
 }
 
 /** The body that a queue gets unless its subscription asks for raw delivery. */
-export function envelopeOf(
-  { origin, region }: Call,
-  topic: Topic,
-  subscriptionKey: string,
-  message: Published,
-): string {
+export function envelopeOf(topic: Topic, subscriptionKey: string, message: Published): string {
+  const { origin, region } = message;
   const attributes = message.attributes.map(({ name, type, value }) => [
     name,
     { Type: type, Value: isBinaryType(type) ? toBase64(value) : textOf(value) },

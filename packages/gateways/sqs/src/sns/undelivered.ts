@@ -5,7 +5,15 @@ import { ThrottledLogger } from "@varve/runtime";
 import type { RecentFindings } from "../recent-findings.ts";
 
 /** Why a queue did not take a copy, and would not take a repeat either. */
-export type Reason = "deleted" | "unreadable" | "unwritable" | "policy" | "too-large" | "rejected";
+export type Reason =
+  | "deleted"
+  | "unreadable"
+  | "unwritable"
+  | "policy"
+  | "too-large"
+  | "rejected"
+  | "expired"
+  | "backlog";
 
 export interface Undelivered {
   /** The SNS topic's Varve topic. */
@@ -28,6 +36,8 @@ const texts: Readonly<Record<Reason, readonly [cause: string, remedy: string]>> 
   policy: ["the queue's Policy denies them", "change the queue's Policy"],
   "too-large": ["they exceed the queue's MaximumMessageSize", "raise MaximumMessageSize, which includes the envelope"],
   rejected: ["the queue is full, or its topic's settings reject them", "fix the cause that the node has logged"],
+  expired: ["they waited for the queue beyond the topic's retention", "raise the topic's retention.ms"],
+  backlog: ["too many are waiting for the queue", "restore the queue or raise its owner's quota"],
 };
 const logIntervalMs = 10_000;
 
@@ -40,13 +50,14 @@ export function undeliveredReporter(ports: Gateway["ports"], findings: RecentFin
   const logger = new ThrottledLogger(ports, { intervalMs: logIntervalMs });
   return ({ log, subscription, endpoint, reason, detail, outcome }) => {
     const [cause, remedy] = texts[reason];
+    const originals = reason === "expired" ? "" : `; topic ${log} has the originals until its retention ends`;
     if (outcome === "dropped") skipped.add(1);
     logger.warn(`an SNS subscription ${outcome} messages: ${cause}`, { subscription, endpoint, detail });
     findings.note(`${subscription} ${reason} ${outcome}`, 1, (total) => ({
       kind: "sns-undelivered",
       severity: "warning",
       what: `SNS subscription ${subscription} ${outcome} ${total} of its messages for ${endpoint}: ${cause}`,
-      next: `${remedy}, or unsubscribe; topic ${log} has the originals until its retention ends`,
+      next: `${remedy}, or unsubscribe${originals}`,
       resources: [{ type: "topic", name: log }],
     }));
   };

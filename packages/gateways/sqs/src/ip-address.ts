@@ -1,14 +1,26 @@
-// Reads an IP address as a number, without Node's modules, which only the ports may use.
+// Matches IP addresses against ranges, without Node's modules, which only the ports may use.
 
-export interface IpAddress {
+interface IpAddress {
   readonly value: bigint;
   readonly bits: 32 | 128;
 }
 
 const lengthMax = 39;
 
+/** @returns a test for the addresses in a CIDR range, or for a single address. Undefined if `range` is neither. */
+export function compileRange(range: string): ((text: string) => boolean) | undefined {
+  const [, address = "", length] = /^([^/]*)(?:\/(\d{1,3}))?$/.exec(range) ?? [];
+  const network = parseAddress(address);
+  if (network === undefined || Number(length) > network.bits) return undefined;
+  const shift = BigInt(network.bits - Number(length ?? network.bits));
+  return (text) => {
+    const host = parseAddress(text);
+    return host?.bits === network.bits && host.value >> shift === network.value >> shift;
+  };
+}
+
 /** @returns undefined unless the text is IPv4 in decimal, or IPv6 in hexadecimal. */
-export function parseAddress(text: string): IpAddress | undefined {
+function parseAddress(text: string): IpAddress | undefined {
   if (text.length > lengthMax) return undefined;
   if (!text.includes(":")) {
     const parts = text.split(".");

@@ -1,0 +1,177 @@
+// Writes copies of published messages to one subscription's queue. A copy that the subscriber's rights or
+// limits reject is dead-lettered or dropped.
+
+import { awaitQuota, gatewayDeliveryMs, type Row } from "@varve/gateway";
+import { ClusterError } from "@varve/model";
+import { type RateQuota, unlimited } from "@varve/security";
+import type { Requester } from "../access/policies.ts";
+import type { SqsNode } from "../call.ts";
+import { SqsError, sqsErrorOf } from "../errors.ts";
+import { attributeBytes } from "../messages/message-attributes.ts";
+import type { NewMessage } from "../messages/new-message.ts";
+import { store, storeInQueue, type Writer } from "../messages/store.ts";
+import type { Queue } from "../queues/definition.ts";
+import { isFifoName, nameOfArn } from "../queues/names.ts";
+import { utf8, uuidOf } from "../wire/bytes.ts";
+import { deadLetterQueueOf } from "./attributes.ts";
+import { topicArnOf } from "./names.ts";
+import { envelopeOf, type Published } from "./notification.ts";
+import type { Subscription, Topic } from "./topics.ts";
+import type { Reason, Undelivered } from "./undelivered.ts";
+
+type Copy = Omit<NewMessage, "delayMs">;
+
+/** A copy that a queue did not take. */
+interface Rejection {
+  readonly copy: Copy;
+  readonly reason: Reason;
+  /** A broker's error, if there was one. */
+  readonly detail?: string;
+}
+
+/** One subscription, and the terms on which a node writes its copies. */
+export interface Delivery {
+  readonly node: SqsNode;
+  readonly topic: Topic;
+  readonly subscription: Row<Subscription>;
+  readonly signal: AbortSignal;
+  /** The user whose publish is in progress. Undefined for copies that have waited in the outbox. */
+  readonly publisher: string | undefined;
+}
+
+interface Sender extends Writer {
+  readonly requester: Requester;
+  readonly hasWaited: boolean;
+}
+
+/**
+ * Resolves once every copy is stored or reported. Safe to repeat, also on several nodes at once.
+ * With the outbox, it can take as long as the queue is unavailable.
+ * @throws {SqsError | ClusterError} if a write fails, or the subscriber is over its quota.
+ */
+export async function deliver(delivery: Delivery, messages: readonly Published[]): Promise<void> {
+  if (messages.length === 0) return;
+  const { node, topic, subscription, signal, publisher } = delivery;
+  const { endpoint, attributes, owner } = subscription.value;
+  // The subscriber's ACLs outlast the user, so that replacing a login loses no message.
+  const permissions = node.permissionsOf({ ...owner, userId: undefined });
+  if (!permissions.allows("read", { type: "topic", name: topic.topic })) {
+    // The dead-letter queue is the subscriber's too, so it must not get the messages either.
+    for (const _message of messages) report(delivery, "dropped", { reason: "unreadable" });
+    return;
+  }
+  const quotas = { produceQuota: await admit(delivery), fetchQuota: unlimited };
+  const session = { principal: owner, permissions, quotasOf: () => quotas };
+  const requester = { user: owner.user, sourceArn: topicArnOf(messages[0]!.region, topic.name), isSecure: true };
+  const caller = { protocol: "sqs", clientId: "", session } as const;
+  const sender = {
+    node,
+    caller,
+    signal,
+    requester,
+    waitsForOutcome: node.outbox.isUsable,
+    hasWaited: publisher === undefined,
+  };
+  const copies = messages.map((message) => copyOf(delivery, message));
+  const rejections = await send(sender, nameOfArn(endpoint, "Endpoint"), copies);
+  if (rejections.length === 0) return;
+  const deadLetterQueue = deadLetterQueueOf(attributes);
+  const letters = rejections.map(({ copy }) => copy);
+  const dropped = deadLetterQueue === undefined ? rejections : await send(sender, deadLetterQueue, letters);
+  for (const rejection of rejections)
+    report(delivery, dropped.some(({ copy }) => copy === rejection.copy) ? "dropped" : "dead-lettered", rejection);
+}
+
+/** Reports one copy that the subscribed queue will never get. */
+export function report(
+  { node, topic, subscription: { key, value } }: Delivery,
+  outcome: Undelivered["outcome"],
+  { reason, detail }: { readonly reason: Reason; readonly detail?: string },
+): void {
+  node
+    .sns()
+    .reportUndelivered({ log: topic.topic, subscription: key, endpoint: value.endpoint, reason, detail, outcome });
+}
+
+/**
+ * Checks the subscriber's quota before the write, so that throttled copies wait in the outbox.
+ * @returns a quota that only charges the subscriber's.
+ */
+async function admit({ node, subscription, publisher, signal }: Delivery): Promise<RateQuota> {
+  const { clock } = node.ports;
+  const { user } = subscription.value.owner;
+  const quota = node.quotasOf(user).produceQuota;
+  // A user's copies for itself delay its next publish instead, so that it cannot outrun them.
+  const canDefer = node.outbox.isUsable && user !== publisher;
+  const untilMs = clock.monotonicMs() + (publisher === undefined ? gatewayDeliveryMs : 0);
+  if (canDefer && !(await awaitQuota(clock, quota, untilMs, signal)))
+    throw new SqsError("RequestThrottled", `${user} is over its producer_byte_rate quota`);
+  return { bytesPerSecond: quota.bytesPerSecond, delayMs: () => 0, charge: (bytes) => quota.charge(bytes) };
+}
+
+function copyOf({ node, topic, subscription: { key, value } }: Delivery, message: Published): Copy {
+  const { messageId, sender, trace, groupId, deduplicationId } = message;
+  const isRaw = value.attributes.RawMessageDelivery === "true";
+  const body = isRaw ? message.body : utf8(envelopeOf(topic, key, message));
+  const attributes = isRaw ? message.attributes : [];
+  const fixedId = node.outbox.isUsable
+    ? uuidOf(node.ports.hashing.hash("sha256", utf8(`${key} ${messageId}`)))
+    : undefined;
+  const sizeBytes = body.length + attributeBytes(attributes);
+  return { fixedId, sender, body, attributes, trace, groupId, deduplicationId, sizeBytes };
+}
+
+/** @returns the copies that a repeat would not deliver either, in order. */
+async function send(sender: Sender, name: string, copies: readonly Copy[]): Promise<Rejection[]> {
+  const { node, signal } = sender;
+  // This node's cached queue may be outdated, so only the current one may reject a copy.
+  for (const lookup of ["cached", "get"] as const) {
+    const queue = await node.queues[lookup](name, signal);
+    const reasons = copies.map((copy) => reasonAgainst(sender, queue, copy));
+    const accepted = copies.filter((_, at) => reasons[at] === undefined);
+    if (lookup === "cached" && accepted.length < copies.length) continue;
+    const errors = queue === undefined || accepted.length === 0 ? [] : await write(sender, queue, accepted);
+    if (errors.some((error) => error?.type === "QueueDoesNotExist")) continue;
+    return copies.flatMap((copy, at): Rejection[] => {
+      const [reason, error] = [reasons[at], errors[accepted.indexOf(copy)]];
+      if (reason !== undefined) return [{ copy, reason }];
+      if (error === undefined) return [];
+      if (isSubscribersFault(sender, error)) return [{ copy, reason: "rejected", detail: error.message }];
+      throw new SqsError(error.type, `the subscribed queue ${name} did not take the message: ${error.message}`);
+    });
+  }
+  throw new SqsError("ServiceUnavailable", `the subscribed queue ${name} is being deleted`);
+}
+
+function reasonAgainst({ node, caller, requester }: Sender, queue: Queue | undefined, copy: Copy): Reason | undefined {
+  if (queue === undefined || !node.queues.hasTopic(queue)) return "deleted";
+  if (!node.queues.allows(caller, "write", queue)) return "unwritable";
+  if (node.policies.denies(requester, "sqs:SendMessage", queue)) return "policy";
+  return copy.sizeBytes > Number(queue.attributes.attributes.MaximumMessageSize) ? "too-large" : undefined;
+}
+
+/** @returns each copy's error, or undefined if it is stored. */
+async function write(sender: Sender, queue: Queue, copies: readonly Copy[]): Promise<(SqsError | undefined)[]> {
+  const messages = copies.map((copy) => messageFor(queue, copy));
+  // Copies that have waited can share a deduplication id although they were published over five minutes apart.
+  const stored = sender.hasWaited
+    ? store(sender, { log: queue, scope: undefined }, messages)
+    : storeInQueue(sender, queue, messages);
+  const results = await stored.catch((thrown) => copies.map(() => sqsErrorOf(thrown)));
+  return results.map((result) => (result instanceof SqsError ? result : undefined));
+}
+
+/** Whether the queue's ACLs, settings or backlog caused the error, and not the cluster. */
+function isSubscribersFault({ hasWaited }: Sender, { type, cause }: SqsError): boolean {
+  if (cause instanceof ClusterError) return cause.code === "INVALID_TIMESTAMP";
+  // A queue that is still being restored or promoted gives the same error as a full one.
+  if (type === "OverLimit") return !hasWaited;
+  return type === "InvalidParameterValue" || type === "AccessDenied";
+}
+
+function messageFor({ name, attributes: { attributes } }: Queue, copy: Copy): NewMessage {
+  const delayMs = Number(attributes.DelaySeconds) * 1_000;
+  // As in SNS, a standard queue gets neither id of a FIFO topic's message.
+  const losesIds = !isFifoName(name) && copy.deduplicationId !== undefined;
+  return { ...copy, delayMs, ...(losesIds && { groupId: undefined, deduplicationId: undefined }) };
+}

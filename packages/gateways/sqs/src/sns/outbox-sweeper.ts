@@ -1,0 +1,173 @@
+// Delivers what publishes have left in the outbox. The reachable SQS node with the lowest id does this. Two
+// sweepers at once only repeat writes, which the queues skip.
+
+import type { GatewayFinding, ProtocolContext } from "@varve/gateway";
+import { ClusterError, InvariantError } from "@varve/model";
+import { sleep, ThrottledLogger } from "@varve/runtime";
+import type { SqsNode } from "../call.ts";
+import { sqsErrorOf } from "../errors.ts";
+import { snsBacklogMax, sqsFindingsMax } from "../limits.ts";
+import { type Delivery, report } from "./delivery.ts";
+import { topicNameOfKey } from "./names.ts";
+import { type Pending, waitedMs } from "./outbox.ts";
+import { redeliver } from "./redelivery.ts";
+
+const service = "sns.outbox-sweeper";
+const sweepMs = 2_000;
+const trimMs = 30_000;
+/** Health reports a subscription whose first copy has waited this long. */
+const delayedMs = 10_000;
+const workersMax = 64;
+
+export class OutboxSweeper {
+  readonly #context: ProtocolContext;
+  readonly #node: SqsNode;
+  readonly #logger: ThrottledLogger;
+  readonly #serving: Disposable;
+  readonly #closing = new AbortController();
+  /** Each subscription's first entry at the last sweep. */
+  #firsts: readonly Pending[] = [];
+  /** The subscriptions that wait for a worker, in turn, each with one of its entries. */
+  readonly #due = new Map<string, Pending>();
+  /** The subscriptions that have a worker. */
+  readonly #running = new Set<string>();
+  /** The subscriptions whose workers are overdue. They count against no limit, so that they hold up no other. */
+  readonly #overdue = new Set<string>();
+
+  constructor(context: ProtocolContext, node: SqsNode) {
+    const { gateway, broker } = context;
+    this.#context = context;
+    this.#node = node;
+    this.#logger = new ThrottledLogger(gateway.ports, { intervalMs: delayedMs });
+    this.#serving = gateway.links.serve(service, () => new Uint8Array(0));
+    broker.addHealthSource(() => this.#findings());
+    void this.#repeat(sweepMs, () => this.#sweep());
+    void this.#repeat(trimMs, async () => {
+      for (const first of this.#firsts) await this.#trim(first);
+    });
+  }
+
+  close(): void {
+    this.#serving[Symbol.dispose]();
+    this.#closing.abort(new ClusterError("BROKER_NOT_AVAILABLE", "this node is shutting down"));
+  }
+
+  /** Ignores failures: health reports an unavailable catalog, and on a standby it is expected. */
+  async #repeat(intervalMs: number, work: () => Promise<void>): Promise<void> {
+    const { signal } = this.#closing;
+    while (!signal.aborted) await sleep(this.#node.ports.clock, intervalMs, signal).then(work).catch(sqsErrorOf);
+  }
+
+  async #sweep(): Promise<void> {
+    const { outbox } = this.#node;
+    const seen = new Set(this.#firsts.map(({ key }) => key));
+    const isSweeper = outbox.isUsable && this.#mayHaveTopics() && !(await this.#hasLowerSweeper());
+    this.#firsts = isSweeper ? await outbox.firstEntries(this.#closing.signal) : [];
+    // The publisher of a new entry is probably still delivering it.
+    for (const first of this.#firsts)
+      if (seen.has(first.key) && !this.#running.has(first.subscription)) this.#due.set(first.subscription, first);
+    this.#startWorkers();
+  }
+
+  /** Spares a cluster without SNS the polling. */
+  #mayHaveTopics(): boolean {
+    for (const name of this.#context.broker.topicNames()) if (name.startsWith("sns")) return true;
+    return this.#firsts.length > 0;
+  }
+
+  async #hasLowerSweeper(): Promise<boolean> {
+    const { links, nodeId, ports } = this.#context.gateway;
+    for (const other of links.liveNodes().filter((id) => id < nodeId)) {
+      const late = new AbortController();
+      const timer = ports.clock.setTimer(sweepMs, () =>
+        late.abort(new ClusterError("REQUEST_TIMED_OUT", `node ${other} has not responded`)),
+      );
+      const response = await links.call(other, service, new Uint8Array(0), late.signal).catch(sqsErrorOf);
+      timer.cancel();
+      if (response instanceof Uint8Array) return true;
+    }
+    return false;
+  }
+
+  #startWorkers(): void {
+    for (const [subscription, entry] of this.#due) {
+      if (this.#running.size - this.#overdue.size >= workersMax || this.#closing.signal.aborted) return;
+      this.#due.delete(subscription);
+      this.#running.add(subscription);
+      void this.#deliverPage(entry);
+    }
+  }
+
+  async #deliverPage(entry: Pending): Promise<void> {
+    const { outbox } = this.#node;
+    const { signal } = this.#closing;
+    const { subscription } = entry;
+    const timer = this.#node.ports.clock.setTimer(delayedMs, () => this.#overdue.add(subscription));
+    try {
+      const delivery = await this.#deliveryOf(entry);
+      const { items, more } = await outbox.backlogOf(entry, signal);
+      if (delivery !== undefined) await redeliver(delivery, items);
+      else if (items.length > 0) {
+        await outbox.remove(items, signal);
+        this.#logger.warn("dropped the waiting copies of a deleted SNS subscription", { subscription });
+      }
+      if (more) this.#due.set(subscription, entry);
+    } catch (error) {
+      // One subscription's failure, of whatever kind, must not stop the node.
+      if (error instanceof InvariantError) throw error;
+      if (!signal.aborted) this.#logger.warn("SNS copies are waiting", { subscription, reason: String(error) });
+    }
+    timer.cancel();
+    this.#overdue.delete(subscription);
+    this.#running.delete(subscription);
+    this.#startWorkers();
+  }
+
+  /** Drops the subscription's entries beyond its limit. */
+  async #trim(first: Pending): Promise<void> {
+    const { outbox } = this.#node;
+    const { signal } = this.#closing;
+    let after: string | undefined;
+    for (let count = 0, more = true; more; ) {
+      const page = await outbox.backlogOf(first, signal, after);
+      const excess = page.items.slice(Math.max(0, snsBacklogMax - count));
+      const delivery = excess.length > 0 ? await this.#deliveryOf(first) : undefined;
+      if (delivery !== undefined) {
+        await outbox.remove(excess, signal);
+        for (const _original of excess.flatMap(({ originals }) => originals))
+          report(delivery, "dropped", { reason: "backlog" });
+      }
+      count += page.items.length;
+      after = page.items.at(-1)?.key;
+      more = page.more;
+    }
+  }
+
+  /** @returns undefined if the subscription or its topic was deleted. */
+  async #deliveryOf({ subscription: key }: Pending): Promise<Delivery | undefined> {
+    const node = this.#node;
+    const { signal } = this.#closing;
+    const { topics, subscriptions } = node.sns();
+    // Outdated metadata could lack a topic or an ACL, which would drop the copies.
+    await this.#context.gateway.cluster.catchUp(signal);
+    const [topic, subscription] = await Promise.all([
+      topics.get(topicNameOfKey(key), signal),
+      subscriptions.get(key, signal),
+    ]);
+    if (topic === undefined || subscription?.value.topicEntryId !== topic.id || !topics.hasTopic(topic))
+      return undefined;
+    return { node, topic, subscription, signal, publisher: undefined };
+  }
+
+  #findings(): GatewayFinding[] {
+    const { clock } = this.#node.ports;
+    const delayed = this.#firsts.filter((first) => waitedMs(first, clock) >= delayedMs);
+    return delayed.slice(0, sqsFindingsMax).map((first) => ({
+      kind: "sns-delayed",
+      severity: "warning",
+      what: `messages have waited ${Math.round(waitedMs(first, clock) / 1_000)} s for the queue of SNS subscription ${first.subscription}`,
+      next: `restore the queue or raise its owner's quota; meanwhile raise retention.ms of topic ${first.log}, after which they are lost`,
+      resources: [{ type: "topic", name: first.log }],
+    }));
+  }
+}

@@ -1,0 +1,103 @@
+// SNS copies that cannot be delivered at once, on simulated nodes.
+
+import { expect, test } from "vitest";
+import { dropped, startSnsScene, textOf } from "./sns-scene.ts";
+
+const { stage, security, root, userWith, newTopic, newQueue, subscribe, bodiesIn, findingsOn } = await startSnsScene();
+
+const { admin } = stage.varve;
+/** Longer than a write's timeout and the next sweeps. */
+const catchUpMs = 22_000;
+
+const inputOf = (TopicArn: string, Message: string) => ({
+  TopicArn,
+  Message,
+  ...(TopicArn.endsWith(".fifo") && { MessageGroupId: "g", MessageDeduplicationId: Message }),
+});
+
+/** Moves the queue to node 3, which is down during `work`. */
+async function whileOffline(queue: string, work: () => Promise<void>): Promise<void> {
+  await stage.run(admin.alterConfigs(queue, { set: { "min.insync.replicas": 1 } }));
+  await stage.run(admin.reassignPartitions([{ topic: queue, partition: 0, replicas: [3] }]));
+  await stage.world.runFor(3_000);
+  await stage.stop(3);
+  await work().finally(() => stage.run(stage.boot(3)));
+  await stage.world.runFor(catchUpMs);
+}
+
+test.each(["", ".fifo"])("an offline queue%s fails no publish, and gets the same copies later", async (suffix) => {
+  const [{ TopicArn, log }, online, offline] = [await newTopic(suffix), await newQueue(suffix), await newQueue(suffix)];
+  for (const queue of [online, offline]) await subscribe(TopicArn, queue, { RawMessageDelivery: "false" });
+  const attribute = "MessageAttributes.entry.1";
+  const more = {
+    Subject: "news",
+    [`${attribute}.Name`]: "size",
+    [`${attribute}.Value.DataType`]: "Number",
+    [`${attribute}.Value.StringValue`]: "7",
+  };
+  await whileOffline(offline, async () => {
+    await root.sns("Publish", inputOf(TopicArn, "a"));
+    const startMs = stage.world.nowMs;
+    for (const text of ["b", "c"]) await root.sns("Publish", { ...inputOf(TopicArn, text), ...more });
+    expect(stage.world.nowMs - startMs).toBeLessThan(1_000);
+    await stage.world.runFor(catchUpMs);
+    expect(await findingsOn(log)).toContainEqual(expect.objectContaining({ kind: "sns-delayed" }));
+  });
+  const envelopesIn = async (queue: string) =>
+    (await bodiesIn(queue)).map((body) => ({ ...JSON.parse(body), UnsubscribeURL: "" }));
+  const envelopes = await envelopesIn(online);
+  expect(envelopes.map(({ Message }) => Message)).toEqual(["a", "b", "c"]);
+  expect(await envelopesIn(offline)).toEqual(envelopes);
+  expect(await findingsOn(log)).toEqual([]);
+});
+
+test("a publish whose node dies halfway is not overtaken, and its repeat has the first sequence number", async () => {
+  const [{ TopicArn }, online, offline] = [await newTopic(".fifo"), await newQueue(".fifo"), await newQueue(".fifo")];
+  for (const queue of [online, offline]) await subscribe(TopicArn, queue);
+  await whileOffline(offline, async () => {
+    void root
+      .connect(2)
+      .callSns("Publish", inputOf(TopicArn, "first"))
+      .catch(() => {});
+    while ((await stage.stored(online, "g")).length === 0) await stage.settle();
+    stage.kill(2);
+    await stage.run(stage.boot(2));
+  });
+  const publish = async (text: string) =>
+    BigInt(textOf(await root.sns("Publish", inputOf(TopicArn, text)), "SequenceNumber"));
+  const [second, first] = [await publish("second"), await publish("first")];
+  for (const queue of [online, offline]) expect(await bodiesIn(queue)).toEqual(["first", "second"]);
+  expect(first).toBeLessThan(second);
+});
+
+test("health reports a waiting copy whose original is deleted, and later ones arrive", async () => {
+  const [{ TopicArn, log }, queue] = [await newTopic(".fifo"), await newQueue(".fifo")];
+  await subscribe(TopicArn, queue);
+  await whileOffline(queue, async () => {
+    await root.sns("Publish", inputOf(TopicArn, "sent"));
+    await stage.world.runFor(10_000);
+    for (const text of ["old", "new"]) await root.sns("Publish", inputOf(TopicArn, text));
+    await stage.run(admin.deleteRecords(log, [{ partition: 0, before: 2 }]));
+  });
+  expect(await bodiesIn(queue)).toEqual(["sent", "new"]);
+  expect(await findingsOn(log)).toMatchObject(dropped("retention"));
+});
+
+test.each([
+  ["publisher", 30_000],
+  ["subscriber", 10_000],
+] as const)("copies do not slow the publisher when the %s has a quota of %i bytes/s", async (role, rate) => {
+  const { TopicArn, log } = await newTopic();
+  const users = { publisher: await userWith(["write", log]), subscriber: await userWith(["all", "*"]) };
+  const queues: string[] = [];
+  while (queues.length < 6) queues.push(await newQueue());
+  for (const queue of queues) await subscribe(TopicArn, queue, {}, users.subscriber);
+  await stage.run(security.setQuota(users[role].user, { producer_byte_rate: rate }));
+  await stage.settle();
+  const startMs = stage.world.nowMs;
+  for (const letter of "abc") await users.publisher.sns("Publish", inputOf(TopicArn, letter.repeat(9_000)));
+  expect(stage.world.nowMs - startMs).toBeLessThan(1_000);
+  if (role === "subscriber") expect((await stage.stored(queues[0]!, "")).length).toBeLessThan(3);
+  await stage.world.runFor(catchUpMs);
+  for (const queue of queues) expect(await bodiesIn(queue)).toHaveLength(3);
+});
