@@ -1,7 +1,9 @@
 // Compiles the Deny statements of an AWS resource policy. Allow statements are skipped: only ACLs grant access.
 
 import { quoted } from "../errors.ts";
+import { accountId } from "../queues/names.ts";
 import { wildcard } from "../wildcard.ts";
+import { iamActions } from "./iam-actions.ts";
 
 /** What a statement is matched against. The regions and accounts of ARNs do not count. */
 export interface PolicyRequest {
@@ -56,14 +58,8 @@ function compileStatement(statement: Fields): Test {
   if (unknown !== undefined) throw new UnsupportedError(`the element ${quoted(unknown)}`);
   const tests = [
     element(statement, "Principal", principalTest),
-    element(statement, "Action", (value) => {
-      const matches = anyPattern(textsOf(value).map((text) => text.toLowerCase()));
-      return ({ action }) => matches(action.toLowerCase());
-    }),
-    element("NotResource" in statement ? statement : { Resource: "*", ...statement }, "Resource", (value) => {
-      const matches = anyPattern(textsOf(value));
-      return ({ resourceArn }) => matches(resourceArn);
-    }),
+    element(statement, "Action", actionTest),
+    element("NotResource" in statement ? statement : { Resource: "*", ...statement }, "Resource", resourceTest),
     ...entriesOf(statement.Condition ?? {}).flatMap(([operator, keys]) =>
       entriesOf(keys).map(([key, values]) => conditionTest(operator, key, textsOf(values))),
     ),
@@ -79,6 +75,26 @@ function element(statement: Fields, name: string, compile: (value: unknown) => T
   return (request) => test(request) !== isNegated;
 }
 
+/** A misspelled action would deny nothing. A batch has no action of its own, but may stand beside its single one. */
+function actionTest(value: unknown): Test {
+  const patterns = textsOf(value).map((text) => text.toLowerCase());
+  const matches = anyPattern(patterns);
+  for (const pattern of patterns) {
+    const isCoveredBatch = pattern.endsWith("batch") && matches(pattern.slice(0, -"batch".length));
+    if (!isCoveredBatch && !iamActions.some(anyPattern([pattern])))
+      throw new UnsupportedError(`the unknown action ${quoted(pattern)}`);
+  }
+  return ({ action }) => matches(action.toLowerCase());
+}
+
+function resourceTest(value: unknown): Test {
+  const patterns = textsOf(value);
+  const other = patterns.find((pattern) => !/^(\*|arn:)/.test(pattern));
+  if (other !== undefined) throw new UnsupportedError(`the resource ${quoted(other)} in place of an ARN`);
+  const matches = anyPattern(patterns);
+  return ({ resourceArn }) => matches(resourceArn);
+}
+
 function principalTest(value: unknown): Test {
   if (value === "*") return () => true;
   const tests = entriesOf(value).flatMap(([kind, names]) =>
@@ -86,7 +102,7 @@ function principalTest(value: unknown): Test {
       if (kind === "Service") return ({ sourceArn }) => name === "sns.amazonaws.com" && sourceArn !== undefined;
       if (kind === "AWS" && name === "*") return () => true;
       const user = canonical(name);
-      if (kind === "AWS" && /^arn:aws:iam:::user\/[^*]+$/.test(user))
+      if (kind === "AWS" && /^arn:aws:iam:::user\/[^*/]+$/.test(user))
         return ({ userArn }) => canonical(userArn) === user;
       throw new UnsupportedError(`the principal ${quoted(name)}`);
     }),
@@ -101,11 +117,17 @@ function conditionTest(operator: string, key: string, values: readonly string[])
   const exact = values.map((value) => (operator.startsWith("Bool") ? value.toLowerCase() : canonical(value)));
   const matches = /Arn|Like/.test(operator) ? anyPattern(values) : (text: string) => exact.includes(canonical(text));
   const isNegated = operator.includes("Not");
+  // Accounts do not count, so a deny of one whole other account would deny every local caller.
+  const account = values.map(wholeAccountOf).find((id) => id !== undefined && id !== accountId);
+  if (account !== undefined && !isNegated) throw new UnsupportedError(`a condition on the account ${account}`);
   return (request) => {
     const text = read(request);
     return text === undefined ? isNegated || operator.endsWith("IfExists") : matches(text) !== isNegated;
   };
 }
+
+/** The account, if the pattern covers all of its users or topics. */
+const wholeAccountOf = (pattern: string): string | undefined => /:(\d{12}):(user\/)?\*$/.exec(pattern)?.[1];
 
 function anyPattern(patterns: readonly string[]): (text: string) => boolean {
   const tests = patterns.map((pattern) => wildcard(canonical(pattern)));

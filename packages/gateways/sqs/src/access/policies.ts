@@ -7,6 +7,8 @@ import { userArnOf } from "../queues/names.ts";
 import type { RecentFindings } from "../recent-findings.ts";
 import { compileDenies, type Denies, type PolicyRequest } from "./deny-statements.ts";
 
+const remedy = "correct or remove that statement; to deny a user or an address, use a deny ACL";
+
 /** An SQS queue or an SNS topic. */
 export type Resource = Named<{ readonly attributes: { readonly Policy?: string } }>;
 
@@ -31,8 +33,7 @@ export class Policies {
   /** Checks a policy that a client sets. @throws {SqsError} of this type, for a deny that Varve cannot evaluate. */
   validate(policy: string | undefined, type: SqsErrorType): void {
     const unsupported = policy && this.areEnforced && this.#hasLevel && compileDenies(policy).unsupported;
-    if (unsupported)
-      throw new SqsError(type, `Varve cannot apply a Deny in Policy with ${unsupported}; use a deny ACL`);
+    if (unsupported) throw new SqsError(type, `Varve cannot apply a Deny in Policy with ${unsupported}; ${remedy}`);
   }
 
   /** Reports in health a deny that it does not apply. @param action as in `sqs:SendMessage`. */
@@ -42,11 +43,7 @@ export class Policies {
     const compiled = this.#compiled.get(attributes) ?? compileDenies(attributes.Policy);
     this.#compiled.set(attributes, compiled);
     if (compiled.unsupported !== undefined)
-      this.#report(
-        resource,
-        `has a Deny with ${compiled.unsupported}, which is not applied`,
-        "replace it with a deny ACL",
-      );
+      this.#report(resource, `has a Deny with ${compiled.unsupported}, which is not applied`, remedy);
     const resourceArn = `arn:aws:${action.split(":")[0]}:::${resource.name}`;
     const request = { ...context, action, resourceArn, userArn: userArnOf(user) };
     if (!compiled.tests.some((test) => test(request))) return false;
