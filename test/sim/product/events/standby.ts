@@ -102,8 +102,14 @@ async function failOver(product: Product, random: Random, source: Site, standby:
     if (product.nowMs() - (status?.behindMs ?? Number.POSITIVE_INFINITY) > lossFromMs) break;
   }
   await product.sleep(random.below(2_000));
-  // The links fail one by one, so that the partitions end at different times.
   const links = random.shuffle(linksBetween(source, standby));
+  if (random.chance(0.5)) {
+    // One node loses the source first, so that the mirror reads offsets whose records never arrive.
+    const first = random.pick(standby.hosts);
+    for (const link of links) if (link[1] === first) network.cut(...link);
+    await product.sleep(random.integer(2_000, 4_000));
+  }
+  // The links fail one by one, so that the partitions end at different times.
   for (const link of links) {
     network.cut(...link);
     await product.sleep(random.below(3_000 / links.length));
