@@ -10,6 +10,7 @@ import { filesAbout, usesTestCode } from "./tiers.ts";
 import { allItems, type Item } from "./work.ts";
 
 const scenarios = "test/sim/scenarios/";
+const isolation = "test/sim/scenarios/isolation";
 const endToEnd = "test/integration/e2e/";
 const backupTests = "packages/backup/test/";
 const mirrorTests = "packages/mirror/test/";
@@ -37,9 +38,9 @@ export const testsOfDirectory: Readonly<Record<string, readonly string[]>> = {
   "packages/broker/src/transactions/commit-holds.ts": [backupTests],
   "packages/transports/grpc/": ["sim clusters", "test/integration/bad-input/", endToEnd],
   "packages/transports/listener/": ["test/integration/protocols/"],
-  "packages/transports/security/": ["sim secure", "test/integration/protocols/"],
+  "packages/transports/security/": ["sim secure", "test/integration/protocols/", isolation],
   "packages/client/": ["sim delivery", "sim state", scenarios, endToEnd, "test/integration/state/", "test/docs/"],
-  "packages/gateways/": ["test/integration/protocols/"],
+  "packages/gateways/": ["test/integration/protocols/", isolation],
   "packages/gateways/core/": ["sim mqtt", "sim amqp", "sim queues", "packages/gateways/"],
   "packages/gateways/exchanges/": ["sim amqp", "sim queues", "packages/gateways/amqp"],
   "packages/gateways/amqp/": ["sim queues"],

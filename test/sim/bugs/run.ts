@@ -46,6 +46,9 @@ const firstPatches: readonly (readonly [number, Preset])[] = [
 /** Patches from this number on must be found by seeds alone. */
 const firstSeedsOnlyPatch = 110;
 
+/** Patches from this number on must be found by the isolation test. */
+const firstIsolationPatch = 900;
+
 const numberOf = (name: string) => Number.parseInt(name, 10);
 const presetOf = (name: string) => firstPatches.findLast(([first]) => first <= numberOf(name))![1];
 
@@ -151,6 +154,12 @@ const components = {
     countMax: historiesMax,
     perRun: 400,
   },
+  "isolation seeds": {
+    program: "test/sim/isolation/main.ts",
+    patched: undefined,
+    countMax: 3,
+    perRun: 3,
+  },
 } as const;
 type Component = keyof typeof components;
 
@@ -186,8 +195,9 @@ async function hunt(
   const selection = [presetOf(name), ...(/^Features: (.+)$/m.exec(patch)?.[1]?.split(", ") ?? [])];
   let first: Finding | undefined;
   const patched = (Object.keys(components) as Component[]).filter(
-    (component) => numberOf(name) < firstSeedsOnlyPatch && components[component].patched.test(patch),
+    (component) => numberOf(name) < firstSeedsOnlyPatch && components[component].patched?.test(patch),
   );
+  if (numberOf(name) >= firstIsolationPatch) patched.push("isolation seeds");
   const searches = patched.map((component) =>
     huntByHistories(copy, component, Math.min(histories, components[component].countMax), running),
   );
