@@ -190,3 +190,14 @@ test("leadership does not return to a node that hangs again after its rejoin", (
     expect(logged("preferred leaders elected")).toBe(0);
     await world.runUntil(() => partitions().some(({ leader }) => leader === bystander.nodeId), 5_000);
   }));
+
+test("a group that must create its dead-letter topic while every node hangs starts afterwards", () =>
+  inHangCluster({}, async ({ world, varve, servers }) => {
+    const handled = Promise.withResolvers<string | null>();
+    for (const { node } of servers) node.pause(100_000);
+    const options = { group: "g", from: "earliest", deadLetter: "t.dlq" } as const;
+    const run = varve.run("t", options, (record) => handled.resolve(record.text()));
+    expect(await world.run(Promise.race([handled.promise, run]), 200_000)).toBe("record");
+    run.close();
+    await world.run(run);
+  }));
