@@ -69,7 +69,7 @@ export const mqttPackets: Surface = surfaceOf({
   name: "mqtt",
   rows: Object.keys(packetTypes).filter((name) => !/^(connack|suback|unsuback|pingresp)$/.test(name)),
   // A reason code from 0x80 on, in CONNACK, PUBACK, PUBREC, SUBACK or DISCONNECT.
-  error: /(^ .\0|[@P].\0.|\x90.\0.[^\x80-\xff]+|\xe0.)[\x80-\xa2].*/s,
+  error: /(^ .\0|[@P].\0.|\x90.\0.(\0|[^\0][^\x80-\xff]+)|\xe0.)[\x80-\xa2].*/s,
   goodbyes: ["connect", "disconnect"],
   login(names, row) {
     const hasWill = row.endsWith("connect");
