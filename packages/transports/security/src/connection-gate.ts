@@ -4,6 +4,7 @@ import { anonymousUser, ClusterError, isProtocolName, type SaslMechanism, userNa
 import type { Clock } from "@varve/runtime";
 import { type AccessPolicy, Caller } from "./acl/caller.ts";
 import { isNodePrincipal } from "./acl/node-principals.ts";
+import { ConnectionCount } from "./connection-count.ts";
 import type { ListedGate } from "./connection-registry.ts";
 import type { ClientConnection, Gate, Login, RequestSignature, Session } from "./gatekeeper.ts";
 import { loginMsMax, sessionsPerConnectionMax } from "./limits.ts";
@@ -46,8 +47,6 @@ export interface ManagedGate extends ListedGate {
 interface OpenSession<Services> {
   readonly identity: Identity;
   readonly caller: Caller;
-  /** The connection counts once for all sessions of a user. */
-  readonly usage: Usage;
   readonly ending: AbortController;
   readonly session: Session<Services>;
   /** Calls of `retain` that have not been released. */
@@ -62,6 +61,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
   readonly #connection: ClientConnection;
   readonly #bind: (caller: Caller) => Services;
   readonly #drop: (cause: string) => void;
+  readonly #counted: ConnectionCount;
   /** By identity, least recently used first. */
   readonly #sessions = new Map<string, OpenSession<Services>>();
   #headers: HeaderCache | undefined;
@@ -86,6 +86,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     this.#connection = connection;
     this.#bind = bind;
     this.#drop = drop;
+    this.#counted = new ConnectionCount(host.quotas, connection);
     this.#unauthenticatedSinceMs = host.clock.monotonicMs();
     this.#expiresMs = connection.certificate?.expiresMs ?? Number.POSITIVE_INFINITY;
   }
@@ -242,8 +243,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    for (const user of new Set(Array.from(this.#sessions.values(), ({ identity }) => identity.user)))
-      this.#host.quotas.disconnect(user, this.#isRelayed);
+    this.#counted.clear();
     this.#sessions.clear();
     this.#headers?.clear();
     this.#host.changed(this);
@@ -263,11 +263,6 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     this.#expiresMs = this.#connection.certificate?.expiresMs ?? Number.POSITIVE_INFINITY;
     for (const { identity } of this.#sessions.values())
       this.#expiresMs = Math.min(this.#expiresMs, identity.expiresMs ?? Number.POSITIVE_INFINITY);
-  }
-
-  #usageOf(user: string): Usage | undefined {
-    for (const { identity, usage } of this.#sessions.values()) if (identity.user === user) return usage;
-    return undefined;
   }
 
   #implicitIdentity(): Identity {
@@ -339,7 +334,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
       token: () => tokens.issue(identity),
       watchPassword: () => directory.watch(identity),
     };
-    const open: OpenSession<Services> = { identity, caller, usage, ending, session, uses: 0 };
+    const open: OpenSession<Services> = { identity, caller, ending, session, uses: 0 };
     if (isLogin && policy.mode !== "off" && !this.#isRelayed)
       policy.audit.login(this.#connection, user, mechanism, person);
     if (this.#isClosed) return session;
@@ -375,12 +370,13 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
   }
 
   /** Counts the connection once per user. */
-  #count({ user, mechanism }: Identity): Usage {
-    const { policy, quotas } = this.#host;
+  #count(identity: Identity): Usage {
+    const { user, mechanism } = identity;
+    const { policy } = this.#host;
     try {
       const isExempt = policy.mode === "off" || policy.authorizer.isSuperUser(user);
-      const usage = this.#usageOf(user) ?? quotas.connect(user, isExempt, this.#isRelayed);
-      if (this.#isClosed) quotas.disconnect(user, this.#isRelayed);
+      const usage = this.#counted.add(identity, isExempt);
+      if (this.#isClosed) this.#counted.clear();
       return usage;
     } catch (error) {
       policy.audit.loginFailed(this.#connection, { user, mechanism, cause: (error as Error).message });
@@ -394,7 +390,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     this.#sessions.delete(key);
     // Requests that arrived before an expiry or a password change still run.
     if (this.#host.directory.isRemoved(identity)) caller.revoke();
-    if (this.#usageOf(user) === undefined) this.#host.quotas.disconnect(user, this.#isRelayed);
+    if (!this.hasSessionOf(new Set([user]))) this.#counted.remove(user);
     this.#unauthenticatedSinceMs = this.#host.clock.monotonicMs();
     this.#host.changed(this);
     ending.abort(loginFailure(cause));

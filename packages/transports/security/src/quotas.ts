@@ -11,11 +11,17 @@ export interface Usage {
   readonly fetch: RateQuota;
 }
 
-interface TrackedUsage extends Usage {
-  connections: number;
-  /** The gateways' connections for this user, which the connection quota leaves out. */
-  relayed: number;
-}
+/** How a connection counts for a user. The quota applies to "direct" and to "sponsored" ones, separately. */
+export type ConnectionKind =
+  | "direct"
+  /** A gateway's connection for the user. */
+  | "relayed"
+  /** It carries other users too. */
+  | "pooled"
+  /** Each pooled connection counts like this for one user. */
+  | "sponsored";
+
+interface TrackedUsage extends Usage, Record<ConnectionKind, number> {}
 
 /** Disconnected users are forgotten only above this count, and only once they are within their rates. */
 const disconnectedUsersKept = 1_000;
@@ -44,10 +50,10 @@ export class Quotas {
    * @param isExempt from the connection quota, which must not lock out those who can change it.
    * @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED
    */
-  connect(user: string, isExempt: boolean, isRelayed = false): Usage {
+  connect(user: string, isExempt: boolean, kind: ConnectionKind): Usage {
     const usage = this.#usage.get(user) ?? this.#track(user);
     const limit = this.#limit(user, "connections");
-    if (usage.connections >= limit && !isExempt && !isRelayed) {
+    if (!isExempt && !this.admits(user, kind)) {
       this.#exceeded.add(1, { quota: "connections" });
       // Released clients recognize this rejection by the words "quota of N connections".
       throw new ClusterError(
@@ -56,13 +62,19 @@ export class Quotas {
         { details: { reason: "connection-quota" } },
       );
     }
-    usage[isRelayed ? "relayed" : "connections"] += 1;
+    usage[kind] += 1;
     return usage;
   }
 
+  /** Whether the user's quota allows one more such connection. A quota of 0 also keeps it off pooled ones. */
+  admits(user: string, kind: ConnectionKind): boolean {
+    const count = kind === "pooled" ? 0 : (this.#usage.get(user)?.[kind] ?? 0);
+    return kind === "relayed" || count < this.#limit(user, "connections");
+  }
+
   /** The user's debt stays, so that reconnecting does not evade a rate. */
-  disconnect(user: string, isRelayed = false): void {
-    this.#usage.get(user)![isRelayed ? "relayed" : "connections"] -= 1;
+  disconnect(user: string, kind: ConnectionKind): void {
+    this.#usage.get(user)![kind] -= 1;
   }
 
   /** The rates of a user who need not be connected. An idle user's are forgotten, so call this for each use. */
@@ -86,14 +98,16 @@ export class Quotas {
 
   #track(user: string): TrackedUsage {
     if (this.#usage.size > this.#sweepAbove) {
-      for (const [name, { connections, relayed, produce, fetch }] of this.#usage) {
-        if (connections + relayed + produce.delayMs() + fetch.delayMs() === 0) this.#usage.delete(name);
+      for (const [name, { direct, relayed, pooled, sponsored, produce, fetch }] of this.#usage) {
+        if (direct + relayed + pooled + sponsored + produce.delayMs() + fetch.delayMs() === 0) this.#usage.delete(name);
       }
       this.#sweepAbove = this.#usage.size + disconnectedUsersKept;
     }
     const usage = {
-      connections: 0,
+      direct: 0,
       relayed: 0,
+      pooled: 0,
+      sponsored: 0,
       produce: new UserRate(this.#rates, user, "producer_byte_rate"),
       fetch: new UserRate(this.#rates, user, "consumer_byte_rate"),
     };

@@ -89,3 +89,32 @@ test("only idle sessions are evicted, the least recently used first", async () =
   release();
   expect(await evicted()).toEqual(["busy", "user-1"]);
 });
+
+test("a pool that another user has grown leaves a user's connection quota to its direct clients", async () => {
+  using rig = new Rig({}, async (user) => ({ user, expiresMs: neverExpires }));
+  rig.setQuota("small", { connections: 1 });
+  const pool = Array.from({ length: 8 }, () => rig.connect({ protocol: "grpc" }));
+  await present(rig, pool[0]!, "Bearer small");
+  for (const gate of pool) for (const user of ["large", "small"]) await present(rig, gate, `Bearer ${user}`);
+  await present(rig, rig.connect({ protocol: "grpc" }), "Bearer small");
+  for (const gate of pool) gate.close();
+  await expect(present(rig, rig.connect({ protocol: "grpc" }), "Bearer small")).rejects.toThrow(
+    "quota of 1 connections",
+  );
+});
+
+test("users share at most as many connections as their quotas add up to", async () => {
+  using rig = new Rig({}, async (user) => ({ user, expiresMs: neverExpires }));
+  rig.setQuota("*", { connections: 1 });
+  async function share() {
+    const gate = rig.connect({ protocol: "grpc" });
+    for (const user of ["ann", "bob"]) await present(rig, gate, `Bearer ${user}`);
+    return gate;
+  }
+  for (let round = 0; round < 2; round += 1) {
+    // The third counts as a direct connection of both.
+    const gates = [await share(), await share(), await share()];
+    await expect(share()).rejects.toThrow("quota of 1 connections");
+    for (const gate of gates) gate.close();
+  }
+});
