@@ -180,3 +180,15 @@ test("a client at its connection quota is told so", async () => {
   await run(root.admin.security.setQuota("alice", { connections: 2 }));
   expect(await run(alice.send("orders", { value: "x" }))).toMatchObject({ offset: 0 });
 });
+
+test("a send after a revocation names the topic, although the broker tells only its id", async () => {
+  await using stage = await startUserCluster({ orders: 1 });
+  const { allow, failure, root, run, user } = stage;
+  const writer = await user("writer");
+  await allow("writer", "write", "topic", "orders");
+  await run(writer.send("orders", { value: "a" }));
+  await run(root.admin.security.deleteAcls({ principal: "User:writer" }));
+  expect(await failure(writer.send("orders", { value: "b" }))).toMatchObject({
+    message: "orders-0: User:writer lacks the write permission on topic orders",
+  });
+});

@@ -3,6 +3,7 @@
 
 import type { AbortedTransaction, FetchEntry, FetchResult, Isolation } from "@varve/api";
 import { ClusterError, type Compression, type Failure, type Offset } from "@varve/model";
+import { messageWithTopic } from "../errors/topic-name.ts";
 import { isStaleMetadataError } from "../metadata/stale-metadata.ts";
 import { isTransient } from "../routing/brokers.ts";
 import { type CheckedBatches, checkBatches, epochAt } from "./checked-batches.ts";
@@ -127,7 +128,7 @@ export class FetchOutcomes {
   #onError(position: PartitionPosition, result: FetchResult & { kind: "failed" }, nowMs: number): void {
     const { failure, resumeAt } = result;
     const { code, message } = failure;
-    const error = new ClusterError(code, `${position.name}: ${message}`);
+    const error = new ClusterError(code, `${position.name}: ${messageWithTopic(failure, position.topic)}`);
     if (code === "OFFSET_OUT_OF_RANGE") this.#owner.outOfRange(position, failure, result);
     else if (code === "CORRUPT_MESSAGE")
       this.#owner.corrupt(position, message, resumeAt ?? ((position.fetchFrom + 1) as Offset));

@@ -3,6 +3,7 @@
 
 import { ClusterError } from "@varve/model";
 import type { Clock } from "@varve/runtime";
+import { messageWithTopic } from "../errors/topic-name.ts";
 import { Alarm } from "../retries/alarm.ts";
 import type { Checkpoint, GroupOptions } from "./group-options.ts";
 import type { OwnedPartition } from "./owned-partition.ts";
@@ -93,7 +94,10 @@ export class Committer {
     const acked = entries.flatMap(([owned, checkpoint], at) => {
       const outcome = outcomes[at]!;
       if (outcome.kind === "ok") return [{ topic: owned.topic, partition: owned.partition, ...checkpoint }];
-      rejections.set(owned, new ClusterError(outcome.failure.code, `${owned.name}: ${outcome.failure.message}`));
+      rejections.set(
+        owned,
+        new ClusterError(outcome.failure.code, `${owned.name}: ${messageWithTopic(outcome.failure, owned.topic)}`),
+      );
       // The coordinator's metadata may only be behind, so try again while the partition is owned.
       if (owned.uncommitted === undefined) owned.storeLazily(() => checkpoint);
       return [];

@@ -2,6 +2,7 @@
 
 import type { ErrorCode, Failure, Offset } from "@varve/model";
 import { DeliveryError, type DeliveryOutcome } from "../errors/errors.ts";
+import { messageWithTopic } from "../errors/topic-name.ts";
 import type { Receipt, Waiter } from "./pending-batch.ts";
 
 export interface PartitionName {
@@ -43,7 +44,7 @@ export function deliveryError(
   lastFailure: Failure | undefined,
 ): DeliveryError {
   const suffix = outcome === "unknown" ? " (the record may be in the log)" : "";
-  const message = `${topic}-${partition}: ${failure.message}${suffix}`;
+  const message = `${topic}-${partition}: ${messageWithTopic(failure, topic)}${suffix}`;
   return new DeliveryError(failure.code, message, { topic, partition, outcome, cause: lastFailure });
 }
 

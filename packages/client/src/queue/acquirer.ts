@@ -10,6 +10,7 @@ import type { AcquiredJobs, Outcome } from "@varve/api";
 import { acquireRecordsMax, ClusterError, type NodeId, type PartitionId, toFailure } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
+import { messageWithTopic } from "../errors/topic-name.ts";
 import { Alarm } from "../retries/alarm.ts";
 import { silentMsMax } from "../retries/retry-state.ts";
 import type { Wait, WaitCause } from "../retries/wait-warnings.ts";
@@ -321,7 +322,13 @@ export class Acquirer implements TurnTaker {
       if (outcome.kind === "failed") this.lost.acquireFailed(partition);
       if (this.#isStopped) return [];
       if (partitions.backOff(partition, partition.acquireRetry, failure)) this.#waiting(partition, failure);
-      else onFailure(new ClusterError(failure.code, `${partition.topic}-${partition.partition}: ${failure.message}`));
+      else
+        onFailure(
+          new ClusterError(
+            failure.code,
+            `${partition.topic}-${partition.partition}: ${messageWithTopic(failure, partition.topic)}`,
+          ),
+        );
       return [];
     }
   }

@@ -5,6 +5,7 @@ import { ClusterError, type NodeId, type PartitionId, toFailure, uuidToText } fr
 import { sleep } from "@varve/runtime";
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
+import { messageWithTopic } from "../errors/topic-name.ts";
 import type { CallOptions } from "../options/call-options.ts";
 import { withDeadline } from "../retries/deadline.ts";
 import { isTransient } from "../routing/brokers.ts";
@@ -192,7 +193,7 @@ class Take {
     for (const [at, outcome] of outcomes.entries()) {
       if (outcome.kind === "failed") {
         if (!isLate && (this.#failure === undefined || isTransient(this.#failure)))
-          this.#failure = new ClusterError(outcome.failure.code, outcome.failure.message);
+          this.#failure = new ClusterError(outcome.failure.code, messageWithTopic(outcome.failure, topic));
         continue;
       }
       const { item, id } = source.partitions[at]!;
