@@ -35,6 +35,12 @@ async function addUser(username: string, operations: readonly ("read" | "write")
   return { login, call: httpClient(cluster.httpUrls[0]!, { headers: basic(login) }) };
 }
 
+test("a page's request without any credentials is no failed login", async () => {
+  const headers = { "sec-fetch-site": "same-origin", "sec-fetch-mode": "cors" };
+  expect((await anonymous("GET /v1/session", undefined, headers)).status).toBe(401);
+  expect(cluster.log(1)).not.toContain("login-failed");
+});
+
 test("a request without a valid login is rejected, with a Basic challenge except for a page's script", async () => {
   expect(await anonymous("GET /v1/topics")).toMatchObject({
     status: 401,

@@ -30,13 +30,21 @@ export async function authenticate(
   }
   const login = logins.resume(loginIdOf(raw), gate);
   if (login !== undefined) return callerOf(login.session, login);
+  const hasCertificate = !source.isForwarded && connections.securityOf(raw.socket).certificate !== undefined;
+  // The console learns from this 401 that it must show its login page. The gate would audit a failed login.
+  const isOwnPage = request.headers["sec-fetch-site"] === "same-origin";
+  if (isOwnPage && context.options.accessControl === "enforce" && !hasCertificate && loginIdOf(raw) === undefined)
+    throw loginNeeded();
   try {
     return callerOf(gate.implicitSession());
   } catch (error) {
-    const hasCertificate = !source.isForwarded && connections.securityOf(raw.socket).certificate !== undefined;
     if (hasCertificate || !(error instanceof ClusterError) || error.code !== "SASL_AUTHENTICATION_FAILED") throw error;
-    throw new HttpError(401, error.code, "this node needs a login", {
-      advice: "Send a password (curl -u), a bearer token or a client certificate, or log in with POST /v1/session.",
-    });
+    throw loginNeeded();
   }
+}
+
+function loginNeeded(): HttpError {
+  return new HttpError(401, "SASL_AUTHENTICATION_FAILED", "this node needs a login", {
+    advice: "Send a password (curl -u), a bearer token or a client certificate, or log in with POST /v1/session.",
+  });
 }
