@@ -15,14 +15,22 @@ export class IgnoredOptions {
     this.#logger = logger;
   }
 
-  /** @param kind what the protocol calls it, as in "queue argument". */
-  warn(protocol: ProtocolName, kind: string, name: string): void {
+  /**
+   * @param kind what the protocol calls it, as in "queue argument".
+   * @param next how to get the effect.
+   */
+  warn(protocol: ProtocolName, kind: string, name: string, next?: string): void {
     const warned = this.#warned.get(protocol) ?? new Set();
     this.#warned.set(protocol, warned);
     const option = name.slice(0, nameLengthMax);
     const key = JSON.stringify([kind, option]);
     if (warned.size >= namesMax || warned.has(key)) return;
     warned.add(key);
-    this.#logger.warn("a client has set an option that has no effect", { protocol, kind, option });
+    this.#logger.warn("a client has set an option that has no effect", {
+      protocol,
+      kind,
+      option,
+      ...(next && { next }),
+    });
   }
 }

@@ -8,7 +8,13 @@ import { ExchangeError } from "../errors.ts";
 import { creationsInFlightMax } from "../limits.ts";
 import type { QueueStore, TemporaryStore } from "../stores/contract.ts";
 import { unwrap } from "../topology/access.ts";
-import { defaultDeliveryLimitOf, ignoredQueueArguments, requireEquivalentQueue } from "../topology/arguments.ts";
+import {
+  consumerTimeoutArgument,
+  consumerTimeoutOf,
+  defaultDeliveryLimitOf,
+  ignoredQueueArguments,
+  requireEquivalentQueue,
+} from "../topology/arguments.ts";
 import type { Queue } from "../topology/contract.ts";
 import {
   type Entry,
@@ -276,6 +282,15 @@ export class Queues {
     requireUnlocked(session, current);
     if (spec.isExclusive !== current.isExclusive) throw lockedError(current);
     requireEquivalentQueue(session.virtualHost, spec, current);
+    const timeoutMs = consumerTimeoutOf(spec.arguments);
+    if ([undefined, consumerTimeoutOf(current.arguments), current.rules.consumerTimeoutMs].includes(timeoutMs)) return;
+    const queue = isSecretName(current.name) ? "the queue" : describe("queue", current.virtualHost, current.name);
+    this.#model.context.gateway.ignoredOptions.warn(
+      "amqp",
+      "argument of a redeclared queue",
+      consumerTimeoutArgument,
+      `set the policy consumer-timeout for ${queue}, or pass the argument to basic.consume`,
+    );
   }
 
   /** While the caller waits, each creation that succeeds restarts its time limit, so that a burst does not time out. */
