@@ -131,7 +131,14 @@ export class Gateways {
   async protocolContext(): Promise<ProtocolContext> {
     const { broker, clusterId, version } = this.#served;
     const gateway = await this.load();
-    return { gateway, config: this.#config, catalog: broker.catalog, broker: localBroker(broker), clusterId, version };
+    return {
+      gateway,
+      config: this.#config,
+      catalog: broker.catalog,
+      broker: localBroker(broker, gateway.ports.hashing),
+      clusterId,
+      version,
+    };
   }
 
   async #createGrpc(): Promise<GrpcGateway> {

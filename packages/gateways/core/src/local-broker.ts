@@ -22,6 +22,8 @@ export interface LocalBroker {
   topicNames(): Iterable<string>;
   /** All ACLs in this node's metadata, for findings. A session's `permissions` decide about access. */
   acls(): Iterable<Acl>;
+  /** Whether a user in this node's metadata has the password. Ask only for a caller who may set passwords. */
+  hasPassword(user: string, password: string): Promise<boolean>;
   /** Adds findings to the cluster's health. The source runs each time health is requested. */
   addHealthSource(source: () => Iterable<GatewayFinding>): void;
   /** The first address that a broker advertises to the SDK. */

@@ -3,8 +3,10 @@
 import type { Broker } from "@varve/broker";
 import type { LocalBroker } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
+import type { Hashing } from "@varve/runtime";
+import { isPasswordOf } from "@varve/security";
 
-export function localBroker(broker: Broker): LocalBroker {
+export function localBroker(broker: Broker, hashing: Hashing | undefined): LocalBroker {
   return {
     data: broker.api(0),
     queues: broker.queueApi,
@@ -14,6 +16,8 @@ export function localBroker(broker: Broker): LocalBroker {
     },
     topicNames: () => broker.image.topicIds.keys(),
     acls: () => broker.image.acls.values(),
+    hasPassword: async (user, password) =>
+      hashing !== undefined && isPasswordOf(hashing, broker.image.users.get(user)?.credentials ?? [], password),
     addHealthSource: (source) => broker.addHealthSource(source),
     addressOf: (nodeId) => broker.image.brokers.get(nodeId)?.addresses[0],
     endOfEpoch(id, epoch) {

@@ -10,6 +10,6 @@ export { generateAccessKey } from "./login/access-keys.ts";
 export { type Credentials, type SaslClient, saslClient } from "./login/client.ts";
 export type { VerifyToken } from "./login/exchange.ts";
 export type { OidcLogins } from "./login/oidc.ts";
-export { credentialOfSaltedPassword, deriveCredential } from "./login/scram-keys.ts";
+export { credentialOfSaltedPassword, deriveCredential, isPasswordOf } from "./login/scram-keys.ts";
 export { allPermissions, openGatekeeper, unlimited } from "./open-gatekeeper.ts";
 export { TokenBucket } from "./token-bucket.ts";

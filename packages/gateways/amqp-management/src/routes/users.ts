@@ -3,7 +3,7 @@
 
 import { topicNameOf } from "@varve/gateway-exchanges";
 import { RestError } from "@varve/listener";
-import type { Acl, AclOperation } from "@varve/model";
+import { type Acl, type AclOperation, clusterResource } from "@varve/model";
 import { type Call, found, type Routes, Status } from "../call.ts";
 
 type Security = Awaited<ReturnType<Call["context"]["gateway"]["acquire"]>>["varve"]["admin"]["security"];
@@ -18,11 +18,12 @@ export const userRoutes: Routes = {
   "GET /users/*": withSecurity(async (security, _, name) =>
     userJson(found((await security.listUsers()).find((user) => user.name === name))),
   ),
-  "PUT /users/*": withSecurity(async (security, { body }, name) => {
+  "PUT /users/*": withSecurity(async (security, call, name) => {
+    const { body } = call;
     if (body.words("tags")?.length) throw new RestError(400, "users have no tags; grant ACLs with varve acl allow");
     const password = body.only("password").required("password");
     const isNew = !(await security.listUsers()).some((user) => user.name === name);
-    await (isNew ? security.createUser(name, password) : security.setPassword(name, password));
+    await (isNew ? security.createUser(name, password) : changePassword(security, call, name, password));
     return new Status(isNew);
   }),
   "DELETE /users/*": withSecurity(async (security, { management }, name) => {
@@ -66,17 +67,47 @@ export const userRoutes: Routes = {
   }),
 };
 
-/** The caller keeps its own, so that it can create the virtual host again. It may grant itself any ACL anyway. */
-export async function revokePermissions({ context, session, signal }: Call, virtualHost: string): Promise<void> {
+/**
+ * Revokes the permissions of a virtual host that is being deleted. The caller keeps its own, so that it can create the
+ * host again; it may grant itself any ACL anyway.
+ * @param otherTopics have the host's prefix and outlive it. Each first gets the same grants by its name.
+ */
+export async function revokePermissions(
+  { context, session, signal }: Call,
+  virtualHost: string,
+  otherTopics: readonly string[],
+): Promise<void> {
   if (context.config["access.control"] === "off") return;
   using lease = await context.gateway.acquire(session.principal, signal);
   const { security } = lease.varve.admin;
   const acls = await security.listAcls({ resourceName: prefixOf(virtualHost) });
   const kept = [`User:${session.principal.user}`, "User:*"];
-  await revoke(
-    security,
-    acls.filter((acl) => isOfHost(acl, virtualHost) && !kept.includes(acl.principal)),
+  const revoked = acls.filter((acl) => isOfHost(acl, virtualHost) && !kept.includes(acl.principal));
+  if (revoked.length === 0) return;
+  await security.createAcls(
+    otherTopics.flatMap((resourceName) =>
+      revoked.map((acl): Acl => ({ ...acl, resourceName, patternType: "literal" })),
+    ),
   );
+  await revoke(security, revoked);
+  context.gateway.ports.logger.warn("revoked the grants on a deleted virtual host's topic prefix", {
+    topicPrefix: prefixOf(virtualHost),
+    principals: [...new Set(revoked.map(({ principal }) => principal))].join(", "),
+    topicsStillGranted: otherTopics.length,
+    next: "if new topics need them, grant the prefix again with `varve acl allow`",
+  });
+}
+
+/** Storing a password again would salt it differently, which ends the user's sessions. */
+async function changePassword(security: Security, call: Call, name: string, password: string): Promise<void> {
+  const { gateway, broker } = call.context;
+  const { permissions } = call.session;
+  await gateway.cluster.catchUp(call.signal);
+  // Any other caller gets the cluster's rejection, whether or not it has guessed the password.
+  const maySet = permissions.isGranted("alter", clusterResource);
+  if (maySet && (await broker.hasPassword(name, password)))
+    permissions.auditChange("alter-user", `${name}: password unchanged`, "ok");
+  else await security.setPassword(name, password);
 }
 
 function withSecurity(

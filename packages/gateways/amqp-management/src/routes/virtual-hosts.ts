@@ -17,7 +17,9 @@ export const hostRoutes: Routes = {
   "GET /vhosts/*": hostJson,
   "PUT /vhosts/*": async (call: Call, name: string) => new Status(await putHost(call, name, call.body)),
   "DELETE /vhosts/*": (call: Call, name: string) =>
-    call.management.virtualHosts.delete(name, () => revokePermissions(call, name)).then(() => new Status()),
+    call.management.virtualHosts
+      .delete(name, (otherTopics) => revokePermissions(call, name, otherTopics))
+      .then(() => new Status()),
   // No virtual host has limits. Terraform reads them with each host, and takes a 404 for a deleted host.
   "GET /vhost-limits": () => [],
   "GET /vhost-limits/*": ({ management }: Call, name: string) => {

@@ -4,7 +4,7 @@ import type { BusCaller } from "@varve/gateway";
 import { ExchangeError } from "../errors.ts";
 import { keys, type VirtualHostValue } from "../topology/entries.ts";
 import type { Model } from "../topology/model.ts";
-import { checkName, defaultVirtualHost } from "../topology/names.ts";
+import { checkName, defaultVirtualHost, topicPrefixOf } from "../topology/names.ts";
 import { dropExchange, dropQueue } from "../topology/removal.ts";
 import { claimPrefix, requireNoGatewayPrefix, requireNoTwin } from "../topology/twins.ts";
 import { hostResourceOf, isHostShown } from "../topology/visibility.ts";
@@ -94,15 +94,29 @@ export class VirtualHosts {
 
   /**
    * Closes its connections, and deletes its queues, exchanges and policies. Safe to repeat.
-   * @param revoke runs first if the host was created and has no twin, since a later twin would inherit its ACLs.
+   * @param revoke runs first if the host was created and has no twin, since a later twin would inherit its ACLs. It
+   * gets the topics with the host's prefix that none of its queues has created.
    */
-  async delete(name: string, revoke: () => Promise<void>): Promise<void> {
+  async delete(name: string, revoke: (otherTopics: readonly string[]) => Promise<void>): Promise<void> {
     requireAcl(this.#caller, "alter");
     const { state } = this.#model;
     if (!state.hasVirtualHost(name)) throw new ExchangeError("not-found", `no vhost '${name}'`);
     if (name === defaultVirtualHost) throw new ExchangeError("precondition", "the vhost '/' cannot be deleted");
-    if (state.virtualHost(name) !== undefined && state.twinsOf(name).length === 0) await revoke();
+    if (state.virtualHost(name) !== undefined && state.twinsOf(name).length === 0)
+      await revoke(await this.#otherTopicsOf(name));
     await audited(this.#caller, "delete-virtual-host", name, this.#deleteAll(name));
+  }
+
+  async #otherTopicsOf(name: string): Promise<string[]> {
+    const { state, tasks, context } = this.#model;
+    await tasks.run("delete the virtual host", (signal) => context.gateway.cluster.catchUp(signal));
+    const prefix = topicPrefixOf(name);
+    const topics = new Set([...context.broker.topicNames()].filter((topic) => topic.startsWith(prefix)));
+    for (const entry of state.entries.values()) {
+      if ((entry.kind !== "queue" && entry.kind !== "removed") || entry.virtualHost !== name) continue;
+      if (entry.storage.kind === "topic" && entry.storage.ownsTopic) topics.delete(entry.storage.topic);
+    }
+    return [...topics];
   }
 
   /** The host's own entry goes last, so that a repeat after a failure still finds it. */

@@ -1,6 +1,6 @@
 // SCRAM's key derivation (RFC 5802, 3). As in Kafka, a password is hashed without SASLprep.
 
-import { type ScramCredential, type ScramMechanism, scramIterationsMax } from "@varve/model";
+import { type ScramCredential, type ScramMechanism, scramIterationsMax, scramMechanisms } from "@varve/model";
 import type { Entropy, Hashing, HashName } from "@varve/runtime";
 import { toUtf8 } from "./encoding.ts";
 
@@ -47,6 +47,19 @@ export async function deriveCredential(
 ): Promise<ScramCredential> {
   const parameters = { mechanism, salt: entropy.bytes(saltBytes), iterations: scramIterationsMax };
   return credentialOfSaltedPassword(hashing, parameters, await saltPassword(hashing, parameters, password));
+}
+
+/** Whether the password logs in with every mechanism. It is neither throttled nor audited. */
+export async function isPasswordOf(
+  hashing: Hashing,
+  credentials: readonly ScramCredential[],
+  password: string,
+): Promise<boolean> {
+  for (const stored of credentials) {
+    const { storedKey } = credentialOfSaltedPassword(hashing, stored, await saltPassword(hashing, stored, password));
+    if (!hashing.equal(storedKey, stored.storedKey)) return false;
+  }
+  return credentials.length === scramMechanisms.length;
 }
 
 export function xor(one: Uint8Array, other: Uint8Array): Uint8Array {
