@@ -114,6 +114,11 @@ type JobVerb =
       readonly delayMs: number | undefined;
       readonly cause: string;
       readonly stack?: string | undefined;
+      /**
+       * A gateway's shutdown has ended the delivery. It is no attempt, but unlike after "return", the next delivery's
+       * count is always above 1. An older server counts it, and so does a group that counts expired locks.
+       */
+      readonly isInterrupted?: boolean | undefined;
     }
   /** Dead-letters the job. */
   | { readonly kind: "reject"; readonly cause: string; readonly stack?: string | undefined }

@@ -8602,6 +8602,11 @@ export interface AcknowledgementInput {
    * them and other records have their offsets. An older server ignores it.
    */
   leaderEpoch?: number | undefined;
+  /**
+   * With RELEASE, for the gateways of other nodes: the node's shutdown has ended the delivery. It is no attempt, but
+   * the job's next delivery count is above 1. An older server counts it.
+   */
+  isInterrupted?: boolean | undefined;
   _deliveryCount?: "deliveryCount" | undefined;
   _delayMs?: "delayMs" | undefined;
   _lockMs?: "lockMs" | undefined;
@@ -8677,6 +8682,11 @@ export interface Acknowledgement {
    * them and other records have their offsets. An older server ignores it.
    */
   leaderEpoch?: number | undefined;
+  /**
+   * With RELEASE, for the gateways of other nodes: the node's shutdown has ended the delivery. It is no attempt, but
+   * the job's next delivery count is above 1. An older server counts it.
+   */
+  isInterrupted: boolean;
   _deliveryCount?: "deliveryCount" | undefined;
   _delayMs?: "delayMs" | undefined;
   _lockMs?: "lockMs" | undefined;

@@ -34282,6 +34282,7 @@ Acknowledgement.prototype.isInOrder = false;
 Acknowledgement.prototype.log = "";
 Acknowledgement.prototype.durationMs = null;
 Acknowledgement.prototype.leaderEpoch = null;
+Acknowledgement.prototype.isInterrupted = false;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(Acknowledgement.prototype, "_deliveryCount", {
@@ -34353,6 +34354,8 @@ if (m.durationMs != null && Object.hasOwnProperty.call(m, "durationMs"))
 w.uint32(144).uint32(m.durationMs);
 if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
 w.uint32(152).int32(m.leaderEpoch);
+if (m.isInterrupted != null && Object.hasOwnProperty.call(m, "isInterrupted"))
+w.uint32(160).bool(m.isInterrupted);
 return w;
 };
 Acknowledgement.decode = function decode(r, l, e, n) {
@@ -34444,6 +34447,10 @@ case 19: {
 m.leaderEpoch = r.int32();
 break;
 }
+case 20: {
+m.isInterrupted = r.bool();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -34494,6 +34501,7 @@ d.isUnstarted = false;
 d.mayRelock = false;
 d.isInOrder = false;
 d.log = "";
+d.isInterrupted = false;
 }
 if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
 d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
@@ -34581,6 +34589,9 @@ if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
 d.leaderEpoch = m.leaderEpoch;
 if (o.oneofs)
 d._leaderEpoch = "leaderEpoch";
+}
+if (m.isInterrupted != null && Object.hasOwnProperty.call(m, "isInterrupted")) {
+d.isInterrupted = m.isInterrupted;
 }
 return d;
 };

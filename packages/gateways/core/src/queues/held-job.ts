@@ -10,8 +10,8 @@ export const rejectedJobCause = "rejected by a gateway's client";
 
 export type Stored = (failure: ClusterError | undefined) => void;
 
-/** A number releases the job for that many milliseconds. */
-export type Ending = Verdict | number;
+/** A number releases the job for that many milliseconds. "interrupt" releases it without using up a delivery. */
+export type Ending = Verdict | "interrupt" | number;
 
 /** One delivery of a job. */
 export class HeldJob {
@@ -86,12 +86,18 @@ function byPlace(one: HeldJob, other: HeldJob): number {
   return one.id.partition - other.id.partition || one.offset - other.offset;
 }
 
-const actions: Readonly<Record<Verdict, JobAction>> = {
+const actions: Readonly<Record<Exclude<Ending, number>, JobAction>> = {
   accept: { kind: "accept" },
   release: { kind: "release", delayMs: undefined, cause: "released by a gateway's client" },
+  interrupt: { kind: "release", delayMs: undefined, cause: "the gateway's node shut down", isInterrupted: true },
   return: { kind: "return" },
   reject: { kind: "reject", cause: rejectedJobCause },
 };
+
+/** Whether the job goes straight back to its place in the queue. */
+export function isRequeued({ verdict }: HeldJob): boolean {
+  return verdict === "release" || verdict === "return" || verdict === "interrupt";
+}
 
 export function verdictOf({ verdict }: HeldJob): JobAction {
   if (typeof verdict !== "number") return actions[verdict!];

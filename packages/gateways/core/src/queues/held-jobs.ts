@@ -7,7 +7,15 @@ import type { Clock, Timer } from "@varve/runtime";
 import type { ClusterView } from "../cluster-view.ts";
 import { shuttingDown } from "../node-client.ts";
 import type { GatewayPorts } from "../options.ts";
-import { acknowledgeAll, type Ending, HeldJob, HeldList, type ReceivedJob, type Stored } from "./held-job.ts";
+import {
+  acknowledgeAll,
+  type Ending,
+  HeldJob,
+  HeldList,
+  isRequeued,
+  type ReceivedJob,
+  type Stored,
+} from "./held-job.ts";
 import { errorOf, isOutage, LeaderLink, type LinkOwner } from "./leader-link.ts";
 import { Verdicts } from "./verdicts.ts";
 
@@ -16,6 +24,8 @@ export interface HoldingNode {
   readonly cluster: ClusterView;
   /** Aborts at shutdown. */
   readonly signal: AbortSignal;
+  /** The node is closing its clients' connections, before it shuts down. */
+  readonly isDraining: boolean;
   /** The node's client must be connected. */
   decoding(): RawJobs["decoding"];
   /** See `HoldRequest.generation`. */
@@ -105,6 +115,11 @@ export class HeldJobs {
     };
   }
 
+  /** How a job ends that its consumer held when it closed. A draining node has closed the consumer itself. */
+  get abandonment(): "release" | "interrupt" {
+    return this.#node.isDraining ? "interrupt" : "release";
+  }
+
   get isRequeueing(): boolean {
     return this.#verdicts.requeueing.size > 0;
   }
@@ -177,7 +192,7 @@ export class HeldJobs {
     job.stored = stored;
     job.isFinal = isFinal;
     if (verdict === "accept") this.accepted += 1;
-    else if (verdict === "release" || verdict === "return") this.requeues += 1;
+    else if (isRequeued(job)) this.requeues += 1;
     this.#verdicts.add(job);
   }
 

@@ -7,7 +7,7 @@
 
 import type { Clock, Timer } from "@varve/runtime";
 import type { Verdict } from "./contract.ts";
-import type { HeldJob, ReceivedJob } from "./held-job.ts";
+import type { Ending, HeldJob, ReceivedJob } from "./held-job.ts";
 import { batchCrashesMax, isolationMsMin, rotationMs } from "./limits.ts";
 import type { QueueLoop } from "./queue-loop.ts";
 import { Separation } from "./separation.ts";
@@ -107,7 +107,7 @@ export class Isolation {
   }
 
   /** Call once for each delivered job. @returns the verdict to store. */
-  settle(consumer: IsolatedConsumer, location: HeldJob, end: DeliveryEnd): Verdict {
+  settle(consumer: IsolatedConsumer, location: HeldJob, end: DeliveryEnd): Ending {
     const verdict = end === "abandon" ? this.#abandon(consumer, location) : end;
     if (end !== "abandon" && end !== "return" && location.deliveryCount >= Math.min(2, consumer.suspectFrom))
       this.#suspects.delete(consumer.loop.groupId, location);
@@ -133,7 +133,8 @@ export class Isolation {
     return this.#suspects.find(loop.groupId, location) ?? (suspectFrom === 1 ? new Suspect() : undefined);
   }
 
-  #abandon({ loop, deliveryLimit, suspectFrom }: IsolatedConsumer, location: HeldJob): Verdict {
+  #abandon({ loop, deliveryLimit, suspectFrom }: IsolatedConsumer, location: HeldJob): Ending {
+    if (loop.held.abandonment === "interrupt") return "interrupt";
     if (this.#closing === undefined) {
       const crash = { isExplained: false };
       this.#closing = { crash, wasAlone: this.#unsettled === 1, blamed: this.#separation?.crashed(crash) };

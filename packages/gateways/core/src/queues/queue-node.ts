@@ -13,6 +13,7 @@ export class QueueNode implements HoldingNode {
   readonly ports: GatewayPorts;
   readonly cluster: ClusterView;
   readonly signal: AbortSignal;
+  isDraining = false;
   /** The memory of the jobs that its loops have locked and not delivered yet. */
   undeliveredBytes = 0;
   /** By topic. Those under undefined are told of every change. */

@@ -4,7 +4,7 @@ import type { JobSubscription } from "@varve/api";
 import { ClusterError, type Failure } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 import { gatewayRequestMs } from "../limits.ts";
-import { acknowledgeAll, type HeldJob, type HeldList, verdictOf } from "./held-job.ts";
+import { acknowledgeAll, type HeldJob, type HeldList, isRequeued, verdictOf } from "./held-job.ts";
 import { errorOf, isOutage, type LeaderLink } from "./leader-link.ts";
 
 export interface VerdictsOptions {
@@ -39,7 +39,7 @@ export class Verdicts {
   /** @param job held, and with its verdict. */
   add(job: HeldJob): void {
     const { clock } = this.#options;
-    if (job.verdict === "release" || job.verdict === "return") this.requeueing.add(job);
+    if (isRequeued(job)) this.requeueing.add(job);
     if (this.#unstored++ === 0) this.#progressMs = clock.monotonicMs();
     this.#waiting.push(job);
     if (this.#isFlushDue) return;

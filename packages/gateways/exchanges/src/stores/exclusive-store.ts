@@ -59,6 +59,7 @@ export class ExclusiveStore implements TemporaryStore {
       topology,
       deadLetter,
       positions: 0,
+      isDraining: () => gateway.queueNode.isDraining,
       messageOf(shared, queue) {
         let message = decoded.get(shared);
         if (message === undefined) {

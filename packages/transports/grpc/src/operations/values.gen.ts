@@ -4855,6 +4855,7 @@ export type Acknowledgement = {
   readonly log: string;
   readonly durationMs: number | undefined;
   readonly leaderEpoch: number | undefined;
+  readonly isInterrupted: boolean;
 };
 export type AcknowledgementInput = {
   readonly id: PartitionId;
@@ -4875,6 +4876,7 @@ export type AcknowledgementInput = {
   readonly log?: string | undefined;
   readonly durationMs?: number | undefined;
   readonly leaderEpoch?: number | undefined;
+  readonly isInterrupted?: boolean | undefined;
 };
 export function toAcknowledgement(message: contract.Acknowledgement, bounds: Bounds): Acknowledgement {
 return {
@@ -4896,6 +4898,7 @@ return {
   log: message.log,
   durationMs: message.durationMs != null ? message.durationMs : undefined,
   leaderEpoch: message.leaderEpoch != null ? message.leaderEpoch : undefined,
+  isInterrupted: message.isInterrupted,
 };
 }
 export function fromAcknowledgement(value: AcknowledgementInput): contract.AcknowledgementInput {
@@ -4918,6 +4921,7 @@ return {
   log: value.log,
   durationMs: value.durationMs,
   leaderEpoch: value.leaderEpoch,
+  isInterrupted: value.isInterrupted,
 };
 }
 

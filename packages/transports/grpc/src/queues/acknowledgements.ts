@@ -53,6 +53,7 @@ function toAction({
   lockMs,
   mayRelock,
   isInOrder,
+  isInterrupted,
 }: values.Acknowledgement): JobAction {
   switch (action) {
     case jobActions.JOB_ACTION_ACCEPT:
@@ -62,6 +63,7 @@ function toAction({
         kind: "release",
         delayMs: delayMs === undefined ? undefined : atLeast(0, delayMs, "delay_ms"),
         ...shortened(cause, stack),
+        ...(isInterrupted && { isInterrupted }),
       };
     case jobActions.JOB_ACTION_REJECT:
       return { kind: "reject", ...shortened(cause, stack) };
@@ -116,6 +118,7 @@ export function fromAcknowledgement({
     lockMs: action.kind === "renew" ? action.lockMs : undefined,
     mayRelock: (action.kind === "renew" && action.mayRelock) || undefined,
     isInOrder: (action.kind === "accept" && action.isInOrder) || undefined,
+    isInterrupted: (action.kind === "release" && action.isInterrupted) || undefined,
     progress: action.progress,
     result: action.result,
     log: action.log,

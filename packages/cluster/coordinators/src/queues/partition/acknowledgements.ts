@@ -2,7 +2,7 @@
 
 import type { Acknowledgement, JobAction } from "@varve/api";
 import { appended, type Failure, type QueueSettings, type Revocation, revocationText } from "@varve/model";
-import { backoffMsOf, excusedAfterExpiry, isExhausted } from "./attempts.ts";
+import { afterInterruption, backoffMsOf, countsExpiries, excusedAfterExpiry, isExhausted } from "./attempts.ts";
 import { isAwaited } from "./early-accepts.ts";
 import type { Instant } from "./instant.ts";
 import type { JobFailure } from "./job-index.ts";
@@ -88,7 +88,8 @@ export class Acknowledgements {
       if (action.kind === "accept" && action.isInOrder && this.#acceptEarly(owner, job, now)) early += 1;
       else this.#applyTo(job, action, now, count);
     }
-    if (action.kind === "release" || action.kind === "reject") this.#countFailedDeliveries(jobs);
+    if (action.kind === "reject" || (action.kind === "release" && !this.#isInterruption(action)))
+      this.#countFailedDeliveries(jobs);
     return jobs - early;
   }
 
@@ -231,6 +232,7 @@ export class Acknowledgements {
         return finish(job, count);
       case "release":
       case "reject": {
+        if (this.#isInterruption(action)) return index.unlock({ ...job, ...afterInterruption(job), state: "ready" });
         const failure: JobFailure = { cause: action.cause, stack: action.stack };
         this.#countFailure(action.cause, now);
         if (action.kind === "reject" || isExhausted(job, this.#settingsOf(job)))
@@ -254,6 +256,10 @@ export class Acknowledgements {
         return index.takeBack({ ...job, deliveryCount, excused: job.excused - 1 }, now.wallMs);
       }
     }
+  }
+
+  #isInterruption(action: JobAction): boolean {
+    return action.kind === "release" && action.isInterrupted === true && !countsExpiries(this.#options.settings());
   }
 
   #retry(job: Job, delayMs: number | undefined, now: Instant): void {

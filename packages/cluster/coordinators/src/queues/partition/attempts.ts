@@ -45,7 +45,12 @@ export function excusedAfterExpiry(
   return deliveryCount < attemptsOf(settings) ? excused : undefined;
 }
 
-function countsExpiries(settings: QueueSettings): boolean {
+/** The counts after a delivery that is no attempt. A first one is excused, so that the next shows as a redelivery. */
+export function afterInterruption({ deliveryCount, excused }: Deliveries): Deliveries {
+  return deliveryCount > 1 ? { deliveryCount: deliveryCount - 1, excused } : { deliveryCount, excused: 1 };
+}
+
+export function countsExpiries(settings: QueueSettings): boolean {
   return settings["share.lock.expiry"] === "count";
 }
 

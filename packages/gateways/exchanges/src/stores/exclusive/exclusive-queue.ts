@@ -387,7 +387,8 @@ class ExclusiveDelivery implements Delivery {
     const queue = this.#queue;
     this.#queue = undefined;
     if (queue === undefined) report(stored);
-    else queue.settle(this.#entry, end === "abandon" ? "release" : end, stored);
+    else if (end !== "abandon") queue.settle(this.#entry, end, stored);
+    else queue.settle(this.#entry, queue.host.isDraining() ? "return" : "release", stored);
   }
 }
 

@@ -18,6 +18,8 @@ export interface QueueHost {
   readonly deadLetter: DeadLetter;
   /** Entries in memory, in all queues. */
   positions: number;
+  /** Whether the node is closing its clients' connections, which is no failure of their deliveries. */
+  isDraining(): boolean;
   /** Decodes a record once for all its queues. */
   messageOf(shared: SharedRecord, queue: Queue): Message;
   /** Runs one step of the task soon, in turn with the node's other work. */

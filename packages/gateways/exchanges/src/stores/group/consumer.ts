@@ -44,7 +44,8 @@ export class JobDelivery implements Delivery {
     if (location === undefined) return;
     this.#location = undefined;
     const consumer = this.#consumer;
-    const verdict = consumer?.isolation?.settle(consumer, location, end) ?? (end === "abandon" ? "release" : end);
+    const verdict =
+      consumer?.isolation?.settle(consumer, location, end) ?? (end === "abandon" ? this.#held.abandonment : end);
     this.#held.settle(location, verdict, stored && ((failure) => stored(failure && errorOfFailure(failure))), isFinal);
   }
 }
