@@ -119,8 +119,9 @@ ${header}
 
 ## File descriptors
 
-A node sets part of \`ulimit -n\` aside for connections. The protocol gateways get \`gateway.connections\`, up to 80%, and a Kafka listener gets
-\`connections\`, up to 80% of the remainder. The total is at least \`connections\` or half of the limit, whichever is lower. The *rest* is what that leaves, less 64.
+A node sets part of \`ulimit -n\` aside for connections. The protocol gateways get \`gateway.connections\`, up to a share of the limit: half of a limit up to 1,280,
+all but 640 of one up to 3,200, and 80% of a higher one. That is 512 of 1,024, or 52,428 of 65,536. A Kafka listener gets
+\`connections\`, up to such a share of the remainder. The total is at least \`connections\` or half of the limit, whichever is lower. The *rest* is what that leaves, less 64.
 
 | Limit | Value | Beyond it |
 |---|---|---|
@@ -187,7 +188,7 @@ Each is closed beyond these limits, with its protocol's error where there is one
 
 | Limit | Value |
 |---|---|
-| Connections per node | \`gateway.connections\`, and at most 80% of \`ulimit -n\`. At the limit, the oldest connection without a login gives way to a new one. |
+| Connections per node | \`gateway.connections\`, and at most [50 to 80%](#file-descriptors) of \`ulimit -n\`. Health warns from 95% of that. At the limit, the oldest connection without a login gives way to a new one. |
 | Frame before a login | ${size(security.unauthenticatedBytesMax)} |
 | Incomplete frames of up to ${size(host.unpooledFrameBytesMax)}, and input before a login | ${size(host.nodeInputBytesMax)} per node, where the oldest go first |
 | Pause within a frame of over ${size(host.unpooledFrameBytesMax)} | ${time(host.stallMsMax)}; while the node is short of memory ${time(host.contendedStallMsMax)}, and ${time(host.contendedUploadMsMax)} for the whole frame |

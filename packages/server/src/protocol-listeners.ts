@@ -7,6 +7,7 @@ import { enabledProtocols, extraListeners, featureLevels, invariant, type Protoc
 import type { MemoryPool } from "@varve/runtime";
 import type { Gatekeeper } from "@varve/security";
 import { serveGrpcProtocol } from "@varve/transport-grpc";
+import { ConnectionLimitWarning } from "./connection-limit-warning.ts";
 import { connectionLimits } from "./connection-limits.ts";
 import { loadProtocolModules } from "./protocol-modules.ts";
 import type { ServerPorts } from "./server-ports.ts";
@@ -42,10 +43,16 @@ export async function listenForProtocols(
   const connectionsMax = connectionLimits(config, ports).gateways;
   const unavailable = () => unavailableCause(image());
   const tls = ports.security?.tls?.clients;
-  const host = new ConnectionHost({ ...ports, pool, gatekeeper, tls, connectionsMax, unavailable });
+  const warning = new ConnectionLimitWarning(context, connectionsMax);
+  const onFull = (): void => warning.log(host);
+  const host = new ConnectionHost({ ...ports, pool, gatekeeper, tls, connectionsMax, onFull, unavailable });
+  context.broker.addHealthSource(() => warning.findings(host));
   const addresses: { [Name in ProtocolName]?: string } = {};
   const listeners: Pick<ProtocolListeners, "drain">[] = [host];
-  const drain = async (graceMs: number) => void (await Promise.all(listeners.map((one) => one.drain(graceMs))));
+  const drain = async (graceMs: number) => {
+    context.gateway.queueNode.isDraining = true;
+    await Promise.all(listeners.map((one) => one.drain(graceMs)));
+  };
   try {
     for (const name of names) {
       const gateway = gateways[name];

@@ -17,6 +17,7 @@ export class Capacity<Member extends Occupant> {
   readonly connections: Set<Member> = new Set();
   readonly reason: CloseReason;
   readonly #connectionsMax: number;
+  readonly #onFull: (() => void) | undefined;
   /** Over the limit, and being told so. */
   readonly #rejected = new Set<Occupant>();
   /** Connections that another server serves. */
@@ -24,7 +25,9 @@ export class Capacity<Member extends Occupant> {
   /** Oldest first. Some have logged in since. */
   readonly #evictable = new Set<Occupant>();
 
-  constructor(connectionsMax: number) {
+  /** @param onFull told of each socket that finds no place. */
+  constructor(connectionsMax: number, onFull?: () => void) {
+    this.#onFull = onFull;
     this.#connectionsMax = connectionsMax;
     this.reason = { kind: "overloaded", message: `the node has reached its limit of ${connectionsMax} connections` };
   }
@@ -36,6 +39,7 @@ export class Capacity<Member extends Occupant> {
   /** Decides on a new socket, and may evict a connection for it. "reject" tells the client why. */
   admit(): "accept" | "reject" | "reset" {
     if (this.free > 0 || this.#evict()) return "accept";
+    this.#onFull?.();
     return this.#rejected.size < rejectedConnectionsMax ? "reject" : "reset";
   }
 

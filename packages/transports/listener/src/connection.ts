@@ -80,6 +80,10 @@ export class HostedConnection implements Connection, TcpEvents, ScheduledConnect
     return this.#login.needsCredentials;
   }
 
+  get user(): string | undefined {
+    return this.#login.session?.user;
+  }
+
   get hasAuthenticated(): boolean {
     return this.#login.hasAuthenticated;
   }
@@ -364,7 +368,7 @@ export class HostedConnection implements Connection, TcpEvents, ScheduledConnect
     const client = {
       address: this.remoteAddress,
       transport: this.labels.transport,
-      user: this.#login.session?.user,
+      user: this.user,
       clientId,
     };
     countClose(reason);

@@ -34,6 +34,8 @@ export interface ConnectionHostOptions extends Pick<Ports, "clock" | "logger" | 
   readonly tls?: ServerTls | undefined;
   /** For all protocols together. */
   readonly connectionsMax: number;
+  /** Told of each socket that is rejected because of `connectionsMax`. */
+  readonly onFull?: (() => void) | undefined;
   /** Why the node cannot serve clients yet, if so. Logins then fail with BROKER_NOT_AVAILABLE. */
   readonly unavailable?: (() => string | undefined) | undefined;
 }
@@ -68,12 +70,24 @@ export class ConnectionHost {
   constructor(options: ConnectionHostOptions) {
     const { clock, logger, metrics, pool } = options;
     this.#options = options;
-    this.#capacity = new Capacity(options.connectionsMax);
+    this.#capacity = new Capacity(options.connectionsMax, options.onFull);
     this.#connections = this.#capacity.connections;
     this.#frameMemory = new FrameMemory(clock, pool);
     this.#scheduler = new ConnectionScheduler(clock, () => this.#afterTurn());
     this.#log = new LimitedLog(logger, clock, "closing connection");
     this.#countClose = hostMetrics(metrics, this.#protocols, this.#outputMemory);
+  }
+
+  /** How many more connections `connectionsMax` allows. */
+  get freeConnections(): number {
+    return this.#capacity.free;
+  }
+
+  /** The connections of each user, without those of `admitGuest`. It visits them all. */
+  connectionsByUser(): Map<string, number> {
+    const counts = new Map<string, number>();
+    for (const { user } of this.#connections) if (user !== undefined) counts.set(user, (counts.get(user) ?? 0) + 1);
+    return counts;
   }
 
   /**

@@ -37,6 +37,9 @@ export function consumeFrame(queue: string, textArguments: Readonly<Record<strin
   );
 }
 
+/** A `basic.nack` that requeues every unacknowledged message. */
+export const nackAllFrame: string = method(1, 60, 120, longLong(0), "\x03");
+
 class Fields {
   #rest: string;
 
