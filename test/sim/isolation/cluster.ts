@@ -129,6 +129,8 @@ export async function startCluster(seed: number): Promise<Cluster> {
 
 /** Hands simulated connections to Node's HTTP server, whose real port stays unused. */
 function bridge(tcp: TcpNetwork, server: Server): Promise<unknown> {
+  // The real time would change the hash of the run.
+  server.prependListener("request", (_request, response) => response.removeHeader("date"));
   return tcp.listen(addresses.rest!, (socket: TcpSocket) => {
     const stream = new Duplex({
       read() {},

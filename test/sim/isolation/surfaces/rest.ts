@@ -61,6 +61,7 @@ function sendOverSocket(messages: readonly object[]): (caller: Tenant) => Promis
       line.write(`\x81\xfe\0\xff\0\0\0\0${JSON.stringify(message).padEnd(255)}`);
       await caller.settle();
     }
+    line.destroy();
     const error = /^HTTP\/1.1 [^1].*|"type":"problem".*/s.exec(line.input);
     if (error !== null) throw new Error(error[0]);
   };

@@ -3,7 +3,7 @@
 import { groupConfigTable, managedTopicConfigTable, queueConfigTable, topicConfigTable } from "@varve/model";
 import { schemas } from "@varve/transport-kafka";
 import { callGrpc } from "../grpc-call.ts";
-import type { Names, Surface } from "../names.ts";
+import type { Entry, Names, Surface } from "../names.ts";
 import type { Tenant } from "../tenant.ts";
 import { callKafka } from "./kafka.ts";
 
@@ -21,11 +21,19 @@ const texts: Readonly<Record<string, (names: Names) => string>> = {
   "message.format.version": () => "3.0",
 };
 
-function settingValue(table: object, key: string, names: Names): string {
+function settingValues(table: object, key: string, names: Names): string[] {
   const { type, choices, min, max, default: fallback } = table[key];
-  if (type === "text") return texts[key]?.(names) ?? names.unused("topic");
-  if (type === "boolean") return String(!fallback);
-  return String(names.random.pick(choices ?? [min ?? fallback, max ?? fallback]));
+  if (type === "text") return [texts[key]?.(names) ?? names.unused("topic")];
+  if (type === "boolean") return [String(!fallback)];
+  return names.random.shuffle((choices ?? [min ?? fallback, max ?? fallback]).map(String));
+}
+
+/** Sets the first value that the node accepts, so that the outcome does not depend on the seed. */
+function setFirst(method: string, request: object, key: string, [value, ...others]: string[]): ReturnType<Entry> {
+  return (caller) => {
+    const call = callGrpc(caller, method, { ...request, set: { [key]: value } });
+    return others.length === 0 ? call : call.catch(() => setFirst(method, request, key, others)(caller));
+  };
 }
 
 function alterOverKafka(caller: Tenant, resourceType: number, resourceName: string, name: string, value: string) {
@@ -39,13 +47,13 @@ const topicSettings: Surface = {
   entryOf: (key) => (names) => {
     // The topic of a queue that subscribes to bill's shared topic.
     const topicName = names.of("sqs");
-    const value = settingValue(topicConfigTable, key, names);
-    const set = { [key]: value };
+    const values = settingValues(topicConfigTable, key, names);
+    const set = { [key]: values[0] };
     const topics = [{ name: `${topicName}-2`, partitionCount: 1, replicationFactor: 1, config: set }];
     const ways = [
-      (caller: Tenant) => callGrpc(caller, "Admin/AlterConfigs", { topicName, set }),
+      setFirst("Admin/AlterConfigs", { topicName }, key, values),
       (caller: Tenant) => callGrpc(caller, "Admin/CreateTopics", { topics }),
-      (caller: Tenant) => alterOverKafka(caller, topicResource, topicName, key, value),
+      (caller: Tenant) => alterOverKafka(caller, topicResource, topicName, key, values[0]!),
       (caller: Tenant) => caller.http("rest", `PATCH /v1/topics/${encodeURIComponent(topicName)}/settings`, set),
     ];
     return names.isOwn ? ways[0]! : names.random.pick(ways);
@@ -61,10 +69,10 @@ const queueSettings: Surface = {
   name: "queue-setting",
   rows: Object.keys(queueConfigTable),
   entryOf: (key) => (names) => {
-    const [groupId, value] = [names.of("queue"), settingValue(queueConfigTable, key, names)];
+    const [groupId, values] = [names.of("queue"), settingValues(queueConfigTable, key, names)];
     if (!names.isOwn && names.random.chance(0.5))
-      return (caller) => alterOverKafka(caller, groupResource, groupId, key, value);
-    return (caller) => callGrpc(caller, "Queues/AlterQueueConfig", { groupId, set: { [key]: value } });
+      return (caller) => alterOverKafka(caller, groupResource, groupId, key, values[0]!);
+    return setFirst("Queues/AlterQueueConfig", { groupId }, key, values);
   },
 };
 
