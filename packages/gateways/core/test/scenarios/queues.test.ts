@@ -300,7 +300,8 @@ test("a job that two consumers have abandoned runs alone, but only for a while",
     }
     await pass(200);
     expect(worker.values).toEqual(["a"]);
-    await pass(1_000);
+    // Its turn takes 1 s. Then the node doubles the jobs of that crash every 250 ms.
+    await pass(1_500);
     expect(worker.values).toEqual(["a", "b", "c"]);
   }));
 
