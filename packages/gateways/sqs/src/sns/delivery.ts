@@ -42,7 +42,12 @@ export interface Delivery {
 interface Sender extends Writer {
   readonly requester: Requester;
   readonly hasWaited: boolean;
+  /** Whether the queue may be newer than the messages, and their subscription has ended. */
+  isUnrelated(queue: Queue): Promise<boolean>;
 }
+
+/** The difference between two nodes' clocks that a comparison of their times allows for. */
+const clockSkewMs = 60_000;
 
 /**
  * Resolves once every copy is stored or reported. Safe to repeat, also on several nodes at once.
@@ -64,7 +69,11 @@ export async function deliver(delivery: Delivery, messages: readonly Published[]
   const session = { principal: owner, permissions, quotasOf: () => quotas };
   const requester = { user: owner.user, sourceArn: topicArnOf(messages[0]!.region, topic.name), isSecure: true };
   const caller = { protocol: "sqs", clientId: "", session } as const;
+  const isUnrelated = async ({ createdAtMs }: Queue) =>
+    createdAtMs > messages[0]!.publishedMs - clockSkewMs &&
+    (await node.sns().subscriptions.get(subscription.key, signal)) === undefined;
   const sender = {
+    isUnrelated,
     node,
     caller,
     signal,
@@ -127,6 +136,8 @@ async function send(sender: Sender, name: string, copies: readonly Copy[]): Prom
   // This node's cached queue may be outdated, so only the current one may reject a copy.
   for (const lookup of ["cached", "get"] as const) {
     const queue = await node.queues[lookup](name, signal);
+    // A late copy must not reach a namesake that was never subscribed.
+    if (queue !== undefined && (await sender.isUnrelated(queue))) return [];
     const reasons = copies.map((copy) => reasonAgainst(sender, queue, copy));
     const accepted = copies.filter((_, at) => reasons[at] === undefined);
     if (lookup === "cached" && accepted.length < copies.length) continue;

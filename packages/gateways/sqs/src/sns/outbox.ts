@@ -2,7 +2,7 @@
 // Format: docs/formats/sqs.md.
 
 import type { Catalog, CatalogChange, CatalogEntry, CatalogTable } from "@varve/api";
-import { hasCode, type Listing } from "@varve/gateway";
+import { hasCode, type Listing, type RecordPosition } from "@varve/gateway";
 import { featureLevels } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { SqsError } from "../errors.ts";
@@ -10,23 +10,36 @@ import { snsOutboxBytesMax, snsOutboxEntriesMax, sqsDeduplicationMs } from "../l
 import type { Claim } from "../messages/deduplication.ts";
 import { sequenceNumberOf } from "../messages/records.ts";
 import { textOf, utf8 } from "../wire/bytes.ts";
-import type { Logged } from "./notification.ts";
 import type { Topic } from "./topics.ts";
 
 /** A message in its topic's log. */
-export interface Original extends Pick<Logged, "messageId" | "groupId" | "subject" | "publishedMs" | "sizeBytes"> {
+export interface Original {
+  readonly messageId: string;
+  readonly groupId: string | undefined;
+  readonly subject: string | undefined;
+  /** Unix ms. */
+  readonly publishedMs: number;
+  readonly sizeBytes: number;
   readonly partition: number;
   readonly offset: number;
 }
 
 /** The messages of one publish that one subscription is owed. */
-export interface Pending extends Pick<Logged, "origin" | "region"> {
+export interface Pending {
   readonly key: string;
   /** The subscription's key. */
   readonly subscription: string;
   /** The SNS topic's Varve topic. */
   readonly log: string;
+  /** The scheme and host that the publisher used, which envelopes show, as they do its region. */
+  readonly origin: string;
+  readonly region: string;
   readonly originals: readonly Original[];
+}
+
+/** What an entry takes from a message that was just written. */
+interface Source extends Omit<Original, "partition" | "offset">, Pick<Pending, "origin" | "region"> {
+  readonly position: RecordPosition;
 }
 
 /** The last publish of a FIFO group. Its version fences a publisher that has lost the group's lock. */
@@ -57,7 +70,7 @@ const prefixOf = (key: string): string => key.slice(0, key.lastIndexOf("\0") + 1
 export const waitedMs = ({ originals }: Pending, clock: Clock): number => clock.wallMs() - originals[0]!.publishedMs;
 
 /** @param messages at least one. */
-export function pendingOf(topic: Topic, subscription: string, messages: readonly Logged[]): Pending {
+export function pendingOf(topic: Topic, subscription: string, messages: readonly Source[]): Pending {
   const { position, messageId, origin, region } = messages[0]!;
   const subscriptionId = subscription.slice(topic.name.length + 1);
   return {
@@ -70,7 +83,7 @@ export function pendingOf(topic: Topic, subscription: string, messages: readonly
   };
 }
 
-function originalOf({ position, messageId, groupId, subject, publishedMs, sizeBytes }: Logged): Original {
+function originalOf({ position, messageId, groupId, subject, publishedMs, sizeBytes }: Source): Original {
   const { partition, offset } = position;
   return { partition, offset, messageId, groupId, subject, publishedMs, sizeBytes };
 }

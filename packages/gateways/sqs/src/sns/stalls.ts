@@ -1,8 +1,8 @@
 // Bounds how long a subscription can delay this node's publishers. After one late or failed delivery they stop
 // waiting for it, until a delivery succeeds in time.
 
+import { InvariantError } from "@varve/model";
 import type { Clock } from "@varve/runtime";
-import { sqsErrorOf } from "../errors.ts";
 import { snsClusterSubscriptionsMax, snsDeliveryWaitMsMax } from "../limits.ts";
 
 export class Stalls {
@@ -35,11 +35,13 @@ export class Stalls {
       });
       const end = (error: unknown) => {
         timer.cancel();
+        if (error instanceof InvariantError) return reject(error);
         if (error !== undefined || isLate) this.#mark(subscription, "idle");
         else this.#stalled.delete(subscription);
         resolve(error === undefined);
       };
-      deliver().catch(sqsErrorOf).then(end, reject);
+      // The sweeper logs a failure that lasts.
+      deliver().then(end, end);
     });
   }
 

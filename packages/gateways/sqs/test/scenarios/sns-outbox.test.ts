@@ -101,3 +101,20 @@ test.each([
   await stage.world.runFor(catchUpMs);
   for (const queue of queues) expect(await bodiesIn(queue)).toHaveLength(3);
 });
+
+test("a late copy of an ended subscription does not reach its queue's successor", async () => {
+  const [{ TopicArn }, QueueName] = [await newTopic(), await newQueue()];
+  const SubscriptionArn = await subscribe(TopicArn, QueueName);
+  const { network } = stage.world;
+  const links = ["n1", "n3"].flatMap((other) => [[other, "n2"] as const, ["n2", other] as const]);
+  await whileOffline(QueueName, async () => {
+    await root.sns("Publish", inputOf(TopicArn, "late"), 2);
+    for (const link of links) network.cut(...link);
+  });
+  await root.sns("Unsubscribe", { SubscriptionArn });
+  await root.sqs("DeleteQueue", { QueueUrl: QueueName });
+  await root.sqs("CreateQueue", { QueueName });
+  for (const link of links) network.heal(...link);
+  await stage.world.runFor(catchUpMs);
+  expect(await bodiesIn(QueueName)).toEqual([]);
+});
