@@ -13,6 +13,7 @@ import { queueObject } from "./queue-object.ts";
 import { records } from "./records.ts";
 import { registry } from "./registry.ts";
 import { schedules } from "./schedules.ts";
+import { snsFifo } from "./sns-fifo.ts";
 import { statefulPipelines } from "./state.ts";
 import { boundQueue, mqttSession } from "./stored-subscriptions.ts";
 import { subjectGateways } from "./subject-gateways.ts";
@@ -47,4 +48,5 @@ export const allWorkloads: readonly Workload[] = [
   jobPipeline,
   pausedKeys,
   longestWait,
+  snsFifo,
 ];

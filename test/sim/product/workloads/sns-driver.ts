@@ -3,19 +3,23 @@
 import { SqsClient, sqs } from "../../../../packages/gateways/sqs/test/driver.ts";
 import type { QueueDriver } from "../../../support/protocols/queue-driver.ts";
 
-const arnOf = (service: "sns" | "sqs", name: string) => `arn:aws:${service}:us-east-1:000000000000:${name}`;
+export const arnOf = (service: "sns" | "sqs", name: string) => `arn:aws:${service}:us-east-1:000000000000:${name}`;
+
+export function subscribeRaw(client: SqsClient, topic: string, queue: string): Promise<string> {
+  return client.callSns("Subscribe", {
+    TopicArn: arnOf("sns", topic),
+    Protocol: "sqs",
+    Endpoint: arnOf("sqs", queue),
+    "Attributes.entry.1.key": "RawMessageDelivery",
+    "Attributes.entry.1.value": "true",
+  });
+}
 
 class SnsClient extends SqsClient {
   override async create(name: string): Promise<void> {
     await super.create(name);
     await this.callSns("CreateTopic", { Name: name });
-    await this.callSns("Subscribe", {
-      TopicArn: arnOf("sns", name),
-      Protocol: "sqs",
-      Endpoint: arnOf("sqs", name),
-      "Attributes.entry.1.key": "RawMessageDelivery",
-      "Attributes.entry.1.value": "true",
-    });
+    await subscribeRaw(this, name, name);
   }
 
   override async send(name: string, payload: string): Promise<void> {
