@@ -12,7 +12,7 @@ import type { OidcLogins } from "@varve/security";
 import { loadProtocolModules, startServer } from "@varve/server";
 import { createWorld, type World } from "@varve/sim";
 import { serveKafka } from "@varve/transport-kafka";
-import { type HttpGatewayOptions, serveGateway } from "../../../packages/gateways/http/src/index.ts";
+import { type HttpGatewayOptions, serveGateway } from "../../../packages/gateways/http/test/tables.ts";
 import { settings } from "../scenarios/small-world.ts";
 import { simulatedHashing, superUser } from "../security/plan.ts";
 import { bothRoles, planServers } from "../server-plans.ts";

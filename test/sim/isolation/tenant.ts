@@ -141,12 +141,11 @@ export class Tenant {
     return line;
   }
 
-  /** Calls an HTTP route. @throws the status and the body of an error. */
+  /** Calls an HTTP route. An event stream stays open. @throws the status and the body of an error. */
   async http(listener: string, request: string, body?: unknown): Promise<any> {
     const line = await this.request(listener, request, body);
     const head = line.input.slice(0, line.input.indexOf("\r\n\r\n") + 4);
-    // An open stream would get heartbeats in real time, which no seed repeats.
-    if (head.includes("text/event-stream")) return this.settle().then(line.destroy);
+    if (head.includes("text/event-stream")) return this.settle();
     const isChunked = /transfer-encoding: chunked/i.test(head);
     const length = head.length + Number(/content-length: (\d+)/i.exec(head)?.[1] ?? 0);
     await this.until(() => (isChunked ? line.input.endsWith("\r\n0\r\n\r\n") : line.input.length >= length));

@@ -1,16 +1,11 @@
 // The methods of AMQP 0-9-1, filled from their layouts by field name, and the arguments of queues.
 
-import {
-  type MethodName,
-  methodFrame,
-  methodId,
-  methods,
-} from "../../../../packages/gateways/amqp/src/v091/methods.ts";
+import { type MethodName, methodFrame, methodId, methods } from "../../../../packages/gateways/amqp/test/tables.ts";
 import {
   comparedQueueArguments,
   consumerTimeoutArgument,
   streamArguments,
-} from "../../../../packages/gateways/exchanges/src/topology/arguments.ts";
+} from "../../../../packages/gateways/exchanges/test/tables.ts";
 import type { Names, Surface } from "../names.ts";
 import type { Line, Tenant } from "../tenant.ts";
 import { type FieldRules, valueByRule } from "./fields.ts";

@@ -1,7 +1,6 @@
 // The performatives of AMQP 1.0, and the routes of its `/management` node.
 
-import { codes } from "../../../../packages/gateways/amqp/src/v10/codec/descriptors.ts";
-import { routes } from "../../../../packages/gateways/amqp/src/v10/management/routes.ts";
+import { codes, routes } from "../../../../packages/gateways/amqp/test/tables.ts";
 import {
   type Amqp10Client,
   amqp10,

@@ -1,8 +1,6 @@
 // The actions of SQS, SNS and STS, and the attributes of queues, topics and subscriptions.
 
-import { apis } from "../../../../packages/gateways/sqs/src/apis.ts";
-import { rules as queueRules } from "../../../../packages/gateways/sqs/src/queues/attributes.ts";
-import { subscriptionRules, topicRules } from "../../../../packages/gateways/sqs/src/sns/attributes.ts";
+import { apis, queueRules, subscriptionRules, topicRules } from "../../../../packages/gateways/sqs/test/tables.ts";
 import { arnOf, type Names, type Surface } from "../names.ts";
 import type { Tenant } from "../tenant.ts";
 import { type FieldRules, valueByRule } from "./fields.ts";

@@ -1,7 +1,7 @@
 // The SDK's methods and the record service. Each request is filled from its .proto message, by field name.
 
 import protobuf from "protobufjs";
-import { sessionMethods } from "../../../../packages/transports/grpc/src/server/methods.ts";
+import { sessionMethods } from "../../../../packages/transports/grpc/test/tables.ts";
 import { addresses } from "../cluster.ts";
 import { callGrpc, methodOf, protos } from "../grpc-call.ts";
 import { avroOf, type Entry, type Names, type Surface } from "../names.ts";

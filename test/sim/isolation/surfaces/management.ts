@@ -1,6 +1,6 @@
 // RabbitMQ's management API.
 
-import { routes } from "../../../../packages/gateways/amqp-management/src/service.ts";
+import { routes } from "../../../../packages/gateways/amqp-management/test/tables.ts";
 import { fillRoute, type Names, type Surface } from "../names.ts";
 import { amqpMessageOf } from "../objects.ts";
 import { type FieldRules, valueByRule } from "./fields.ts";

@@ -1,8 +1,7 @@
 // Pub/Sub's methods, over REST and over gRPC.
 
-import { methodsByName } from "../../../../packages/gateways/pubsub/src/methods.ts";
-import { routes } from "../../../../packages/gateways/pubsub/src/rest/routes.ts";
 import { type Fields, PubSubClient, RpcError } from "../../../../packages/gateways/pubsub/test/driver.ts";
+import { methodsByName, routes } from "../../../../packages/gateways/pubsub/test/tables.ts";
 import { addresses, pushUrl } from "../cluster.ts";
 import { avroOf, fillRoute, type Names, type Surface } from "../names.ts";
 

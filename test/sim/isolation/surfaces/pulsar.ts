@@ -1,9 +1,8 @@
 // Pulsar's commands and its admin API.
 
-import { adminRoutes } from "../../../../packages/gateways/pulsar/src/admin/service.ts";
-import { commandTable } from "../../../../packages/gateways/pulsar/src/wire/commands.ts";
 import { type Fields, types } from "../../../../packages/gateways/pulsar/test/connection.ts";
 import { PulsarClient } from "../../../../packages/gateways/pulsar/test/driver.ts";
+import { adminRoutes, commandTable } from "../../../../packages/gateways/pulsar/test/tables.ts";
 import { addresses } from "../cluster.ts";
 import { avroOf, fillRoute, type Names, type Surface } from "../names.ts";
 import { type FieldRules, valueByRule } from "./fields.ts";

@@ -1,6 +1,6 @@
 // The schema registry's routes.
 
-import { registryRoutes } from "../../../../packages/gateways/schema-registry/src/rest/service.ts";
+import { registryRoutes } from "../../../../packages/gateways/schema-registry/test/tables.ts";
 import { avroOf, fillRoute, type Names, type Surface } from "../names.ts";
 
 const register = "POST /subjects/*/versions";

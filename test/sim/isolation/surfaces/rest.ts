@@ -1,9 +1,8 @@
 // The REST API, which the console uses too, and its WebSocket. The requests are those of the authorization test.
 
-import { topicsSchema } from "../../../../packages/gateways/http/src/streams/query.ts";
 import { type Rule, rules } from "../../../../packages/gateways/http/test/authorization/rules.ts";
 import type { Target } from "../../../../packages/gateways/http/test/authorization/target.ts";
-import { clientMessageSchemas } from "../../../../packages/gateways/rest-api/src/index.ts";
+import { clientMessageSchemas, topicsSchema } from "../../../../packages/gateways/http/test/tables.ts";
 import type { Names, Surface } from "../names.ts";
 import type { Tenant } from "../tenant.ts";
 
@@ -61,6 +60,7 @@ function sendOverSocket(messages: readonly object[]): (caller: Tenant) => Promis
       line.write(`\x81\xfe\0\xff\0\0\0\0${JSON.stringify(message).padEnd(255)}`);
       await caller.settle();
     }
+    // An open socket would get pings in real time, which no seed repeats.
     line.destroy();
     const error = /^HTTP\/1.1 [^1].*|"type":"problem".*/s.exec(line.input);
     if (error !== null) throw new Error(error[0]);

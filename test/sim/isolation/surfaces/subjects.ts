@@ -1,10 +1,10 @@
 // The frames of MQTT, NATS, Redis, STOMP and ZeroMQ. Shop's connections stay open until bill has published.
 
 import { readFileSync } from "node:fs";
-import { packetTypes } from "../../../../packages/gateways/mqtt/src/codec/packets.ts";
-import { commandTable } from "../../../../packages/gateways/redis/src/command-table.ts";
-import { commands } from "../../../../packages/gateways/stomp/src/codec.ts";
-import { pairings } from "../../../../packages/gateways/zeromq/src/session.ts";
+import { packetTypes } from "../../../../packages/gateways/mqtt/test/tables.ts";
+import { commandTable } from "../../../../packages/gateways/redis/test/tables.ts";
+import { commands } from "../../../../packages/gateways/stomp/test/tables.ts";
+import { pairings } from "../../../../packages/gateways/zeromq/test/tables.ts";
 import type { Names, Surface } from "../names.ts";
 import { type FieldRules, valueByRule } from "./fields.ts";
 

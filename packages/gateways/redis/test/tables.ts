@@ -1,0 +1,3 @@
+// The tables whose rows the isolation test calls.
+
+export { commandTable } from "../src/command-table.ts";

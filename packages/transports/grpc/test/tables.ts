@@ -1,0 +1,3 @@
+// The tables whose rows the isolation test calls.
+
+export { sessionMethods } from "../src/server/methods.ts";
