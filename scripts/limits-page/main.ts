@@ -310,7 +310,7 @@ ${header}
 | An SNS message with its attributes, or a batch; its attributes | ${size(sqs.snsMessageBytesMax)}; ${sqs.snsMessageAttributesMax} | \`InvalidParameter\`, \`BatchRequestTooLong\`; \`ParameterValueInvalid\` |
 | SNS topics per cluster; subscriptions per cluster | ${count(sqs.snsTopicsMax)}, each with a partition; ${count(sqs.snsClusterSubscriptionsMax)} | \`TopicLimitExceeded\` |
 | Subscriptions of an SNS topic | ${sqs.snsSubscriptionsMax} | \`SubscriptionLimitExceeded\` |
-| Delayed publishes of one SNS subscription | ${count(sqs.snsBacklogMax)} | Later ones are dropped, and health reports them |
+| Delayed SNS copies per cluster | ${count(sqs.snsBacklogMax)} | The subscribers with the most lose their newest ones, and health reports that |
 | Delayed publishes of all subscriptions, and FIFO topics' groups of the last five minutes, per catalog shard | ${count(sqs.snsOutboxEntriesMax)}, or ${size(sqs.snsOutboxBytesMax)} | \`Throttled\` |
 | A node's concurrent publishes to FIFO topics | ${sqs.snsLockCallsMax} | Others wait, and after ${sqs.snsLockWaitMsMax / 1_000} s get \`ServiceUnavailable\` |
 | A filter policy's characters; keys; combinations of values | ${count(sqs.snsPolicyLengthMax)}; ${sqs.snsFilterKeysMax}; ${sqs.snsFilterCombinationsMax} | \`InvalidParameter\` |

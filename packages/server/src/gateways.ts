@@ -176,7 +176,6 @@ export class Gateways {
       routes: this.#config["gateway.routes"],
       cluster: clusterView(this.#config, broker, ports.disk, this.#served.logs, metrics),
       permissionsOf: (principal) => this.#served.access.permissionsOf(principal),
-      quotasOf: (user) => this.#served.access.quotasOf(user),
       catalog: () => broker.image,
       topicOf(name) {
         const topic = topicByName(broker.image, name);

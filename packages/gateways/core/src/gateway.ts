@@ -54,7 +54,6 @@ export class Gateway {
   readonly ignoredOptions: IgnoredOptions;
   readonly subscriptionMemory: FairPool = new FairPool("bytes for subscriptions", subscriptionBytesMax);
   readonly permissionsOf: GatewayOptions["permissionsOf"];
-  readonly quotasOf: GatewayOptions["quotasOf"];
   readonly topicOf: GatewayOptions["topicOf"];
   readonly #pool: ClientPool;
   readonly #options: GatewayOptions;
@@ -69,7 +68,6 @@ export class Gateway {
     this.ignoredOptions = new IgnoredOptions(ports.logger);
     this.cluster = cluster;
     this.permissionsOf = permissionsOf;
-    this.quotasOf = options.quotasOf;
     this.topicOf = topicOf;
     const connectAs = (principal: Principal, signal?: AbortSignal, localCalls?: GatewayOptions["localCalls"]) =>
       connect(bootstrap, {

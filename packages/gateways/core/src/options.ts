@@ -3,7 +3,7 @@
 import type { ClientPorts, TopicId } from "@varve/client";
 import type { NodeId, TopicConfig } from "@varve/model";
 import type { Logger, MessageNetwork, Metrics } from "@varve/runtime";
-import type { Permissions, Principal, RateQuotas } from "@varve/security";
+import type { Permissions, Principal } from "@varve/security";
 import type { ClusterView } from "./cluster-view.ts";
 import type { NodeLinks } from "./node-links.ts";
 
@@ -33,8 +33,6 @@ export interface GatewayOptions {
   readonly routes?: readonly string[] | undefined;
   /** The current permissions of a caller that is no longer connected. Call it for each use. */
   readonly permissionsOf: (principal: Principal) => Permissions;
-  /** The byte rates on this node of a user who need not be connected. Call it for each use. */
-  readonly quotasOf: (user: string) => RateQuotas;
   /** From this node's metadata, without regard to ACLs. */
   readonly topicOf: (name: string) => KnownTopic | undefined;
   /** From the same metadata. Each member is replaced when its contents change. */

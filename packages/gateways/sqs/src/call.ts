@@ -20,7 +20,6 @@ export interface SqsNode {
   readonly isStrict: boolean;
   readonly topicOf: Gateway["topicOf"];
   readonly permissionsOf: Gateway["permissionsOf"];
-  readonly quotasOf: Gateway["quotasOf"];
   readonly client: Gateway["node"];
   readonly queues: QueueRegistry;
   readonly deduplication: Deduplication;

@@ -36,7 +36,6 @@ export const start: StartProtocol = (context) => {
     isStrict: config["sqs.strict"],
     topicOf: gateway.topicOf,
     permissionsOf: gateway.permissionsOf,
-    quotasOf: gateway.quotasOf,
     client: gateway.node,
     queues,
     deduplication: new Deduplication(gateway.node, catalog, ports),

@@ -45,16 +45,18 @@ export const snsParallelDeliveriesMax = 10;
 export const snsMessageAttributesMax = 100;
 /** Levels of a filter policy, and of the nested arrays of a message that it is matched against. */
 export const snsFilterDepthMax = 32;
-/** How long a topic's log keeps what was published. A copy can wait this long for its queue. */
+/** How long a topic's log keeps what was published. */
 export const snsRetentionMs = 3_600_000;
+/** The log's retention while copies wait: four days. The odd millisecond tells it from an operator's choice. */
+export const snsHeldRetentionMs = 345_600_001;
 /** How long a publish to a FIFO topic goes on requesting the locks of its message groups. */
 export const snsLockWaitMsMax = 20_000;
 /** One node's concurrent publishes to FIFO topics. Each takes two of the 1,000 streams between two nodes. */
 export const snsLockCallsMax = 400;
 /** How long a publish waits for a subscribed queue, before it leaves the copy to the outbox. */
 export const snsDeliveryWaitMsMax = 3_000;
-/** The publishes that may wait for one subscription, so that it cannot fill the outbox. */
-export const snsBacklogMax = 100_000;
+/** The copies that may wait in the whole cluster. They leave space in the outbox, even if all are in one shard. */
+export const snsBacklogMax = 300_000;
 /** Waiting publishes and recent FIFO groups, in each shard of the catalog. */
 export const snsOutboxEntriesMax = 1_000_000;
 export const snsOutboxBytesMax = 536_870_912;

@@ -15,7 +15,7 @@ import { Caller } from "./acl/caller.ts";
 import { AuditLog } from "./audit-log.ts";
 import { ConnectionGate, type GateHost, type ManagedGate } from "./connection-gate.ts";
 import { ConnectionRegistry } from "./connection-registry.ts";
-import type { Gatekeeper, Permissions, Principal, RateQuotas } from "./gatekeeper.ts";
+import type { Gatekeeper, Permissions, Principal } from "./gatekeeper.ts";
 import { type BrokerServices, type ClientServices, guardServices } from "./guard/services.ts";
 import { gatewayLoginGraceMs, unauthenticatedConnectionsMax, waitingGatewayLoginsMax } from "./limits.ts";
 import { Authenticator } from "./login/authenticator.ts";
@@ -125,11 +125,6 @@ export class AccessControl {
     const caller = new Caller(policy, connection, principal);
     if (directory.isRemoved(principal)) caller.revoke();
     return caller;
-  }
-
-  /** As `Quotas.ofUser`. */
-  quotasOf(user: string): RateQuotas {
-    return this.#host.quotas.ofUser(user);
   }
 
   /** Takes effect at once, also on open connections. */

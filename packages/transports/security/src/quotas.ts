@@ -77,12 +77,6 @@ export class Quotas {
     this.#usage.get(user)![kind] -= 1;
   }
 
-  /** The rates of a user who need not be connected. An idle user's are forgotten, so call this for each use. */
-  ofUser(user: string): RateQuotas {
-    const { produce, fetch } = this.#usage.get(user) ?? this.#track(user);
-    return { produceQuota: produce, fetchQuota: fetch };
-  }
-
   /** As `Session.quotasOf`. */
   ofClient(user: string, clientId: string, own: RateQuotas): RateQuotas {
     if (clientId === "") return own;

@@ -1,11 +1,11 @@
 // Writes copies of published messages to one subscription's queue. A copy that the subscriber's rights or
 // limits reject is dead-lettered or dropped.
 
-import { awaitQuota, gatewayDeliveryMs, type Row } from "@varve/gateway";
+import type { Row } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
 import { type RateQuota, unlimited } from "@varve/security";
 import type { Requester } from "../access/policies.ts";
-import type { SqsNode } from "../call.ts";
+import type { Call, SqsNode } from "../call.ts";
 import { SqsError, sqsErrorOf } from "../errors.ts";
 import { attributeBytes } from "../messages/message-attributes.ts";
 import type { NewMessage } from "../messages/new-message.ts";
@@ -35,8 +35,8 @@ export interface Delivery {
   readonly topic: Topic;
   readonly subscription: Row<Subscription>;
   readonly signal: AbortSignal;
-  /** The user whose publish is in progress. Undefined for copies that have waited in the outbox. */
-  readonly publisher: string | undefined;
+  /** The session whose publish is in progress. Undefined for copies that have waited in the outbox. */
+  readonly publisher: Call["caller"]["session"] | undefined;
 }
 
 interface Sender extends Writer {
@@ -52,7 +52,7 @@ const clockSkewMs = 60_000;
 /**
  * Resolves once every copy is stored or reported. Safe to repeat, also on several nodes at once.
  * With the outbox, it can take as long as the queue is unavailable.
- * @throws {SqsError | ClusterError} if a write fails, or the subscriber is over its quota.
+ * @throws {SqsError | ClusterError} if a write fails.
  */
 export async function deliver(delivery: Delivery, messages: readonly Published[]): Promise<void> {
   if (messages.length === 0) return;
@@ -65,7 +65,7 @@ export async function deliver(delivery: Delivery, messages: readonly Published[]
     for (const _message of messages) report(delivery, "dropped", { reason: "unreadable" });
     return;
   }
-  const quotas = { produceQuota: await admit(delivery), fetchQuota: unlimited };
+  const quotas = { produceQuota: quotaOf(delivery), fetchQuota: unlimited };
   const session = { principal: owner, permissions, quotasOf: () => quotas };
   const requester = { user: owner.user, sourceArn: topicArnOf(messages[0]!.region, topic.name), isSecure: true };
   const caller = { protocol: "sqs", clientId: "", session } as const;
@@ -103,18 +103,12 @@ export function report(
 }
 
 /**
- * Checks the subscriber's quota before the write, so that throttled copies wait in the outbox.
- * @returns a quota that only charges the subscriber's.
+ * A user's copies for itself delay its next publish. Other copies count against no quota: the publisher's would let a
+ * subscriber slow it down, and the subscriber's would leave confirmed messages waiting until they expire.
  */
-async function admit({ node, subscription, publisher, signal }: Delivery): Promise<RateQuota> {
-  const { clock } = node.ports;
-  const { user } = subscription.value.owner;
-  const quota = node.quotasOf(user).produceQuota;
-  // A user's copies for itself delay its next publish instead, so that it cannot outrun them.
-  const canDefer = node.outbox.isUsable && user !== publisher;
-  const untilMs = clock.monotonicMs() + (publisher === undefined ? gatewayDeliveryMs : 0);
-  if (canDefer && !(await awaitQuota(clock, quota, untilMs, signal)))
-    throw new SqsError("RequestThrottled", `${user} is over its producer_byte_rate quota`);
+function quotaOf({ subscription, publisher }: Delivery): RateQuota {
+  if (publisher?.principal.user !== subscription.value.owner.user) return unlimited;
+  const quota = publisher.quotasOf("").produceQuota;
   return { bytesPerSecond: quota.bytesPerSecond, delayMs: () => 0, charge: (bytes) => quota.charge(bytes) };
 }
 

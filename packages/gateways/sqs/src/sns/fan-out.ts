@@ -30,9 +30,11 @@ export async function fanOutWithoutOutbox(call: Call, topic: Topic, logged: read
 /** A standard topic uses the outbox only for the copies that are late. */
 export async function fanOut(call: Call, topic: Topic, logged: readonly Logged[]): Promise<void> {
   const { outbox, stalls } = call.node;
-  await forEachShare(await sharesOf(call, topic, logged), async ({ delivery, messages, pending }) => {
+  const shares = await sharesOf(call, topic, logged);
+  const attempt = stalls.forPublish();
+  await forEachShare(shares, async ({ delivery, messages, pending }) => {
     let delivered: Promise<void> | undefined;
-    if (await stalls.attempt(pending.subscription, () => (delivered = deliver(delivery, messages)))) return;
+    if (await attempt(pending.subscription, () => (delivered = deliver(delivery, messages)))) return;
     await outbox.add([pending], [], call.signal);
     // A late success saves the sweeper its write. `stalls` handles a failure.
     void delivered?.then(
@@ -64,7 +66,8 @@ export async function fanOutInOrder(
     nextHeads,
     call.signal,
   );
-  await forEachShare(shares, (share) => stalls.attempt(share.pending.subscription, () => deliverInOrder(share)));
+  const attempt = stalls.forPublish();
+  await forEachShare(shares, (share) => attempt(share.pending.subscription, () => deliverInOrder(share)));
 }
 
 async function deliverInOrder({ delivery, messages, pending }: Share): Promise<void> {
@@ -96,7 +99,7 @@ async function sharesOf(call: Call, topic: Topic, logged: readonly Logged[]): Pr
       topic,
       subscription,
       signal: node.client.signal,
-      publisher: caller.session.principal.user,
+      publisher: caller.session,
     };
     if (messages.length > 0) shares.push({ delivery, messages, pending: pendingOf(topic, subscription.key, messages) });
   }

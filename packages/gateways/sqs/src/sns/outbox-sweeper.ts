@@ -7,17 +7,22 @@ import { sleep, ThrottledLogger } from "@varve/runtime";
 import type { SqsNode } from "../call.ts";
 import { sqsErrorOf } from "../errors.ts";
 import { snsBacklogMax, sqsFindingsMax } from "../limits.ts";
+import { backlogShares } from "./backlog-shares.ts";
 import { type Delivery, report } from "./delivery.ts";
 import { topicNameOfKey } from "./names.ts";
 import { type Pending, waitedMs } from "./outbox.ts";
 import { redeliver } from "./redelivery.ts";
+import { holdRetention } from "./retention-hold.ts";
 
 const service = "sns.outbox-sweeper";
 const sweepMs = 2_000;
 const trimMs = 30_000;
 /** Health reports a subscription whose first copy has waited this long. */
 const delayedMs = 10_000;
+const backoffMsMax = 30_000;
 const workersMax = 64;
+
+const copiesIn = (entries: readonly Pending[]): number => entries.reduce((sum, one) => sum + one.originals.length, 0);
 
 export class OutboxSweeper {
   readonly #context: ProtocolContext;
@@ -27,6 +32,8 @@ export class OutboxSweeper {
   readonly #closing = new AbortController();
   /** Each subscription's first entry at the last sweep. */
   #firsts: readonly Pending[] = [];
+  /** Whether this node was the sweeper then, so that `#firsts` is complete. */
+  #isSweeper = false;
   /** The subscriptions that wait for a worker, in turn, each with one of its entries. */
   readonly #due = new Map<string, Pending>();
   /** The subscriptions that have a worker. */
@@ -43,7 +50,9 @@ export class OutboxSweeper {
     broker.addHealthSource(() => this.#findings());
     void this.#repeat(sweepMs, () => this.#sweep());
     void this.#repeat(trimMs, async () => {
-      for (const first of this.#firsts) await this.#trim(first);
+      if (!this.#isSweeper) return;
+      await holdRetention(context, this.#firsts, this.#closing.signal);
+      await this.#trim();
     });
   }
 
@@ -62,7 +71,9 @@ export class OutboxSweeper {
     const { outbox } = this.#node;
     const seen = new Set(this.#firsts.map(({ key }) => key));
     const isSweeper = outbox.isUsable && this.#mayHaveTopics() && !(await this.#hasLowerSweeper());
-    this.#firsts = isSweeper ? await outbox.firstEntries(this.#closing.signal) : [];
+    const firsts = isSweeper ? await outbox.firstEntries(this.#closing.signal).catch(sqsErrorOf) : [];
+    // The list needs every shard of the catalog. Without it, the known backlogs can still be delivered.
+    if (Array.isArray(firsts)) [this.#firsts, this.#isSweeper] = [firsts, isSweeper];
     // The publisher of a new entry is probably still delivering it.
     for (const first of this.#firsts)
       if (seen.has(first.key) && !this.#running.has(first.subscription)) this.#due.set(first.subscription, first);
@@ -116,6 +127,12 @@ export class OutboxSweeper {
       // One subscription's failure, of whatever kind, must not stop the node.
       if (error instanceof InvariantError) throw error;
       if (!signal.aborted) this.#logger.warn("SNS copies are waiting", { subscription, reason: String(error) });
+      // Each attempt reads the originals again, so a lasting failure is retried less and less often.
+      this.#overdue.add(subscription);
+      this.#startWorkers();
+      const { clock } = this.#node.ports;
+      const backoffMs = Math.min(Math.max(0, waitedMs(entry, clock)) / 20, backoffMsMax);
+      await sleep(clock, backoffMs, signal).catch(sqsErrorOf);
     }
     timer.cancel();
     this.#overdue.delete(subscription);
@@ -123,23 +140,43 @@ export class OutboxSweeper {
     this.#startWorkers();
   }
 
-  /** Drops the subscription's entries beyond its limit. */
-  async #trim(first: Pending): Promise<void> {
-    const { outbox } = this.#node;
-    const { signal } = this.#closing;
-    let after: string | undefined;
-    for (let count = 0, more = true; more; ) {
-      const page = await outbox.backlogOf(first, signal, after);
-      const excess = page.items.slice(Math.max(0, snsBacklogMax - count));
-      const delivery = excess.length > 0 ? await this.#deliveryOf(first) : undefined;
-      if (delivery !== undefined) {
-        await outbox.remove(excess, signal);
-        for (const _original of excess.flatMap(({ originals }) => originals))
-          report(delivery, "dropped", { reason: "backlog" });
-      }
-      count += page.items.length;
-      after = page.items.at(-1)?.key;
-      more = page.more;
+  /** Drops the newest entries of the subscriptions that exceed their share of a crowded outbox. */
+  async #trim(): Promise<void> {
+    const sizes = new Map<Pending, number>();
+    for (const first of this.#firsts)
+      for await (const page of this.#pagesOf(first)) sizes.set(first, (sizes.get(first) ?? 0) + copiesIn(page));
+    if ([...sizes.values()].reduce((sum, size) => sum + size, 0) <= snsBacklogMax) return;
+    const backlogs = [];
+    for (const [first, copies] of sizes) {
+      const delivery = await this.#deliveryOf(first);
+      if (delivery !== undefined)
+        backlogs.push({ first, copies, delivery, owner: delivery.subscription.value.owner.user });
+    }
+    for (const [at, share] of backlogShares(backlogs, snsBacklogMax).entries()) {
+      const { first, copies, delivery } = backlogs[at]!;
+      if (share < copies) await this.#dropBeyond(delivery, first, share);
+    }
+  }
+
+  async #dropBeyond(delivery: Delivery, first: Pending, copiesMax: number): Promise<void> {
+    let count = 0;
+    for await (const page of this.#pagesOf(first)) {
+      const excess = page.filter(({ originals }) => {
+        count += originals.length;
+        return count > copiesMax;
+      });
+      if (excess.length > 0) await this.#node.outbox.remove(excess, this.#closing.signal);
+      for (let left = copiesIn(excess); left > 0; left -= 1) report(delivery, "dropped", { reason: "backlog" });
+    }
+  }
+
+  /** Yields the whole backlog of the entry's subscription. */
+  async *#pagesOf(entry: Pending): AsyncGenerator<readonly Pending[]> {
+    for (let after: string | undefined; ; ) {
+      const { items, more } = await this.#node.outbox.backlogOf(entry, this.#closing.signal, after);
+      yield items;
+      if (!more) return;
+      after = items.at(-1)?.key;
     }
   }
 
@@ -166,7 +203,7 @@ export class OutboxSweeper {
       kind: "sns-delayed",
       severity: "warning",
       what: `messages have waited ${Math.round(waitedMs(first, clock) / 1_000)} s for the queue of SNS subscription ${first.subscription}`,
-      next: `restore the queue or raise its owner's quota; meanwhile raise retention.ms of topic ${first.log}, after which they are lost`,
+      next: `restore the queue; the messages are lost once the retention of topic ${first.log} ends`,
       resources: [{ type: "topic", name: first.log }],
     }));
   }

@@ -13,15 +13,18 @@ import type { Original, Pending } from "./outbox.ts";
 
 /** About this many bytes of one subscription's messages are in memory at a time. */
 const stepBytes = 1_048_576;
+/** A step reads all records between its messages, so a filter that skips more than this many ends the step. */
+const gapMax = 100;
 
 /** Delivers and removes the entries in order. @throws {SqsError | ClusterError} as `deliver`. */
 export async function redeliver(delivery: Delivery, entries: readonly Pending[]): Promise<void> {
   let step: Pending[] = [];
   let bytes = 0;
-  for (const entry of entries) {
+  for (const [at, entry] of entries.entries()) {
     step.push(entry);
     for (const { sizeBytes } of entry.originals) bytes += sizeBytes;
-    if (bytes < stepBytes && entry !== entries.at(-1)) continue;
+    const next = entries[at + 1]?.originals[0];
+    if (bytes < stepBytes && next !== undefined && next.offset - entry.originals[0]!.offset <= gapMax) continue;
     await deliverStep({ ...delivery, publisher: undefined }, step);
     [step, bytes] = [[], 0];
   }

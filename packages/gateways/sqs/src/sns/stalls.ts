@@ -5,6 +5,9 @@ import { InvariantError } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { snsClusterSubscriptionsMax, snsDeliveryWaitMsMax } from "../limits.ts";
 
+/** @returns whether `deliver` has succeeded. If not, it has failed, is still running, or was not called. */
+type Attempt = (subscription: string, deliver: () => Promise<void>) => Promise<boolean>;
+
 export class Stalls {
   readonly #clock: Clock;
   /** The stalled subscriptions. Each starts one delivery at a time, so that its copies do not pile up in memory. */
@@ -14,15 +17,18 @@ export class Stalls {
     this.#clock = clock;
   }
 
-  /** @returns whether `deliver` has succeeded. If not, it has failed, is still running, or was not called. */
-  async attempt(subscription: string, deliver: () => Promise<void>): Promise<boolean> {
-    const state = this.#stalled.get(subscription);
-    if (state === undefined) return this.#run(subscription, deliver);
-    if (state === "idle") {
-      this.#mark(subscription, "busy");
-      void this.#run(subscription, deliver);
-    }
-    return false;
+  /** Starts the wait of one publish. Once it is over, that publish's further deliveries run without being awaited. */
+  forPublish(): Attempt {
+    const untilMs = this.#clock.monotonicMs() + snsDeliveryWaitMsMax;
+    return async (subscription, deliver) => {
+      const state = this.#stalled.get(subscription);
+      if (state === undefined && this.#clock.monotonicMs() < untilMs) return this.#run(subscription, deliver);
+      if (state !== "busy") {
+        this.#mark(subscription, "busy");
+        void this.#run(subscription, deliver);
+      }
+      return false;
+    };
   }
 
   #run(subscription: string, deliver: () => Promise<void>): Promise<boolean> {

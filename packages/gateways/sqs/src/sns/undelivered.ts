@@ -37,7 +37,7 @@ const texts: Readonly<Record<Reason, readonly [cause: string, remedy: string]>> 
   "too-large": ["they exceed the queue's MaximumMessageSize", "raise MaximumMessageSize, which includes the envelope"],
   rejected: ["the queue is full, or its topic's settings reject them", "fix the cause that the node has logged"],
   expired: ["they waited for the queue beyond the topic's retention", "raise the topic's retention.ms"],
-  backlog: ["too many are waiting for the queue", "restore the queue or raise its owner's quota"],
+  backlog: ["too many are waiting for the queue", "restore the queue"],
 };
 const logIntervalMs = 10_000;
 

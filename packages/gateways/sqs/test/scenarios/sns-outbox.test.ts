@@ -1,6 +1,7 @@
 // SNS copies that cannot be delivered at once, on simulated nodes.
 
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { Outbox } from "../../src/sns/outbox.ts";
 import { dropped, startSnsScene, textOf } from "./sns-scene.ts";
 
 const { stage, security, root, userWith, newTopic, newQueue, subscribe, bodiesIn, findingsOn } = await startSnsScene();
@@ -15,10 +16,12 @@ const inputOf = (TopicArn: string, Message: string) => ({
   ...(TopicArn.endsWith(".fifo") && { MessageGroupId: "g", MessageDeduplicationId: Message }),
 });
 
-/** Moves the queue to node 3, which is down during `work`. */
-async function whileOffline(queue: string, work: () => Promise<void>): Promise<void> {
-  await stage.run(admin.alterConfigs(queue, { set: { "min.insync.replicas": 1 } }));
-  await stage.run(admin.reassignPartitions([{ topic: queue, partition: 0, replicas: [3] }]));
+/** Moves the queues to node 3, which is down during `work`. */
+async function whileOffline(queues: string | string[], work: () => Promise<void>): Promise<void> {
+  for (const queue of [queues].flat()) {
+    await stage.run(admin.alterConfigs(queue, { set: { "min.insync.replicas": 1 } }));
+    await stage.run(admin.reassignPartitions([{ topic: queue, partition: 0, replicas: [3] }]));
+  }
   await stage.world.runFor(3_000);
   await stage.stop(3);
   await work().finally(() => stage.run(stage.boot(3)));
@@ -54,6 +57,9 @@ test.each(["", ".fifo"])("an offline queue%s fails no publish, and gets the same
 test("a publish whose node dies halfway is not overtaken, and its repeat has the first sequence number", async () => {
   const [{ TopicArn }, online, offline] = [await newTopic(".fifo"), await newQueue(".fifo"), await newQueue(".fifo")];
   for (const queue of [online, offline]) await subscribe(TopicArn, queue);
+  // Without the sweeper, the second publish itself has to deliver the first.
+  const sweeps = vi.spyOn(Outbox.prototype, "firstEntries").mockResolvedValue([]);
+  onTestFinished(() => sweeps.mockRestore());
   await whileOffline(offline, async () => {
     void root
       .connect(2)
@@ -63,11 +69,31 @@ test("a publish whose node dies halfway is not overtaken, and its repeat has the
     stage.kill(2);
     await stage.run(stage.boot(2));
   });
+  expect(await stage.stored(offline, "g")).toEqual([]);
   const publish = async (text: string) =>
     BigInt(textOf(await root.sns("Publish", inputOf(TopicArn, text)), "SequenceNumber"));
   const [second, first] = [await publish("second"), await publish("first")];
   for (const queue of [online, offline]) expect(await bodiesIn(queue)).toEqual(["first", "second"]);
   expect(first).toBeLessThan(second);
+});
+
+test("many offline queues delay a publish only once, and its log keeps the original until they have it", async () => {
+  const { TopicArn, log } = await newTopic();
+  const queues: string[] = [];
+  while (queues.length < 21) queues.push(await newQueue());
+  for (const queue of queues) await subscribe(TopicArn, queue);
+  const retention = async () =>
+    (await stage.run(admin.describeConfigs(log))).find(({ key }) => key === "retention.ms")?.value;
+  await whileOffline(queues, async () => {
+    const startMs = stage.world.nowMs;
+    await root.sns("Publish", inputOf(TopicArn, "a"));
+    expect(stage.world.nowMs - startMs).toBeLessThan(4_000);
+    await stage.world.runFor(95_000);
+    expect(await retention()).toBe("345600001");
+  });
+  for (const queue of queues) expect(await bodiesIn(queue)).toEqual(["a"]);
+  await stage.world.runFor(30_000);
+  expect(await retention()).toBe("3600000");
 });
 
 test("health reports a waiting copy whose original is deleted, and later ones arrive", async () => {
@@ -97,8 +123,6 @@ test.each([
   const startMs = stage.world.nowMs;
   for (const letter of "abc") await users.publisher.sns("Publish", inputOf(TopicArn, letter.repeat(9_000)));
   expect(stage.world.nowMs - startMs).toBeLessThan(1_000);
-  if (role === "subscriber") expect((await stage.stored(queues[0]!, "")).length).toBeLessThan(3);
-  await stage.world.runFor(catchUpMs);
   for (const queue of queues) expect(await bodiesIn(queue)).toHaveLength(3);
 });
 
