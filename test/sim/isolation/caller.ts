@@ -28,8 +28,9 @@ export class Caller {
   }
 
   /**
-   * @returns the row's outcomes on shop's own names and on bill's, with a tab between them. An error that the
-   * surface does not expect on shop's names is returned in their place, since the call may be malformed.
+   * @returns the row's outcomes on shop's own names and on bill's, and then in another namespace if the row has one, with
+   * tabs between them. An error that the surface does not expect on shop's names is returned in their place,
+   * since the call may be malformed.
    */
   async callRow(surface: Surface, row: string, random: Random): Promise<string> {
     const entry = surface.entryOf(row);
@@ -39,13 +40,14 @@ export class Caller {
     if (classOf(outcome) === "rejected" && !surface.rejections?.[row]?.test(outcome)) return outcome;
     if (places.length === 0) return `${classOf(outcome)}\t-`;
     const named = places.length === 1 ? places : places.filter((place) => place !== "tenant");
-    // This call is the same in every seed, so that its outcome can be recorded.
-    const foreign = await call(
-      named.map((place) => [place, "existing"]),
-      new Random(0),
-    );
+    // These calls are the same in every seed, so that their outcomes can be recorded.
+    const foreign: string[] = [];
+    for (const aimed of named.length < places.length ? [named, places] : [named]) {
+      const aims: Aims = aimed.map((place) => [place, "existing"]);
+      foreign.push(classOf((await call(aims, new Random(0))).outcome));
+    }
     for (const [at, aims] of planAims(places, random).entries()) await call(aims, random.stream(String(at)));
-    return `${classOf(outcome)}\t${classOf(foreign.outcome)}`;
+    return `${classOf(outcome)}\t${foreign.join("\t")}`;
   }
 
   async #call(surface: Surface, row: string, entry: Entry, aims: ReadonlyMap<string, Aim>, random: Random) {
@@ -64,7 +66,7 @@ export class Caller {
   }
 }
 
-/** Aims at bill with each place alone, with all at once, and with a random mixture. */
+/** Aims at bill with each place alone, and with a random mixture. */
 function planAims(places: readonly string[], random: Random): Aims[] {
   const isSingle = places.length === 1;
   const aimsAt = (place: string): Aim[] => {
@@ -76,7 +78,6 @@ function planAims(places: readonly string[], random: Random): Aims[] {
   };
   const plans = places.flatMap((place) => aimsAt(place).map((aim): Aims => [[place, aim]]));
   if (isSingle) return plans;
-  if (places.includes("tenant")) plans.push(places.map((place) => [place, "existing"]));
   return [...plans, places.map((place) => [place, random.pick(allAims)])];
 }
 
