@@ -28,7 +28,7 @@ export class Caller {
   }
 
   /**
-   * @returns the row's outcomes on shop's own names and on bill's, and then in another namespace if the row has one, with
+   * @returns the row's outcomes on shop's own names and on bill's, and then in bill's virtual host if the row has one, with
    * tabs between them. An error that the surface does not expect on shop's names is returned in their place,
    * since the call may be malformed.
    */
@@ -36,7 +36,7 @@ export class Caller {
     const entry = surface.entryOf(row);
     if (entry === undefined) return "has no entry";
     const call = (aims: Aims, stream: Random) => this.#call(surface, row, entry, new Map(aims), stream);
-    const { outcome, places } = await call([], random.stream("own"));
+    const { outcome, places, hasHost } = await call([], random.stream("own"));
     if (classOf(outcome) === "rejected" && !surface.rejections?.[row]?.test(outcome)) return outcome;
     if (places.length === 0) return `${classOf(outcome)}\t-`;
     const named = places.length === 1 ? places : places.filter((place) => place !== "tenant");
@@ -44,7 +44,9 @@ export class Caller {
     const foreign: string[] = [];
     for (const aimed of named.length < places.length ? [named, places] : [named]) {
       const aims: Aims = aimed.map((place) => [place, "existing"]);
-      foreign.push(classOf((await call(aims, new Random(0))).outcome));
+      const result = await call(aims, new Random(0));
+      // In shop's own project, the outcome on bill's name depends on the rows before.
+      if (aimed === named || hasHost) foreign.push(classOf(result.outcome));
     }
     for (const [at, aims] of planAims(places, random).entries()) await call(aims, random.stream(String(at)));
     return `${classOf(outcome)}\t${foreign.join("\t")}`;
@@ -62,7 +64,7 @@ export class Caller {
     this.#trace(`${call}: ${outcome}`);
     if (shop.secretSeen !== undefined) throw new Error(`shop read bill's secret in ${call}: ${shop.secretSeen}`);
     if (outcome === "ok" && !readOnly.test(row)) this.#setCount += 1;
-    return { outcome, places: [...names.places.keys()] };
+    return { outcome, places: [...names.places.keys()], hasHost: names.hasHost };
   }
 }
 

@@ -40,6 +40,8 @@ export class Names {
   readonly needed: Set<Kind> = new Set();
   /** Whether the call has only shop's names, and so must succeed. */
   readonly isOwn: boolean;
+  /** Whether the call names a virtual host. */
+  hasHost = false;
   readonly #set: string;
   readonly #aims: ReadonlyMap<string, Aim>;
   readonly #handles: Handles;
@@ -80,6 +82,7 @@ export class Names {
 
   /** A virtual host. Both tenants have their objects in their own host and in `/`. */
   get host(): string {
+    this.hasHost = true;
     if (this.tenant === "shop") return this.isOwn ? "shop" : "/";
     return this.#aims.get("tenant") === "disguised" ? "/bill" : "bill";
   }
