@@ -23,7 +23,7 @@ const commandChunks = [
   {
     name: "shared",
     test: /\/packages\/(?:base\/(?!sim|schemas|proto\/src\/reflection)|client|transports\/grpc\/src\/(?!node\/))\b/,
-    except: /\/client\/src\/state\//,
+    except: /\/client\/src\/(?:state|log\/tables)\//,
     priority: 3,
   },
   {

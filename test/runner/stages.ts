@@ -161,6 +161,7 @@ export const parts: readonly Part[] = [
       /^packages\/(gateways\/(?!console)|integrations\/).*[/-]kills\.test|^test\/system\/kills\/(replay|state|tiered)-/,
     paths: [
       "packages/client/src/state/",
+      "packages/client/src/log/tables/",
       "packages/gateways/",
       "packages/integrations/",
       "packages/replay/",
@@ -189,6 +190,7 @@ export const parts: readonly Part[] = [
     files: /^test\/system\/(state\/|kafka-clients\/(connect|migration|mirror-source)\.test)/,
     paths: [
       "packages/client/src/state/",
+      "packages/client/src/log/tables/",
       "packages/mirror/src/",
       "packages/transports/kafka/src/source/",
       "test/peers/kafka/",

@@ -64,7 +64,7 @@ test("exempt directories and tests may use the platform", () => {
     "base/runtime/src/clock.ts",
     "transports/grpc/src/listener.ts",
     "base/proto/src/index.ts",
-    "client/src/connect.ts",
+    "client/src/facade/connect.ts",
     "base/sim/src/world.ts",
   ]) {
     expect(inRoom(`packages/${path}`, code)).toHaveLength(3);

@@ -2,8 +2,8 @@
 
 import { getEventListeners } from "node:events";
 import { expect, test } from "vitest";
-import { abandonable, withDeadline } from "../src/retries/deadline.ts";
-import { hedgedRequest } from "../src/routing/hedged-request.ts";
+import { abandonable, withDeadline } from "../src/base/retries/deadline.ts";
+import { hedgedRequest } from "../src/connection/brokers/hedged-request.ts";
 
 const never = new Promise<never>(() => {});
 

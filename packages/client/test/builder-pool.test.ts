@@ -2,7 +2,7 @@ import { readRecords } from "@varve/record";
 import { release, retain } from "@varve/runtime";
 import { nodeCompression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
-import { BuilderPool } from "../src/producer/builder-pool.ts";
+import { BuilderPool } from "../src/log/producer/builder-pool.ts";
 
 function batchOf(pool: BuilderPool, fill: number, recordsMax = Number.POSITIVE_INFINITY): Uint8Array {
   const builder = pool.take();

@@ -4,8 +4,8 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import type { Clock } from "@varve/runtime";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { abandonable, withDeadline } from "../src/base/retries/deadline.ts";
 import { type ClusterError, connect } from "../src/index.ts";
-import { abandonable, withDeadline } from "../src/retries/deadline.ts";
 import { rejection } from "./driving.ts";
 
 test.each<[unknown, string]>([

@@ -2,8 +2,8 @@
 
 import type { MessageNetwork } from "@varve/runtime";
 import { expect, test } from "vitest";
+import { UnknownOptions } from "../src/facade/unknown-options.ts";
 import { type ClusterError, type ConnectOptions, connect, TlsError } from "../src/index.ts";
-import { UnknownOptions } from "../src/options/unknown-options.ts";
 import { withBroker } from "./broker-fixture.ts";
 import { rejection } from "./driving.ts";
 

@@ -3,7 +3,7 @@
 import type { AffectedPartitions, BrokerHealth, ClusterHealth } from "@varve/api";
 import { toTopicId } from "@varve/model";
 import { expect, test } from "vitest";
-import { healthProblems } from "../src/admin/health-problems.ts";
+import { healthProblems } from "../src/log/admin/health-problems.ts";
 
 const nobody: AffectedPartitions = { count: 0, first: [] };
 const topicId = toTopicId("wPIk15R3RjOaIXL3gASctQ");

@@ -4,8 +4,8 @@
 import type { TopicId } from "@varve/model";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { conservingEpochMin, producerEpochMax, SequenceRun } from "../src/producer/idempotence.ts";
-import type { PendingBatch } from "../src/producer/pending-batch.ts";
+import { conservingEpochMin, producerEpochMax, SequenceRun } from "../src/log/producer/idempotence.ts";
+import type { PendingBatch } from "../src/log/producer/pending-batch.ts";
 import { disorder, type LeaderMood, numbersIn, QueueDriver, violation } from "./queue-driver.ts";
 
 const moods = fc.constantFrom<LeaderMood>(

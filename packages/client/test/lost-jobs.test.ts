@@ -1,6 +1,6 @@
 import type { HoldRequest } from "@varve/api";
 import { expect, test } from "vitest";
-import { LostJobs } from "../src/queue/lost-jobs.ts";
+import { LostJobs } from "../src/jobs/worker/lost-jobs.ts";
 
 const partition = { id: { topicId: "orders", partition: 0 } };
 const timedOut = { code: "REQUEST_TIMED_OUT", message: "no response" } as const;

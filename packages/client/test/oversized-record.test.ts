@@ -3,7 +3,7 @@
 import { BatchBuilder, decompressedBytesMax } from "@varve/record";
 import { nodeCompression as compression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
-import { ConsumedBatch } from "../src/consumer/consumed-batch.ts";
+import { ConsumedBatch } from "../src/log/consumer/consumed-batch.ts";
 
 test("only that record is reported, and its neighbours are delivered", () => {
   const builder = new BatchBuilder({ bytesTarget: 1e9, bytesMax: 1e9 }, compression);

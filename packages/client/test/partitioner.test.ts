@@ -1,7 +1,7 @@
 import { BatchBuilder } from "@varve/record";
 import { nodeCompression, nodeEntropy } from "@varve/runtime/node";
 import { expect, test } from "vitest";
-import { StickyPartition } from "../src/producer/partitioner.ts";
+import { StickyPartition } from "../src/log/producer/partitioner.ts";
 
 test.for([10, 1_024, 20_000])(
   "a partition's turn of keyless %i-byte records is one nearly full batch",

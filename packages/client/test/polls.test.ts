@@ -2,7 +2,7 @@
 
 import { createWorld, noFaults } from "@varve/sim";
 import { expect, test } from "vitest";
-import { type Connection, Connections } from "../src/routing/connections.ts";
+import { type Connection, Connections } from "../src/connection/brokers/connections.ts";
 import { compression } from "./broker-fixture.ts";
 
 const never = () => new Promise<never>(() => {});

@@ -5,10 +5,11 @@ import type { ProduceResult } from "@varve/api";
 import type { Offset, TopicId } from "@varve/model";
 import { readRecords } from "@varve/record";
 import { Backoff } from "@varve/runtime";
+import type { Receipt } from "../src/base/records/receipt.ts";
 import type { DeliveryError } from "../src/index.ts";
-import { BatchQueue } from "../src/producer/batch-queue.ts";
-import { BuilderPool } from "../src/producer/builder-pool.ts";
-import type { Attempt, PendingBatch, Receipt } from "../src/producer/pending-batch.ts";
+import { BatchQueue } from "../src/log/producer/batch-queue.ts";
+import { BuilderPool } from "../src/log/producer/builder-pool.ts";
+import type { Attempt, PendingBatch } from "../src/log/producer/pending-batch.ts";
 import { compression } from "./broker-fixture.ts";
 import { FakePartition, failed } from "./fake-partition.ts";
 

@@ -1,9 +1,9 @@
 // A worker's locks, with acks that the test confirms.
 
 import { expect, test } from "vitest";
-import { JobReports } from "../src/jobs/job-reports.ts";
-import { JobLeases } from "../src/queue/job-leases.ts";
-import { Lease } from "../src/queue/lease.ts";
+import { JobLeases } from "../src/jobs/worker/job-leases.ts";
+import { JobReports } from "../src/jobs/worker/job-reports.ts";
+import { Lease } from "../src/jobs/worker/lease.ts";
 
 test.each(["on its way", "confirmed"])(
   "a job is not run again, and keeps its result, if its lock expired before its accept, which is %s, arrived",

@@ -2,7 +2,7 @@
 
 import type { TopicId } from "@varve/model";
 import { expect, test } from "vitest";
-import { retiredMsMax, TopicIds, topicIdsMax } from "../src/metadata/topic-ids.ts";
+import { retiredMsMax, TopicIds, topicIdsMax } from "../src/connection/metadata/topic-ids.ts";
 
 const [first, second] = ["AAAAAAAAAAAAAAAAAAAAAQ", "AAAAAAAAAAAAAAAAAAAAAg"] as [TopicId, TopicId];
 

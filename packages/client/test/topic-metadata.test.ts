@@ -4,7 +4,7 @@ import type { Outcome, TopicDescription } from "@varve/api";
 import type { TopicId } from "@varve/model";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { type MissingTopic, mergeTopic, type TopicMetadata } from "../src/metadata/topic-metadata.ts";
+import { type MissingTopic, mergeTopic, type TopicMetadata } from "../src/connection/metadata/topic-metadata.ts";
 
 const oldId = "AAAAAAAAAAAAAAAAAAAAAQ" as TopicId;
 const newId = "AAAAAAAAAAAAAAAAAAAAAg" as TopicId;

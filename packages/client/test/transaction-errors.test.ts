@@ -1,8 +1,8 @@
 // Which failures make a pipeline repeat its transaction.
 
 import { expect, test } from "vitest";
-import { DeliveryError } from "../src/errors/errors.ts";
-import { isRepeatable } from "../src/transaction/errors.ts";
+import { DeliveryError } from "../src/base/errors/errors.ts";
+import { isRepeatable } from "../src/log/transaction/errors.ts";
 
 test.for([
   { outcome: "unknown", repeats: true },

@@ -2,7 +2,7 @@
 
 import { ClusterError } from "@varve/model";
 import { expect, test, vi } from "vitest";
-import { TransactionalId } from "../src/transaction/transactional-id.ts";
+import { TransactionalId } from "../src/log/transaction/transactional-id.ts";
 
 const { signal } = new AbortController();
 

@@ -2,7 +2,7 @@
 
 import type { Clock } from "@varve/runtime";
 import { expect, test } from "vitest";
-import { outageGapMs, subjectsPerOutageMax, type Wait, WaitWarnings } from "../src/retries/wait-warnings.ts";
+import { outageGapMs, subjectsPerOutageMax, type Wait, WaitWarnings } from "../src/base/retries/wait-warnings.ts";
 
 const diskFull = { code: "KAFKA_STORAGE_ERROR", message: "the disk is full" };
 

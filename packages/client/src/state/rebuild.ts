@@ -1,15 +1,15 @@
 // `rebuildState`: discards a pipeline's state, and moves its group back so that it replays its input.
 
 import { ClusterError, type LogPlaceInput, resolveLogPlace } from "@varve/model";
-import { ignoreMissingGroup } from "../group-admin/queries.ts";
-import type { CallOptions } from "../options/call-options.ts";
-import { hasCode } from "../transaction/errors.ts";
-import type { Varve } from "../varve.ts";
-import { formatNote } from "./engine/offset-note.ts";
-import { headerKey } from "./engine/partition-state.ts";
-import { changelogOf, repartitionOf } from "./engine/topics.ts";
-import { invalidConfig } from "./errors.ts";
-import { checkNames } from "./options.ts";
+import { invalidConfig } from "../base/errors/state-errors.ts";
+import type { CallOptions } from "../base/options/call-options.ts";
+import type { Varve } from "../facade/varve.ts";
+import { ignoreMissingGroup } from "../log/group-admin/queries.ts";
+import { hasCode } from "../log/transaction/errors.ts";
+import { checkNames } from "./operators/options.ts";
+import { formatNote } from "./tasks/offset-note.ts";
+import { headerKey } from "./tasks/partition-state.ts";
+import { changelogOf, repartitionOf } from "./tasks/topics.ts";
 
 /** The last header of a changelog partition is among its last records, unless a large transaction was cut short. */
 const tailRecords = 100;

@@ -1,28 +1,28 @@
 // Joins an operator and the engine into the `state` option of a pipeline.
 
-import type { ClientContext } from "../../client-context.ts";
-import type { ConsumerRecord } from "../../consumer/consumer-record.ts";
-import { describeValue } from "../../errors/describe-value.ts";
-import type { Member } from "../../group/member.ts";
-import type { PipelineOptions } from "../../transaction/options.ts";
+import { describeValue } from "../../base/errors/describe-value.ts";
+import { checkBooleans, invalidConfig } from "../../base/errors/state-errors.ts";
+import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import type { Member } from "../../log/group/member.ts";
+import type { PipelineOptions } from "../../log/transaction/options.ts";
 import type {
   ExtendedPipeline,
   PipelineExtension,
   StateAttacher,
   StateDefinition,
   StateInputOptions,
-} from "../../transaction/pipeline-extension.ts";
-import { isTopic, topicName } from "../../typed/topic.ts";
-import { TopicReader, untypedOptions } from "../../typed/topic-reader.ts";
-import { checkBooleans, invalidConfig } from "../errors.ts";
+} from "../../log/transaction/pipeline-extension.ts";
+import { isTopic, topicName } from "../../log/typed/topic.ts";
+import { TopicReader, untypedOptions } from "../../log/typed/topic-reader.ts";
 import { openDiskStores } from "../stores/disk-store.ts";
 import { memoryStores } from "../stores/memory-store.ts";
+import { formatNote } from "../tasks/offset-note.ts";
+import type { Operator, OperatorHost } from "../tasks/operator.ts";
+import { Processor } from "../tasks/processor.ts";
+import { StateTopics } from "../tasks/topics.ts";
 import { StateFeed } from "./feed.ts";
-import { formatNote } from "./offset-note.ts";
-import type { Operator, OperatorHost } from "./operator.ts";
-import { Processor } from "./processor.ts";
 import { warnOfInputs } from "./start-warnings.ts";
-import { StateTopics } from "./topics.ts";
 
 type GivenOptions = PipelineOptions & StateInputOptions<ConsumerRecord>;
 /** @param options of the pipeline. */

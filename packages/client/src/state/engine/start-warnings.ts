@@ -1,9 +1,9 @@
 // Warns at a pipeline's start if its input cannot give the results that its owner expects.
 
-import { parseNote } from "./offset-note.ts";
-import type { OperatorHost } from "./operator.ts";
-import { tombstoneMsOf } from "./table-input.ts";
-import type { StateTopics } from "./topics.ts";
+import { parseNote } from "../tasks/offset-note.ts";
+import type { OperatorHost } from "../tasks/operator.ts";
+import { tombstoneMsOf } from "../tasks/table-input.ts";
+import type { StateTopics } from "../tasks/topics.ts";
 
 /** Call it before the member joins, since that commits offsets. */
 export async function warnOfInputs(

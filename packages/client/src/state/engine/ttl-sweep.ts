@@ -1,9 +1,9 @@
 // Gives a time to live to the keys that were stored before the pipeline had `ttlMs`.
 
 import { dueOf, entryOf, never } from "../stores/entry.ts";
+import type { Operator } from "../tasks/operator.ts";
+import { changedLengthMax, type PartitionState } from "../tasks/partition-state.ts";
 import { latestOf, noTime } from "../time/event-clock.ts";
-import type { Operator } from "./operator.ts";
-import { changedLengthMax, type PartitionState } from "./partition-state.ts";
 
 const keysPerTransactionMax = 10_000;
 

@@ -1,11 +1,11 @@
 // Emits the updates that a transaction has collected, and bounds their number so that this cannot time out.
 
-import type { Member } from "../../group/member.ts";
-import type { Values } from "../../options/options.ts";
-import type { OpenTransaction } from "../../transaction/open-transaction.ts";
-import type { pipelineBounds } from "../../transaction/options.ts";
-import type { Result } from "./partition-state.ts";
-import type { Task } from "./task.ts";
+import type { Values } from "../../base/options/options.ts";
+import type { Member } from "../../log/group/member.ts";
+import type { OpenTransaction } from "../../log/transaction/open-transaction.ts";
+import type { pipelineBounds } from "../../log/transaction/options.ts";
+import type { Result } from "../tasks/partition-state.ts";
+import type { Task } from "../tasks/task.ts";
 
 /** The range of `UpdateEmitter.countMax`. */
 const countLimits = { min: 16, max: 65_536 };

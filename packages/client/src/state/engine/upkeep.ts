@@ -2,14 +2,14 @@
 
 import { type Offset, offsetZero, toFailure } from "@varve/model";
 import { sleep } from "@varve/runtime";
-import type { Member } from "../../group/member.ts";
-import type { OwnedPartition } from "../../group/owned-partition.ts";
-import { FinalError, isTransient } from "../../routing/brokers.ts";
+import { FinalError, isTransient } from "../../connection/brokers/brokers.ts";
+import type { Member } from "../../log/group/member.ts";
+import type { OwnedPartition } from "../../log/group/owned-partition.ts";
 import type { SplitKeyCheck } from "../keys/split-key-check.ts";
-import { TimeKeeper } from "../time/time-keeper.ts";
-import type { EventTimeSettings } from "./operator.ts";
-import type { TaskSet } from "./task-set.ts";
-import type { StateTopics } from "./topics.ts";
+import type { EventTimeSettings } from "../tasks/operator.ts";
+import type { TaskSet } from "../tasks/task-set.ts";
+import type { StateTopics } from "../tasks/topics.ts";
+import { TimeKeeper } from "./time-keeper.ts";
 
 const probeIntervalMs = 500;
 const checkIntervalMs = 10_000;

@@ -1,12 +1,12 @@
 // Checks on every record that one partitioner has placed all keys, so that equal keys meet in one task.
 // At a key that does not fit, the pipeline pauses and samples its inputs. It then stops or warns.
 
-import type { ConsumerRecord } from "../../consumer/consumer-record.ts";
-import type { Member } from "../../group/member.ts";
-import { withDeadline } from "../../retries/deadline.ts";
-import type { Processor } from "../engine/processor.ts";
-import type { Task } from "../engine/task.ts";
-import { repartitionAdvice, StateError } from "../errors.ts";
+import { repartitionAdvice, StateError } from "../../base/errors/state-errors.ts";
+import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import { withDeadline } from "../../base/retries/deadline.ts";
+import type { Member } from "../../log/group/member.ts";
+import type { Processor } from "../tasks/processor.ts";
+import type { Task } from "../tasks/task.ts";
 import { diagnose, type Sighting } from "./diagnosis.ts";
 import { allPartitioners, fittingPartitioners, ownPartitioner } from "./partitioners.ts";
 import { labelOf, sampleKeys } from "./sample.ts";

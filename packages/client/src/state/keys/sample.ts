@@ -1,9 +1,9 @@
 // Reads the keys near a pipeline's position in every partition of its inputs, also in those of other instances.
 
-import { Consumer } from "../../consumer/consumer.ts";
-import type { Member } from "../../group/member.ts";
-import { fetchOffsets } from "../../group-admin/queries.ts";
-import type { StateTopics } from "../engine/topics.ts";
+import { Consumer } from "../../log/consumer/consumer.ts";
+import type { Member } from "../../log/group/member.ts";
+import { fetchOffsets } from "../../log/group-admin/queries.ts";
+import type { StateTopics } from "../tasks/topics.ts";
 import type { Sighting } from "./diagnosis.ts";
 import { partitioners } from "./partitioners.ts";
 

@@ -1,12 +1,12 @@
 // Checks that no key of keyed state is in two partitions. That happens if a handler takes the key from a
 // record's value, or the records have no key. Each partition then holds only a part of the key's total.
 
-import { Consumer } from "../../consumer/consumer.ts";
-import type { Member } from "../../group/member.ts";
-import { withDeadline } from "../../retries/deadline.ts";
-import type { Processor } from "../engine/processor.ts";
-import type { Task } from "../engine/task.ts";
-import { rebuildAdvice } from "../errors.ts";
+import { rebuildAdvice } from "../../base/errors/state-errors.ts";
+import { withDeadline } from "../../base/retries/deadline.ts";
+import { Consumer } from "../../log/consumer/consumer.ts";
+import type { Member } from "../../log/group/member.ts";
+import type { Processor } from "../tasks/processor.ts";
+import type { Task } from "../tasks/task.ts";
 import { fittingPartitioners, ownPartitioner } from "./partitioners.ts";
 import { labelOf } from "./sample.ts";
 

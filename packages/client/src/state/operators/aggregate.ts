@@ -1,13 +1,14 @@
 // `aggregate`: folds the records of each key into a value, for all time or per window.
 
-import { checkChoice } from "../../group/group-options.ts";
-import type { RecordOf, TopicRefs } from "../../typed/inference.ts";
-import type { StandardSchema } from "../../typed/standard-schema.ts";
-import type { TypedPipelineTransaction } from "../../typed/transactions.ts";
-import type { Varve } from "../../varve.ts";
-import type { Operator, OperatorHost } from "../engine/operator.ts";
-import { mayRetry } from "../engine/processor.ts";
-import { invalidConfig } from "../errors.ts";
+import { invalidConfig } from "../../base/errors/state-errors.ts";
+import type { Varve } from "../../facade/varve.ts";
+import { checkChoice } from "../../log/group/group-options.ts";
+import type { RecordOf, TopicRefs } from "../../log/typed/inference.ts";
+import type { StandardSchema } from "../../log/typed/standard-schema.ts";
+import type { TypedPipelineTransaction } from "../../log/typed/transactions.ts";
+import type { Operator, OperatorHost } from "../tasks/operator.ts";
+import { mayRetry } from "../tasks/processor.ts";
+import { type Aggregate, Folder, type WindowAggregate } from "./folder.ts";
 import {
   checkDuration,
   checkNames,
@@ -17,8 +18,7 @@ import {
   type StatefulOptions,
   startOperator,
   type WindowedPipeline,
-} from "../options.ts";
-import { type Aggregate, Folder, type WindowAggregate } from "./folder.ts";
+} from "./options.ts";
 import { resolveSessions, sessionWindows } from "./session-windows.ts";
 import { resolveValue, runningTotals, timeWindows } from "./time-windows.ts";
 import { StateFormat } from "./value-format.ts";

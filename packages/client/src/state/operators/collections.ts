@@ -4,9 +4,9 @@
 // has an entry that leads from a member's name to its number.
 
 import { ClusterError } from "@varve/model";
-import { checkKey } from "../engine/origin.ts";
-import { formatVersions, type PartitionState } from "../engine/partition-state.ts";
 import { dueOf, type Entry, entryOf, jsonOf } from "../stores/entry.ts";
+import { checkKey } from "../tasks/origin.ts";
+import { formatVersions, type PartitionState } from "../tasks/partition-state.ts";
 import type { StateFormat } from "./value-format.ts";
 
 /** A list in keyed state. Items are JSON, and reads return copies. */

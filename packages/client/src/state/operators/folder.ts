@@ -1,10 +1,10 @@
 // What the kinds of aggregates share: the application's functions, and the way to its handler.
 
-import { ConsumerRecord } from "../../consumer/consumer-record.ts";
-import type { TypedPipelineTransaction } from "../../typed/transactions.ts";
-import { isThenable } from "../../typed/values.ts";
-import type { Arrival, OperatorHost } from "../engine/operator.ts";
-import type { PartitionState, Result } from "../engine/partition-state.ts";
+import { isThenable } from "../../base/async/maybe-promise.ts";
+import { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import type { TypedPipelineTransaction } from "../../log/typed/transactions.ts";
+import type { Arrival, OperatorHost } from "../tasks/operator.ts";
+import type { PartitionState, Result } from "../tasks/partition-state.ts";
 import { type EntryResolver, isReference, LargeValues, largeLengthMin } from "./large-values.ts";
 import type { StateFormat } from "./value-format.ts";
 

@@ -3,16 +3,17 @@
 // Each record is an entry of its own, numbered within its side, key and bucket of time. A bucket is
 // as wide as a record's window, so a lookup reads at most two.
 
-import type { ConsumerRecord, RecordJson } from "../../consumer/consumer-record.ts";
-import { checkChoice } from "../../group/group-options.ts";
-import type { RecordOf } from "../../typed/inference.ts";
-import { type TopicRef, topicName } from "../../typed/topic.ts";
-import type { TypedPipelineTransaction } from "../../typed/transactions.ts";
-import type { Varve } from "../../varve.ts";
-import type { Arrival, OperatorHost } from "../engine/operator.ts";
-import { keyOf } from "../engine/origin.ts";
-import type { PartitionState, Result } from "../engine/partition-state.ts";
-import { invalidConfig } from "../errors.ts";
+import { invalidConfig } from "../../base/errors/state-errors.ts";
+import type { ConsumerRecord, RecordJson } from "../../base/records/consumer-record.ts";
+import type { Varve } from "../../facade/varve.ts";
+import { checkChoice } from "../../log/group/group-options.ts";
+import type { RecordOf } from "../../log/typed/inference.ts";
+import { type TopicRef, topicName } from "../../log/typed/topic.ts";
+import type { TypedPipelineTransaction } from "../../log/typed/transactions.ts";
+import { type Entry, entryOf, jsonOf } from "../stores/entry.ts";
+import type { Arrival, OperatorHost } from "../tasks/operator.ts";
+import { keyOf } from "../tasks/origin.ts";
+import type { PartitionState, Result } from "../tasks/partition-state.ts";
 import {
   checkDuration,
   type EventTimeOptions,
@@ -21,8 +22,7 @@ import {
   type StatefulOptions,
   startOperator,
   type WindowedPipeline,
-} from "../options.ts";
-import { type Entry, entryOf, jsonOf } from "../stores/entry.ts";
+} from "./options.ts";
 import { readStored } from "./stored-record.ts";
 
 export type JoinKind = "inner" | "left" | "outer";

@@ -1,18 +1,18 @@
 // `joinTable`: looks up each record of a stream in a table.
 
-import type { ConsumerRecord } from "../../consumer/consumer-record.ts";
-import type { Pipeline } from "../../transaction/options.ts";
-import type { RecordOf } from "../../typed/inference.ts";
-import { type TopicRef, topicName } from "../../typed/topic.ts";
-import type { TypedPipelineTransaction } from "../../typed/transactions.ts";
-import { andThen } from "../../typed/values.ts";
-import type { Varve } from "../../varve.ts";
-import type { Arrival, EventTimeSettings, OperatorHost } from "../engine/operator.ts";
-import { keyOf } from "../engine/origin.ts";
-import { checkBooleans, invalidConfig } from "../errors.ts";
-import { checkDuration, type StatefulOptions, startOperator } from "../options.ts";
+import { andThen } from "../../base/async/maybe-promise.ts";
+import { checkBooleans, invalidConfig } from "../../base/errors/state-errors.ts";
+import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import type { Varve } from "../../facade/varve.ts";
+import type { Pipeline } from "../../log/transaction/options.ts";
+import type { RecordOf } from "../../log/typed/inference.ts";
+import { type TopicRef, topicName } from "../../log/typed/topic.ts";
+import type { TypedPipelineTransaction } from "../../log/typed/transactions.ts";
 import { never } from "../stores/entry.ts";
+import type { Arrival, EventTimeSettings, OperatorHost } from "../tasks/operator.ts";
+import { keyOf } from "../tasks/origin.ts";
 import { latestOf, leapMsMax, noTime } from "../time/event-clock.ts";
+import { checkDuration, type StatefulOptions, startOperator } from "./options.ts";
 import { readStored } from "./stored-record.ts";
 import { keepVersion, lastRecordOf, latestRow, putRow, rowAt, type StoredRow, sinceOf } from "./table-rows.ts";
 

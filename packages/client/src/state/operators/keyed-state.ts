@@ -1,20 +1,20 @@
 // `keyedState`: values, collections and timers by key for the handler of a pipeline.
 
-import type { ConsumerRecord } from "../../consumer/consumer-record.ts";
-import { describeValue } from "../../errors/describe-value.ts";
-import { checkChoice } from "../../group/group-options.ts";
-import type { StateDefinition } from "../../transaction/pipeline-extension.ts";
-import type { StandardSchema } from "../../typed/standard-schema.ts";
-import type { TopicRef } from "../../typed/topic.ts";
-import type { TypedPipelineTransaction } from "../../typed/transactions.ts";
-import { isThenable } from "../../typed/values.ts";
+import { isThenable } from "../../base/async/maybe-promise.ts";
+import { describeValue } from "../../base/errors/describe-value.ts";
+import { invalidConfig, StateError } from "../../base/errors/state-errors.ts";
+import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import { checkChoice } from "../../log/group/group-options.ts";
+import type { StateDefinition } from "../../log/transaction/pipeline-extension.ts";
+import type { StandardSchema } from "../../log/typed/standard-schema.ts";
+import type { TopicRef } from "../../log/typed/topic.ts";
+import type { TypedPipelineTransaction } from "../../log/typed/transactions.ts";
 import { defineState } from "../engine/definition.ts";
-import type { EventTimeSettings, OperatorHost } from "../engine/operator.ts";
-import { formatVersions, type PartitionState, type Result } from "../engine/partition-state.ts";
-import { invalidConfig, StateError } from "../errors.ts";
-import { checkDuration, checkNames, durationsOf, type StoreOptions } from "../options.ts";
 import { dueOf, type Entry, jsonOf, never } from "../stores/entry.ts";
+import type { EventTimeSettings, OperatorHost } from "../tasks/operator.ts";
+import { formatVersions, type PartitionState, type Result } from "../tasks/partition-state.ts";
 import { deleteMembers } from "./collections.ts";
+import { checkDuration, checkNames, durationsOf, type StoreOptions } from "./options.ts";
 import { type CallTime, type PipelineState, StateView, type ViewSettings } from "./state-view.ts";
 import { StateFormat } from "./value-format.ts";
 

@@ -4,8 +4,8 @@
 // The results must be those of a value that passes through JSON after each record. If that could make a difference,
 // or a value turns out to be invalid, the transaction aborts and its records are handled in that slower way.
 
-import type { DeferredValues, PartitionState } from "../engine/partition-state.ts";
 import type { Entry } from "../stores/entry.ts";
+import type { DeferredValues, PartitionState } from "../tasks/partition-state.ts";
 import type { StateFormat } from "./value-format.ts";
 
 /** A value with less JSON is cheap enough to parse for each record. */

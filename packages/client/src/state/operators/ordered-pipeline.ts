@@ -1,12 +1,12 @@
 // `orderedPipeline`: a pipeline without state that reads all its partitions in the order of their times.
 
-import type { Pipeline } from "../../transaction/options.ts";
-import type { RecordOf, TopicRefs } from "../../typed/inference.ts";
-import type { TypedPipelineTransaction } from "../../typed/transactions.ts";
-import type { Varve } from "../../varve.ts";
-import type { Operator } from "../engine/operator.ts";
-import { invalidConfig } from "../errors.ts";
-import { type StatefulOptions, startOperator } from "../options.ts";
+import { invalidConfig } from "../../base/errors/state-errors.ts";
+import type { Varve } from "../../facade/varve.ts";
+import type { Pipeline } from "../../log/transaction/options.ts";
+import type { RecordOf, TopicRefs } from "../../log/typed/inference.ts";
+import type { TypedPipelineTransaction } from "../../log/typed/transactions.ts";
+import type { Operator } from "../tasks/operator.ts";
+import { type StatefulOptions, startOperator } from "./options.ts";
 
 const stateNames = ["directory", "groupBy", "repartition", "checkKeys"] as const;
 

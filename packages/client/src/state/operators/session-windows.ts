@@ -1,9 +1,9 @@
 // Session windows. One entry holds the sessions of a key, in order, and is due with the first.
 
-import type { Operator, OperatorHost } from "../engine/operator.ts";
-import { keyOf } from "../engine/origin.ts";
-import type { PartitionState } from "../engine/partition-state.ts";
 import { dueOf, type Entry, entryOf, jsonOf } from "../stores/entry.ts";
+import type { Operator, OperatorHost } from "../tasks/operator.ts";
+import { keyOf } from "../tasks/origin.ts";
+import type { PartitionState } from "../tasks/partition-state.ts";
 import type { FoldedResult, Folder, WindowBounds } from "./folder.ts";
 import type { EntryResolver } from "./large-values.ts";
 

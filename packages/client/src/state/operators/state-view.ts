@@ -1,13 +1,13 @@
 // `tx.state`: a partition's keyed state as one call of a handler sees it.
 
 import { ClusterError } from "@varve/model";
-import type { OperatorHost } from "../engine/operator.ts";
-import { checkKey } from "../engine/origin.ts";
-import type { PartitionState } from "../engine/partition-state.ts";
-import { invalidConfig } from "../errors.ts";
-import { checkDuration, checkNames } from "../options.ts";
+import { invalidConfig } from "../../base/errors/state-errors.ts";
 import { dueOf, type Entry, entryOf, jsonOf, never } from "../stores/entry.ts";
+import type { OperatorHost } from "../tasks/operator.ts";
+import { checkKey } from "../tasks/origin.ts";
+import type { PartitionState } from "../tasks/partition-state.ts";
 import { Collection, type StateList, type StateMap, type StateSet } from "./collections.ts";
+import { checkDuration, checkNames } from "./options.ts";
 import type { StateFormat } from "./value-format.ts";
 
 /** The state of the record's partition. Changes commit with the transaction, and a failed attempt leaves none. */

@@ -1,10 +1,10 @@
 // Keeps an input record in the state, for a join. It is decoded again when it is read.
 
-import { ConsumerRecord, type FieldJson, type RecordJson } from "../../consumer/consumer-record.ts";
-import { InvalidRecordError } from "../../typed/errors.ts";
-import { andThen, type MaybePromise } from "../../typed/values.ts";
-import type { OperatorHost } from "../engine/operator.ts";
-import { rebuildAdvice, StateError } from "../errors.ts";
+import { andThen, type MaybePromise } from "../../base/async/maybe-promise.ts";
+import { rebuildAdvice, StateError } from "../../base/errors/state-errors.ts";
+import { ConsumerRecord, type FieldJson, type RecordJson } from "../../base/records/consumer-record.ts";
+import { InvalidRecordError } from "../../log/typed/errors.ts";
+import type { OperatorHost } from "../tasks/operator.ts";
 
 const utf8 = new TextEncoder();
 

@@ -1,10 +1,10 @@
 // The rows of a join's table, and the earlier versions that a record from further back in time may still need.
 // The versions of a key are numbered in the order in which they ended, and each is due when it ended.
 
-import type { RecordJson } from "../../consumer/consumer-record.ts";
-import type { Arrival } from "../engine/operator.ts";
-import type { PartitionState } from "../engine/partition-state.ts";
+import type { RecordJson } from "../../base/records/consumer-record.ts";
 import { dueOf, entryOf, jsonOf, never } from "../stores/entry.ts";
+import type { Arrival } from "../tasks/operator.ts";
+import type { PartitionState } from "../tasks/partition-state.ts";
 
 /** How long a repartitioned table remembers a deletion, against an older row from another partition. */
 const deletionMs = 86_400_000;

@@ -1,9 +1,9 @@
 // Aggregates with one entry per result: running totals, and tumbling and hopping windows.
 
-import { isThenable } from "../../typed/values.ts";
-import type { Operator } from "../engine/operator.ts";
-import { keyOf } from "../engine/origin.ts";
+import { isThenable } from "../../base/async/maybe-promise.ts";
 import { dueOf, entryOf, jsonOf } from "../stores/entry.ts";
+import type { Operator } from "../tasks/operator.ts";
+import { keyOf } from "../tasks/origin.ts";
 import type { Folder } from "./folder.ts";
 import type { EntryResolver } from "./large-values.ts";
 import { touchWindow } from "./touched-windows.ts";

@@ -1,8 +1,8 @@
 // Caches the strings of the time windows that the open transaction has touched. Building, hashing and
 // parsing them for each record would cost more than the aggregation itself.
 
-import type { PartitionState } from "../engine/partition-state.ts";
 import { type Entry, entryOf } from "../stores/entry.ts";
+import type { PartitionState } from "../tasks/partition-state.ts";
 import type { FoldedResult, WindowBounds } from "./folder.ts";
 
 /** What all keys share in one window. */

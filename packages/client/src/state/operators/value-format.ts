@@ -1,13 +1,14 @@
 // Turns the application's state into JSON and back, and checks it against its schema both ways.
 
 import { ClusterError } from "@varve/model";
-import { schemaProblem } from "../../typed/define-topic.ts";
-import { describeRejection, Rejection } from "../../typed/errors.ts";
-import { toJson } from "../../typed/json.ts";
-import type { StandardSchema } from "../../typed/standard-schema.ts";
-import { encodeValue, isThenable } from "../../typed/values.ts";
-import type { OperatorHost } from "../engine/operator.ts";
-import { invalidConfig, rebuildAdvice, StateError } from "../errors.ts";
+import { isThenable } from "../../base/async/maybe-promise.ts";
+import { invalidConfig, rebuildAdvice, StateError } from "../../base/errors/state-errors.ts";
+import { schemaProblem } from "../../log/typed/define-topic.ts";
+import { describeRejection, Rejection } from "../../log/typed/errors.ts";
+import { toJson } from "../../log/typed/json.ts";
+import type { StandardSchema } from "../../log/typed/standard-schema.ts";
+import { encodeValue } from "../../log/typed/values.ts";
+import type { OperatorHost } from "../tasks/operator.ts";
 
 const digitNine = 0x39;
 

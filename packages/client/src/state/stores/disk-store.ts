@@ -2,7 +2,7 @@
 // docs/formats/changelog.md has the layout of its keys.
 
 import type { Level } from "level";
-import { StateError } from "../errors.ts";
+import { StateError } from "../../base/errors/state-errors.ts";
 import { type Changes, dueOf, type Entry, never } from "./entry.ts";
 import type { Store, StoreCheckpoint, Stores } from "./store.ts";
 

@@ -1,24 +1,24 @@
 // `stateTable`: a live view of a pipeline's committed state, read from its changelog.
 
 import { toFailure } from "@varve/model";
-import type { ConsumerRecord } from "../../consumer/consumer-record.ts";
-import { describeValue } from "../../errors/describe-value.ts";
-import type { CallOptions } from "../../options/call-options.ts";
-import { Alarm } from "../../retries/alarm.ts";
-import { hasCode } from "../../transaction/errors.ts";
-import { schemaProblem } from "../../typed/define-topic.ts";
-import { describeRejection, Rejection } from "../../typed/errors.ts";
-import type { StandardSchema } from "../../typed/standard-schema.ts";
-import { isThenable } from "../../typed/values.ts";
-import type { Varve } from "../../varve.ts";
-import { changelogOf } from "../engine/topics.ts";
-import { invalidConfig, StateError } from "../errors.ts";
-import { checkNames } from "../options.ts";
+import { isThenable } from "../../base/async/maybe-promise.ts";
+import { describeValue } from "../../base/errors/describe-value.ts";
+import { invalidConfig, StateError } from "../../base/errors/state-errors.ts";
+import type { CallOptions } from "../../base/options/call-options.ts";
+import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import { Alarm } from "../../base/retries/alarm.ts";
+import type { Varve } from "../../facade/varve.ts";
+import type { Table } from "../../log/tables/contract.ts";
+import { type RowSource, type RowSourceHost, rowSourceOption } from "../../log/tables/row-source.ts";
+import { FailedRow } from "../../log/tables/rows.ts";
+import { hasCode } from "../../log/transaction/errors.ts";
+import { schemaProblem } from "../../log/typed/define-topic.ts";
+import { describeRejection, Rejection } from "../../log/typed/errors.ts";
+import type { StandardSchema } from "../../log/typed/standard-schema.ts";
+import { checkNames } from "../operators/options.ts";
 import { jsonOf, never } from "../stores/entry.ts";
+import { changelogOf } from "../tasks/topics.ts";
 import { ChangelogPartition, type TableHeader } from "./changelog-partition.ts";
-import type { Table } from "./contract.ts";
-import { type RowSource, type RowSourceHost, rowSourceOption } from "./row-source.ts";
-import { FailedRow } from "./rows.ts";
 
 export interface StateTableOptions<Value> extends CallOptions {
   /** A synchronous Standard Schema validator. A value that it rejects fails only its own key. */

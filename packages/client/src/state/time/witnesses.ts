@@ -1,7 +1,7 @@
 // Judges from the records behind it whether a record's clock is fast. A witness is a follower that continues at the
 // earlier time. A few scattered ones are merely late, so they must outnumber the followers that agree with the record.
 
-import type { ConsumerRecord } from "../../consumer/consumer-record.ts";
+import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { leapMsMax } from "./event-clock.ts";
 
 /** The lead that witnesses need, if the record is a leap ahead of them or less. */

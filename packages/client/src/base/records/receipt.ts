@@ -1,0 +1,22 @@
+// What the sender of a record learns once the record is stored or has failed.
+
+import type { Offset } from "@varve/model";
+import type { DeliveryError } from "../errors/errors.ts";
+
+/** Where a record was stored. Its JSON also has the leader epoch, by which `varve.job` recognizes a lost job. */
+export interface Receipt {
+  readonly topic: string;
+  readonly partition: number;
+  /**
+   * Undefined with acks "none", or if the broker recognized a duplicate but no longer knows its
+   * offset.
+   */
+  readonly offset: Offset | undefined;
+  /** Milliseconds since the Unix epoch: the record's timestamp, or the broker's with LogAppendTime. */
+  readonly timestamp: number;
+  /** Set if the record was sent with `jobId` or `keepResult`. */
+  readonly jobId?: string;
+}
+
+/** A delivery callback. Called once, with either an error or a receipt. */
+export type Settled = (error: DeliveryError | undefined, receipt: Receipt | undefined) => void;

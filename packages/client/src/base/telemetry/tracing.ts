@@ -1,0 +1,304 @@
+// Creates a client's spans, and decides in which trace context the application's code runs.
+//
+// Loops, timers and sockets outlive the call that started them, and inherit its context. So no code
+// here trusts the active context, except in a call that the application has just made.
+//
+// The methods that run for each record while tracing is off contain no closure, which would allocate.
+
+import type { Context, Span, SpanOptions, Tracer, TracerProvider } from "@opentelemetry/api";
+import { ClusterError } from "@varve/model";
+import type { HeaderField } from "@varve/record";
+import { describeValue } from "../errors/describe-value.ts";
+import type { DeliveryError } from "../errors/errors.ts";
+import type { ConsumerRecord } from "../records/consumer-record.ts";
+import { checkIsRecord, headerFields, type ProducerRecord } from "../records/producer-record.ts";
+import type { Receipt, Settled } from "../records/receipt.ts";
+import { type Registry, rootContext, spanKinds, spanOf, withSpan } from "./open-telemetry.ts";
+import {
+  handlerAttributes,
+  operationAttributes,
+  positionAttributes,
+  recordFailure,
+  systemAttributes,
+} from "./span-attributes.ts";
+import { extract, inject } from "./trace-headers.ts";
+
+type TracingOption = boolean | "linked" | undefined;
+
+interface RecordSender {
+  post(topic: string, record: ProducerRecord, settled: Settled): boolean;
+}
+
+export class Tracing {
+  readonly #option: TracingOption;
+  #find: () => Registry | undefined = () => undefined;
+  #isOn = false;
+  #onError: ((error: unknown) => void) | undefined;
+  #tracer: { readonly provider: TracerProvider; readonly tracer: Tracer } | undefined;
+  /** The context of each consumed record's latest attempt. */
+  readonly #attempts = new WeakMap<ConsumerRecord, Context>();
+  /** The record that is being passed back to its producer, with its span started. */
+  #forwarded: ProducerRecord | undefined;
+
+  /**
+   * @param onError gets the first error that the application's provider or propagator throws.
+   * @throws {ClusterError} INVALID_CONFIG
+   */
+  constructor(option: TracingOption, onError: (error: unknown) => void) {
+    if (option !== undefined && typeof option !== "boolean" && option !== "linked")
+      throw new ClusterError("INVALID_CONFIG", `tracing is ${describeValue(option)}; expected true, false or "linked"`);
+    this.#option = option;
+    this.#onError = onError;
+  }
+
+  /** Until this call, tracing is off. @throws {ClusterError} INVALID_CONFIG if it was asked for and has no port. */
+  start(port: (() => object | undefined) | undefined): void {
+    if (this.#option === false) return;
+    if (port !== undefined) this.#find = port;
+    else if (this.#option !== undefined)
+      throw new ClusterError("INVALID_CONFIG", "tracing: the ports given to connect() lack openTelemetry");
+  }
+
+  /**
+   * Looks for a tracer provider, which the application may register after `connect`. The lookup is too
+   * slow for each record, so `wants` and `handle` trust a negative result until a batch begins.
+   * @returns whether there is one.
+   */
+  refresh(): boolean {
+    this.#isOn = this.#find()?.trace !== undefined;
+    return this.#isOn;
+  }
+
+  /**
+   * Whether a producer must pass `record` to `send` or `post` here, which hand it back.
+   * @param isFirst whether the producer's buffer is empty.
+   */
+  wants(record: ProducerRecord, isFirst: boolean): boolean {
+    return (this.#isOn || isFirst) && this.refresh() && record !== this.#forwarded;
+  }
+
+  /** @param send takes the record with its trace headers. */
+  send(topic: string, record: ProducerRecord, send: (traced: ProducerRecord) => Promise<Receipt>): Promise<Receipt> {
+    const { span, traced } = this.#startSend(topic, record);
+    const sent = this.#forward(span, traced, () => send(traced));
+    return sent.then(
+      (receipt) => {
+        this.#end(span, undefined, receipt);
+        return receipt;
+      },
+      (error: unknown) => {
+        this.#end(span, { error });
+        throw error;
+      },
+    );
+  }
+
+  /** @param onUnreported gets the failure of a record without a callback. */
+  post(
+    producer: RecordSender,
+    topic: string,
+    record: ProducerRecord,
+    settled: Settled | undefined,
+    onUnreported: (error: DeliveryError) => void,
+  ): boolean {
+    const callback = settled ? this.bind(settled) : (error?: DeliveryError) => error && onUnreported(error);
+    const { span, traced } = this.#startSend(topic, record);
+    return this.#forward(span, traced, () =>
+      producer.post(topic, traced, (error, receipt) => {
+        this.#end(span, error && { error }, receipt);
+        callback(error, receipt);
+      }),
+    );
+  }
+
+  /** Runs `call`, which sends a request and awaits its reply, in a span. */
+  request<T>(topic: string, call: () => Promise<T>): Promise<T> {
+    if (!this.refresh()) return call();
+    const attributes = operationAttributes("request", topic, []);
+    const parent = this.#active;
+    return this.#run(this.#start(`request ${topic}`, { kind: spanKinds.client, attributes }, parent), parent, call);
+  }
+
+  /** Runs `call` in a span that covers a transaction up to its commit. */
+  transaction<T>(call: () => Promise<T>): Promise<T> {
+    if (!this.refresh()) return call();
+    const options = { kind: spanKinds.internal, attributes: systemAttributes };
+    const parent = this.#active;
+    return this.#run(this.#start("transaction", options, parent), parent, call);
+  }
+
+  /**
+   * Calls `handler`, in a span that continues the record's trace if tracing is on.
+   * @param attempt counts from 1.
+   * @param extra the handler's second argument.
+   */
+  handle<Record extends ConsumerRecord, Result, Extra = undefined>(
+    handler: (record: Record, extra: Extra) => Result,
+    record: Record,
+    group: string | undefined,
+    attempt: number | undefined,
+    extra?: Extra,
+  ): Result | Promise<Awaited<Result>> {
+    if (!(this.#isOn && this.refresh())) return callHandler(handler, record, extra);
+    return this.#process(
+      record,
+      group,
+      attempt,
+      (callHandler<Record, Result, Extra>).bind(undefined, handler, record, extra),
+    );
+  }
+
+  #process<T>(
+    record: ConsumerRecord,
+    group: string | undefined,
+    attempt: number | undefined,
+    call: () => T,
+  ): Promise<Awaited<T>> {
+    const created = this.#extract(record.headers);
+    const attributes = {
+      ...operationAttributes("process", record.topic, record.headers),
+      ...positionAttributes(record),
+      ...handlerAttributes(group, attempt),
+    };
+    const options = { kind: spanKinds.consumer, attributes, links: linksTo(created), root: this.#option === "linked" };
+    const span = this.#start(`process ${record.topic}`, options, created);
+    if (span !== undefined) {
+      const context = withSpan(created, span);
+      // A typed job forwards `release` and `reject` to its `raw`.
+      this.#attempts.set(record, context).set((record as { raw?: ConsumerRecord }).raw ?? record, context);
+    }
+    return this.#run(span, created, call);
+  }
+
+  /** Marks the running attempt at `record` as failed, for an error that its handler does not throw. */
+  fail(record: ConsumerRecord, error: unknown): void {
+    const span = spanOf(this.#attempts.get(record) ?? rootContext);
+    if (span?.isRecording()) this.#guard(() => recordFailure(span, error));
+  }
+
+  /** Runs `call` in the context of the latest attempt at `record`. Without a record, it runs in no trace. */
+  within<T>(record: ConsumerRecord | undefined, call: () => T): T {
+    if (!this.refresh()) return call();
+    return this.#with(record ? (this.#attempts.get(record) ?? this.#extract(record.headers)) : rootContext, call);
+  }
+
+  /** @returns a function that runs `call` in the context that is active now. */
+  bind<Call extends (...args: never[]) => unknown>(call: Call): Call {
+    return this.refresh() ? this.#bindTo(this.#active, call) : call;
+  }
+
+  #bindTo<Call extends (...args: never[]) => unknown>(context: Context, call: Call): Call {
+    return ((...args) => this.#with(context, () => call(...args))) as Call;
+  }
+
+  #startSend(topic: string, record: ProducerRecord): { span: Span | undefined; traced: ProducerRecord } {
+    const headers = validHeaders(record);
+    // The producer rejects the record.
+    if (headers === undefined) return { span: undefined, traced: record };
+    const active = this.#active;
+    const created = this.#extract(headers);
+    const links = linksTo(created);
+    const attributes = operationAttributes("send", topic, headers);
+    if (links.length > 0) {
+      // The record already belongs to a trace, as a dead letter does.
+      const parent = spanOf(active) === undefined ? created : active;
+      const span = this.#start(`send ${topic}`, { kind: spanKinds.client, attributes, links }, parent);
+      return { span, traced: record };
+    }
+    const span = this.#start(`send ${topic}`, { kind: spanKinds.producer, attributes }, active);
+    const injected = span && this.#guard(() => inject(this.#find()?.propagation, withSpan(active, span), headers));
+    if (injected === undefined) return { span, traced: record };
+    // Named one by one, since a record's fields may be getters of its class.
+    const { key, value, timestamp, partition } = record;
+    return { span, traced: { ...record, key, value, timestamp, partition, headers: injected } };
+  }
+
+  /** Calls the producer outside any trace, since its timers and streams serve all callers. */
+  #forward<T>(span: Span | undefined, record: ProducerRecord, call: () => T): T {
+    this.#forwarded = record;
+    try {
+      return this.#with(rootContext, call);
+    } catch (error) {
+      this.#end(span, { error });
+      throw error;
+    } finally {
+      this.#forwarded = undefined;
+    }
+  }
+
+  async #run<T>(span: Span | undefined, parent: Context, call: () => T): Promise<Awaited<T>> {
+    let failure: { readonly error: unknown } | undefined;
+    try {
+      return await this.#with(span === undefined ? parent : withSpan(parent, span), call);
+    } catch (error) {
+      failure = { error };
+      throw error;
+    } finally {
+      this.#end(span, failure);
+    }
+  }
+
+  #start(name: string, options: SpanOptions, parent: Context): Span | undefined {
+    return this.#guard(() => {
+      const provider = this.#find()!.trace!;
+      if (this.#tracer?.provider !== provider) this.#tracer = { provider, tracer: provider.getTracer("@varve/client") };
+      return this.#tracer.tracer.startSpan(name, options, parent);
+    });
+  }
+
+  #end(span: Span | undefined, failure: { readonly error: unknown } | undefined, receipt?: Receipt): void {
+    if (span === undefined) return;
+    this.#guard(() => {
+      if (receipt !== undefined) span.setAttributes(positionAttributes(receipt));
+      if (failure !== undefined) recordFailure(span, failure.error);
+      span.end();
+    });
+  }
+
+  get #active(): Context {
+    return this.#find()?.context?.active() ?? rootContext;
+  }
+
+  #with<T>(context: Context, call: () => T): T {
+    const manager = this.#find()?.context;
+    return manager === undefined ? call() : manager.with(context, call);
+  }
+
+  #extract(headers: readonly HeaderField[]): Context {
+    return this.#guard(() => extract(this.#find()?.propagation, headers)) ?? rootContext;
+  }
+
+  /** A faulty span processor or propagator must not fail a send or a handler. */
+  #guard<T>(call: () => T): T | undefined {
+    try {
+      return call();
+    } catch (error) {
+      this.#onError?.(error);
+      this.#onError = undefined;
+      return undefined;
+    }
+  }
+}
+
+function callHandler<Record, Result, Extra>(
+  handler: (record: Record, extra: Extra) => Result,
+  record: Record,
+  extra: Extra | undefined,
+): Result {
+  return extra === undefined ? (handler as (record: Record) => Result)(record) : handler(record, extra);
+}
+
+function linksTo(context: Context): NonNullable<SpanOptions["links"]> {
+  const span = spanOf(context);
+  return span === undefined ? [] : [{ context: span.spanContext() }];
+}
+
+/** @returns undefined unless `record` is a record with valid headers. */
+function validHeaders(record: ProducerRecord): readonly HeaderField[] | undefined {
+  try {
+    checkIsRecord(record);
+    return record.headers === undefined ? [] : headerFields(record.headers);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,381 @@
+// Routes calls to brokers: hedged, retried lookups, changes that are sent once, and streams.
+// Partition leaders are tracked in metadata-cache.ts.
+
+import type { ClusterDescription, JobSubscription, QueueApi, SubscriptionEnded } from "@varve/api";
+import { ClusterError, type ErrorCode, type NodeId } from "@varve/model";
+import { Backoff, type Clock, type Entropy, retry } from "@varve/runtime";
+import { type DataCallEvents, type FetchCall, isAccessError, type ProduceCall } from "@varve/transport-grpc";
+import { ChangeError } from "../../base/errors/errors.ts";
+import { withDeadline } from "../../base/retries/deadline.ts";
+import type { Wait, WaitWarnings } from "../../base/retries/wait-warnings.ts";
+import { ClusterView } from "./cluster-view.ts";
+import { type Connection, Connections } from "./connections.ts";
+import { HeartbeatConnections } from "./heartbeat-connections.ts";
+import { type BrokerResponse, hedgedRequest, isBrokerUnavailable } from "./hedged-request.ts";
+
+/** An attempt gets 1/n of the request timeout, so that one that hangs leaves time to retry. */
+const attemptsMin = 3;
+/** How long an unresponsive broker is tried last. */
+const unresponsiveMs = 30_000;
+
+/** Calls to the broker of this process, which need no connection. */
+export interface LocalCalls {
+  readonly address: string;
+  openProduce(events: DataCallEvents): ProduceCall;
+  readonly queues: Pick<QueueApi, "acquire" | "acknowledge">;
+}
+
+export interface BrokersOptions {
+  readonly clock: Clock;
+  readonly entropy: Entropy;
+  /** @param address `host:port` */
+  readonly dial: (address: string, isData?: boolean) => Connection;
+  readonly localCalls?: LocalCalls | undefined;
+  /** Must not be empty. */
+  readonly bootstrap: readonly string[];
+  readonly requestTimeoutMs: number;
+  readonly retryBackoffMs: number;
+  readonly retryBackoffMsMax: number;
+  readonly waits: WaitWarnings;
+  readonly onUnreachable?: ((address: string, error: ClusterError) => void) | undefined;
+}
+
+/** A call to one broker. It must settle promptly after the signal aborts. */
+export type BrokerCall<T> = (connection: Connection, signal: AbortSignal) => Promise<T>;
+
+const noAddresses: ReadonlySet<string> = new Set();
+
+export class Brokers {
+  readonly heartbeatConnections: HeartbeatConnections;
+  readonly #options: BrokersOptions;
+  readonly #backoff: Backoff;
+  readonly #closing = new AbortController();
+  readonly #connections: Connections;
+  readonly #view = new ClusterView();
+  /** When each unresponsive broker last failed. */
+  readonly #unresponsive = new Map<string, number>();
+  /** When a request to each broker was last found overdue. */
+  readonly #silent = new Map<string, number>();
+  /** Reported to `onUnreachable`, and not heard from since. */
+  readonly #unreachable = new Set<string>();
+  /** The broker to try first, so that the client reads its own changes. */
+  #preferred: string;
+  /** A bootstrap address responded with another cluster id. */
+  #sawOtherCluster = false;
+
+  constructor(options: BrokersOptions) {
+    const { bootstrap, clock, dial, entropy, retryBackoffMs, retryBackoffMsMax } = options;
+    this.#options = options;
+    this.#backoff = new Backoff(entropy, retryBackoffMs, retryBackoffMsMax);
+    this.#connections = new Connections(clock, (address, isData) => this.#dial(address, isData), this.#closing.signal);
+    this.heartbeatConnections = new HeartbeatConnections(dial);
+    this.#preferred = bootstrap[entropy.u32() % bootstrap.length]!;
+  }
+
+  /** Aborts when the client is closed. */
+  get signal(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  /** Undefined before the first response, and after the cluster was found to be replaced. */
+  get clusterId(): string | undefined {
+    return this.#view.clusterId;
+  }
+
+  /** Undefined if the broker is unknown. */
+  addressOf(id: NodeId): string | undefined {
+    return this.#view.addressOf(id);
+  }
+
+  /** @throws {ClusterError} INVALID_REQUEST when closed. */
+  openProduce(address: string, events: DataCallEvents): ProduceCall {
+    this.#closing.signal.throwIfAborted();
+    const local = this.#options.localCalls;
+    return address === local?.address ? local.openProduce(events) : this.#connections.openProduce(address, events);
+  }
+
+  /** @throws as `openProduce`. */
+  openFetch(address: string, events: DataCallEvents, windowBytes: number): FetchCall {
+    return this.#connections.openFetch(address, events, windowBytes);
+  }
+
+  /** @throws as `openProduce`. */
+  subscribe(address: string, ended: SubscriptionEnded): JobSubscription {
+    return this.#connections.subscribe(address, (error) => {
+      this.failed(address, error);
+      this.#connections.closeIdle(address);
+      ended(error);
+    });
+  }
+
+  /** A stream to `address` was lost, or could not be opened. */
+  onStreamLost(address: string): void {
+    this.#connections.closeIdle(address);
+  }
+
+  /** A call or stream to `address` has failed. Reports the first network error of an outage. */
+  failed(address: string, error: unknown): void {
+    const { clock, onUnreachable } = this.#options;
+    if (onUnreachable === undefined || this.#closing.signal.aborted || this.#unreachable.has(address)) return;
+    if (!(error instanceof ClusterError) || error.code !== "NETWORK_EXCEPTION") return;
+    this.#unreachable.add(address);
+    clock.defer(() => onUnreachable(address, error));
+  }
+
+  /** A request to `address` is long overdue, so its other roles may be moving too. */
+  onSilent(address: string): void {
+    this.#silent.set(address, this.#options.clock.monotonicMs());
+  }
+
+  /** The monotonic time of the last `onSilent`. */
+  silentAtMs(address: string): number | undefined {
+    return this.#silent.get(address);
+  }
+
+  /** Records a response on a stream from `openProduce`, `openFetch` or `subscribe`. */
+  onResponse(stream: object, address: string): void {
+    this.#unreachable.delete(address);
+    this.#connections.onResponse(stream);
+  }
+
+  /** Reports that `stream` has been waiting for a response since `sinceMs`. */
+  onOverdue(stream: object, sinceMs: number): void {
+    this.#connections.onOverdue(stream, sinceMs);
+  }
+
+  /**
+   * Calls one broker without retrying.
+   * @throws the call's error; INVALID_REQUEST when closed.
+   */
+  call<T>(address: string, work: (connection: Connection) => Promise<T>): Promise<T> {
+    return this.#observe(address, this.#connections.call(address, work));
+  }
+
+  /**
+   * As `call`, on the connections of queue workers.
+   * @param waitMs how long the broker may hold the request.
+   */
+  poll<T>(address: string, waitMs: number, work: (connection: Connection) => Promise<T>): Promise<T> {
+    return this.#observe(address, this.#connections.poll(address, waitMs, work));
+  }
+
+  async #observe<T>(address: string, call: Promise<T>): Promise<T> {
+    try {
+      const result = await call;
+      this.#unreachable.delete(address);
+      return result;
+    } catch (error) {
+      this.failed(address, error);
+      if (isBrokerUnavailable(error) || isAccessError(error)) this.#connections.closeIdle(address);
+      throw error;
+    }
+  }
+
+  /**
+   * Merges a possibly stale cluster description from `address`.
+   * @throws {ClusterError} INCONSISTENT_CLUSTER_ID if another cluster has taken over the address.
+   */
+  updateCluster(cluster: ClusterDescription, address: string): void {
+    if (!this.#view.isSameCluster(cluster)) {
+      if (this.#options.bootstrap.includes(address)) this.#sawOtherCluster = true;
+      throw new ClusterError(
+        "INCONSISTENT_CLUSTER_ID",
+        `${address} now belongs to another cluster, ${cluster.clusterId}`,
+      );
+    }
+    this.#view.merge(cluster);
+    const addresses = new Set(this.#addresses);
+    this.#connections.retain(addresses);
+    for (const gone of [...this.#unresponsive.keys()]) if (!addresses.has(gone)) this.#unresponsive.delete(gone);
+    for (const gone of [...this.#silent.keys()]) if (!addresses.has(gone)) this.#silent.delete(gone);
+  }
+
+  /**
+   * Tries brokers until one responds or all have failed.
+   * @param lookUp must be safe to repeat.
+   * @param recentlyTried addresses to try last, in this order.
+   * @throws the last error; the signal's reason.
+   */
+  async callAny<T>(
+    lookUp: BrokerCall<T>,
+    signal: AbortSignal,
+    recentlyTried: ReadonlySet<string> = noAddresses,
+  ): Promise<BrokerResponse<T>> {
+    const { clock } = this.#options;
+    const addresses = this.#inOrder(clock.monotonicMs(), recentlyTried);
+    this.#sawOtherCluster = false;
+    const callAny = (address: string, within: AbortSignal) =>
+      this.call(address, (connection) => lookUp(connection, within));
+    const onUnresponsive = (address: string) => this.#unresponsive.set(address, clock.monotonicMs());
+    try {
+      const prefersTlsError = this.clusterId === undefined;
+      const response = await hedgedRequest(
+        { clock, addresses, send: callAny, prefersTlsError, onUnresponsive },
+        signal,
+      );
+      this.#unresponsive.delete(response.address);
+      if (this.#unresponsive.has(this.#preferred)) this.#preferred = response.address;
+      return response;
+    } catch (error) {
+      // No known broker is left and a bootstrap address serves another cluster: it was recreated.
+      if (this.#sawOtherCluster && isBrokerUnavailable(error) && !signal.aborted) this.#view.reset();
+      throw error;
+    }
+  }
+
+  /**
+   * Calls any broker, and retries transient errors with backoff.
+   * @throws {ClusterError} the last error, or REQUEST_TIMED_OUT; the signal's reason.
+   */
+  lookUp<T>(what: string, lookUp: BrokerCall<T>, signal?: AbortSignal): Promise<T> {
+    return this.retry(what, async (within) => (await this.callAny(lookUp, within)).value, signal);
+  }
+
+  /** @throws as `lookUp`. */
+  async describeCluster(what: string, signal?: AbortSignal, wait?: Wait): Promise<ClusterDescription> {
+    return (await this.#findLiveBroker(what, signal, wait)).value;
+  }
+
+  /**
+   * Retries transient errors until the request timeout. An attempt can throw `FinalError` to stop.
+   * @param uploadMs extra time for a large request on a slow link.
+   * @param wait is told of each failed attempt. By default, a warning names `what`.
+   * @throws as `lookUp`.
+   */
+  async retry<T>(
+    what: string,
+    attempt: (signal: AbortSignal) => Promise<T>,
+    signal: AbortSignal | undefined,
+    uploadMs = 0,
+    wait?: Wait,
+  ): Promise<T> {
+    const { clock } = this.#options;
+    const requestTimeoutMs = this.#options.requestTimeoutMs + uploadMs;
+    let waiting = wait;
+    let last: ClusterError | undefined;
+    const attempts = (within: AbortSignal): Promise<T> =>
+      retry(() => withDeadline(clock, this.attemptMsMax + uploadMs, what, within, attempt), {
+        clock,
+        signal: within,
+        backoff: this.#backoff,
+        shouldRetry: (error) => {
+          if (error instanceof FinalError) throw error.cause;
+          if (within.aborted || !isTransient(error)) return false;
+          last = error;
+          waiting ??= this.#options.waits.track(`the client is still ${what}`);
+          waiting.retrying(error);
+          return true;
+        },
+      });
+    try {
+      return await withDeadline(clock, requestTimeoutMs, what, this.#orClosed(signal), attempts);
+    } catch (error) {
+      const isOwnDeadline = error instanceof ClusterError && error.code === "REQUEST_TIMED_OUT" && error !== last;
+      // The last attempt's error is more useful than a bare timeout.
+      if (!isOwnDeadline || last === undefined) throw error;
+      throw new ClusterError(last.code, `${what}: gave up after ${requestTimeoutMs} ms: ${last.message}`, {
+        cause: last,
+        details: last.details,
+      });
+    }
+  }
+
+  /** How long one attempt may take. */
+  get attemptMsMax(): number {
+    return this.#options.requestTimeoutMs / attemptsMin;
+  }
+
+  /**
+   * Finds a live broker and sends a change once. A retry could apply it twice.
+   * @throws {ChangeError} with its `outcome`; the signal's reason.
+   */
+  async change<T>(what: string, change: BrokerCall<T>, signal?: AbortSignal): Promise<T> {
+    const { clock, requestTimeoutMs } = this.#options;
+    const untilMs = clock.monotonicMs() + requestTimeoutMs;
+    let isSent = false;
+    try {
+      const { address } = await this.#findLiveBroker(what, signal);
+      // Later lookups start at this broker, which has seen the change.
+      this.#preferred = address;
+      const make = (within: AbortSignal) =>
+        this.call(address, (connection) => {
+          isSent = true;
+          return change(connection, within);
+        });
+      return await withDeadline(clock, untilMs - clock.monotonicMs(), what, this.#orClosed(signal), make);
+    } catch (error) {
+      if (signal?.aborted || !(error instanceof ClusterError)) throw error;
+      const isInDoubt = isSent && (unknownOutcomeCodes.has(error.code) || this.#closing.signal.aborted);
+      throw new ChangeError(error.code, error.message, isInDoubt ? "unknown" : "refused", { cause: error });
+    }
+  }
+
+  /** Closes all connections and fails pending calls. */
+  async close(): Promise<void> {
+    this.#closing.abort(closedError());
+    await this.#connections.close();
+  }
+
+  #dial(address: string, isData: boolean): Connection {
+    const { dial, localCalls } = this.#options;
+    const connection = dial(address, isData);
+    if (address !== localCalls?.address) return connection;
+    return { ...connection, queues: { ...connection.queues, ...localCalls.queues } };
+  }
+
+  #findLiveBroker(
+    what: string,
+    signal: AbortSignal | undefined,
+    wait?: Wait,
+  ): Promise<BrokerResponse<ClusterDescription>> {
+    const describe: BrokerCall<ClusterDescription> = async ({ address, admin }, within) => {
+      const cluster = await admin.describeCluster(within);
+      this.updateCluster(cluster, address);
+      return cluster;
+    };
+    return this.retry(what, (within) => this.callAny(describe, within), signal, 0, wait);
+  }
+
+  /** Advertised addresses, then the bootstrap addresses in case every known broker is gone. */
+  get #addresses(): readonly string[] {
+    return [...new Set([...this.#view.addresses, ...this.#options.bootstrap])];
+  }
+
+  #inOrder(nowMs: number, recentlyTried: ReadonlySet<string>): readonly string[] {
+    const known = this.#addresses;
+    const isResponsive = (address: string) =>
+      nowMs - (this.#unresponsive.get(address) ?? Number.NEGATIVE_INFINITY) >= unresponsiveMs;
+    const untried = [this.#preferred, ...known].filter((address) => !recentlyTried.has(address));
+    const inOrder = [...new Set([...untried, ...recentlyTried])].filter((address) => known.includes(address));
+    return [...inOrder.filter(isResponsive), ...inOrder.filter((address) => !isResponsive(address))];
+  }
+
+  #orClosed(signal: AbortSignal | undefined): AbortSignal {
+    return signal === undefined ? this.#closing.signal : AbortSignal.any([signal, this.#closing.signal]);
+  }
+}
+
+/** A change that fails with one of these may still have taken effect. */
+const unknownOutcomeCodes: ReadonlySet<ErrorCode> = new Set([
+  "NETWORK_EXCEPTION",
+  "REQUEST_TIMED_OUT",
+  "UNKNOWN_SERVER_ERROR",
+]);
+
+/** Wraps an error that must not be retried, even if its code is retriable. */
+export class FinalError extends Error {
+  override readonly name = "FinalError";
+
+  constructor(cause: unknown) {
+    super("not retriable", { cause });
+  }
+}
+
+/** Whether a retry may succeed. */
+export function isTransient(error: unknown): error is ClusterError {
+  return error instanceof ClusterError && (error.retriable || isBrokerUnavailable(error));
+}
+
+export function closedError(): ClusterError {
+  return new ClusterError("INVALID_REQUEST", "the connection to the cluster is closed");
+}

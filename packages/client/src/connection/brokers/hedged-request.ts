@@ -1,0 +1,113 @@
+// Hedged requests: tries brokers in rotation without waiting for a slow one. The first response
+// wins.
+
+import { ClusterError, type ErrorCode } from "@varve/model";
+import type { Clock, Timer } from "@varve/runtime";
+import { isAccessError, TlsError } from "@varve/transport-grpc";
+import { onAbort } from "../../base/retries/on-abort.ts";
+
+/** How long to wait for a response before also trying the next broker. */
+const hedgeDelayMs = 250;
+/** The delay doubles per outstanding request up to this, to avoid flooding a slow network. */
+const hedgeDelayMsMax = 1_000;
+
+/** The broker is down, shutting down, partitioned or in another cluster. */
+const brokerUnavailableCodes: ReadonlySet<ErrorCode> = new Set([
+  "NETWORK_EXCEPTION",
+  "BROKER_NOT_AVAILABLE",
+  "NOT_CONTROLLER",
+  "REQUEST_TIMED_OUT",
+  "INCONSISTENT_CLUSTER_ID",
+]);
+
+/** Whether the same request may succeed at another broker. */
+export function isBrokerUnavailable(error: unknown): boolean {
+  return error instanceof ClusterError && brokerUnavailableCodes.has(error.code);
+}
+
+function isThrottled(error: unknown): boolean {
+  return error instanceof ClusterError && error.code === "THROTTLING_QUOTA_EXCEEDED";
+}
+
+export interface BrokerResponse<T> {
+  readonly value: T;
+  /** The broker that responded. */
+  readonly address: string;
+}
+
+export interface HedgeOptions<T> {
+  readonly clock: Clock;
+  /** Tried in this order. Must not be empty. */
+  readonly addresses: readonly string[];
+  /** Must be safe to repeat. Its signal aborts when another broker responds. */
+  readonly send: (address: string, signal: AbortSignal) => Promise<T>;
+  /**
+   * What to throw if some brokers are unavailable and the others fail TLS. A client that has never
+   * connected is probably misconfigured, while any other should wait for the outage to end.
+   */
+  readonly prefersTlsError: boolean;
+  /** Called for a broker that failed, or did not respond within the hedge delay. */
+  readonly onUnresponsive: (address: string) => void;
+}
+
+/**
+ * @throws at once, an error that any broker would return; the last error if all brokers fail; the
+ * signal's reason.
+ */
+export function hedgedRequest<T>(
+  { clock, addresses, send, prefersTlsError, onUnresponsive }: HedgeOptions<T>,
+  signal: AbortSignal,
+): Promise<BrokerResponse<T>> {
+  return new Promise((resolve, reject) => {
+    // Each attempt has its own signal, because Node 20 warns of more than ten listeners on one.
+    const attempts: AbortController[] = [];
+    let isSettled = false;
+    let inFlight = 0;
+    let failure: unknown;
+    const deniedBy = new Set<string>();
+    let hedgeTimer: Timer | undefined;
+    const settle = (complete: () => void) => {
+      if (isSettled) return;
+      isSettled = true;
+      hedgeTimer?.cancel();
+      stopListening();
+      complete();
+      const reason = signal.aborted
+        ? signal.reason
+        : new ClusterError("INVALID_REQUEST", "another broker responded first");
+      for (const attempt of attempts) attempt.abort(reason);
+    };
+    const abort = () => settle(() => reject(signal.reason));
+    const sendNext = () => {
+      const address = addresses[attempts.length % addresses.length]!;
+      const attempt = new AbortController();
+      attempts.push(attempt);
+      inFlight += 1;
+      hedgeTimer?.cancel();
+      hedgeTimer = clock.setTimer(Math.min(hedgeDelayMsMax, hedgeDelayMs * 2 ** (inFlight - 1)), () => {
+        onUnresponsive(address);
+        sendNext();
+      });
+      send(address, attempt.signal).then(
+        (value) => settle(() => resolve({ value, address })),
+        (error: unknown) => {
+          if (isSettled) return;
+          inFlight -= 1;
+          const isTls = error instanceof TlsError;
+          if (!isBrokerUnavailable(error) && !isThrottled(error) && !isTls) return settle(() => reject(error));
+          if (failure === undefined || isTls === prefersTlsError || isTls === failure instanceof TlsError)
+            failure = error;
+          if (isAccessError(error)) deniedBy.add(address);
+          if (addresses.every((other) => deniedBy.has(other))) return settle(() => reject(error));
+          onUnresponsive(address);
+          // After the first pass, only the hedge timer sends further requests.
+          if (attempts.length < addresses.length) sendNext();
+          else if (inFlight === 0) settle(() => reject(failure));
+        },
+      );
+    };
+    const stopListening = onAbort(signal, abort);
+    if (signal.aborted) return abort();
+    sendNext();
+  });
+}

@@ -1,0 +1,86 @@
+// State shared by the producers, consumers and admin client of one `Varve`.
+
+import type { Hashing, Ports } from "@varve/runtime";
+import type { WaitWarnings } from "../base/retries/wait-warnings.ts";
+import type { ClientLog, LogFields } from "../base/telemetry/client-log.ts";
+import type { Tracing } from "../base/telemetry/tracing.ts";
+import type { Brokers, BrokersOptions } from "./brokers/brokers.ts";
+import type { CoordinatorCalls } from "./brokers/coordinator-calls.ts";
+import type { MetadataCache } from "./metadata/metadata-cache.ts";
+
+/** A client's I/O. If these are supplied, no Node module is loaded. */
+export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compression"> & {
+  /** Needed for SCRAM logins, and to set passwords. */
+  readonly hashing?: Hashing | undefined;
+  readonly heap?: Heap | undefined;
+  /** Returns what the application has registered through `@opentelemetry/api`. Needed for tracing. */
+  readonly openTelemetry?: (() => object | undefined) | undefined;
+  /**
+   * For a client inside a broker's process.
+   * @internal
+   */
+  readonly localCalls?: BrokersOptions["localCalls"];
+};
+
+export interface Heap {
+  /** Learns the size of each consumed batch and of all fetched ones, so that it can help the garbage collector. */
+  consumed(bytes: number, aliveBytes: number): void;
+  /** Called for a buffer that several records share: transferring it to a worker would empty them all. */
+  readonly preventTransfer: (bytes: Uint8Array) => void;
+}
+
+/** The calls and objects whose options are checked, as warnings name them. */
+export type OptionPlace =
+  | "connect"
+  | "tls"
+  | "auth"
+  | "producer"
+  | "send"
+  | "producer.send"
+  | "record"
+  | "jobOptions"
+  | "reply"
+  | "consume"
+  | "assignment"
+  | "group consume"
+  | "run"
+  | "retry"
+  | "work"
+  | "work retry"
+  | "serve"
+  | "request"
+  | "result"
+  | "delayed"
+  | "transaction"
+  | "pipeline"
+  | "createTopic"
+  | "alterConfigs"
+  | "deleteRecords"
+  | "balance"
+  | "admin";
+
+export interface OptionChecker {
+  /** Warns of options that the SDK ignores. */
+  check(place: OptionPlace, given: object | undefined): void;
+  /** Warns of a likely mistake in an option, once per text. */
+  warnOnce(message: string): void;
+}
+
+export interface ClientContext {
+  readonly ports: ClientPorts;
+  readonly brokers: Brokers;
+  readonly coordinators: CoordinatorCalls;
+  readonly metadata: MetadataCache;
+  readonly unknownOptions: OptionChecker;
+  /** See `ClientLog.warning`. */
+  readonly warn: (message: string, fields?: Partial<LogFields>) => void;
+  readonly log: ClientLog;
+  readonly tracing: Tracing;
+  readonly waits: WaitWarnings;
+  /** Where the client runs; undefined if consumers read only from leaders. */
+  readonly rack?: string | undefined;
+  readonly requestTimeoutMs: number;
+  readonly unknownTopicMs: number;
+  readonly retryBackoffMs: number;
+  readonly retryBackoffMsMax: number;
+}

@@ -1,0 +1,205 @@
+// Splits a request by partition leader, sends the parts in parallel, retries those whose leader
+// moved, and returns the results in request order.
+
+import type { Outcome } from "@varve/api";
+import { ClusterError, type NodeId, type PartitionId } from "@varve/model";
+import { abandonable } from "../../base/retries/deadline.ts";
+import { onAbort } from "../../base/retries/on-abort.ts";
+import { silentMsMax } from "../../base/retries/retry-state.ts";
+import { FinalError } from "../brokers/brokers.ts";
+import type { Connection } from "../brokers/connections.ts";
+import type { ClientContext } from "../client-context.ts";
+import { isStaleMetadataError } from "../metadata/stale-metadata.ts";
+import type { TopicMetadata } from "../metadata/topic-metadata.ts";
+
+/** The transport's limit on entries per request. */
+export const entriesPerCallMax = 1_000;
+
+/** A partition, identified by topic name and index. */
+export interface TopicPartition {
+  readonly topic: string;
+  readonly partition: number;
+}
+
+export interface LeaderCall<Item extends TopicPartition, Entry, Value> {
+  readonly what: string;
+  /** See `Brokers.retry`. */
+  readonly uploadMs?: number;
+  readonly entryOf: (item: Item, id: PartitionId, leaderEpoch: number) => Entry;
+  /** Must be idempotent. */
+  readonly call: (
+    connection: Connection,
+    entries: readonly Entry[],
+    signal: AbortSignal,
+  ) => Promise<readonly Outcome<Value>[]>;
+}
+
+/**
+ * @returns one value per item, in order.
+ * @throws {ClusterError} the first non-retriable error; the signal's reason.
+ */
+export async function callLeaders<Item extends TopicPartition, Entry, Value>(
+  context: ClientContext,
+  operation: LeaderCall<Item, Entry, Value>,
+  items: readonly Item[],
+  signal: AbortSignal | undefined,
+): Promise<readonly Value[]> {
+  const values = new Map<Item, Value>();
+  await context.brokers.retry(
+    operation.what,
+    async (within) => {
+      const pending = items.filter((item) => !values.has(item));
+      const calls = [...(await byLeader(context, pending, within))].map(async ([leader, routed]) => {
+        for (let at = 0; at < routed.length; at += entriesPerCallMax) {
+          await callOne(context, operation, leader, routed.slice(at, at + entriesPerCallMax), values, within);
+        }
+      });
+      const failed = (await Promise.allSettled(calls)).find((outcome) => outcome.status === "rejected");
+      if (failed !== undefined) throw failed.reason;
+    },
+    signal,
+    operation.uploadMs,
+  );
+  return items.map((item) => values.get(item)!);
+}
+
+interface RoutedItem<Item> {
+  readonly item: Item;
+  readonly id: PartitionId;
+  readonly leaderEpoch: number;
+}
+
+async function byLeader<Item extends TopicPartition>(
+  context: ClientContext,
+  items: readonly Item[],
+  signal: AbortSignal,
+): Promise<ReadonlyMap<NodeId, readonly RoutedItem<Item>[]>> {
+  const routed = new Map<NodeId, RoutedItem<Item>[]>();
+  for (const item of items) {
+    const { topicId, partitions } = await knownTopic(context, item, signal);
+    const partition = partitions[item.partition]!;
+    if (partition.leader === undefined) {
+      await abandonable(context.metadata.refresh(item.topic), signal);
+      throw new ClusterError("LEADER_NOT_AVAILABLE", `${item.topic}-${item.partition} has no known leader`);
+    }
+    const entry = { item, id: { topicId, partition: item.partition }, leaderEpoch: partition.leaderEpoch };
+    const others = routed.get(partition.leader);
+    if (others === undefined) routed.set(partition.leader, [entry]);
+    else others.push(entry);
+  }
+  return routed;
+}
+
+/**
+ * Returns topic metadata that includes the partition, refreshing once if it is missing.
+ * @throws {FinalError} for UNKNOWN_TOPIC_OR_PARTITION or persistent lookup errors; the last
+ * lookup's error; the signal's reason.
+ */
+export async function knownTopic(
+  context: ClientContext,
+  item: TopicPartition,
+  signal: AbortSignal,
+): Promise<TopicMetadata> {
+  const { metadata } = context;
+  const { topic, partition } = item;
+  try {
+    const known = await metadata.resolve(topic, signal);
+    if (partition in known.partitions) return known;
+    await abandonable(metadata.refresh(topic), signal);
+    const refreshed = await metadata.resolve(topic, signal);
+    if (partition in refreshed.partitions) return refreshed;
+  } catch (error) {
+    throw signal.aborted ? error : new FinalError(error);
+  }
+  // A failed refresh does not prove that the partition is missing.
+  if (metadata.lastError !== undefined) throw metadata.lastError;
+  throw new FinalError(new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${topic} has no partition ${partition}`));
+}
+
+async function callOne<Item extends TopicPartition, Entry, Value>(
+  context: ClientContext,
+  operation: LeaderCall<Item, Entry, Value>,
+  leader: NodeId,
+  routed: readonly RoutedItem<Item>[],
+  values: Map<Item, Value>,
+  signal: AbortSignal,
+): Promise<void> {
+  const { brokers, metadata } = context;
+  const entries = routed.map(({ item, id, leaderEpoch }) => operation.entryOf(item, id, leaderEpoch));
+  let failed: ClusterError | undefined;
+  try {
+    const address = brokers.addressOf(leader);
+    if (address === undefined)
+      throw new ClusterError("LEADER_NOT_AVAILABLE", `the address of broker ${leader} is unknown`);
+    const outcomes = await whileLeaderUnchanged(context, routed, signal, (within) =>
+      brokers.call(address, (connection) => operation.call(connection, entries, within)),
+    );
+    outcomes.forEach((outcome, at) => {
+      if (outcome.kind === "ok") values.set(routed[at]!.item, outcome.value);
+      else failed ??= new ClusterError(outcome.failure.code, outcome.failure.message);
+    });
+  } catch (error) {
+    if (signal.aborted || !(error instanceof ClusterError)) throw error;
+    failed = error;
+  }
+  if (failed === undefined) return;
+  if (isStaleMetadataError(failed.code))
+    await abandonable(Promise.all(topicsOf(routed).map((topic) => metadata.refresh(topic))), signal);
+  throw failed;
+}
+
+/**
+ * Waits for a silent leader until it is replaced.
+ * @throws {ClusterError} NOT_LEADER_OR_FOLLOWER in that case.
+ */
+export async function whileLeaderUnchanged<Item extends TopicPartition, Result>(
+  context: ClientContext,
+  routed: readonly RoutedItem<Item>[],
+  signal: AbortSignal,
+  work: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  signal.throwIfAborted();
+  const within = new AbortController();
+  const failed = Promise.withResolvers<never>();
+  const fail = (reason: unknown) => {
+    failed.reject(reason);
+    within.abort(reason);
+  };
+  const abort = () => fail(signal.reason);
+  // Most calls end before this, and are spared the cost of an abort.
+  let isWatching = false;
+  const timer = context.ports.clock.setTimer(silentMsMax, () => {
+    isWatching = true;
+    untilReplaced(context, routed, within.signal).catch(fail);
+  });
+  const stopListening = onAbort(signal, abort);
+  try {
+    return await Promise.race([work(within.signal), failed.promise]);
+  } finally {
+    timer.cancel();
+    stopListening();
+    if (isWatching) within.abort(new ClusterError("NETWORK_EXCEPTION", "the call has ended"));
+  }
+}
+
+async function untilReplaced<Item extends TopicPartition>(
+  { metadata, ports: { clock } }: ClientContext,
+  routed: readonly RoutedItem<Item>[],
+  signal: AbortSignal,
+): Promise<never> {
+  const sinceMs = clock.monotonicMs() - silentMsMax;
+  for (;;) {
+    const waitedMs = clock.monotonicMs() - sinceMs;
+    await abandonable(Promise.all(topicsOf(routed).map((topic) => metadata.refresh(topic, waitedMs))), signal);
+    const moved = routed.find(({ item, leaderEpoch }) => {
+      const topic = metadata.get(item.topic);
+      return topic?.kind === "known" && topic.partitions[item.partition]?.leaderEpoch !== leaderEpoch;
+    });
+    if (moved !== undefined)
+      throw new ClusterError("NOT_LEADER_OR_FOLLOWER", `${moved.item.topic}-${moved.item.partition} has a new leader`);
+  }
+}
+
+function topicsOf(routed: readonly RoutedItem<TopicPartition>[]): readonly string[] {
+  return [...new Set(routed.map(({ item }) => item.topic))];
+}

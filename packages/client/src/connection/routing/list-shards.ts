@@ -1,0 +1,71 @@
+// Lists what the coordinators on an internal topic hold, page by page from each partition's leader.
+
+import type { Outcome } from "@varve/api";
+import { ClusterError } from "@varve/model";
+import type { Connection } from "../brokers/connections.ts";
+import type { ClientContext } from "../client-context.ts";
+import { callLeaders, type LeaderCall, type TopicPartition } from "./leader-calls.ts";
+import { describeTopics, partitionsOf } from "./partition-ranges.ts";
+
+export interface ShardListing<Item> {
+  readonly what: string;
+  /** It does not exist until its feature is first used. */
+  readonly topic: string;
+  idOf(item: Item): string;
+  page(
+    connection: Connection,
+    partition: number,
+    after: string,
+    signal: AbortSignal,
+  ): Promise<{ items: readonly Item[]; more: boolean }>;
+}
+
+/** Sorted by id. Fails instead of omitting the items of an unavailable coordinator. */
+export async function listShards<Item>(
+  context: ClientContext,
+  listing: ShardListing<Item>,
+  signal: AbortSignal | undefined,
+): Promise<readonly Item[]> {
+  const partitions = partitionsOf(await describeTopics(context, [listing.topic], "skip", signal));
+  const operation: LeaderCall<TopicPartition, number, readonly Item[]> = {
+    what: listing.what,
+    entryOf: ({ partition }) => partition,
+    async call(connection, led, within) {
+      const outcomes = [];
+      for (const partition of led) outcomes.push(await listShard(connection, listing, partition, within));
+      return outcomes;
+    },
+  };
+  return (await callLeaders(context, operation, partitions, signal))
+    .flat()
+    .sort((a, b) => (listing.idOf(a) < listing.idOf(b) ? -1 : 1));
+}
+
+async function listShard<Item>(
+  connection: Connection,
+  listing: ShardListing<Item>,
+  partition: number,
+  signal: AbortSignal,
+): Promise<Outcome<readonly Item[]>> {
+  const items: Item[] = [];
+  try {
+    for (;;) {
+      const page = await listing.page(
+        connection,
+        partition,
+        items.length === 0 ? "" : listing.idOf(items.at(-1)!),
+        signal,
+      );
+      items.push(...page.items);
+      if (!page.more || page.items.length === 0) return { kind: "ok", value: items };
+    }
+  } catch (error) {
+    if (
+      !(error instanceof ClusterError) ||
+      (error.code !== "NOT_COORDINATOR" && error.code !== "COORDINATOR_NOT_AVAILABLE")
+    )
+      throw error;
+    // This code makes `callLeaders` refresh the partition's leader.
+    return { kind: "failed", failure: { code: "NOT_LEADER_OR_FOLLOWER", message: error.message } };
+  }
+}

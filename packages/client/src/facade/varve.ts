@@ -1,0 +1,477 @@
+// The client returned by `connect`. It creates producers and consumers, and closes them with
+// itself.
+
+import type { CallOptions } from "../base/options/call-options.ts";
+import type { ConsumerRecord } from "../base/records/consumer-record.ts";
+import type { ProducerRecord } from "../base/records/producer-record.ts";
+import type { Receipt } from "../base/records/receipt.ts";
+import { abandonable } from "../base/retries/deadline.ts";
+import { closedError } from "../connection/brokers/brokers.ts";
+import type { ClientContext } from "../connection/client-context.ts";
+import type { JobOf, ReplyOf, ServeReturn, TypedJobStream, WorkReturn } from "../jobs/client-calls/inference.ts";
+import { Queues } from "../jobs/client-calls/queues.ts";
+import { decodingServer, JobDecoder } from "../jobs/client-calls/typed-handlers.ts";
+import type { JobRef } from "../jobs/handles/index.ts";
+import { JobHandle } from "../jobs/handles/job-handle.ts";
+import { JobLookups } from "../jobs/handles/job-lookups.ts";
+import { resultFormatOf, TypedJobHandle } from "../jobs/handles/typed-job-handle.ts";
+import type {
+  JobHandler,
+  JobOptions,
+  JobStream,
+  QueueRun,
+  RequestContext,
+  RequestHandler,
+  RequestOptions,
+  ServeOptions,
+  WorkOptions,
+} from "../jobs/index.ts";
+import { QueueDefinition } from "../jobs/queue-object/define-queue.ts";
+import { PendingAdds } from "../jobs/queue-object/pending-adds.ts";
+import { Queue } from "../jobs/queue-object/queue.ts";
+import type { QueueHost } from "../jobs/queue-object/queue-host.ts";
+import type { AnyJobs, JobDefinitions, QueueOptions } from "../jobs/queue-object/queue-options.ts";
+import type { Consumer } from "../log/consumer/consumer.ts";
+import type { Assignment, ConsumerOptions } from "../log/consumer/consumer-options.ts";
+import type { GroupConsumer } from "../log/group/group-consumer.ts";
+import type { GroupConsumerOptions, Subscription } from "../log/group/group-options.ts";
+import type { Member } from "../log/group/member.ts";
+import { startConsumer } from "../log/group/start-consumer.ts";
+import type { ProducerOptions, WaitOptions } from "../log/producer/producer-options.ts";
+import { startRun } from "../log/run/dispatcher.ts";
+import type { GroupRun, HandlerContext, RecordHandler, RunOptions } from "../log/run/run-options.ts";
+import type { RowOf, Table, TableOptions } from "../log/tables/open-table.ts";
+import type { Pipeline, PipelineOptions, TransactionOptions } from "../log/transaction/options.ts";
+import { attachState, type StateDefinition, type StateInputOptions } from "../log/transaction/pipeline-extension.ts";
+import { Transactions } from "../log/transaction/transactions.ts";
+import { ClientProducers, type VarveSendOptions } from "../log/typed/client-producers.ts";
+import { decodeConsumer } from "../log/typed/consumers.ts";
+import { decodingHandler, untypedPipeline } from "../log/typed/handlers.ts";
+import type {
+  IfTyped,
+  InvalidRecordOptions,
+  ProducerRecordOf,
+  RecordOf,
+  TopicRefs,
+  TypedAssignment,
+  TypedConsumer,
+  TypedGroupConsumer,
+  TypedOptions,
+  TypedPipelineOptions,
+} from "../log/typed/inference.ts";
+import type { Producer } from "../log/typed/producer.ts";
+import { SendOrder } from "../log/typed/send-order.ts";
+import { isTopic, type Topic, type TopicRef, type WithTopicRef, withTopicName } from "../log/typed/topic.ts";
+import { TopicReader, topicNames, untypedOptions } from "../log/typed/topic-reader.ts";
+import { type TypedPipelineTransaction, type TypedTransaction, typedBody } from "../log/typed/transactions.ts";
+import { Admin } from "./admin.ts";
+import { RawClient } from "./raw-client.ts";
+
+// The overloads for typed topics. Declared before the class, they are tried after its own, so a
+// compile error points at the wrong field of a value, while `Parameters` and `ReturnType` of a method
+// still give its form for topic names.
+export interface Varve {
+  /** @throws {InvalidValueError} if a value does not match the topic's schema. Then no record is sent. */
+  send<T extends TopicRef>(topic: T, record: ProducerRecordOf<T>, options?: VarveSendOptions): Promise<Receipt>;
+  send<T extends TopicRef>(
+    topic: T,
+    records: readonly ProducerRecordOf<T>[],
+    options?: VarveSendOptions,
+  ): Promise<readonly Receipt[]>;
+  send<T extends TopicRef>(
+    topic: T,
+    records: ProducerRecordOf<T> | readonly ProducerRecordOf<T>[],
+    options?: VarveSendOptions,
+  ): Promise<Receipt | readonly Receipt[]>;
+  /** @returns the record with its value encoded, to be sent to the topic's name. */
+  delayed<T extends TopicRef>(
+    topic: T,
+    record: ProducerRecordOf<T>,
+    options: JobOptions & CallOptions,
+  ): Promise<ProducerRecord>;
+  /** Reads typed topics without a group. An invalid record ends the loop, unless `onInvalid` is given. */
+  consume<const T extends TopicRefs | readonly TypedAssignment[]>(
+    what: T,
+    options?: ConsumerOptions & InvalidRecordOptions & { readonly group?: undefined },
+  ): IfTyped<T, TypedConsumer<RecordOf<T>>, Consumer>;
+  /** Reads typed topics in a group. An invalid record ends the loop, unless `onInvalid` is given. */
+  consume<const T extends TopicRefs | RegExp>(
+    topics: T,
+    options: GroupConsumerOptions & InvalidRecordOptions,
+  ): IfTyped<T, TypedGroupConsumer<RecordOf<T>>, GroupConsumer>;
+  /** An invalid record skips the handler and its retries, and goes to `deadLetter` or `onInvalid`. */
+  run<const T extends TopicRefs | RegExp>(
+    topics: T,
+    options: TypedOptions<RunOptions>,
+    handler: (record: RecordOf<T>, context: HandlerContext) => unknown,
+  ): GroupRun;
+  /** An invalid job skips the handler and its retries, and is dead-lettered. */
+  work<const T extends TopicRefs>(
+    topics: T,
+    options: TypedOptions<WorkOptions>,
+    handler: (job: JobOf<T>) => WorkReturn<T> | void | Promise<void>,
+  ): QueueRun;
+  work<const T extends TopicRefs>(
+    topics: T,
+    options: TypedOptions<WorkOptions>,
+  ): IfTyped<T, TypedJobStream<JobOf<T>>, JobStream>;
+  /** A handle whose result is validated and typed by the topic's `result` schema. */
+  job<Result>(
+    group: string,
+    ref: WithTopicRef<JobRef>,
+    topic: Topic & { readonly result: Topic<Result, unknown> },
+  ): JobHandle<Result>;
+  /** @throws {InvalidValueError} for an invalid request; {InvalidRecordError} for an invalid reply. */
+  request<T extends TopicRef>(topic: T, record: ProducerRecordOf<T>, options?: RequestOptions): Promise<ReplyOf<T>>;
+  /** With a `reply` schema, the handler returns the reply's value. An invalid request gets an error reply. */
+  serve<T extends TopicRef>(
+    topic: T,
+    handler: (request: RecordOf<T>, context: RequestContext) => ServeReturn<T>,
+    options?: TypedOptions<ServeOptions>,
+  ): QueueRun;
+  /** With `state` from `@varve/client/state`, the handler has `tx.state`. See docs/state.md. */
+  pipeline<const T extends TopicRefs, State>(
+    options: TypedPipelineOptions<T> & StateInputOptions<RecordOf<T>> & { readonly state: StateDefinition<State> },
+    handler: (record: RecordOf<T>, tx: TypedPipelineTransaction & { readonly state: State }) => unknown,
+  ): Pipeline;
+  /** An invalid record skips the handler and its retries, and goes to `deadLetter` or `onInvalid`. */
+  pipeline<const T extends TopicRefs | RegExp>(
+    options: TypedPipelineOptions<T>,
+    handler: (record: RecordOf<T>, tx: TypedPipelineTransaction) => unknown,
+  ): Pipeline;
+}
+
+/** A client of one cluster. Release it with `close` or `await using`. */
+// biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the interface only adds overloads
+export class Varve implements AsyncDisposable {
+  readonly admin: Admin;
+  /** For tools that write encoded batches. Applications use `send` or `producer`. */
+  readonly raw: RawClient;
+  readonly #context: ClientContext;
+  readonly #producers: ClientProducers;
+  readonly #consumers = new Set<Consumer>();
+  readonly #members = new Set<Member>();
+  readonly #transactions: Transactions;
+  readonly #queues: Queues;
+  readonly #order: SendOrder;
+  #jobs: JobLookups | undefined;
+  #queueHost: QueueHost | undefined;
+  readonly #definedQueues = new WeakMap<QueueDefinition, Queue>();
+  #closing: Promise<void> | undefined;
+
+  /** Made by `connect`. */
+  constructor(context: ClientContext) {
+    this.#context = context;
+    this.admin = new Admin(context);
+    this.#producers = new ClientProducers(context);
+    this.#order = new SendOrder(context);
+    this.raw = new RawClient(context);
+    this.#transactions = new Transactions(context, this.#members);
+    this.#queues = new Queues(context, (topic, record, signal) => this.send(topic, record, { signal }));
+  }
+
+  /**
+   * Sends one or more records through a shared producer. Order is preserved per partition.
+   * `JobOptions`, such as `delayMs` or `jobId`, apply to all records, or as its `jobOptions` to one.
+   * @returns a receipt for each record.
+   * @throws as `Producer.send`. For an array, the first failure; other records may still be stored.
+   */
+  send(topic: string, record: ProducerRecord, options?: VarveSendOptions): Promise<Receipt>;
+  send(topic: string, records: readonly ProducerRecord[], options?: VarveSendOptions): Promise<readonly Receipt[]>;
+  // The compiler reports a mismatch against the last overload, and this one points at the wrong field.
+  send(
+    topic: string,
+    records: ProducerRecord | readonly ProducerRecord[],
+    options?: VarveSendOptions,
+  ): Promise<Receipt | readonly Receipt[]>;
+  send(topic: TopicRef, records: unknown, options: VarveSendOptions = {}): Promise<Receipt | readonly Receipt[]> {
+    if (this.#order.isDirect(topic)) return this.#producers.send(topic, records as ProducerRecord, options);
+    return this.#order.send(topic, records, {
+      pass: (name, encoded) => this.#producers.send(name, encoded, options),
+      signal: options?.signal,
+    });
+  }
+
+  /**
+   * Returns a copy of the record with its `JobOptions` as headers, for calls without them, such as `post`.
+   *
+   * ```ts
+   * producer.post("reminders", await varve.delayed("reminders", record, { delayMs: 60_000 }));
+   * ```
+   * @throws {ClusterError} INVALID_REQUEST if the topic's retention could delete it before it is due.
+   */
+  delayed(topic: string, record: ProducerRecord, options: JobOptions & CallOptions): Promise<ProducerRecord>;
+  async delayed(topic: TopicRef, record: unknown, options: JobOptions & CallOptions): Promise<ProducerRecord> {
+    this.#context.unknownOptions.check("delayed", options);
+    return this.#order.send(topic, record, {
+      pass: (name, encoded) => this.#queues.prepare(name, encoded as ProducerRecord, options ?? {}),
+      signal: options?.signal,
+    });
+  }
+
+  /** Creates a producer with its own settings, buffer and producer id. Closing the client closes it. */
+  producer(options: ProducerOptions = {}): Producer {
+    return this.#producers.create(options);
+  }
+
+  /**
+   * Joins a consumer group and reads the partitions assigned to this member, starting at the
+   * group's committed offsets. See docs/groups.md.
+   *
+   * ```ts
+   * for await (const record of varve.consume("orders", { group: "billing" })) await bill(record);
+   * ```
+   */
+  consume(topics: Subscription, options: GroupConsumerOptions): GroupConsumer;
+  /**
+   * Reads topics or partitions without a group. Starts at once; leaving the loop closes the consumer.
+   *
+   * ```ts for await (const record of varve.consume("orders", { from: "earliest", signal }))
+   * console.log(record.offset, record.text()); ```
+   */
+  consume(what: string | readonly string[] | readonly Assignment[], options?: ConsumerOptions): Consumer;
+  consume(what: unknown, options: ConsumerOptions | GroupConsumerOptions = {}): unknown {
+    const reader = TopicReader.of(what, options);
+    const names = topicNames<Subscription | readonly Assignment[]>(what);
+    const untyped = untypedOptions<typeof options>(options, reader);
+    if (this.#closing !== undefined) throw closedError();
+    const open = { consumers: this.#consumers, members: this.#members };
+    const consumer = startConsumer(this.#context, open, names, untyped);
+    if (reader !== undefined) decodeConsumer(consumer, reader);
+    return consumer;
+  }
+
+  /**
+   * Joins a consumer group and calls `handler` for each record, with ordered concurrency, retries
+   * and an optional dead-letter topic. See docs/groups.md.
+   *
+   * ```ts
+   * await varve.run("orders", { group: "mailer", concurrency: 64, orderBy: "key" }, sendMail);
+   * ```
+   */
+  run(topics: Subscription, options: RunOptions, handler: RecordHandler): GroupRun;
+  run(topics: unknown, given: object, givenHandler: AnyHandler): GroupRun {
+    if (this.#closing !== undefined) throw closedError();
+    const reader = TopicReader.of(topics, given);
+    const [options, handler] = decodingHandler(
+      reader,
+      untypedOptions<RunOptions>(given, reader),
+      givenHandler as RecordHandler,
+      true,
+    );
+    this.#context.unknownOptions.check("run", options);
+    return startRun(this.#context, topicNames(topics), options, handler, this.#members);
+  }
+
+  /** The queue of a `defineQueue`. A client has one object per definition, so this call is cheap. */
+  queue<Jobs extends JobDefinitions>(definition: QueueDefinition<Jobs>): Queue<Jobs>;
+  /**
+   * A job queue with typed job names. It needs no topic or group. See docs/queues.md.
+   *
+   * ```ts
+   * const mail = varve.queue("mail", { jobs: { welcome: z.object({ to: z.string() }) }, retry: { attempts: 3 } });
+   * await mail.add("welcome", { to: "ada@example.com" });
+   * ```
+   * @throws {ClusterError} INVALID_CONFIG
+   */
+  queue<const Jobs extends JobDefinitions = AnyJobs>(name: string, options?: QueueOptions<Jobs>): Queue<Jobs>;
+  queue(name: string | QueueDefinition, options?: QueueOptions): Queue {
+    this.#jobs ??= new JobLookups(this.#context);
+    this.#queueHost ??= {
+      context: this.#context,
+      admin: this.admin,
+      raw: this.raw,
+      lookups: this.#jobs,
+      queues: this.#queues,
+      adds: new PendingAdds(),
+      isClosing: () => this.#closing !== undefined,
+      send: (topic, records, signal, sends) =>
+        this.#producers.send(topic, records, { signal }, sends) as Promise<readonly Receipt[]>,
+    };
+    if (!(name instanceof QueueDefinition))
+      return new Queue(this.#queueHost, new QueueDefinition(name, options === undefined ? {} : options));
+    if (options !== undefined) throw name.kinds.invalid("pass its options to defineQueue");
+    if (!this.#definedQueues.has(name)) this.#definedQueues.set(name, new Queue(this.#queueHost, name));
+    return this.#definedQueues.get(name)!;
+  }
+
+  /**
+   * Works on a topic as a queue: each record goes to one worker of the group. A handler accepts its
+   * job by returning, and has it retried by throwing. See docs/queues.md.
+   *
+   * ```ts
+   * await varve.work("mail", { group: "mailer", concurrency: 64 }, (job) => sendMail(job.json(), job.signal));
+   * ```
+   */
+  work(topics: string | readonly string[], options: WorkOptions, handler: JobHandler): QueueRun;
+  /**
+   * Iterates over a queue's jobs. The application accepts, releases or rejects each one.
+   *
+   * ```ts for await (const job of varve.work("mail", { group: "mailer" })) await
+   * sendMail(job.json()).then(() => job.accept()); ```
+   */
+  work(topics: string | readonly string[], options: WorkOptions): JobStream;
+  work(topics: unknown, given: object, givenHandler?: AnyHandler): unknown {
+    if (this.#closing !== undefined) throw closedError();
+    const reader = TopicReader.of(topics, given);
+    const options = untypedOptions<WorkOptions>(given, reader);
+    this.#context.unknownOptions.check("work", options);
+    this.#context.unknownOptions.check("work retry", options?.retry);
+    const decoder = reader && new JobDecoder(reader, options, this.#context);
+    const handler = givenHandler as JobHandler | undefined;
+    const started = this.#queues.work(topicNames(topics), options, decoder?.wrapHandler(handler) ?? handler);
+    return decoder === undefined || started instanceof Promise ? started : decoder.wrapStream(started as JobStream);
+  }
+
+  /**
+   * One job of a queue, by its id, the receipt of its send or its position. See docs/jobs.md.
+   *
+   * ```ts
+   * const receipt = await varve.send("reports", { value: "2026" }, { keepResult: true });
+   * const url = await varve.job<string>("reporter", receipt).result({ timeoutMs: 60_000 });
+   * ```
+   */
+  job<Result = unknown>(group: string, ref: WithTopicRef<JobRef>): JobHandle<Result>;
+  job(group: string, given: WithTopicRef<JobRef>, topic?: Topic): JobHandle {
+    const ref = withTopicName<JobRef>(given);
+    this.#jobs ??= new JobLookups(this.#context);
+    return topic === undefined
+      ? new JobHandle(this.#jobs, group, ref)
+      : new TypedJobHandle(this.#jobs, group, ref, resultFormatOf(topic));
+  }
+
+  /**
+   * Sends a request to the servers of `topic`, and returns the first reply. See docs/jobs.md.
+   * @throws {RemoteError} if the handler threw; {ClusterError} REQUEST_TIMED_OUT, after which the
+   * handler may have run; the errors of `send`; the signal's reason.
+   */
+  request(topic: string, record: ProducerRecord, options?: RequestOptions): Promise<ConsumerRecord>;
+  async request(topic: TopicRef, record: unknown, options: RequestOptions = {}): Promise<unknown> {
+    this.#context.unknownOptions.check("request", options);
+    const reply = await this.#order.send(topic, record, {
+      pass: (name, encoded) => this.#queues.requester.request(name, encoded as ProducerRecord, options),
+      signal: options?.signal,
+    });
+    return isTopic(topic) && topic.reply !== undefined ? topic.reply.decode(reply) : reply;
+  }
+
+  /**
+   * Responds to the requests in `topic` with what `handler` returns. Each request goes to one server.
+   *
+   * ```ts
+   * await varve.serve("prices", (request) => String(priceOf(request.text())));
+   * ```
+   */
+  serve(topic: string, handler: RequestHandler, options?: ServeOptions): QueueRun;
+  serve(topic: TopicRef, handler: AnyHandler, given: object = {}): QueueRun {
+    if (this.#closing !== undefined) throw closedError();
+    const reader = TopicReader.of(topic, given);
+    const options = untypedOptions<ServeOptions>(given, reader);
+    this.#context.unknownOptions.check("serve", options);
+    this.#context.unknownOptions.check("work retry", options.retry);
+    return this.#queues.serve(topicNames(topic), decodingServer(reader, handler as RequestHandler), options);
+  }
+
+  /**
+   * Runs `body` in a transaction, which commits when it returns and aborts when it throws. See
+   * docs/transactions.md.
+   *
+   * ```ts
+   * await varve.transaction(async (tx) => {
+   *   await tx.send("debits", debit);
+   *   await tx.send("credits", credit);
+   * });
+   * ```
+   * @throws {CommitUnknownError} if the transaction may have committed. After any other error it has not.
+   */
+  async transaction<T>(body: (tx: TypedTransaction) => T | Promise<T>, options: TransactionOptions = {}): Promise<T> {
+    this.#context.unknownOptions.check("transaction", options);
+    return this.#transactions.run(typedBody(this.#context, body), options);
+  }
+
+  /**
+   * Consumes, transforms and produces exactly once: what `handler` sends commits together with the
+   * input's offsets. See docs/transactions.md.
+   *
+   * ```ts
+   * await varve.pipeline({ id: "billing", topics: "orders" }, (order, tx) => tx.send("invoices", invoiceOf(order)));
+   * ```
+   */
+  pipeline(
+    options: PipelineOptions,
+    handler: (record: ConsumerRecord, tx: TypedPipelineTransaction) => unknown,
+  ): Pipeline;
+  pipeline(given: object, givenHandler: AnyHandler): Pipeline {
+    if (this.#closing !== undefined) throw closedError();
+    const [options, handler, extension] =
+      attachState(this.#context, given, givenHandler) ?? untypedPipeline(this.#context, given, givenHandler);
+    this.#context.unknownOptions.check("pipeline", options);
+    return this.#transactions.pipeline(options, handler, extension);
+  }
+
+  /**
+   * A live view of a compacted topic, in memory. Resolves when it has caught up. See docs/state.md.
+   *
+   * ```ts
+   * await using prices = await varve.table(pricesTopic);
+   * console.log(prices.get("tea"));
+   * ```
+   */
+  async table<T extends TopicRef>(topic: T, options: TableOptions = {}): Promise<Table<RowOf<T>>> {
+    const { openTable } = await import("../log/tables/open-table.ts");
+    return openTable(this, this.#context, topic, options);
+  }
+
+  /**
+   * Calls `handler` in a span that continues the record's trace, for loops over `consume` or `work`.
+   * Without tracing it only calls it. See docs/observability.md.
+   */
+  async trace<T>(
+    record: Omit<ConsumerRecord, "value">,
+    handler: () => T,
+    options: { readonly group?: string } = {},
+  ): Promise<Awaited<T>> {
+    this.#context.tracing.refresh();
+    return await this.#context.tracing.handle(handler, record as ConsumerRecord, options.group, undefined);
+  }
+
+  /**
+   * Closes consumers and workers, flushes producers and disconnects. Aborting the signal fails unacknowledged
+   * records.
+   */
+  close(options: WaitOptions = {}): Promise<void> {
+    this.#closing ??= this.#close(options);
+    return this.#closing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close(options: WaitOptions): Promise<void> {
+    for (const consumer of [...this.#consumers]) consumer.close();
+    // Handlers that are finishing may still send.
+    if (this.#members.size + this.#queues.workers.size > 0) await this.#closeMembers(options.signal);
+    if (this.#queueHost !== undefined) await abandonable(this.#queueHost.adds.drain(), options.signal).catch(() => {});
+    if (this.#order.waiting > 0)
+      await this.#order.passed(options.signal).catch(() => this.#order.abandon(closedError()));
+    this.#queues.requester.close();
+    await this.#transactions.close(options);
+    const ended = await this.#producers.close(options);
+    await this.#context.brokers.close();
+    for (const outcome of ended) if (outcome.status === "rejected") throw outcome.reason;
+  }
+
+  /** A member reports its own failure, through its loop or its run. */
+  async #closeMembers(signal: AbortSignal | undefined): Promise<void> {
+    const members = [...this.#members, ...this.#queues.workers];
+    for (const member of members) member.close();
+    try {
+      await abandonable(Promise.allSettled(members.map(({ closed }) => closed)), signal);
+    } catch (reason) {
+      for (const member of members) member.abandon(reason);
+    }
+  }
+}
+
+type AnyHandler = (record: never, context: never) => unknown;

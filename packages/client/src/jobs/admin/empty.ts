@@ -1,0 +1,42 @@
+// Empties a queue for good. A purge alone leaves the records, which a new queue of the same name would run again.
+
+import { ClusterError, offsetZero } from "@varve/model";
+import type { CallOptions } from "../../base/options/call-options.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { deleteRecords } from "../../log/admin/delete-records.ts";
+import { queueOwner } from "../dead-letters/dead-letter-owner.ts";
+import { discard } from "../dead-letters/redrive.ts";
+import { deadLetterTopicKey, describeQueue, ownTopicKey } from "../queue-state/describe.ts";
+import { purge } from "./purge.ts";
+
+export interface EmptyOptions extends CallOptions {
+  /** Allows topics that no queue object has created for this queue. Their other readers lose the records too. */
+  readonly force?: boolean | undefined;
+}
+
+export async function empty(context: ClientContext, groupId: string, { force, signal }: EmptyOptions): Promise<void> {
+  const queue = await describeQueue(context, groupId, signal);
+  if (force !== true && queue.partitions.some(({ topicId }) => topicId !== queue.config[ownTopicKey])) {
+    const problem = `queue ${groupId} may share its topics, and emptying it deletes their records for every reader`;
+    throw new ClusterError("INVALID_REQUEST", `${problem}; pass force (--force) if that is intended, or purge it`);
+  }
+  // These change nothing, so that a missing permission does not leave the queue half emptied.
+  const hasLetters = Boolean(queue.config[deadLetterTopicKey]);
+  for (const noLetters of hasLetters ? [{ dryRun: true, limit: 1 }, { letters: [] }] : [])
+    await discard(context, queueOwner(queue), { ...noLetters, signal });
+  for (const topic of new Set(queue.partitions.map((each) => each.topic)))
+    await deleteRecords(context, topic, [{ partition: 0, before: offsetZero }], { signal });
+  // Only a purge by states stops the running jobs at once. The waiting ones go first, or workers would start them.
+  for (const states of [
+    ["ready", "delayed"],
+    ["ready", "delayed", "locked"],
+  ] as const)
+    await purge(context, groupId, { states, signal });
+  // The purge comes first, or the queue would report its deleted jobs as lost.
+  const purged = await purge(context, groupId, { signal });
+  for (const [topic, partitions] of Map.groupBy(purged, (each) => each.topic)) {
+    const records = partitions.map(({ partition, startOffset }) => ({ partition, before: startOffset }));
+    await deleteRecords(context, topic, records, { signal });
+  }
+  if (hasLetters) await discard(context, queueOwner(queue), { signal });
+}

@@ -1,0 +1,34 @@
+// One job as an operator sees it: its status, and its record or its dead letter.
+
+import { toFailure } from "@varve/model";
+import type { DeadLetterOptions } from "../dead-letters/dead-letter-owner.ts";
+import { findJob } from "../handles/job-actions.ts";
+import { JobHandle } from "../handles/job-handle.ts";
+import type { JobLookups } from "../handles/job-lookups.ts";
+import { type JobRef, type JobStatus, withLetter } from "../handles/job-status.ts";
+import type { PeekedJob } from "../listing/peek.ts";
+
+export interface JobDetails extends JobStatus {
+  /** While the job is unfinished or an outstanding dead letter, and the caller may read it. */
+  readonly job: PeekedJob | undefined;
+}
+
+/** In the other states a job has no dead letter, which would take a pass over their topic to find. */
+const mayHaveLetter: readonly JobStatus["state"][] = ["deadLettered", "expired", "finished", "unknown"];
+
+export async function describeJob(
+  lookups: JobLookups,
+  groupId: string,
+  ref: JobRef,
+  options: DeadLetterOptions,
+): Promise<JobDetails> {
+  const { status, target } = await JobHandle.locate(new JobHandle(lookups, groupId, ref), options.signal);
+  if (target === undefined || (status.isFinished && !mayHaveLetter.includes(status.state)))
+    return { ...status, job: undefined };
+  const job = await findJob(lookups.context, groupId, target, options).catch((error: unknown) => {
+    if (status.state === "unknown" || !toFailure(error).code.endsWith("_AUTHORIZATION_FAILED")) throw error;
+    return undefined;
+  });
+  if (job?.state !== "dead-lettered" || status.state === "expired") return { ...status, job };
+  return { ...withLetter(status, job), job };
+}

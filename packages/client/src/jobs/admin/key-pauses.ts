@@ -1,0 +1,66 @@
+// Pauses and resumes the jobs of one key.
+
+import { ClusterError, jobDelayMsMax, parsePausedKeys } from "@varve/model";
+import { describeValue } from "../../base/errors/describe-value.ts";
+import type { CallOptions } from "../../base/options/call-options.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { checkNames } from "../schedules/definition.ts";
+import { explainOlderBroker } from "../settings/group-settings.ts";
+
+export interface PauseKeyOptions extends CallOptions {
+  /** The pause ends by itself after this long, up to 366 days. Default: when the key is resumed. */
+  readonly delayMs?: number | undefined;
+}
+
+export interface PausedKey {
+  readonly key: string;
+  /** When the pause ends, in Unix milliseconds. Undefined if it lasts until the key is resumed. */
+  readonly untilMs: number | undefined;
+}
+
+/** The duration of a pause as a request has it, where 0 would resume the key. @throws {ClusterError} INVALID_CONFIG */
+export function pauseMsOf(options: PauseKeyOptions): number | undefined {
+  checkNames("pauseKey", options, ["delayMs", "signal"]);
+  const { delayMs } = options;
+  if (delayMs === undefined) return undefined;
+  if (typeof delayMs === "number" && delayMs >= 0 && delayMs <= jobDelayMsMax) return Math.max(1, Math.ceil(delayMs));
+  throw new ClusterError(
+    "INVALID_CONFIG",
+    `delayMs is ${describeValue(delayMs)}; it must be from 0 to ${jobDelayMsMax}`,
+  );
+}
+
+/** Pauses a key for `pauseMs`, or without end. 0 resumes it. */
+export async function setKeyPause(
+  { brokers }: ClientContext,
+  groupId: string,
+  pauseKey: string,
+  pauseMs: number | undefined,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  if (typeof pauseKey !== "string" || !pauseKey.isWellFormed())
+    throw new ClusterError("INVALID_CONFIG", `the key is ${describeValue(pauseKey)}; it must be a string`);
+  // An older node would ignore the new fields, but rejects this setting.
+  const change = {
+    groupId,
+    set: new Map([["share.paused.keys", ""]]),
+    unset: [],
+    validateOnly: false,
+    pauseKey,
+    pauseMs,
+  };
+  await brokers
+    .change(
+      `${pauseMs === 0 ? "resuming" : "pausing"} a key of queue ${groupId}`,
+      ({ queues }, within) => queues.alterQueueConfig(change, within),
+      signal,
+    )
+    .catch((error: unknown) => Promise.reject(explainOlderBroker(error)));
+}
+
+/** The keys that a queue with these settings has paused at `nowMs`. */
+export function pausedKeysOf(config: Readonly<Record<string, string>>, nowMs: number): PausedKey[] {
+  return [...parsePausedKeys(config["share.paused.keys"] ?? "")]
+    .filter(([, untilMs]) => untilMs > nowMs)
+    .map(([key, untilMs]) => ({ key, untilMs: Number.isFinite(untilMs) ? untilMs : undefined }));
+}

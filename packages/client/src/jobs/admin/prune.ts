@@ -1,0 +1,95 @@
+// Deletes unused queues in bulk, with the dead-letter topics that were created for them and hold nothing.
+
+import { toFailure } from "@varve/model";
+import { inParallel } from "../../base/async/in-parallel.ts";
+import type { CallOptions } from "../../base/options/call-options.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { describeTopics, partitionsOf, rangesOf } from "../../connection/routing/partition-ranges.ts";
+import { deadLetterTopicKey, describeQueue, type QueueState } from "../queue-state/describe.ts";
+import { gatewaysUsing } from "../queue-state/gateway-queues.ts";
+
+export interface PruneOptions extends CallOptions {
+  /** Only queues whose id starts with it. */
+  readonly prefix?: string | undefined;
+  /** Only queues that no worker has asked for jobs for this long. Default one day. */
+  readonly idleMs?: number | undefined;
+  /** Also queues that have unfinished jobs. */
+  readonly withJobs?: boolean | undefined;
+  /** Only lists them. */
+  readonly dryRun?: boolean | undefined;
+}
+
+export interface PrunedQueue {
+  readonly groupId: string;
+  /** Its unfinished jobs. */
+  readonly depth: number;
+  /** Deleted with the queue. Undefined if the topic has records, another name than `dlq.<group>`, or other users. */
+  readonly deadLetterTopic: string | undefined;
+}
+
+export interface PruneTargets {
+  readonly groupIds: readonly string[];
+  deleteQueue(groupId: string): Promise<void>;
+  deleteTopic(name: string): Promise<unknown>;
+}
+
+export async function prune(
+  context: ClientContext,
+  targets: PruneTargets,
+  options: PruneOptions & { idleMs: number },
+): Promise<PrunedQueue[]> {
+  const { prefix = "", dryRun = false, signal } = options;
+  const queues = await inParallel(targets.groupIds, (groupId) =>
+    unlessChanged(describeQueue(context, groupId, signal)),
+  );
+  const topicUsers = Map.groupBy(queues.flatMap(topicsOf), (name) => name);
+  const idle = queues.filter((queue) => queue.groupId.startsWith(prefix) && isUnused(queue, options));
+  // A gateway's queue would get its group back, and with it the jobs that it has finished.
+  const gateways = await gatewaysUsing(context, idle, signal);
+  const unused = idle.filter(({ groupId }) => gateways.get(groupId) === undefined);
+  return inParallel(unused, async (queue) => {
+    const { groupId } = queue;
+    const name = `dlq.${groupId}`;
+    const isOwn = queue.config[deadLetterTopicKey] === name && topicUsers.get(name)?.length === 1;
+    if (!dryRun && (await unlessChanged(targets.deleteQueue(groupId).then(() => true))) === undefined) return undefined;
+    // Checked after the deletion, when no further dead letter can arrive.
+    const deadLetterTopic = isOwn && (await isEmpty(context, name, signal)) ? name : undefined;
+    if (!dryRun && deadLetterTopic !== undefined) await targets.deleteTopic(name);
+    return { groupId, depth: depthOf(queue), deadLetterTopic };
+  });
+}
+
+/** A queue that reads no topic has no idle time, and may have been prepared for its workers. It takes `idleMs` 0. */
+function isUnused(queue: QueueState, { idleMs, withJobs }: PruneOptions & { idleMs: number }): boolean {
+  const { members, partitions } = queue;
+  const isIdle = partitions.every(
+    ({ status, error }) => error === undefined && (status === undefined || status.idleMs >= idleMs),
+  );
+  return (
+    members.length === 0 &&
+    (partitions.length > 0 || idleMs === 0) &&
+    isIdle &&
+    (withJobs === true || depthOf(queue) === 0)
+  );
+}
+
+function depthOf({ partitions }: QueueState): number {
+  return partitions.reduce((sum, { status }) => sum + (status?.depth ?? 0), 0);
+}
+
+function topicsOf({ config, partitions }: QueueState): string[] {
+  return [...new Set([config[deadLetterTopicKey] ?? "", ...partitions.map(({ topic }) => topic)])];
+}
+
+async function isEmpty(context: ClientContext, name: string, signal: AbortSignal | undefined): Promise<boolean> {
+  const ranges = await rangesOf(context, partitionsOf(await describeTopics(context, [name], "skip", signal)), signal);
+  return ranges.length > 0 && ranges.every(({ start, end }) => start === end);
+}
+
+/** Undefined if the queue is gone, or a worker has joined it. */
+function unlessChanged<T>(call: Promise<T>): Promise<T | undefined> {
+  return call.catch((error: unknown) => {
+    if (!["GROUP_ID_NOT_FOUND", "NON_EMPTY_GROUP"].includes(toFailure(error).code)) throw error;
+    return undefined;
+  });
+}

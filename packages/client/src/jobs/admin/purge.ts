@@ -1,0 +1,86 @@
+// Drops a queue's unfinished jobs: all at once, or those in some states step by step.
+
+import type { JobState } from "@varve/api";
+import type { Offset } from "@varve/model";
+import { inParallel } from "../../base/async/in-parallel.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
+import { ignoreMissingGroup } from "../../log/group-admin/queries.ts";
+import { describeQueue, partitionsIn, type QueuePartition, type QueueScope } from "../queue-state/describe.ts";
+import { callQueueLeader } from "../queue-state/leader-call.ts";
+
+export interface PurgeOptions extends QueueScope {
+  /** Only the jobs in these states. "ready" includes the blocked ones. Default: all. */
+  readonly states?: readonly JobState[] | undefined;
+}
+
+export interface PurgedPartition extends TopicPartition {
+  /** Where the group continues. */
+  readonly startOffset: Offset;
+  /** With `states`, how many jobs were dropped. */
+  readonly purged?: number;
+}
+
+const parallelResetsMax = 16;
+
+export async function purge(
+  context: ClientContext,
+  groupId: string,
+  options: PurgeOptions,
+): Promise<PurgedPartition[]> {
+  const { states, signal } = options;
+  const describe = async () => partitionsIn(await describeQueue(context, groupId, signal), options);
+  const partitions = await describe();
+  if (states === undefined) return reset(context, groupId, partitions, signal);
+  const counts = new Map(
+    await inParallel(partitions, async (each) => {
+      const purged = await purgeStates(context, groupId, each, states, signal).catch(ignoreMissingGroup);
+      return [`${each.topic} ${each.partition}`, purged] as const;
+    }),
+  );
+  return (await describe()).map(({ topic, partition, status }) => ({
+    topic,
+    partition,
+    startOffset: status?.startOffset ?? (0 as Offset),
+    purged: counts.get(`${topic} ${partition}`) ?? 0,
+  }));
+}
+
+async function reset(
+  { brokers }: ClientContext,
+  groupId: string,
+  partitions: readonly QueuePartition[],
+  signal: AbortSignal | undefined,
+): Promise<PurgedPartition[]> {
+  const purged: PurgedPartition[] = [];
+  for (let at = 0; at < partitions.length; at += parallelResetsMax) {
+    const some = partitions.slice(at, at + parallelResetsMax);
+    const offsets = await brokers.change(
+      `purging queue ${groupId}`,
+      ({ queues }, within) =>
+        Promise.all(some.map((id) => queues.resetQueue(groupId, id, "latest", undefined, within))),
+      signal,
+    );
+    purged.push(...some.map(({ topic, partition }, index) => ({ topic, partition, startOffset: offsets[index]! })));
+  }
+  return purged;
+}
+
+async function purgeStates(
+  context: ClientContext,
+  groupId: string,
+  partition: TopicPartition,
+  states: readonly JobState[],
+  signal: AbortSignal | undefined,
+): Promise<number> {
+  let purged = 0;
+  let beforeOffset: Offset | undefined;
+  for (;;) {
+    const step = await callQueueLeader(context, partition, `purging queue ${groupId}`, signal, (queues, id, within) =>
+      queues.purgeJobs({ groupId, id, states, beforeOffset }, within),
+    );
+    purged += step.purged;
+    beforeOffset = step.beforeOffset;
+    if (!step.more) return purged;
+  }
+}

@@ -1,0 +1,415 @@
+// `varve.admin.queues`: inspects, configures, pauses, redrives, purges and deletes queues.
+
+import type { JobState, QueueSummary } from "@varve/api";
+import { ClusterError, deadLetterTopicConfig, toFailure, validateGroupId } from "@varve/model";
+import { inParallel } from "../../base/async/in-parallel.ts";
+import { describeValue } from "../../base/errors/describe-value.ts";
+import type { CallOptions } from "../../base/options/call-options.ts";
+import { withDefaults } from "../../base/options/options.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { describeTopics } from "../../connection/routing/partition-ranges.ts";
+import type { ChangeOptions, ConfigChanges } from "../../log/admin/admin-options.ts";
+import { fetchOffsets, listGroups } from "../../log/group-admin/queries.ts";
+import type { TopicSpec } from "../../log/topic-setup/topic-spec.ts";
+import type { TopicRefs } from "../../log/typed/inference.ts";
+import { type WithTopicRef, type WithTopicRefs, withTopicName, withTopicNames } from "../../log/typed/topic.ts";
+import { topicNames } from "../../log/typed/topic-reader.ts";
+import type { DeadLetterCount } from "../dead-letters/dead-letter-counts.ts";
+import { type DeadLetterOptions, findOwner } from "../dead-letters/dead-letter-owner.ts";
+import {
+  type DiscardOptions,
+  type DiscardResult,
+  discard,
+  type LetterPosition,
+  type RedriveOptions,
+  type RedriveResult,
+  redrive,
+} from "../dead-letters/redrive.ts";
+import { JobLookups } from "../handles/job-lookups.ts";
+import type { JobRef } from "../handles/job-status.ts";
+import { type FinishedJob, listFinished } from "../listing/finished.ts";
+import { type DeadLetterErrors, groupByError } from "../listing/letter-errors.ts";
+import { Overviews, type QueueOverview } from "../listing/overview.ts";
+import {
+  type JobList,
+  jobStates,
+  type ListDeadLettersOptions,
+  type ListJobsOptions,
+  listDeadLetters,
+  listJobs,
+  type PageOptions,
+  type PeekedJob,
+  type PeekOptions,
+  peekedJobsMax,
+} from "../listing/peek.ts";
+import {
+  deadLetterTopicKey,
+  describeQueue,
+  partitionsIn,
+  type QueueScope,
+  type QueueState,
+} from "../queue-state/describe.ts";
+import { gatewaysUsing, type QueueGateway, requireDeletable } from "../queue-state/gateway-queues.ts";
+import { explainOlderBroker } from "../settings/group-settings.ts";
+import { rateLimitSettings } from "../settings/option-settings.ts";
+import type { RateLimit } from "../settings/work-options.ts";
+import { type CreateQueueOptions, createQueue } from "./create.ts";
+import { type EmptyOptions, empty } from "./empty.ts";
+import { describeFlow, type FlowStatus } from "./flow.ts";
+import { describeJob, type JobDetails } from "./job-details.ts";
+import { type PauseKeyOptions, pauseMsOf, setKeyPause } from "./key-pauses.ts";
+import { type PrunedQueue, type PruneOptions, prune } from "./prune.ts";
+import { type PurgedPartition, type PurgeOptions, purge } from "./purge.ts";
+
+export interface QueueDetails extends QueueState, QueueOverview {}
+
+export interface ListQueuesOptions extends CallOptions {
+  /** Adds each queue's `QueueOverview`, unless the caller may not see it or the list has taken 10 s. */
+  readonly counts?: boolean | undefined;
+}
+
+export interface ListedQueue extends QueueSummary, Partial<QueueOverview> {}
+
+const pageOptions = ["limit", "maxBytes", "after", "topics", "partitions"] as const;
+const peekBounds = {
+  limit: { default: 10, min: 1, max: peekedJobsMax, about: "Jobs to return." },
+  maxBytes: {
+    default: Number.MAX_SAFE_INTEGER,
+    min: 1,
+    max: Number.MAX_SAFE_INTEGER,
+    about: "Bytes of jobs to return.",
+  },
+};
+const redriveBounds = {
+  limit: { default: Number.MAX_SAFE_INTEGER, min: 1, max: Number.MAX_SAFE_INTEGER, about: "Jobs to put back." },
+};
+const pruneBounds = {
+  idleMs: {
+    default: 86_400_000,
+    min: 0,
+    max: Number.MAX_SAFE_INTEGER,
+    about: "How long a queue must have been unused.",
+  },
+};
+
+/** What `Admin` provides for dead-letter topics. */
+interface TopicAdmin {
+  createTopic(spec: TopicSpec, options: CallOptions): Promise<unknown>;
+  deleteTopic(name: string, options: CallOptions): Promise<unknown>;
+}
+
+/**
+ * A queue is a share group, named by its group id. Calls about an unknown one throw GROUP_ID_NOT_FOUND,
+ * except `config` and `configure`. A change is sent once; its `ChangeError` says whether it may have applied.
+ */
+export class QueueAdmin {
+  readonly #context: ClientContext;
+  readonly #topics: TopicAdmin;
+  readonly #overviews: Overviews;
+  #jobs: JobLookups | undefined;
+
+  constructor(context: ClientContext, topics: TopicAdmin) {
+    this.#topics = topics;
+    this.#context = context;
+    this.#overviews = new Overviews(context);
+  }
+
+  /** All queues, sorted by id. */
+  async list({ counts = false, signal }: ListQueuesOptions = {}): Promise<readonly ListedQueue[]> {
+    const listed: QueueSummary[] = [];
+    for (let more = true; more; ) {
+      const after = listed.at(-1)?.groupId ?? "";
+      const page = await this.#context.brokers.lookUp(
+        "listing queues",
+        ({ queues }, within) => queues.listQueues(after, within),
+        signal,
+      );
+      listed.push(...page.queues);
+      more = page.more && page.queues.length > 0;
+    }
+    return counts ? this.#overviews.addTo(listed, signal) : listed;
+  }
+
+  /** Settings, workers, and the counts of the partitions in the scope. The count of dead letters ignores the scope. */
+  async describe(groupId: string, options: WithTopicRefs<QueueScope> = {}): Promise<QueueDetails> {
+    const queue = await describeQueue(this.#context, groupId, options.signal);
+    const scoped = { ...queue, partitions: partitionsIn(queue, withTopicNames<QueueScope>(options)) };
+    return { ...scoped, ...(await this.#overviews.of(scoped, options.signal)) };
+  }
+
+  /**
+   * Does what a queue's first worker does, without taking a job: stores the settings, and fixes where
+   * the queue starts in each topic. From then on retention keeps its jobs. It may be repeated.
+   */
+  async create(
+    groupId: string,
+    options: Omit<CreateQueueOptions, "topics"> & { readonly topics: TopicRefs },
+  ): Promise<void> {
+    validateGroupId(groupId);
+    const { topics, ...shared } = options ?? {};
+    this.#context.unknownOptions.check("work", shared);
+    await createQueue(this.#context, groupId, { ...shared, topics: topicNames(topics) });
+  }
+
+  /** No worker gets a job until `resume`. Running jobs finish, and prefetched ones may start within 250 ms. */
+  pause(groupId: string, options: CallOptions = {}): Promise<void> {
+    return this.#configureKnown(groupId, { set: { "share.paused": "true" } }, options);
+  }
+
+  resume(groupId: string, options: CallOptions = {}): Promise<void> {
+    return this.#configureKnown(groupId, { unset: ["share.paused"] }, options);
+  }
+
+  /** Delivers no more jobs with this key. A longer pause of the key stays. Needs feature level 7. */
+  async pauseKey(groupId: string, key: string, options: PauseKeyOptions = {}): Promise<void> {
+    await setKeyPause(this.#context, groupId, key, pauseMsOf(options), options.signal);
+  }
+
+  /** Ends the pause of a key, if it has one. */
+  resumeKey(groupId: string, key: string, { signal }: CallOptions = {}): Promise<void> {
+    return setKeyPause(this.#context, groupId, key, 0, signal);
+  }
+
+  /** False removes the limit. */
+  async setRateLimit(groupId: string, limit: RateLimit | false, options: CallOptions = {}): Promise<void> {
+    await this.#configureKnown(groupId, { set: Object.fromEntries(rateLimitSettings(limit)) }, options);
+  }
+
+  /** A mistyped id must not create a queue, while the real one goes on running. */
+  async #configureKnown(groupId: string, changes: ConfigChanges, { signal }: CallOptions): Promise<void> {
+    if (Object.keys(await this.config(groupId, { signal })).length === 0)
+      await describeQueue(this.#context, groupId, signal);
+    await this.configure(groupId, changes, { signal });
+  }
+
+  /** The settings that were set. An unknown queue has none. */
+  async config(groupId: string, { signal }: CallOptions = {}): Promise<Readonly<Record<string, string>>> {
+    const what = `reading the settings of queue ${groupId}`;
+    return Object.fromEntries(
+      await this.#context.brokers.lookUp(
+        what,
+        ({ queues }, within) => queues.describeQueueConfig(groupId, within),
+        signal,
+      ),
+    );
+  }
+
+  /**
+   * Creates the queue, and a dead-letter topic that `changes` names, if needed.
+   * @throws {ClusterError} INVALID_CONFIG
+   */
+  async configure(groupId: string, changes: ConfigChanges, options: ChangeOptions = {}): Promise<void> {
+    const { brokers, unknownOptions } = this.#context;
+    unknownOptions.check("alterConfigs", changes);
+    unknownOptions.check("admin", options);
+    const { validateOnly = false, signal } = options;
+    const set = new Map(Object.entries(changes.set ?? {}).map(([key, value]) => [key, String(value)]));
+    const alter = (isCheck: boolean) => {
+      const change = { groupId, set, unset: changes.unset ?? [], validateOnly: isCheck };
+      return brokers
+        .change(
+          `configuring queue ${groupId}`,
+          ({ queues }, within) => queues.alterQueueConfig(change, within),
+          options.signal,
+        )
+        .catch((error: unknown) => Promise.reject(explainOlderBroker(error)));
+    };
+    const deadLetterTopic = set.get(deadLetterTopicKey);
+    if (deadLetterTopic && !validateOnly) {
+      await alter(true);
+      const spec = { name: deadLetterTopic, config: deadLetterTopicConfig };
+      const existing = await describeTopics(this.#context, [deadLetterTopic], "skip", signal);
+      if (existing.length === 0) await this.#topics.createTopic(spec, { signal });
+    }
+    await alter(validateOnly);
+  }
+
+  /** A page of unfinished jobs with their records, by partition and offset. Changes nothing. */
+  async jobs(groupId: string, options: WithTopicRefs<ListJobsOptions> = {}): Promise<JobList> {
+    rejectUnknown("jobs", options, [...pageOptions, "states"]);
+    checkStates(options.states);
+    const page = { ...withTopicNames<ListJobsOptions>(options), ...withDefaults(peekBounds, options) };
+    return listJobs(this.#context, await describeQueue(this.#context, groupId, options.signal), page);
+  }
+
+  /** The latest finished jobs, newest first. A queue lists up to `share.history.jobs` per partition. */
+  async finished(
+    groupId: string,
+    options: WithTopicRefs<Omit<PageOptions, "after">> = {},
+  ): Promise<readonly FinishedJob[]> {
+    rejectUnknown("finished", options, ["limit", "maxBytes", "topics", "partitions"]);
+    const page = { ...withTopicNames<PageOptions>(options), ...withDefaults(peekBounds, options) };
+    return listFinished(this.#context, await describeQueue(this.#context, groupId, options.signal), page);
+  }
+
+  /** The whole flow that a job belongs to, from its root. Undefined if it is in none, or its records are deleted. */
+  async describeFlow(
+    groupId: string,
+    ref: WithTopicRef<JobRef>,
+    options: CallOptions = {},
+  ): Promise<FlowStatus | undefined> {
+    rejectUnknown("describeFlow", options, []);
+    this.#jobs ??= new JobLookups(this.#context);
+    return describeFlow(this.#jobs, groupId, withTopicName(ref), options.signal);
+  }
+
+  /** As `varve.job(groupId, ref).status()`, with the job's record, or its dead letter and stack. */
+  async describeJob(groupId: string, ref: WithTopicRef<JobRef>, options: DeadLetterOptions = {}): Promise<JobDetails> {
+    rejectUnknown("describeJob", options, ["deadLetterTopic"]);
+    this.#jobs ??= new JobLookups(this.#context);
+    return describeJob(this.#jobs, groupId, withTopicName(ref), options);
+  }
+
+  /**
+   * A page of the dead letters that are neither redriven nor discarded. This and the next four calls also
+   * take the group of `run` or a pipeline.
+   * @throws {ClusterError} INVALID_CONFIG if the queue has no dead-letter topic.
+   */
+  async deadLetters(groupId: string, options: WithTopicRefs<ListDeadLettersOptions> = {}): Promise<JobList> {
+    rejectUnknown("deadLetters", options, [...pageOptions, "deadLetterTopic"]);
+    const page = { ...withTopicNames<ListDeadLettersOptions>(options), ...withDefaults(peekBounds, options) };
+    return listDeadLetters(this.#context, await findOwner(this.#context, groupId, options), page);
+  }
+
+  /** Groups the first 1,000 outstanding dead letters, or 16 MiB of them, by their error. */
+  async deadLetterErrors(groupId: string, options: DeadLetterOptions = {}): Promise<DeadLetterErrors> {
+    rejectUnknown("deadLetterErrors", options, ["deadLetterTopic"]);
+    const { jobs, next } = await this.deadLetters(groupId, { ...options, limit: peekedJobsMax, maxBytes: 16_777_216 });
+    return { errors: groupByError(jobs), isComplete: next === undefined };
+  }
+
+  async countDeadLetters(groupId: string, options: DeadLetterOptions = {}): Promise<DeadLetterCount> {
+    rejectUnknown("countDeadLetters", options, ["deadLetterTopic"]);
+    return this.#overviews.letters.count(await findOwner(this.#context, groupId, options), options.signal);
+  }
+
+  /**
+   * Puts dead letters back as new jobs: the chosen ones, or all up to where their topic ends now. Callers
+   * take turns, and the consumer group `<groupId>.redrive` holds the progress, so no letter is put back
+   * twice unless a caller fails between the copy and the commit.
+   */
+  async redrive(groupId: string, options: RedriveOptions = {}): Promise<RedriveResult> {
+    rejectUnknown("redrive", options, ["limit", "dryRun", "skipOrphans", "letters", "deadLetterTopic"]);
+    const { limit } = withDefaults(redriveBounds, options);
+    return redrive(this.#context, await findOwner(this.#context, groupId, options), { ...options, limit });
+  }
+
+  /** Settles dead letters without running them again. Their records stay in the dead-letter topic. */
+  async discard(
+    groupId: string,
+    letters: readonly LetterPosition[] | "all",
+    options: DiscardOptions = {},
+  ): Promise<DiscardResult> {
+    rejectUnknown("discard", options, ["limit", "dryRun", "deadLetterTopic"]);
+    if (letters !== "all" && !Array.isArray(letters))
+      throw new ClusterError("INVALID_CONFIG", 'queues.discard takes a list of dead letters\' positions, or "all"');
+    const chosen = {
+      ...options,
+      ...withDefaults(redriveBounds, options),
+      letters: letters === "all" ? undefined : letters,
+    };
+    return discard(this.#context, await findOwner(this.#context, groupId, options), chosen);
+  }
+
+  /** The first page of `jobs` or `deadLetters`. */
+  async peek(groupId: string, options: WithTopicRefs<PeekOptions> = {}): Promise<readonly PeekedJob[]> {
+    rejectUnknown("peek", options, ["limit", "maxBytes", "deadLetters", "topics", "partitions"]);
+    const { deadLetters, ...page } = options;
+    return (await (deadLetters ? this.deadLetters(groupId, page) : this.jobs(groupId, page))).jobs;
+  }
+
+  /**
+   * Drops the unfinished jobs in `states`, or all, including locked and delayed ones. The records stay in
+   * their topics. After an error, some jobs may be purged.
+   */
+  async purge(groupId: string, options: WithTopicRefs<PurgeOptions> = {}): Promise<readonly PurgedPartition[]> {
+    rejectUnknown("purge", options, ["topics", "partitions", "states"]);
+    checkStates(options.states);
+    return purge(this.#context, groupId, withTopicNames<PurgeOptions>(options));
+  }
+
+  /**
+   * Drops all jobs and dead letters, and deletes the jobs' records, so that nothing can run them again. The settings stay.
+   * @throws {ClusterError} INVALID_REQUEST if no queue object has created the queue, unless `force` is set.
+   */
+  async empty(groupId: string, options: EmptyOptions = {}): Promise<void> {
+    rejectUnknown("empty", options, ["force"]);
+    await empty(this.#context, groupId, options);
+  }
+
+  /**
+   * Forgets the queue's settings and which jobs it has finished. With `topics`, forgets only the jobs of those.
+   * @throws {ClusterError} NON_EMPTY_GROUP; INVALID_REQUEST for a queue of SQS or Pub/Sub, unless `force` is set.
+   */
+  async delete(
+    groupId: string,
+    options: WithTopicRefs<Omit<QueueScope, "partitions">> & { readonly force?: boolean | undefined } = {},
+  ): Promise<void> {
+    rejectUnknown("delete", options, ["topics", "force"]);
+    const { topics, signal } = withTopicNames<QueueScope>(options);
+    if (!options.force && /^(sqs|pubsub)\./.test(groupId))
+      requireDeletable(groupId, await this.config(groupId, { signal }));
+    const partitions = topics && partitionsIn(await describeQueue(this.#context, groupId, signal), { topics });
+    const topicIds = partitions && [...new Set(partitions.map(({ topicId }) => topicId))];
+    await this.#context.brokers.change(
+      `deleting queue ${groupId}`,
+      ({ queues }, within) => queues.deleteQueue(groupId, topicIds, undefined, within),
+      signal,
+    );
+  }
+
+  /** The protocol gateway that serves the queue to its clients, and would create it again after `delete`. */
+  async gateway(groupId: string, options: CallOptions = {}): Promise<QueueGateway | undefined> {
+    rejectUnknown("gateway", options, []);
+    const queue = await describeQueue(this.#context, groupId, options.signal);
+    return (await gatewaysUsing(this.#context, [queue], options.signal)).get(groupId);
+  }
+
+  /** Deletes the queues that have no workers or gateway and have long been unused, with their empty dead-letter topics. */
+  async prune(options: PruneOptions = {}): Promise<readonly PrunedQueue[]> {
+    rejectUnknown("prune", options, ["prefix", "idleMs", "withJobs", "dryRun"]);
+    const { signal } = options;
+    const { idleMs } = withDefaults(pruneBounds, options);
+    const groupIds = (await this.list({ signal })).map(({ groupId }) => groupId);
+    const deleteQueue = (groupId: string) => this.delete(groupId, { signal });
+    const deleteTopic = (name: string) => this.#topics.deleteTopic(name, { signal: options.signal });
+    return prune(this.#context, { groupIds, deleteQueue, deleteTopic }, { ...options, idleMs });
+  }
+
+  /**
+   * The consumer groups with offsets in the queue's topics, as far as the caller may see them. Their
+   * members get redriven jobs as new records if they use a Kafka client, or an SDK before 0.3.
+   */
+  async groupsBeside(groupId: string, { signal }: CallOptions = {}): Promise<readonly string[]> {
+    const topics = new Set((await describeQueue(this.#context, groupId, signal)).partitions.map(({ topic }) => topic));
+    return inParallel(await listGroups(this.#context, signal), async (group) => {
+      const offsets = await fetchOffsets(this.#context, group.groupId, signal).catch((error: unknown) => {
+        if (toFailure(error).code !== "GROUP_AUTHORIZATION_FAILED") throw error;
+      });
+      return offsets?.some(({ topic }) => topics.has(topic)) ? group.groupId : undefined;
+    });
+  }
+}
+
+/** An error rather than a warning: without its misspelt `topics` or `dryRun`, a call would do more than was meant. */
+function rejectUnknown<Options extends CallOptions>(
+  call: string,
+  options: Options,
+  known: readonly (keyof Options & string)[],
+): void {
+  const valid: readonly string[] = [...known, "signal"];
+  const unknown = Object.entries(options).find(([name, value]) => value !== undefined && !valid.includes(name));
+  if (unknown !== undefined)
+    throw new ClusterError("INVALID_CONFIG", `queues.${call} has no option ${unknown[0]}; it has ${valid.join(", ")}`);
+}
+
+function checkStates(states: readonly JobState[] | undefined): void {
+  if (states === undefined) return;
+  const isList = Array.isArray(states) && states.length > 0;
+  const at = isList ? states.findIndex((state) => !jobStates.includes(state)) : 0;
+  if (at < 0) return;
+  const problem = isList
+    ? `${describeValue(states[at])} is no state of an unfinished job`
+    : "states is empty or no list";
+  throw new ClusterError("INVALID_CONFIG", `${problem}; the states are ${jobStates.join(", ")}`);
+}

@@ -1,0 +1,99 @@
+// A client's queue workers, requests and delayed sends.
+
+import { ClusterError, validateTopicName } from "@varve/model";
+import type { CallOptions } from "../../base/options/call-options.ts";
+import { hasJobOptions, hasOwnJobOptions, type JobOptions } from "../../base/records/job-options.ts";
+import type { ProducerRecord } from "../../base/records/producer-record.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { JobChecks } from "../../log/job-records/job-checks.ts";
+import { prepareJobs } from "../../log/job-records/prepare-jobs.ts";
+import { replyTopicOf } from "../../log/typed/topic.ts";
+import { createReplyTopic, type Send, serveGroupOf } from "../request-reply/request-protocol.ts";
+import { type RequestHandler, RequestServer, type ServeOptions } from "../request-reply/request-server.ts";
+import { Requester } from "../request-reply/requester.ts";
+import { newWorkGroup, type Settings } from "../settings/group-settings.ts";
+import type { JobHandler, JobStream, QueueRun, WorkOptions } from "../settings/work-options.ts";
+import { runHandlers } from "../worker/handler-lanes.ts";
+import { JobLoop, loopConcurrency } from "../worker/job-loop.ts";
+import { type QueueObjectWorker, QueueWorker } from "../worker/queue-worker.ts";
+import { SuspectTurns } from "../worker/suspect-turns.ts";
+
+/** The short lock lets another server respond in time if one dies. */
+const newServeGroup: Settings = {
+  "share.retry.backoff.ms": "100",
+  "share.record.lock.duration.ms": "5000",
+  "errors.deadletterqueue.topic.name": "",
+};
+const serveConcurrency = 16;
+
+export class Queues {
+  readonly workers: Set<QueueWorker> = new Set();
+  readonly requester: Requester;
+  readonly #context: ClientContext;
+  readonly #send: Send;
+  readonly #checks: JobChecks;
+  readonly #turns = new SuspectTurns();
+
+  constructor(context: ClientContext, send: Send) {
+    this.#context = context;
+    this.#send = send;
+    this.#checks = new JobChecks(context);
+    this.requester = new Requester(context, send);
+  }
+
+  /** @returns a copy of the record with its job options as headers. @throws as `prepareJobs` and `JobChecks.check` */
+  async prepare(topic: string, record: ProducerRecord, options: JobOptions & CallOptions): Promise<ProducerRecord> {
+    if (!hasJobOptions(options) && !hasOwnJobOptions(record))
+      throw new ClusterError("INVALID_CONFIG", "give either delayMs or deliverAt, or another job option");
+    const jobs = prepareJobs(this.#context, [record], options);
+    await this.#checks.check(topic, jobs, options.signal);
+    return jobs[0]!.record;
+  }
+
+  /** @throws {ClusterError} for invalid options. */
+  work(
+    topics: string | readonly string[],
+    options: WorkOptions,
+    handler: JobHandler | undefined,
+    queueObject?: QueueObjectWorker,
+  ): QueueRun | JobStream {
+    if (typeof options !== "object" || options === null || (handler !== undefined && typeof handler !== "function"))
+      throw new ClusterError(
+        "INVALID_CONFIG",
+        "work takes topics, options with a group, and optionally a handler function",
+      );
+    const shared = {
+      context: this.#context,
+      topics,
+      workers: this.workers,
+      turns: this.#turns,
+      newGroup: newWorkGroup,
+      queueObject,
+    };
+    if (handler !== undefined) return runHandlers(new QueueWorker({ ...shared, options, isLoop: false }), handler);
+    const { concurrency = loopConcurrency } = options;
+    return new JobLoop(new QueueWorker({ ...shared, options: { ...options, concurrency }, isLoop: true }));
+  }
+
+  /** @throws {ClusterError} for invalid options. */
+  serve(topic: string, handler: RequestHandler, options: ServeOptions): QueueRun {
+    if (typeof topic !== "string" || typeof handler !== "function")
+      throw new ClusterError("INVALID_CONFIG", "serve takes a topic, a handler function and optionally options");
+    validateTopicName(replyTopicOf(topic));
+    const context = this.#context;
+    const { group = serveGroupOf(topic), concurrency = serveConcurrency } = options;
+    const server = new RequestServer(context, topic, handler, options, this.#send);
+    const worker = new QueueWorker({
+      context,
+      topics: topic,
+      options: { ...options, group, concurrency },
+      workers: this.workers,
+      // Callers have deadlines, and a suspect of this client may be among them.
+      turns: new SuspectTurns(),
+      isLoop: false,
+      newGroup: newServeGroup,
+      prepare: (signal) => createReplyTopic(context, topic, "write", signal),
+    });
+    return runHandlers(worker, (job) => server.handle(job));
+  }
+}

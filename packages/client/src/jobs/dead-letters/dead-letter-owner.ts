@@ -1,0 +1,94 @@
+// Finds where the dead letters of a queue, a `run` group or a pipeline are, and where they may go back to.
+
+import { ClusterError, groupIdLengthMax, redriveProgressSuffix, validateTopicName } from "@varve/model";
+import type { CallOptions } from "../../base/options/call-options.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { describeTopics, type IdentifiedPartition, partitionsOf } from "../../connection/routing/partition-ranges.ts";
+import { describeGroup, fetchOffsets, ignoreMissingGroup } from "../../log/group-admin/queries.ts";
+import { deadLetterTopicKey, describeQueue, type QueueState } from "../queue-state/describe.ts";
+import { gatewayOf } from "../queue-state/gateway-queues.ts";
+
+export interface DeadLetterOptions extends CallOptions {
+  /**
+   * Defaults to a queue's setting. For the group of `run` or a pipeline, give its `deadLetter`, unless
+   * that is `dlq.<group>` or an earlier redrive or discard has named it.
+   */
+  readonly deadLetterTopic?: string | undefined;
+}
+
+export interface DeadLetterOwner {
+  readonly kind: "queue" | "group";
+  readonly groupId: string;
+  readonly deadLetterTopic: string;
+  /** Of the topics that the owner reads. */
+  readonly sources: readonly IdentifiedPartition[];
+  /** Its dead letters are messages of another SQS queue, which settles them. None is outstanding here. */
+  readonly isSqs?: boolean;
+}
+
+/** The consumer group whose offsets say which dead letters are settled. @throws {ClusterError} INVALID_GROUP_ID */
+export function progressGroupOf(groupId: string): string {
+  const lengthMax = groupIdLengthMax - redriveProgressSuffix.length;
+  if (groupId.length <= lengthMax) return groupId + redriveProgressSuffix;
+  throw new ClusterError("INVALID_GROUP_ID", `a redrive needs a group id of at most ${lengthMax} characters`);
+}
+
+/** @throws {ClusterError} GROUP_ID_NOT_FOUND; INVALID_CONFIG if a queue has no dead-letter topic. */
+export async function findOwner(
+  context: ClientContext,
+  groupId: string,
+  { deadLetterTopic: given, signal }: DeadLetterOptions,
+): Promise<DeadLetterOwner> {
+  if (given !== undefined) validateTopicName(given);
+  const queue = await describeQueue(context, groupId, signal).catch(ignoreMissingGroup);
+  // A queue and a consumer group may have the same id.
+  if (queue !== undefined && (given === undefined || given === queue.config[deadLetterTopicKey]))
+    return queueOwner(queue);
+  const group = await groupOwner(context, groupId, given, signal);
+  if (group !== undefined) return group;
+  if (queue !== undefined) return queueOwner(queue, given);
+  throw new ClusterError("GROUP_ID_NOT_FOUND", `queue group ${groupId} does not exist`);
+}
+
+/** @throws {ClusterError} INVALID_CONFIG if the queue has no dead-letter topic. */
+export function queueOwner(
+  { groupId, config, partitions }: QueueState,
+  deadLetterTopic: string | undefined = config[deadLetterTopicKey],
+): DeadLetterOwner {
+  const isSqs = gatewayOf({ groupId, config }) === "sqs";
+  if (deadLetterTopic) return { kind: "queue", groupId, deadLetterTopic, sources: partitions, isSqs };
+  throw new ClusterError("INVALID_CONFIG", `queue ${groupId} has no dead-letter topic; ${deadLetterTopicKey} sets one`);
+}
+
+async function groupOwner(
+  context: ClientContext,
+  groupId: string,
+  given: string | undefined,
+  signal: AbortSignal | undefined,
+): Promise<DeadLetterOwner | undefined> {
+  const group = await describeGroup(context, groupId, signal).catch(ignoreMissingGroup);
+  if (group === undefined) return undefined;
+  const names = [
+    ...group.members.flatMap(({ assigned }) => assigned.map(({ topicName }) => topicName).filter(Boolean)),
+    ...(await fetchOffsets(context, groupId, signal)).map(({ topic }) => topic),
+  ];
+  const sources = partitionsOf(await describeTopics(context, names, "skip", signal));
+  return { kind: "group", groupId, deadLetterTopic: given ?? (await usualTopic(context, groupId, signal)), sources };
+}
+
+async function usualTopic(context: ClientContext, groupId: string, signal: AbortSignal | undefined): Promise<string> {
+  const progress = await fetchOffsets(context, progressGroupOf(groupId), signal);
+  const used = new Set(progress.map(({ topic }) => topic));
+  if (used.size === 1) return progress[0]!.topic;
+  const name = `dlq.${groupId}`;
+  const found = used.size === 0 && (await describeTopics(context, [name], "skip", signal).catch(ignoreInvalidName));
+  if (found && found.length > 0) return name;
+  throw new ClusterError(
+    "GROUP_ID_NOT_FOUND",
+    `${groupId} is a consumer group, not a queue; name its dead-letter topic with deadLetterTopic (--dead-letter-topic)`,
+  );
+}
+
+function ignoreInvalidName(error: unknown): undefined {
+  if (!(error instanceof ClusterError && error.code === "INVALID_TOPIC_EXCEPTION")) throw error;
+}

@@ -1,0 +1,67 @@
+// Finds the dead letters that must be redriven before the chosen ones: a flow's parent cannot run without its children.
+
+import { type FlowNode, parseFlowNode, queueHeaders } from "@varve/model";
+import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { textOf } from "../../log/job-records/job-fields.ts";
+import { batchesOf, isOutstanding, type LetterPartition } from "./dead-letters.ts";
+import { type OffsetSet, offsetsByPartition } from "./offset-set.ts";
+
+interface FlowLetter {
+  readonly partition: number;
+  readonly offset: number;
+  /** The topic id, partition and offset of its flow's root. */
+  readonly flow: string;
+  readonly node: FlowNode;
+}
+
+/**
+ * @param chosen offsets by partition, as is the result.
+ * @returns the outstanding letters of the children that the chosen jobs need, and of those that these need.
+ */
+export async function neededLetters(
+  context: ClientContext,
+  groupId: string,
+  parts: readonly LetterPartition[],
+  chosen: ReadonlyMap<number, OffsetSet>,
+  signal: AbortSignal | undefined,
+): Promise<ReadonlyMap<number, OffsetSet>> {
+  async function* flowLetters(part: LetterPartition, from: number): AsyncGenerator<FlowLetter> {
+    for await (const { records } of batchesOf(context, part, from, part.settled, signal))
+      yield* records.flatMap((letter) => (isOutstanding(letter, groupId, part) && flowLetterOf(letter)) || []);
+  }
+
+  const parents: FlowLetter[] = [];
+  for (const part of parts) {
+    const offsets = chosen.get(part.partition);
+    if (offsets === undefined) continue;
+    const end = Math.min(part.end, offsets.ranges.at(-1)![1]);
+    for await (const letter of flowLetters({ ...part, end } as LetterPartition, offsets.ranges[0]![0]))
+      if (offsets.has(letter.offset) && neededChildren(letter).length > 0) parents.push(letter);
+  }
+  if (parents.length === 0) return new Map();
+
+  const flows = new Set(parents.map(({ flow }) => flow));
+  const relatives = new Map<string, FlowLetter>();
+  for (const part of parts) {
+    for await (const letter of flowLetters(part, 0))
+      if (flows.has(letter.flow)) relatives.set(`${letter.flow} ${letter.node.index}`, letter);
+  }
+  const childrenOf = (parent: FlowLetter) =>
+    neededChildren(parent).flatMap((index) => relatives.get(`${parent.flow} ${index}`) ?? []);
+  const needed = new Set(parents.flatMap(childrenOf));
+  for (const letter of needed) for (const child of childrenOf(letter)) needed.add(child);
+  return offsetsByPartition([...needed]);
+}
+
+function neededChildren({ node }: FlowLetter): readonly number[] {
+  return node.onChildFailure === "continue" ? [] : node.children;
+}
+
+function flowLetterOf(letter: ConsumerRecord): FlowLetter | undefined {
+  const node = parseFlowNode(textOf(letter, queueHeaders.flow) ?? "");
+  const [topicId, partition, origin] = textOf(letter, queueHeaders.origin)?.split(" ") ?? [];
+  if (node === undefined || origin === undefined) return undefined;
+  const flow = `${topicId} ${partition} ${Number(origin) - node.index}`;
+  return { partition: letter.partition, offset: letter.offset, flow, node };
+}

@@ -1,0 +1,129 @@
+// Lets one caller at a time settle a group's dead letters, and stores which are settled.
+//
+// The lock is a static membership of the progress group, so it needs no further permission. The
+// coordinator admits one member per instance id, frees the id of a dead one, and fences its commits.
+
+import type { AssignedTopic, OffsetCommit, TransactionalProducer } from "@varve/api";
+import { ClusterError, type Offset, offsetMetadataBytesMax } from "@varve/model";
+import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { Session } from "../../log/group/session.ts";
+import { type DeadLetterOwner, progressGroupOf } from "./dead-letter-owner.ts";
+import type { LetterPartition } from "./dead-letters.ts";
+
+export const sessionTimeoutMs = 20_000;
+const leaveMs = 2_000;
+
+/** By client and progress group, the end of the last call, so that a client's own calls need not poll. */
+const turns = new WeakMap<ClientContext, Map<string, Promise<unknown>>>();
+
+/** @param transaction the producer whose open transaction the commit joins. */
+export type CommitProgress = (signal: AbortSignal, transaction?: TransactionalProducer) => Promise<void>;
+
+export interface RedriveLock {
+  /** Aborts when another caller may have the lock. */
+  readonly signal: AbortSignal;
+  /**
+   * Call this before acting on the letters.
+   * @returns a function that stores the partition's `settled` as it is now.
+   * @throws {ClusterError} if the lock is lost, or the progress is too large to store.
+   */
+  prepare(partition: LetterPartition): CommitProgress;
+}
+
+/** @throws {ClusterError} UNRELEASED_INSTANCE_ID if another caller keeps the lock for long. */
+export async function withRedriveLock<T>(
+  context: ClientContext,
+  owner: DeadLetterOwner,
+  signal: AbortSignal | undefined,
+  work: (lock: RedriveLock) => Promise<T>,
+): Promise<T> {
+  const groupId = progressGroupOf(owner.groupId);
+  const own = turns.get(context) ?? new Map<string, Promise<unknown>>();
+  turns.set(context, own);
+  const earlier = own.get(groupId) ?? Promise.resolve();
+  const result = abandonable(earlier, signal).then(() => hold(context, owner, signal, work));
+  const ended: Promise<unknown> = Promise.allSettled([earlier, result]).then(
+    () => own.get(groupId) === ended && own.delete(groupId),
+  );
+  own.set(groupId, ended);
+  return result;
+}
+
+async function hold<T>(
+  context: ClientContext,
+  owner: DeadLetterOwner,
+  outer: AbortSignal | undefined,
+  work: (lock: RedriveLock) => Promise<T>,
+): Promise<T> {
+  const { session, joined } = join(context, owner);
+  const signal = AbortSignal.any([session.signal, context.brokers.signal, ...(outer ? [outer] : [])]);
+  const { clock } = context.ports;
+  let sequence = 0;
+  const prepare = (part: LetterPartition): CommitProgress => {
+    session.checkExpiry();
+    signal.throwIfAborted();
+    const offsets = [progressOf(part)];
+    return async (committing, transaction) => {
+      const request = { groupId: session.groupId, member: session.identity, offsets, sequence: ++sequence };
+      const [outcome] = await context.coordinators.callBroker(
+        session.groupId,
+        `committing the progress of ${session.groupId}`,
+        ({ groups, transactions }, within) =>
+          transaction === undefined
+            ? groups.commitOffsets(request, within)
+            : transactions.commitOffsetsInTransaction(transaction, request, within),
+        { signal: committing },
+      );
+      if (outcome?.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
+    };
+  };
+  try {
+    const what = `waiting for the coordinator of ${session.groupId}`;
+    const waitMs = context.requestTimeoutMs + 2 * sessionTimeoutMs;
+    await withDeadline(clock, waitMs, what, signal, (within) => abandonable(joined, within));
+    return await work({ signal, prepare });
+  } catch (error) {
+    if (!(error instanceof ClusterError && error.code === "UNRELEASED_INSTANCE_ID")) throw error;
+    const problem = `another redrive or discard of ${owner.groupId} is still running; try again when it has ended`;
+    throw new ClusterError(error.code, problem, { cause: error });
+  } finally {
+    await withDeadline(clock, leaveMs, "leaving", undefined, (within) => session.leave("done", false, within)).catch(
+      () => {},
+    );
+  }
+}
+
+function join(context: ClientContext, owner: DeadLetterOwner): { session: Session; joined: Promise<void> } {
+  const joined = Promise.withResolvers<void>();
+  let owned: readonly AssignedTopic[] = [];
+  const settings = {
+    topicNames: [owner.deadLetterTopic],
+    topicPattern: undefined,
+    assignor: undefined,
+    instanceId: "redrive",
+    clientId: "varve",
+    sessionTimeoutMs,
+    rebalanceTimeoutMs: sessionTimeoutMs,
+    disconnectTimeoutMs: sessionTimeoutMs,
+  };
+  const session = new Session(context, progressGroupOf(owner.groupId), settings, {
+    owned: () => owned,
+    assigned(topics) {
+      owned = topics;
+      if (topics.some(({ topicName }) => topicName === owner.deadLetterTopic)) joined.resolve();
+    },
+  });
+  session.heartbeat();
+  return { session, joined: joined.promise };
+}
+
+function progressOf({ topic, topicId, partition, settled }: LetterPartition): OffsetCommit {
+  const metadata = settled.encode();
+  if (metadata.length <= offsetMetadataBytesMax)
+    return { id: { topicId, partition }, offset: settled.floor as Offset, leaderEpoch: undefined, metadata };
+  throw new ClusterError(
+    "OFFSET_METADATA_TOO_LARGE",
+    `too many dead letters of ${topic}-${partition} are settled out of order; first redrive or discard the oldest, from offset ${settled.floor} on`,
+  );
+}

@@ -1,0 +1,108 @@
+// Stores a redrive's copies and its progress.
+//
+// A pipeline counts each record once, so its copies and the progress share a transaction. Queues and other groups
+// deliver at least once and may have no transactions in their cluster, so their progress follows their copies.
+
+import { ClusterError, type ErrorCode } from "@varve/model";
+import { attributesOf, batchSize, decompressedBytesMax, isTransactional } from "@varve/record";
+import type { ProducerRecord } from "../../base/records/producer-record.ts";
+import { CoordinatorCalls, transactionCoordinators } from "../../connection/brokers/coordinator-calls.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import type { ConsumedBatch } from "../../log/consumer/consumed-batch.ts";
+import { Producer } from "../../log/producer/producer.ts";
+import { TransactionalProducer } from "../../log/transaction/transactional-producer.ts";
+import { type DeadLetterOwner, progressGroupOf } from "./dead-letter-owner.ts";
+import { type CommitProgress, sessionTimeoutMs } from "./redrive-lock.ts";
+
+export interface Copy {
+  readonly topic: string;
+  readonly record: ProducerRecord;
+}
+
+/** A job may have fitted its topic only compressed, or only without the headers that a redrive adds. */
+const compression = "gzip";
+/** The transaction of a caller that has died ends when its lock does. */
+const timeoutMs = sessionTimeoutMs;
+/** A redrive needed no transaction in earlier releases, so it goes on without one after these. */
+const deniedCodes: readonly ErrorCode[] = ["TRANSACTIONAL_ID_AUTHORIZATION_FAILED", "INVALID_TRANSACTION_TIMEOUT"];
+
+export class RedriveWriter {
+  readonly #context: ClientContext;
+  readonly #owner: DeadLetterOwner;
+  #producer: Producer | undefined;
+  #transactions: TransactionalProducer | "denied" | undefined;
+
+  constructor(context: ClientContext, owner: DeadLetterOwner) {
+    this.#context = context;
+    this.#owner = owner;
+  }
+
+  /** @param source has the letters of the copies. */
+  async store(
+    copies: readonly Copy[],
+    source: ConsumedBatch,
+    commit: CommitProgress,
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (copies.length === 0) return commit(signal);
+    const transactions = this.#owner.kind === "group" && isFromPipeline(source) && (await this.#begin(signal));
+    if (transactions) {
+      return transactions.run({
+        timeoutMs,
+        compression,
+        signal,
+        async body(tx) {
+          for (const { topic, record } of copies) if (!tx.post(topic, record)) await tx.ready();
+        },
+        commitOffsets: (sender, within) => commit(within, sender),
+      });
+    }
+    const options = { compression, stopOnError: true } as const;
+    this.#producer ??= new Producer(this.#context, options, () => {}, undefined, decompressedBytesMax);
+    for (const { topic, record } of copies)
+      if (!this.#producer.post(topic, record)) await this.#producer.ready({ signal });
+    await this.#producer.flush({ signal });
+    await commit(signal);
+  }
+
+  /** Never rejects. */
+  async close(): Promise<void> {
+    await this.#producer?.close({ signal: AbortSignal.abort() }).catch(() => {});
+    if (this.#transactions === undefined || this.#transactions === "denied") return;
+    this.#transactions.release();
+    await this.#transactions.idle.catch(() => {});
+  }
+
+  /** @returns undefined if the caller may not use the transactional id. */
+  async #begin(signal: AbortSignal): Promise<TransactionalProducer | undefined> {
+    if (this.#transactions === "denied") return undefined;
+    const context = this.#context;
+    const { groupId } = this.#owner;
+    const id = progressGroupOf(groupId);
+    this.#transactions ??= new TransactionalProducer(
+      {
+        ...context,
+        transactionCoordinators: new CoordinatorCalls(context.ports.clock, context.brokers, transactionCoordinators),
+      },
+      id,
+      decompressedBytesMax,
+    );
+    try {
+      await this.#transactions.initialize(timeoutMs, signal);
+      return this.#transactions;
+    } catch (error) {
+      if (!(error instanceof ClusterError && deniedCodes.includes(error.code))) throw error;
+      this.#transactions = "denied";
+      const risk = `if it is interrupted and repeated, pipeline ${groupId} may count a record twice`;
+      context.warn(`the redrive cannot use transactional id ${id} (${error.message}); ${risk}`, { group: groupId });
+      return undefined;
+    }
+  }
+}
+
+/** Only a pipeline writes its dead letters in transactions. */
+function isFromPipeline({ bytes }: ConsumedBatch): boolean {
+  for (let at = 0; at < bytes.length; at += batchSize(bytes, at))
+    if (isTransactional(attributesOf(bytes, at))) return true;
+  return false;
+}

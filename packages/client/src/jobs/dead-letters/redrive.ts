@@ -1,0 +1,262 @@
+// Settles dead letters: a redrive copies them back to where they came from, and a discard does not.
+// Progress is never committed before the copies are stored, so a crash loses no job.
+
+import { ClusterError, isQueueHeader, queueHeaders, type TopicId } from "@varve/model";
+import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import { withGrace } from "../../base/retries/deadline.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { keyOf } from "../../connection/routing/partition-ranges.ts";
+import { textOf } from "../../log/job-records/job-fields.ts";
+import { consumerGroupHeader, markFor } from "../../log/job-records/redrive-mark.ts";
+import { sqsLettersError } from "../queue-state/gateway-queues.ts";
+import type { DeadLetterOptions, DeadLetterOwner } from "./dead-letter-owner.ts";
+import { batchesOf, isOutstanding, type LetterPartition, originOf, unsettledPartitions } from "./dead-letters.ts";
+import { neededLetters } from "./flow-letters.ts";
+import { type OffsetSet, offsetsByPartition } from "./offset-set.ts";
+import { type RedriveLock, withRedriveLock } from "./redrive-lock.ts";
+import { type Copy, RedriveWriter } from "./redrive-writer.ts";
+
+/** A position in the dead-letter topic, such as the `record` of a listed dead letter. */
+export interface LetterPosition {
+  readonly partition: number;
+  readonly offset: number;
+}
+
+export interface DiscardOptions extends DeadLetterOptions {
+  /** Stops after this many. The next call continues there. Default: no limit. */
+  readonly limit?: number | undefined;
+  /** Only counts. */
+  readonly dryRun?: boolean | undefined;
+}
+
+export interface RedriveOptions extends DiscardOptions {
+  /**
+   * Only these, and the failed children that a flow's parent among them needs. One that is not outstanding, perhaps
+   * because another caller was first, is not counted.
+   */
+  readonly letters?: readonly LetterPosition[] | undefined;
+  /**
+   * Passes over dead letters from topics that the queue no longer reads, which otherwise stop the
+   * redrive. They stay in the dead-letter topic, but no later redrive sees them.
+   */
+  readonly skipOrphans?: boolean | undefined;
+}
+
+export interface RedriveResult {
+  readonly deadLetterTopic: string;
+  /** Jobs that were put back, or with `dryRun` would be. */
+  readonly redriven: number;
+  /** Records of other groups in the same topic. */
+  readonly skipped: number;
+  /** Passed over because of `skipOrphans`. */
+  readonly orphans: number;
+  /** The redriven jobs that had a deduplication id, and so may run after a newer job with it. Absent if none had. */
+  readonly maybeOutdated?: number;
+  /** `limit` stopped the redrive before the end. */
+  readonly more: boolean;
+}
+
+export interface DiscardResult {
+  readonly deadLetterTopic: string;
+  readonly discarded: number;
+  /** `limit` stopped the call before the end. */
+  readonly more: boolean;
+}
+
+/** How long an aborted call waits for copies that it has sent, so that it can record them. */
+const graceMs = 5_000;
+
+export async function redrive(
+  context: ClientContext,
+  owner: DeadLetterOwner,
+  options: RedriveOptions,
+): Promise<RedriveResult> {
+  const { count, deduplicationId, ...result } = await new Settlement(context, owner, "redrive", options).run();
+  if (deduplicationId !== undefined) {
+    const jobs = `redriven jobs that had a deduplication id (${result.maybeOutdated}, such as ${JSON.stringify(deduplicationId)})`;
+    const advice = "if their data may be outdated, add each again with its current data";
+    context.warn(`queue ${owner.groupId}: ${jobs} run even if a newer job with that id has; ${advice}`, {
+      group: owner.groupId,
+    });
+  }
+  return { deadLetterTopic: owner.deadLetterTopic, redriven: count, ...result };
+}
+
+export async function discard(
+  context: ClientContext,
+  owner: DeadLetterOwner,
+  options: Omit<RedriveOptions, "skipOrphans">,
+): Promise<DiscardResult> {
+  const { count, more } = await new Settlement(context, owner, "discard", options).run();
+  return { deadLetterTopic: owner.deadLetterTopic, discarded: count, more };
+}
+
+interface Tally {
+  count: number;
+  skipped: number;
+  orphans: number;
+  more: boolean;
+  maybeOutdated?: number;
+  /** The former deduplication id of the first letter that `maybeOutdated` counts. */
+  deduplicationId?: string;
+}
+
+/** One call's pass over the dead-letter topic. */
+class Settlement {
+  readonly #context: ClientContext;
+  readonly #owner: DeadLetterOwner;
+  readonly #action: "redrive" | "discard";
+  readonly #options: RedriveOptions;
+  /** By partition. Undefined chooses all. */
+  readonly #chosen: ReadonlyMap<number, OffsetSet> | undefined;
+  /** Headers are not proof of origin, so they must not direct the caller's writes to any other topic. */
+  readonly #topicIds: ReadonlyMap<string, TopicId>;
+  readonly #sources: ReadonlySet<string>;
+  readonly #tally: Tally = { count: 0, skipped: 0, orphans: 0, more: false };
+  readonly #writer: RedriveWriter;
+
+  constructor(context: ClientContext, owner: DeadLetterOwner, action: "redrive" | "discard", options: RedriveOptions) {
+    this.#context = context;
+    this.#owner = owner;
+    this.#action = action;
+    this.#writer = new RedriveWriter(context, owner);
+    this.#options = options;
+    this.#chosen = options.letters === undefined ? undefined : byPartition(options.letters, owner.deadLetterTopic);
+    this.#topicIds = new Map(owner.sources.map(({ topic, topicId }) => [topic, topicId]));
+    this.#sources = new Set(owner.sources.map(keyOf));
+  }
+
+  async run(): Promise<Tally> {
+    const { dryRun, signal } = this.#options;
+    if (this.#owner.isSqs) throw sqsLettersError(this.#owner.groupId, this.#owner.deadLetterTopic);
+    const read = (isStable: boolean) => unsettledPartitions(this.#context, this.#owner, signal, isStable);
+    const parts = await read(false);
+    try {
+      if (dryRun || parts.length === 0) await this.#settleAll(parts, undefined);
+      else
+        await withRedriveLock(this.#context, this.#owner, signal, async (lock) =>
+          this.#settleAll(await read(this.#owner.kind === "group"), lock),
+        );
+      return this.#tally;
+    } finally {
+      await this.#writer.close();
+    }
+  }
+
+  async #settleAll(parts: readonly LetterPartition[], lock: RedriveLock | undefined): Promise<void> {
+    const { kind, groupId } = this.#owner;
+    const chosen = this.#chosen;
+    if (chosen !== undefined && kind === "queue" && this.#action === "redrive") {
+      // A redriven parent waits only for the children that are in the queue before it.
+      const needed = await neededLetters(this.#context, groupId, parts, chosen, lock?.signal ?? this.#options.signal);
+      await this.#settleChosen(parts, needed, lock);
+    }
+    await this.#settleChosen(parts, chosen, lock);
+  }
+
+  async #settleChosen(
+    parts: readonly LetterPartition[],
+    chosen: ReadonlyMap<number, OffsetSet> | undefined,
+    lock: RedriveLock | undefined,
+  ): Promise<void> {
+    for (const part of parts) {
+      const offsets = chosen?.get(part.partition);
+      const end = chosen === undefined ? part.end : (offsets?.ranges.at(-1)?.[1] ?? 0);
+      if (!this.#tally.more) await this.#settle(part, offsets, Math.min(end, part.end), lock);
+    }
+  }
+
+  async #settle(
+    part: LetterPartition,
+    chosen: OffsetSet | undefined,
+    end: number,
+    lock: RedriveLock | undefined,
+  ): Promise<void> {
+    const { limit = Number.POSITIVE_INFINITY, skipOrphans = false } = this.#options;
+    const { groupId } = this.#owner;
+    const signal = lock?.signal ?? this.#options.signal;
+    const tally = this.#tally;
+    // No letter from here to the current one stays outstanding. Settling all of that keeps the ranges few.
+    let gapStart = 0;
+    if (part.settled.floor >= end) return;
+    for await (const batch of batchesOf(this.#context, part, 0, part.settled, signal)) {
+      const taken: ConsumerRecord[] = [];
+      const before = part.settled.countAbsent(0, part.end);
+      let stop: ConsumerRecord | undefined;
+      for (const letter of batch.records) {
+        if (letter.offset >= end) break;
+        if (!isOutstanding(letter, groupId, part)) {
+          if (!part.settled.has(letter.offset)) tally.skipped += 1;
+          continue;
+        }
+        if (chosen?.has(letter.offset) === false) {
+          gapStart = letter.offset + 1;
+          continue;
+        }
+        const isOrphan = this.#action === "redrive" && !this.#topicIds.has(originOf(letter, "topic") ?? "");
+        stop = tally.count + taken.length === limit || (isOrphan && !skipOrphans) ? letter : undefined;
+        if (stop !== undefined) break;
+        if (isOrphan) tally.orphans += 1;
+        else taken.push(letter);
+        part.settled.add(gapStart, letter.offset + 1);
+      }
+      if (chosen === undefined) part.settled.add(0, stop?.offset ?? Math.min(batch.nextOffset, end));
+      if (lock !== undefined && part.settled.countAbsent(0, part.end) < before) {
+        const commit = lock.prepare(part);
+        const copies = this.#action === "redrive" ? taken.map((letter) => this.#copyOf(letter)) : [];
+        await withGrace(this.#context.ports.clock, lock.signal, graceMs, "storing the progress", (within) =>
+          this.#writer.store(copies, batch, commit, within),
+        );
+      }
+      tally.count += taken.length;
+      for (const id of taken.flatMap((letter) => textOf(letter, queueHeaders.formerDeduplicationId) ?? [])) {
+        tally.maybeOutdated = (tally.maybeOutdated ?? 0) + 1;
+        tally.deduplicationId ??= id;
+      }
+      tally.more = stop !== undefined;
+      if (stop !== undefined && tally.count !== limit) throw orphanError(this.#owner, stop);
+      if (stop !== undefined || batch.nextOffset >= end) return;
+    }
+  }
+
+  /** A new job, due at once and without expiry, that the topic's other queues, groups and pipelines skip. */
+  #copyOf(letter: ConsumerRecord): Copy {
+    const topic = originOf(letter, "topic")!;
+    const { key, value } = letter;
+    const partition = Number(originOf(letter, "partition"));
+    const kept = letter.headers
+      .filter(({ key: name }) => !isQueueHeader(name) && name !== consumerGroupHeader)
+      .map((header) => [header.key, header.value] as const);
+    const record = {
+      key,
+      value,
+      headers: [...kept, ...markFor(this.#owner, letter, this.#topicIds.get(topic)!)],
+      partition: this.#sources.has(keyOf({ topic, partition })) ? partition : undefined,
+    };
+    return { topic, record };
+  }
+}
+
+/** @throws {ClusterError} INVALID_CONFIG */
+function byPartition(letters: readonly LetterPosition[], deadLetterTopic: string): ReadonlyMap<number, OffsetSet> {
+  const invalid = (problem: string) =>
+    new ClusterError("INVALID_CONFIG", `${problem}; letters lists { partition, offset } in ${deadLetterTopic}`);
+  if (!Array.isArray(letters)) throw invalid("letters is not a list");
+  for (const [at, letter] of letters.entries()) {
+    if (![letter?.partition, letter?.offset].every((number) => Number.isSafeInteger(number) && number >= 0))
+      throw invalid(`letters[${at}] is not a position`);
+    // The position of the failed job would name some other dead letter.
+    if (letter.topic !== undefined && letter.topic !== deadLetterTopic)
+      throw invalid(`letters[${at}] is in topic ${letter.topic}`);
+  }
+  return offsetsByPartition(letters);
+}
+
+function orphanError({ kind, groupId }: DeadLetterOwner, letter: ConsumerRecord): ClusterError {
+  const origin = JSON.stringify((originOf(letter, "topic") ?? "").slice(0, 255));
+  const problem = `offset ${letter.offset} of ${keyOf(letter)} came from topic ${origin}, which ${kind} ${groupId} does not read or you may not see`;
+  return new ClusterError(
+    "UNKNOWN_TOPIC_OR_PARTITION",
+    `${problem}; skipOrphans (--skip-orphans) passes over such dead letters`,
+  );
+}

@@ -1,0 +1,4 @@
+// The public names of single jobs.
+
+export type { JobHandle, ResultOptions } from "./job-handle.ts";
+export { JobError, type JobPosition, type JobRef, type JobStatus, type SavedJobRef } from "./job-status.ts";

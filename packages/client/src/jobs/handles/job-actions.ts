@@ -1,0 +1,195 @@
+// Finds, cancels, retries and discards one job, whether it is unfinished or a dead letter.
+
+import type { JobChangeRequest, JobChangeResult, JobState } from "@varve/api";
+import { ClusterError, type Offset } from "@varve/model";
+import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import { withDeadline } from "../../base/retries/deadline.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { ignoreMissingGroup } from "../../log/group-admin/queries.ts";
+import { idOf } from "../../log/job-records/job-fields.ts";
+import { type DeadLetterOptions, type DeadLetterOwner, findOwner } from "../dead-letters/dead-letter-owner.ts";
+import { originPositionOf, outstandingLetters } from "../dead-letters/dead-letters.ts";
+import { discard, redrive } from "../dead-letters/redrive.ts";
+import { type PeekedJob, peekedLetter, unfinishedJobs } from "../listing/peek.ts";
+import { describeQueue, partitionsIn } from "../queue-state/describe.ts";
+import { type JobPosition, printPosition } from "../queue-state/job-position.ts";
+import { callQueueLeader } from "../queue-state/leader-call.ts";
+import { isTopicGone } from "./job-status.ts";
+
+/** An id finds only a dead letter: the one from `origin`, or else the newest. `foundInEpoch` is a lookup's leader epoch. */
+export type JobTarget =
+  | (JobPosition & { readonly foundInEpoch?: number | undefined })
+  | { readonly jobId: string; readonly origin?: JobPosition | undefined };
+
+export interface CancelOptions extends DeadLetterOptions {
+  /** Also cancels a running job. Its `job.signal` aborts, and its key stays held until its handler has stopped. */
+  readonly force?: boolean | undefined;
+}
+
+export type JobChange =
+  | { readonly changed: true; readonly outcome: "cancelled" | "promoted" | "redriven" | "discarded" }
+  /** The state in which the call does not apply. "unknown" is as in `JobStatus`. */
+  | { readonly changed: false; readonly outcome: JobState | "dead-lettered" | "finished" | "unknown" };
+
+/** Undefined if the job is finished, and has no outstanding dead letter. */
+export async function findJob(
+  context: ClientContext,
+  groupId: string,
+  target: JobTarget,
+  options: DeadLetterOptions = {},
+): Promise<PeekedJob | undefined> {
+  const job = await findUnfinished(context, groupId, target, options.signal);
+  if (job !== undefined) return job;
+  const letter = (await findLetters(context, groupId, target, options))?.newest;
+  return letter && peekedLetter(letter);
+}
+
+/** Undefined also if the caller may not read the queue's dead letters, or their topic does not exist. */
+export async function findLetter(
+  context: ClientContext,
+  groupId: string,
+  target: JobTarget,
+  signal: AbortSignal | undefined,
+): Promise<PeekedJob | undefined> {
+  const found = await findLetters(context, groupId, target, { signal })
+    .catch(ifDenied)
+    .catch(ignoreMissingGroup)
+    .catch(ifNoLetters);
+  return found && peekedLetter(found.newest);
+}
+
+/** Ends an unfinished job without a dead letter. */
+export async function cancelJob(
+  context: ClientContext,
+  groupId: string,
+  target: JobTarget,
+  options: CancelOptions = {},
+): Promise<JobChange> {
+  const outcome = await change(context, groupId, target, options.force === true ? "abort" : "cancel", options.signal);
+  if (outcome === "changed") return { changed: true, outcome: "cancelled" };
+  const isDeadLetter = outcome === "finished" && (await findLetters(context, groupId, target, options).catch(ifDenied));
+  return { changed: false, outcome: isDeadLetter ? "dead-lettered" : outcome };
+}
+
+/** Makes a delayed job or one in backoff due now, or redrives a dead letter. */
+export async function retryJob(
+  context: ClientContext,
+  groupId: string,
+  target: JobTarget,
+  options: DeadLetterOptions = {},
+): Promise<JobChange> {
+  const { signal } = options;
+  const outcome = await change(context, groupId, target, "promote", signal);
+  if (outcome === "changed") return { changed: true, outcome: "promoted" };
+  const found = outcome === "finished" ? await findLetters(context, groupId, target, options) : undefined;
+  if (found === undefined) return { changed: false, outcome };
+  // Discarded first, so that no interruption leaves a copy for a later redrive.
+  if (found.copies.length > 0) await discard(context, found.owner, { letters: found.copies, signal });
+  const { redriven } = await redrive(context, found.owner, { letters: [found.newest], signal });
+  return redriven > 0 ? { changed: true, outcome: "redriven" } : { changed: false, outcome };
+}
+
+/** Settles the job's dead letter without running it again. */
+export async function discardJob(
+  context: ClientContext,
+  groupId: string,
+  target: JobTarget,
+  options: DeadLetterOptions = {},
+): Promise<JobChange> {
+  const { signal } = options;
+  const found = await findLetters(context, groupId, target, options);
+  if (found === undefined)
+    return { changed: false, outcome: (await findUnfinished(context, groupId, target, signal))?.state ?? "finished" };
+  const { discarded } = await discard(context, found.owner, { letters: [found.newest, ...found.copies], signal });
+  return discarded > 0 ? { changed: true, outcome: "discarded" } : { changed: false, outcome: "finished" };
+}
+
+async function findUnfinished(
+  context: ClientContext,
+  groupId: string,
+  target: JobTarget,
+  signal: AbortSignal | undefined,
+): Promise<PeekedJob | undefined> {
+  if (!("offset" in target) || !(await isInQueue(context, groupId, target, signal))) return undefined;
+  const query = { groupId, fromOffset: target.offset as Offset, limit: 1, states: [] };
+  for await (const job of unfinishedJobs(context, target, query, signal))
+    return job.record.offset === target.offset ? job : undefined;
+}
+
+/** False for a consumer group. @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION */
+async function isInQueue(
+  context: ClientContext,
+  groupId: string,
+  { topic, partition }: JobPosition,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  const queue = await describeQueue(context, groupId, signal).catch(ignoreMissingGroup);
+  return queue !== undefined && partitionsIn(queue, { topics: [topic], partitions: [partition] }).length > 0;
+}
+
+async function change(
+  context: ClientContext,
+  groupId: string,
+  target: JobTarget,
+  action: JobChangeRequest["action"],
+  signal: AbortSignal | undefined,
+): Promise<Exclude<JobChangeResult, "absent" | "unread">> {
+  if (!("offset" in target) || !(await isInQueue(context, groupId, target, signal))) return "finished";
+  const job = `job ${printPosition(target)} of queue ${groupId}`;
+  const offsets = [target.offset as Offset];
+  return withDeadline(context.ports.clock, context.requestTimeoutMs, `reaching ${job}`, signal, async (within) => {
+    for (;;) {
+      const [result] = await callQueueLeader(context, target, `changing ${job}`, within, (queues, id, each) =>
+        queues.changeJobs({ groupId, id, offsets, action, leaderEpoch: target.foundInEpoch }, each),
+      );
+      if (result === "absent") throw new ClusterError("OFFSET_OUT_OF_RANGE", `there is no ${job} yet`);
+      if (result !== "unread") return result!;
+    }
+  });
+}
+
+interface FoundLetters {
+  readonly owner: DeadLetterOwner;
+  readonly newest: ConsumerRecord;
+  /** Other dead letters of the same record, which a failover may have written. */
+  readonly copies: readonly ConsumerRecord[];
+}
+
+async function findLetters(
+  context: ClientContext,
+  groupId: string,
+  target: JobTarget,
+  options: DeadLetterOptions,
+): Promise<FoundLetters | undefined> {
+  const owner = await findOwner(context, groupId, options).catch(ifNoDeadLetterTopic);
+  if (owner === undefined) return undefined;
+  const originOf = (letter: ConsumerRecord) => {
+    const origin = originPositionOf(letter);
+    return origin && printPosition(origin);
+  };
+  const [jobId, origin] = "offset" in target ? [undefined, target] : [target.jobId, target.origin];
+  let letters: ConsumerRecord[] = [];
+  for await (const letter of outstandingLetters(context, owner, undefined, options.signal)) {
+    if (origin !== undefined && originOf(letter) !== printPosition(origin)) continue;
+    if (jobId !== undefined && idOf(letter) !== jobId) continue;
+    // An id may have been used again.
+    const [newest] = letters;
+    if (newest === undefined || originOf(newest) === originOf(letter)) letters.push(letter);
+    else if (letter.timestamp >= newest.timestamp) letters = [letter];
+  }
+  return letters.length === 0 ? undefined : { owner, newest: letters[0]!, copies: letters.slice(1) };
+}
+
+function ifNoDeadLetterTopic(error: unknown): undefined {
+  if (!(error instanceof ClusterError && error.code === "INVALID_CONFIG")) throw error;
+}
+
+/** The id of a queue can be too long for the group that tracks its dead letters. */
+function ifNoLetters(error: unknown): undefined {
+  const isAbsent = error instanceof ClusterError && (isTopicGone(error) || error.code === "INVALID_GROUP_ID");
+  if (!isAbsent) throw error;
+}
+
+function ifDenied(error: unknown): undefined {
+  if (!(error instanceof ClusterError && error.code.endsWith("_AUTHORIZATION_FAILED"))) throw error;
+}

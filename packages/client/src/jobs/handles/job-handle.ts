@@ -1,0 +1,364 @@
+// One job of a queue, as `varve.job` returns it.
+
+import type { AwaitedJob, JobDescription, JobLookup } from "@varve/api";
+import { ClusterError, jobIdBytesMax, type Offset, validateGroupId, validateTopicName } from "@varve/model";
+import { sleep, type Timer } from "@varve/runtime";
+import { describeValue } from "../../base/errors/describe-value.ts";
+import type { CallOptions } from "../../base/options/call-options.ts";
+import { isTransient } from "../../connection/brokers/brokers.ts";
+import { knownTopic } from "../../connection/routing/leader-calls.ts";
+import { ignoreMissingGroup } from "../../log/group-admin/queries.ts";
+import { decodeProgress } from "../../log/job-records/job-values.ts";
+import type { DeadLetterOptions } from "../dead-letters/dead-letter-owner.ts";
+import { inCurrentTopic } from "./current-topic.ts";
+import { survivesAsLetter } from "./deleted-record.ts";
+import {
+  type CancelOptions,
+  cancelJob,
+  discardJob,
+  findLetter,
+  type JobChange,
+  type JobTarget,
+  retryJob,
+} from "./job-actions.ts";
+import type { JobLookups } from "./job-lookups.ts";
+import {
+  isForgotten,
+  isTopicGone,
+  isUnfinished,
+  JobError,
+  type JobPosition,
+  type JobRef,
+  type JobStatus,
+  toStatus,
+  unknownStatus,
+  withLetter,
+} from "./job-status.ts";
+
+export interface ResultOptions<Result = unknown> extends CallOptions {
+  /** Then throws REQUEST_TIMED_OUT, and the job stays in the queue. Default: no limit. */
+  readonly timeoutMs?: number | undefined;
+  /** Gets the job's latest progress. It may skip values. If it throws, so does `result`. */
+  readonly onProgress?: ((progress: unknown) => void) | undefined;
+  /** Checks or converts the result, for example with a schema's `parse`. */
+  readonly parse?: ((result: unknown) => Result | Promise<Result>) | undefined;
+}
+
+/** The longest delay of a timer. */
+const timeoutMsMax = 2_147_483_647;
+const lookupBackoffMs = 500;
+/** How long before its timeout a wait asks whether the queue is paused, so that the error can say so. */
+const pauseCheckMs = 1_000;
+
+/** @throws {ClusterError} INVALID_CONFIG */
+export function checkResultOptions(options: unknown): void {
+  if (typeof options === "object" && options !== null) return;
+  const problem = `result takes options such as { timeoutMs: 500 }, not ${describeValue(options)}`;
+  throw new ClusterError("INVALID_CONFIG", problem);
+}
+
+/** Holds no resources, and sends nothing until a method is called. */
+export class JobHandle<Result = unknown> {
+  readonly group: string;
+  /** The same as `id`, under the name that `send` and its receipts use. */
+  readonly jobId: string | undefined;
+  readonly #lookups: JobLookups;
+  readonly #position: JobPosition | undefined;
+  readonly #timestamp: number | undefined;
+  readonly #leaderEpoch: number | undefined;
+
+  /** @throws {ClusterError} INVALID_GROUP_ID or INVALID_REQUEST */
+  constructor(lookups: JobLookups, group: string, ref: JobRef) {
+    if (typeof group !== "string") throw invalidRef("the first argument is not the name of a queue");
+    validateGroupId(group);
+    this.group = group;
+    this.#lookups = lookups;
+    [this.jobId, this.#position, this.#timestamp, this.#leaderEpoch] = parseRef(ref);
+  }
+
+  /** The job's id. Undefined if it has none, or the handle was made from a position alone. */
+  get id(): string | undefined {
+    return this.jobId;
+  }
+
+  /** Internal: the status without a search for a dead letter, and where to find the job unless it is lost. */
+  static async locate(
+    handle: JobHandle,
+    signal: AbortSignal | undefined,
+  ): Promise<{
+    readonly status: JobStatus;
+    readonly target: JobTarget | undefined;
+    readonly foundInEpoch?: number | undefined;
+  }> {
+    const job = await handle.#describe(signal).catch(ignoreMissingGroup);
+    // A consumer group has no jobs, only dead letters.
+    if (job === undefined) return { status: unknownStatus, target: handle.#position ?? handle.#letterTarget };
+    const status = toStatus(job);
+    if (handle.#isLost(status)) return { status, target: undefined };
+    return {
+      status,
+      target: isForgotten(status) ? handle.#letterTarget : status.position!,
+      foundInEpoch: job.leaderEpoch,
+    };
+  }
+
+  /**
+   * Covers every send that was acknowledged before the call, with or without workers.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND if the queue does not exist or reads only other topics, and
+   * for an id if it reads none yet.
+   */
+  async status({ signal }: CallOptions = {}): Promise<JobStatus<Result>> {
+    return (await this.#orLetter(toStatus(await this.#describe(signal)), signal)) as JobStatus<Result>;
+  }
+
+  /**
+   * Waits through retries and outages for what the handler returns. The job must have been sent with
+   * `keepResult`. A duplicate has the result of the job that ran in its place.
+   * @throws {JobError} for any other ending; {ClusterError} REQUEST_TIMED_OUT; the signal's reason.
+   */
+  async result(options: ResultOptions<Result> = {}): Promise<Result> {
+    const { context } = this.#lookups;
+    checkResultOptions(options);
+    context.unknownOptions.check("result", options);
+    const { timeoutMs, onProgress, parse } = options;
+    if (timeoutMs !== undefined && !(typeof timeoutMs === "number" && timeoutMs >= 1 && timeoutMs <= timeoutMsMax))
+      throw new ClusterError("INVALID_CONFIG", `timeoutMs must be from 1 to ${timeoutMsMax}, not ${timeoutMs}`);
+    const timeout = new AbortController();
+    const timers = timeoutMs === undefined ? [] : this.#abortAfter(timeoutMs, timeout);
+    try {
+      const signal = options.signal === undefined ? timeout.signal : AbortSignal.any([timeout.signal, options.signal]);
+      const job = await inCurrentTopic(context, this.#position?.topic, () => this.#ending(onProgress, signal), signal);
+      if (job === undefined)
+        throw new JobError(this.#name, {
+          ...unknownStatus,
+          state: "removed",
+          isFinished: true,
+          position: this.#position,
+        });
+      const status = await this.#patiently(() => this.#orLetter(toStatus(job), signal), signal);
+      if (job.state !== "accepted" || !job.keepsResult || status.resultError !== undefined)
+        throw new JobError(this.#name, status);
+      return parse === undefined ? (status.result as Result) : await parse(status.result);
+    } finally {
+      for (const timer of timers) timer.cancel();
+    }
+  }
+
+  /** Ends an unfinished job without a dead letter, which frees its id. A running one needs `force`. */
+  async cancel(options: CancelOptions = {}): Promise<JobChange> {
+    return this.#change(cancelJob, options);
+  }
+
+  /** Makes a delayed job or one in backoff due now, or redrives a dead letter. */
+  async retry(options: DeadLetterOptions = {}): Promise<JobChange> {
+    return this.#change(retryJob, options);
+  }
+
+  /** Settles the job's dead letter without running it again. */
+  async discard(options: DeadLetterOptions = {}): Promise<JobChange> {
+    return this.#change(discardJob, options);
+  }
+
+  /** Whether a job without an id is tracked, so that its replacement or redrive may be at another position. */
+  protected get followsPosition(): boolean {
+    return false;
+  }
+
+  async #change(action: typeof cancelJob, options: CancelOptions): Promise<JobChange> {
+    const { context } = this.#lookups;
+    if (this.jobId === undefined && !this.followsPosition) {
+      const status = this.#timestamp === undefined ? undefined : await this.#describe(options.signal).catch(ifNoLookup);
+      if (status !== undefined && this.#isLost(status)) return { changed: false, outcome: "unknown" };
+      return action(context, this.group, { ...this.#position!, foundInEpoch: status?.leaderEpoch }, options);
+    }
+    const { status, target, foundInEpoch } = await JobHandle.locate(this, options.signal);
+    if (target === undefined) return { changed: false, outcome: "unknown" };
+    // The epochs of another topic, in which a duplicate's original may be, are unrelated.
+    const { duplicateOf, position } = status;
+    const isElsewhere = duplicateOf !== undefined && duplicateOf.topic !== position?.topic;
+    const found = isElsewhere ? duplicateOf : { ...(duplicateOf ?? target), foundInEpoch };
+    const change = await action(context, this.group, found, options);
+    const isUnknown = change.outcome === "finished" && status.state === "unknown";
+    return isUnknown ? { changed: false, outcome: "unknown" } : change;
+  }
+
+  /** Whether the log has lost the job, and another record has its offset. */
+  #isLost({ state, position }: JobStatus | JobDescription): boolean {
+    return this.#position !== undefined && state === "unknown" && position === undefined;
+  }
+
+  async #describe(signal: AbortSignal | undefined): Promise<JobDescription> {
+    const describe = async () => this.#lookups.describe(await this.#lookup(signal), signal);
+    const { context } = this.#lookups;
+    const job = await inCurrentTopic(context, this.#position?.topic, describe, signal);
+    if (!this.#isLost(job) || this.#leaderEpoch === undefined || this.#timestamp === undefined) return job;
+    if (!(await survivesAsLetter(context, this.group, { ...this.#position!, timestamp: this.#timestamp }, signal)))
+      return job;
+    return this.#lookups.describe({ ...(await this.#lookup(signal)), leaderEpoch: undefined }, signal);
+  }
+
+  async #orLetter(status: JobStatus, signal: AbortSignal | undefined): Promise<JobStatus> {
+    if (!isForgotten(status) || this.#isLost(status)) return status;
+    const letter = await findLetter(this.#lookups.context, this.group, this.#letterTarget, signal);
+    return letter === undefined ? status : withLetter(status, letter);
+  }
+
+  /** A receipt must match in both, since a later job may have its id, or its position in a new topic. */
+  get #letterTarget(): JobTarget {
+    return this.jobId === undefined ? this.#position! : { jobId: this.jobId, origin: this.#position };
+  }
+
+  /** A receipt's id may be generated, so its position comes first. */
+  get #name(): string {
+    const id = JSON.stringify(this.jobId);
+    if (this.#position === undefined) return `job ${id} of queue ${this.group}`;
+    const { topic, partition, offset } = this.#position;
+    return `the job at ${topic}-${partition} offset ${offset}${this.jobId ? ` (id ${id})` : ""} of queue ${this.group}`;
+  }
+
+  #abortAfter(timeoutMs: number, timeout: AbortController): Timer[] {
+    const { clock } = this.#lookups.context.ports;
+    let reason = "";
+    const checkPause = async () => {
+      if (await this.#lookups.isPaused(this.group)) reason = "; the queue is paused";
+    };
+    const expire = () =>
+      timeout.abort(
+        new ClusterError("REQUEST_TIMED_OUT", `${this.#name} has not ended within ${timeoutMs} ms${reason}`),
+      );
+    return [
+      clock.setTimer(Math.max(timeoutMs / 2, timeoutMs - pauseCheckMs), () => void checkPause()),
+      clock.setTimer(timeoutMs, expire),
+    ];
+  }
+
+  /** @returns undefined if the queue has been deleted. */
+  async #ending(onProgress: ResultOptions["onProgress"], signal: AbortSignal): Promise<JobDescription | undefined> {
+    const lookup = await this.#patiently(() => this.#lookup(signal), signal);
+    const isOwn = (position: JobLookup["position"]) => isSame(position, lookup.position);
+    const describe = (position: JobLookup["position"]) =>
+      this.#lookups.describe({ ...lookup, position, checksTimestamp: isOwn(position) }, signal);
+    let job = lookup.position === undefined ? await this.#patiently(() => describe(undefined), signal) : undefined;
+    let position = lookup.position ?? job?.position;
+    let seenMs = 0;
+    let foundInEpoch = lookup.leaderEpoch;
+    for (;;) {
+      if (job !== undefined && job.progressTimeMs > seenMs) {
+        seenMs = job.progressTimeMs;
+        onProgress?.(decodeProgress(job.progress));
+      }
+      if (job !== undefined && !isUnfinished(job) && job.original === undefined) return job;
+      position = job?.original ?? job?.position ?? position!;
+      // The timestamp of a replacement or a redrive is not known, so the job's own record must still lead there.
+      const hasMoved = lookup.jobId === "" && lookup.timestamp !== undefined && !isOwn(position);
+      const sent = isOwn(position)
+        ? { timestamp: lookup.timestamp, leaderEpoch: lookup.leaderEpoch }
+        : hasMoved && { leaderEpoch: foundInEpoch };
+      const awaited: AwaitedJob = { position, ...sent, jobId: lookup.jobId, seenProgressMs: onProgress && seenMs };
+      job = await this.#lookups.watcherOf(this.group).next(awaited, job !== undefined, signal);
+      if (job === undefined || (this.#isLost(job) && !hasMoved)) return job;
+      if (hasMoved) {
+        const own = await this.#patiently(() => describe(lookup.position).catch(ignoreMissingGroup), signal);
+        if (own !== undefined && this.#isLost(own)) return own;
+        if (own !== undefined && this.#isLost(job)) {
+          // A promotion lies between. An epoch that has just failed would fail again at once.
+          foundInEpoch = own.leaderEpoch === foundInEpoch ? undefined : own.leaderEpoch;
+          job = own;
+          continue;
+        }
+        const isKnown = own !== undefined && own.state !== "deduplicated" && !isForgotten(toStatus(own));
+        if (isKnown && !isSame(own.position, position)) {
+          job = own;
+          continue;
+        }
+      }
+      // Only a lookup finds a redrive that is still unread, or the original of a forgotten duplicate.
+      if (job.state === "deadLettered" || (lookup.jobId !== "" && job.state === "unknown")) {
+        const latest = await this.#patiently(() => describe(position).catch(ignoreMissingGroup), signal);
+        if (latest !== undefined && (job.state === "deadLettered" || !isSame(latest.position, position))) job = latest;
+      }
+    }
+  }
+
+  /** Retries through outages, and until the queue exists. */
+  async #patiently<T>(attempt: () => Promise<T>, signal: AbortSignal): Promise<T> {
+    const { brokers, ports, waits } = this.#lookups.context;
+    const wait = waits.track(`the client is waiting for the result of a job of queue ${this.group}`);
+    for (;;) {
+      try {
+        return await attempt();
+      } catch (error) {
+        signal.throwIfAborted();
+        if (!(error instanceof ClusterError) || isTopicGone(error)) throw error;
+        const { code, message } = error;
+        if (code !== "GROUP_ID_NOT_FOUND" && !isTransient(error)) throw error;
+        wait.retrying({ code, message });
+      }
+      await sleep(ports.clock, lookupBackoffMs, AbortSignal.any([signal, brokers.signal]));
+    }
+  }
+
+  async #lookup(signal: AbortSignal | undefined): Promise<JobLookup> {
+    const { context } = this.#lookups;
+    const lookup = { groupId: this.group, jobId: this.jobId ?? "", position: undefined, checksTimestamp: true };
+    if (this.#position === undefined) return lookup;
+    const { topic, partition, offset } = this.#position;
+    const cached = context.metadata.get(topic);
+    const find = (within: AbortSignal) => knownTopic(context, { topic, partition }, within);
+    const { topicId } =
+      cached?.kind === "known" && partition in cached.partitions
+        ? cached
+        : await context.brokers.retry(`looking up topic ${topic}`, find, signal);
+    return {
+      ...lookup,
+      position: { id: { topicId, partition }, offset, topicName: topic },
+      timestamp: this.#timestamp,
+      leaderEpoch: this.#leaderEpoch,
+    };
+  }
+}
+
+/** A change by position also works for a consumer group, and for a caller or a cluster that cannot look jobs up. */
+function ifNoLookup(error: unknown): undefined {
+  if (!(error instanceof ClusterError) || (isTransient(error) && !isTopicGone(error))) throw error;
+}
+
+function isSame(one: JobLookup["position"], other: JobLookup["position"]): boolean {
+  return (
+    one?.offset === other?.offset && one?.id.partition === other?.id.partition && one?.id.topicId === other?.id.topicId
+  );
+}
+
+function parseRef(
+  ref: JobRef,
+): [
+  jobId: string | undefined,
+  position: JobPosition | undefined,
+  timestamp?: number | undefined,
+  leaderEpoch?: number | undefined,
+] {
+  if (typeof ref !== "string" && typeof ref !== "object")
+    throw invalidRef(`a job id is a string, not ${describeValue(ref)}`);
+  const given: Partial<Extract<JobRef, { topic: string }>> = typeof ref === "string" ? { jobId: ref } : (ref ?? {});
+  const { jobId, topic, partition, offset, timestamp } = given;
+  // A receipt has its epoch only in its JSON.
+  const leaderEpoch = given.leaderEpoch ?? (given as { toJSON?(): typeof given }).toJSON?.()?.leaderEpoch;
+  if (jobId !== undefined) {
+    const bytes = typeof jobId === "string" ? new TextEncoder().encode(jobId).length : 0;
+    if (bytes < 1 || bytes > jobIdBytesMax) throw invalidRef(`a job id is a string of 1 to ${jobIdBytesMax} bytes`);
+  }
+  if (offset === undefined) {
+    if (jobId === undefined) throw invalidRef("this has neither a jobId nor an offset");
+    return [jobId, undefined];
+  }
+  const isIndex = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
+  if (typeof topic !== "string" || !isIndex(partition) || !isIndex(offset))
+    throw invalidRef("a position is a topic name, and a partition and an offset of 0 or more");
+  validateTopicName(topic);
+  const position = { topic, partition, offset: offset as Offset };
+  return [jobId, position, isIndex(timestamp) ? timestamp : undefined, isIndex(leaderEpoch) ? leaderEpoch : undefined];
+}
+
+function invalidRef(problem: string): ClusterError {
+  return new ClusterError("INVALID_REQUEST", `job takes a queue, and a job id, a receipt or a position; ${problem}`);
+}

@@ -1,0 +1,177 @@
+// What the SDK tells of one job, and the error of a job that has no result.
+
+import type { JobDescription, JobEnding, JobState } from "@varve/api";
+import { ClusterError, featureLevels, type Offset } from "@varve/model";
+import { decodeProgress, decodeResult, type StoredResult } from "../../log/job-records/job-values.ts";
+import type { PeekedJob } from "../listing/peek.ts";
+
+export interface JobPosition {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: Offset;
+}
+
+/** Plain data that identifies a job, even if the topic loses it and another job gets its offset. */
+export interface SavedJobRef extends JobPosition {
+  /** The timestamp of the job's record. */
+  readonly timestamp: number;
+  /** A leader epoch in which the topic held the job. */
+  readonly leaderEpoch?: number | undefined;
+  readonly jobId?: string | undefined;
+}
+
+/** A job id, the receipt of a send, a position or a job. */
+export type JobRef =
+  | string
+  | { readonly jobId: string }
+  | {
+      readonly topic: string;
+      readonly partition: number;
+      readonly offset: number | undefined;
+      readonly jobId?: string | undefined;
+      /** The record's timestamp. It tells this job from others that have the same id, or later get its offset. */
+      readonly timestamp?: number | undefined;
+      /** A leader epoch in which the topic held the job. */
+      readonly leaderEpoch?: number | undefined;
+    };
+
+export interface JobStatus<Result = unknown> {
+  /**
+   * "finished": the job has left the queue, but had no id or ended too long ago to tell how.
+   * "unknown": the queue has no such job.
+   */
+  readonly state: JobState | JobEnding | "finished" | "unknown";
+  /** Whether the job has left the queue. */
+  readonly isFinished: boolean;
+  /** Undefined for an unknown id, and for a lost job whose offset holds another record. */
+  readonly position: JobPosition | undefined;
+  readonly deliveryCount: number;
+  /** When a delayed job is due. */
+  readonly dueTimeMs: number | undefined;
+  /** This and `priority` are known while the job is unfinished. */
+  readonly expiryTimeMs: number | undefined;
+  readonly priority: number | undefined;
+  /** The last value that a handler passed to `job.progress`. */
+  readonly progress: unknown;
+  readonly endTimeMs: number | undefined;
+  /** Why the last delivery of a dead-lettered or dropped job failed. */
+  readonly error: string | undefined;
+  /** What the handler returned, if the job was sent with `keepResult`. */
+  readonly result: Result | undefined;
+  /** Why such a job has no result although it was accepted. */
+  readonly resultError: string | undefined;
+  /** The job that ran in place of a deduplicated one, while it is known. */
+  readonly duplicateOf: JobPosition | undefined;
+  /** The lines from `job.log`, each with its time. Absent if there are none. */
+  readonly log?: readonly string[];
+}
+
+const unfinishedStates: readonly string[] = ["ready", "locked", "delayed", "blocked", "dead", "unfinished"];
+
+export function isUnfinished({ state }: JobDescription): boolean {
+  return unfinishedStates.includes(state);
+}
+
+export function toStatus(job: JobDescription): JobStatus {
+  const { deliveryCount, dueTimeMs, expiryTimeMs, priority, endTimeMs } = job;
+  const stored: StoredResult = decodeResult(job.result);
+  return {
+    state: job.state === "unfinished" ? "ready" : job.state,
+    isFinished: !isUnfinished(job) && job.state !== "unknown",
+    position: toPosition(job.position),
+    deliveryCount,
+    dueTimeMs,
+    expiryTimeMs,
+    priority,
+    progress: decodeProgress(job.progress),
+    endTimeMs,
+    error: job.cause || undefined,
+    result: stored.value,
+    resultError: stored.problem,
+    duplicateOf: toPosition(job.original),
+    ...(job.log && { log: job.log.trimEnd().split("\n") }),
+  };
+}
+
+export const unknownStatus: JobStatus = {
+  state: "unknown",
+  isFinished: false,
+  position: undefined,
+  deliveryCount: 0,
+  dueTimeMs: undefined,
+  expiryTimeMs: undefined,
+  priority: undefined,
+  progress: undefined,
+  endTimeMs: undefined,
+  error: undefined,
+  result: undefined,
+  resultError: undefined,
+  duplicateOf: undefined,
+};
+
+/** Whether the queue has neither the job nor its ending. */
+export function isForgotten({ state }: JobStatus): boolean {
+  return state === "unknown" || state === "finished";
+}
+
+/** An outstanding dead letter outlasts the ending that the queue keeps. */
+export function withLetter(status: JobStatus, { origin, deliveryCount, error, record }: PeekedJob): JobStatus {
+  const ending = { state: "deadLettered", isFinished: true, endTimeMs: record.timestamp } as const;
+  return { ...status, ...ending, position: origin as JobStatus["position"], deliveryCount, error };
+}
+
+function toPosition(position: JobDescription["position"]): JobPosition | undefined {
+  return position && { topic: position.topicName, partition: position.id.partition, offset: position.offset };
+}
+
+/** A job has ended without a result, or is unknown. Waiting longer does not help. */
+export class JobError extends Error {
+  override readonly name = "JobError";
+  /** With "accepted", the job succeeded and only its result is missing. */
+  readonly state: JobStatus["state"];
+  readonly status: JobStatus;
+
+  /** @param subject as in `job "a" of queue mailer`. */
+  constructor(subject: string, status: JobStatus) {
+    super(`${subject} ${explain(status)}`);
+    this.state = status.state;
+    this.status = status;
+  }
+}
+
+function explain({ state, deliveryCount, error = "the cause is no longer kept", resultError }: JobStatus): string {
+  const attempts = `${deliveryCount} ${deliveryCount === 1 ? "delivery" : "deliveries"}`;
+  switch (state) {
+    case "accepted":
+      return `succeeded, but has no result: ${resultError ?? "it was sent without keepResult"}`;
+    case "deadLettered":
+      return `was dead-lettered after ${attempts}: ${error}`;
+    case "dropped":
+      return `failed and was dropped after ${attempts}: ${error}`;
+    case "expired":
+      return "has expired";
+    case "filtered":
+      return "was skipped by the queue's share.filter";
+    case "removed":
+      return "was removed by a purge or a reset, or with its record or its queue";
+    case "deduplicated":
+      return "was a duplicate, and the job that ran in its place ended too long ago";
+    case "finished":
+    case "unknown":
+      return "is not known: it was not added to this queue, its transaction has not committed, it ended too long ago, or it came from a send with neither jobId nor keepResult";
+    default:
+      return `was ${state}`;
+  }
+}
+
+/** An older broker only says that it lacks the method. */
+export function explainUnsupported(error: unknown): unknown {
+  if (!(error instanceof ClusterError) || error.code !== "UNSUPPORTED_VERSION") return error;
+  const message = `looking up a job needs brokers at feature level ${featureLevels.jobs}: ${error.message}`;
+  return new ClusterError(error.code, message, { cause: error });
+}
+
+/** A broker catches up with the controller before it rejects a topic id here, so a retry cannot help. */
+export function isTopicGone({ code }: ClusterError): boolean {
+  return code === "UNKNOWN_TOPIC_ID" || code === "UNKNOWN_TOPIC_OR_PARTITION";
+}

@@ -1,0 +1,184 @@
+// Waits for the endings and the progress of one queue's jobs. All waits of a client share a few long
+// polls to the queue's coordinator.
+
+import type { AwaitedJob, AwaitJobsResponse, JobDescription } from "@varve/api";
+import { awaitedJobsMax, awaitJobsMsMax, ClusterError, type NodeId } from "@varve/model";
+import { Backoff, retry } from "@varve/runtime";
+import { withDeadline } from "../../base/retries/deadline.ts";
+import type { Wait } from "../../base/retries/wait-warnings.ts";
+import { isTransient } from "../../connection/brokers/brokers.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { explainUnsupported, isTopicGone } from "./job-status.ts";
+
+interface Watch {
+  readonly job: AwaitedJob;
+  /** Whether the queue has been seen to read the job's topic. */
+  wasStarted: boolean;
+  readonly resolve: (job: JobDescription | undefined) => void;
+  readonly reject: (error: unknown) => void;
+  poll: Poll | undefined;
+}
+
+interface Poll {
+  readonly watches: Set<Watch>;
+  readonly controller: AbortController;
+}
+
+/** With this many polls that have capacity left, new waits replace the smallest and take over its jobs. */
+const partialPollsMax = 4;
+/** After this much more than its wait, a poll is given up, since its broker may hang. */
+const overdueMs = 5_000;
+
+export class JobWatcher {
+  readonly #context: ClientContext;
+  readonly #groupId: string;
+  readonly #backoff: Backoff;
+  readonly #wait: Wait;
+  /** Those that no poll covers. */
+  readonly #pending = new Set<Watch>();
+  readonly #polls = new Set<Poll>();
+  #coordinatorId: NodeId | undefined;
+  #failures = 0;
+  #isScheduled = false;
+
+  constructor(context: ClientContext, groupId: string) {
+    this.#context = context;
+    this.#groupId = groupId;
+    this.#backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
+    this.#wait = context.waits.track(`the client is waiting for the result of a job of queue ${groupId}`);
+  }
+
+  /**
+   * Resolves when the job has ended or is unknown, or has new progress. Retries through outages.
+   * @param wasStarted whether the caller has seen the job in the queue.
+   * @returns undefined if the queue was deleted between two polls.
+   * @throws {ClusterError} that a retry cannot fix; the signal's reason.
+   */
+  next(job: AwaitedJob, wasStarted: boolean, signal: AbortSignal): Promise<JobDescription | undefined> {
+    const { promise, resolve, reject } = Promise.withResolvers<JobDescription | undefined>();
+    const watch: Watch = { job, wasStarted, resolve, reject, poll: undefined };
+    const abort = () => {
+      reject(signal.reason);
+      this.#pending.delete(watch);
+      watch.poll?.watches.delete(watch);
+      if (watch.poll?.watches.size === 0) this.#end(watch.poll);
+    };
+    this.#pending.add(watch);
+    this.#schedule();
+    if (signal.aborted) abort();
+    signal.addEventListener("abort", abort);
+    return promise.finally(() => signal.removeEventListener("abort", abort));
+  }
+
+  /**
+   * One poll, outside the shared ones. It retries through outages.
+   * @throws {ClusterError} that a retry cannot fix; the signal's reason.
+   */
+  poll(jobs: readonly AwaitedJob[], untilRead: boolean, signal: AbortSignal): Promise<AwaitJobsResponse> {
+    return this.#send(jobs, signal, untilRead);
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#context.ports.clock.defer(() => this.#flush());
+  }
+
+  #flush(): void {
+    const partial = [...this.#polls].filter(({ watches }) => watches.size < awaitedJobsMax / 2);
+    if (this.#pending.size > 0 && partial.length >= partialPollsMax)
+      this.#end(partial.reduce((one, other) => (other.watches.size < one.watches.size ? other : one)));
+    // A denial fails a whole request, so each covers one topic.
+    for (const watches of Map.groupBy(this.#pending, ({ job }) => job.position.id.topicId).values()) {
+      while (watches.length > 0) void this.#run(watches.splice(0, awaitedJobsMax));
+    }
+    this.#pending.clear();
+    this.#isScheduled = false;
+  }
+
+  /** Makes the poll's remaining watches pending again. */
+  #end(poll: Poll): void {
+    if (!this.#polls.delete(poll)) return;
+    poll.controller.abort(new DOMException("the poll was replaced", "AbortError"));
+    for (const watch of poll.watches) {
+      watch.poll = undefined;
+      this.#pending.add(watch);
+    }
+    this.#schedule();
+  }
+
+  async #run(watches: readonly Watch[]): Promise<void> {
+    const poll: Poll = { watches: new Set(watches), controller: new AbortController() };
+    for (const watch of watches) watch.poll = poll;
+    this.#polls.add(poll);
+    const signal = AbortSignal.any([poll.controller.signal, this.#context.brokers.signal]);
+    try {
+      const { updates, isUnstarted } = await this.#send(
+        watches.map(({ job }) => job),
+        signal,
+      );
+      signal.throwIfAborted();
+      for (const { index, job } of updates) {
+        const watch = watches[index];
+        if (watch !== undefined && poll.watches.delete(watch)) watch.resolve(job);
+      }
+      for (const watch of poll.watches) {
+        if (!isUnstarted) watch.wasStarted = true;
+        else if (watch.wasStarted && poll.watches.delete(watch)) watch.resolve(undefined);
+      }
+    } catch (error) {
+      if (poll.controller.signal.aborted) return;
+      for (const { reject } of poll.watches) reject(explainUnsupported(error));
+      poll.watches.clear();
+    }
+    this.#end(poll);
+  }
+
+  /** Repeats the request until the coordinator has responded. */
+  async #send(jobs: readonly AwaitedJob[], signal: AbortSignal, untilRead = false): Promise<AwaitJobsResponse> {
+    const { brokers, ports } = this.#context;
+    const request = { groupId: this.#groupId, jobs, maxWaitMs: awaitJobsMsMax, ...(untilRead && { untilRead }) };
+    const what = `waiting for jobs of queue ${this.#groupId}`;
+    const attempt = async () => {
+      const [nodeId, address] = await this.#findCoordinator(what, signal);
+      const response = await withDeadline(ports.clock, awaitJobsMsMax + overdueMs, what, signal, (within) =>
+        brokers.poll(address, awaitJobsMsMax, (connection) => connection.jobs.awaitJobs(request, within)),
+      );
+      if (response.coordinatorId !== nodeId)
+        throw new ClusterError("NOT_COORDINATOR", `broker ${nodeId} no longer coordinates the queue`);
+      this.#failures = 0;
+      if (response.isUnstarted && response.updates.length === 0) this.#wait.retrying(unstarted);
+      else this.#wait.end();
+      return response;
+    };
+    const shouldRetry = (error: unknown) => {
+      signal.throwIfAborted();
+      if (!isTransient(error) || isTopicGone(error)) return false;
+      this.#coordinatorId = undefined;
+      this.#wait.retrying(error);
+      this.#failures += 1;
+      return true;
+    };
+    const backoff = { delayMs: () => this.#backoff.delayMs(this.#failures) };
+    return retry(attempt, { clock: ports.clock, signal, backoff, shouldRetry });
+  }
+
+  async #findCoordinator(what: string, signal: AbortSignal): Promise<[NodeId, address: string]> {
+    const { brokers } = this.#context;
+    const request = { groupId: this.#groupId, jobs: [], maxWaitMs: 0 };
+    const nodeId =
+      this.#coordinatorId ??
+      (await brokers.lookUp(what, ({ jobs }, within) => jobs.awaitJobs(request, within), signal)).coordinatorId;
+    if (brokers.addressOf(nodeId) === undefined) await brokers.describeCluster(what, signal);
+    const address = brokers.addressOf(nodeId);
+    if (address === undefined)
+      throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `the address of broker ${nodeId} is unknown`);
+    this.#coordinatorId = nodeId;
+    return [nodeId, address];
+  }
+}
+
+const unstarted = {
+  code: "GROUP_ID_NOT_FOUND",
+  message: "the queue does not exist, or does not read the job's topic; check its name, or start a worker",
+};

@@ -1,0 +1,239 @@
+// Lists a queue's unfinished jobs or its dead letters in pages, without locking or moving anything.
+
+import type { JobPage, JobQuery, JobState, JobSummary } from "@varve/api";
+import { ClusterError, type Offset, offsetZero } from "@varve/model";
+import { recordBytesBound } from "@varve/record";
+import { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
+import { Consumer } from "../../log/consumer/consumer.ts";
+import { ignoreMissingGroup } from "../../log/group-admin/queries.ts";
+import { expiryOf, idOf, nameOf, priorityOf } from "../../log/job-records/job-fields.ts";
+import type { DeadLetterOptions, DeadLetterOwner } from "../dead-letters/dead-letter-owner.ts";
+import { originOf, originPositionOf, outstandingLetters } from "../dead-letters/dead-letters.ts";
+import { partitionsIn, type QueueScope, type QueueState } from "../queue-state/describe.ts";
+import { type JobPosition, parseCursor, printPosition } from "../queue-state/job-position.ts";
+import { callQueueLeader } from "../queue-state/leader-call.ts";
+
+export interface PageOptions extends QueueScope {
+  /** 1 to `peekedJobsMax`. Default 10. */
+  readonly limit?: number | undefined;
+  /** Stops with the job whose key, value and headers bring the total to this size. Default: no limit. */
+  readonly maxBytes?: number | undefined;
+  /** The `next` of the previous page. */
+  readonly after?: string | undefined;
+}
+
+export interface ListJobsOptions extends PageOptions {
+  /** Default: all. */
+  readonly states?: readonly JobState[] | undefined;
+}
+
+/** The scope selects by the dead letters' origin. */
+export interface ListDeadLettersOptions extends PageOptions, DeadLetterOptions {}
+
+export interface PeekOptions extends Omit<PageOptions, "after"> {
+  /** Shows the dead letters that a redrive would put back. The scope then selects by their origin. */
+  readonly deadLetters?: boolean | undefined;
+}
+
+export interface PeekedJob {
+  /** Of a dead letter: the record in the dead-letter topic. */
+  readonly record: ConsumerRecord;
+  readonly state: JobState | "dead-lettered";
+  readonly deliveryCount: number;
+  /** When a delayed job is due. */
+  readonly dueTimeMs: number | undefined;
+  /** Why a dead letter's last delivery failed. */
+  readonly error: string | undefined;
+  /** That error's name, stack and causes, if known. */
+  readonly stack?: string | undefined;
+  /** Where a dead letter's job was. */
+  readonly origin?: JobPosition | undefined;
+  readonly id?: string | undefined;
+  /** The name that a queue object gave it. */
+  readonly name?: string | undefined;
+  readonly priority?: number | undefined;
+  /** Milliseconds since the Unix epoch. */
+  readonly expiresAtMs?: number | undefined;
+}
+
+export interface JobList {
+  readonly jobs: readonly PeekedJob[];
+  /** The `after` of the next page; undefined on the last. */
+  readonly next: string | undefined;
+}
+
+export type Limits = { readonly limit: number; readonly maxBytes: number };
+
+/** Jobs, with their records, that one page holds. */
+export const peekedJobsMax = 1_000;
+export const jobStates: readonly JobState[] = ["ready", "locked", "delayed", "blocked", "dead"];
+
+/** Partition by partition, lowest offset first. */
+export function listJobs(
+  context: ClientContext,
+  queue: QueueState,
+  options: ListJobsOptions & Limits,
+): Promise<JobList> {
+  const { states = [], limit, signal } = options;
+  const after = parseCursor(options.after);
+  const orderOf = ({ topic, partition }: TopicPartition) =>
+    after === undefined ? 1 : topic === after.topic ? partition - after.partition : topic < after.topic ? -1 : 1;
+  async function* all(): AsyncGenerator<PeekedJob> {
+    for (const each of partitionsIn(queue, options)) {
+      if (orderOf(each) < 0 || (each.error === undefined && (each.status?.depth ?? 0) === 0)) continue;
+      const fromOffset = orderOf(each) === 0 ? ((after!.offset + 1) as Offset) : offsetZero;
+      yield* unfinishedJobs(context, each, { groupId: queue.groupId, fromOffset, limit: limit + 1, states }, signal);
+    }
+  }
+  return pageOf(all(), options);
+}
+
+export function listDeadLetters(
+  context: ClientContext,
+  owner: DeadLetterOwner,
+  options: ListDeadLettersOptions & Limits,
+): Promise<JobList> {
+  const { topics, partitions, signal } = options;
+  const after = parseCursor(options.after);
+  async function* all(): AsyncGenerator<PeekedJob> {
+    for await (const letter of outstandingLetters(context, owner, after, signal)) {
+      if (topics?.includes(originOf(letter, "topic") ?? "") === false) continue;
+      if (partitions?.includes(Number(originOf(letter, "partition"))) !== false) yield peekedLetter(letter);
+    }
+  }
+  return pageOf(all(), options);
+}
+
+async function pageOf(all: AsyncIterable<PeekedJob>, { limit, maxBytes }: Limits): Promise<JobList> {
+  const jobs: PeekedJob[] = [];
+  let bytes = 0;
+  for await (const job of all) {
+    if (jobs.length === limit || bytes >= maxBytes) return { jobs, next: printPosition(jobs.at(-1)!.record) };
+    jobs.push(job);
+    bytes += recordBytesBound(job.record.key, job.record.value, job.record.headers);
+  }
+  return { jobs, next: undefined };
+}
+
+export function peekedLetter(letter: ConsumerRecord): PeekedJob {
+  return {
+    record: detached(letter),
+    state: "dead-lettered",
+    deliveryCount: Number(originOf(letter, "attempts")) || 0,
+    dueTimeMs: undefined,
+    error: originOf(letter, "error"),
+    stack: originOf(letter, "stack"),
+    origin: originPositionOf(letter),
+    id: idOf(letter),
+    priority: priorityOf(letter),
+    ...namedAs(letter),
+  };
+}
+
+/** @param query its `limit` applies to each request. */
+export async function* unfinishedJobs(
+  context: ClientContext,
+  partition: TopicPartition,
+  query: Omit<JobQuery, "id">,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<PeekedJob, void> {
+  for (let fromOffset: Offset | undefined = query.fromOffset; fromOffset !== undefined; ) {
+    const page: JobPage | undefined = await summariesOf(context, partition, { ...query, fromOffset }, signal);
+    if (page !== undefined) yield* withRecords(context, partition, page.jobs, signal);
+    fromOffset = page?.nextOffset;
+  }
+}
+
+/** Undefined if the queue has not read the partition. */
+export function summariesOf(
+  context: ClientContext,
+  partition: TopicPartition,
+  query: Omit<JobQuery, "id">,
+  signal: AbortSignal | undefined,
+): Promise<JobPage | undefined> {
+  const { groupId, fromOffset, limit, states } = query;
+  return callQueueLeader(
+    context,
+    partition,
+    `listing the jobs of queue ${groupId}`,
+    signal,
+    async (queues, id, within) => {
+      try {
+        return await queues.listJobs({ ...query, id }, within);
+      } catch (error) {
+        if (!(error instanceof ClusterError && error.code === "UNSUPPORTED_VERSION")) throw error;
+        // A released broker lists all states.
+        const all = await queues.peekQueue(groupId, id, fromOffset, limit, within);
+        const jobs = all.filter(({ state }) => states.length === 0 || states.includes(state));
+        return { jobs, nextOffset: all.length === 0 ? undefined : ((all.at(-1)!.offset + 1) as Offset) };
+      }
+    },
+  ).catch(ignoreMissingGroup);
+}
+
+/** Leaves out jobs whose record has just been deleted. */
+export async function* withRecords(
+  context: ClientContext,
+  partition: TopicPartition,
+  summaries: readonly JobSummary[],
+  signal: AbortSignal | undefined,
+): AsyncGenerator<PeekedJob, void> {
+  for await (const [{ state, deliveryCount, dueTimeMs }, record] of recordsAt(context, partition, summaries, signal)) {
+    const fields = {
+      id: idOf(record),
+      priority: priorityOf(record),
+      expiresAtMs: expiryOf(record),
+      ...namedAs(record),
+    };
+    yield { record, state, deliveryCount, dueTimeMs, error: undefined, ...fields };
+  }
+}
+
+export function namedAs(record: ConsumerRecord): { readonly name?: string } {
+  const name = nameOf(record);
+  return name === undefined ? {} : { name };
+}
+
+/** Each item with a copy of its record, unless that is deleted. @param items by ascending offset. */
+export async function* recordsAt<Item extends { readonly offset: Offset }>(
+  context: ClientContext,
+  { topic, partition }: TopicPartition,
+  items: readonly Item[],
+  signal: AbortSignal | undefined,
+): AsyncGenerator<[Item, ConsumerRecord], void> {
+  if (items.length === 0) return;
+  const byOffset = new Map<Offset, Item>(items.map((item) => [item.offset, item]));
+  const from = { offset: items[0]!.offset };
+  const consumer = new Consumer(
+    context,
+    [{ topic, partition, from }],
+    { until: "end", onOutOfRange: "earliest", signal },
+    () => {},
+  );
+  for await (const { records, nextOffset } of consumer.batches()) {
+    for (const record of records)
+      if (byOffset.has(record.offset)) yield [byOffset.get(record.offset)!, detached(record)];
+    const next = items.find(({ offset }) => offset >= nextOffset);
+    if (next === undefined) break;
+    // Millions of finished jobs can lie between two delayed ones.
+    if (next.offset > nextOffset) await consumer.seek(partition, next.offset, { signal });
+  }
+}
+
+/** A copy, since each record would otherwise keep its whole fetch response in memory. */
+function detached({
+  topic,
+  partition,
+  offset,
+  timestamp,
+  key,
+  value,
+  headers,
+  leaderEpoch,
+}: ConsumerRecord): ConsumerRecord {
+  const copy = (bytes: Uint8Array | null) => bytes && new Uint8Array(bytes);
+  const copiedHeaders = headers.map((header) => ({ key: header.key, value: copy(header.value) }));
+  return new ConsumerRecord(topic, partition, offset, timestamp, copy(key), copy(value), copiedHeaders, leaderEpoch);
+}

@@ -1,0 +1,53 @@
+// The handles of a queue object's jobs.
+
+import type { ValueFormat } from "../../log/typed/values.ts";
+import type { JobLookups } from "../handles/job-lookups.ts";
+import type { JobPosition, SavedJobRef } from "../handles/job-status.ts";
+import { TypedJobHandle } from "../handles/typed-job-handle.ts";
+import type { AddedFlow, AddedJob } from "./queue-options.ts";
+
+export class QueueJobHandle extends TypedJobHandle {
+  protected override get followsPosition(): boolean {
+    return true;
+  }
+}
+
+const leaderEpochMax = 2 ** 31 - 1;
+const noChildren: readonly AddedFlow[] = [];
+
+export class AddedJobHandle extends QueueJobHandle implements AddedFlow {
+  readonly position: JobPosition;
+  readonly outcome: AddedJob["outcome"];
+  readonly children: readonly AddedFlow[];
+  readonly #timestamp: number;
+  readonly #leaderEpoch: number;
+
+  constructor(
+    lookups: JobLookups,
+    stored: SavedJobRef,
+    format: ValueFormat | undefined,
+    outcome: AddedJob["outcome"],
+    children: readonly AddedFlow[] = noChildren,
+  ) {
+    // A leader takes only writes that name its epoch, so the client's metadata has reached that of the record.
+    const topic = lookups.context.metadata.get(stored.topic);
+    const partition = topic?.kind === "known" ? topic.partitions[stored.partition] : undefined;
+    const leaderEpoch = partition?.leaderEpoch ?? leaderEpochMax;
+    super(lookups, stored.topic, { ...stored, leaderEpoch }, format);
+    this.#leaderEpoch = leaderEpoch;
+    this.position = { topic: stored.topic, partition: stored.partition, offset: stored.offset };
+    this.outcome = outcome;
+    this.children = children;
+    this.#timestamp = stored.timestamp;
+  }
+
+  get ref(): SavedJobRef {
+    const { position, jobId } = this;
+    return {
+      ...position,
+      timestamp: this.#timestamp,
+      leaderEpoch: this.#leaderEpoch,
+      ...(jobId !== undefined && { jobId }),
+    };
+  }
+}

@@ -1,0 +1,73 @@
+// Asks a queue what it did with new jobs that have an id or a deduplication id. The jobs of one turn of the
+// event loop share a request.
+
+import type { AwaitedJob } from "@varve/api";
+import { awaitedJobsMax, ClusterError, type Offset } from "@varve/model";
+import { withDeadline } from "../../base/retries/deadline.ts";
+import type { JobLookups } from "../handles/job-lookups.ts";
+import { jobPartition } from "./job-records.ts";
+import type { AddedJob } from "./queue-options.ts";
+
+type Outcome = AddedJob["outcome"];
+
+interface Question {
+  readonly offset: Offset;
+  readonly resolve: (outcome: Outcome) => void;
+}
+
+/** The job is stored, so its sender does not wait out an outage of the coordinator. */
+const waitMsMax = 10_000;
+
+export class Admissions {
+  readonly #lookups: JobLookups;
+  readonly #queue: string;
+  readonly #questions: Question[] = [];
+
+  constructor(lookups: JobLookups, queue: string) {
+    this.#lookups = lookups;
+    this.#queue = queue;
+  }
+
+  /** Never rejects. */
+  of(offset: Offset): Promise<Outcome> {
+    if (this.#questions.length === 0) this.#lookups.context.ports.clock.defer(() => this.#flush());
+    return new Promise((resolve) => this.#questions.push({ offset, resolve }));
+  }
+
+  #flush(): void {
+    while (this.#questions.length > 0) void this.#ask(this.#questions.splice(0, awaitedJobsMax));
+  }
+
+  async #ask(questions: Question[]): Promise<void> {
+    const { brokers, metadata, ports } = this.#lookups.context;
+    const watcher = this.#lookups.watcherOf(this.#queue);
+    let open = questions;
+    try {
+      await withDeadline(ports.clock, waitMsMax, "reading new jobs", undefined, async (deadline) => {
+        const signal = AbortSignal.any([deadline, brokers.signal]);
+        const { topicId } = await metadata.resolve(this.#queue, signal);
+        const id = { topicId, partition: jobPartition };
+        while (open.length > 0) {
+          const jobs = open.map(
+            ({ offset }): AwaitedJob => ({
+              position: { id, offset, topicName: "" },
+              jobId: "",
+              seenProgressMs: undefined,
+            }),
+          );
+          const { updates } = await watcher.poll(jobs, true, signal);
+          for (const { index, job } of updates) open[index]?.resolve(job.admission ?? "unknown");
+          const settled = new Set(updates.map(({ index }) => index));
+          open = open.filter((_, at) => !settled.has(at));
+        }
+      });
+    } catch (error) {
+      const reason = error instanceof ClusterError ? error.code : "an error";
+      if (!brokers.signal.aborted)
+        this.#lookups.context.unknownOptions.warnOnce(
+          `queue ${this.#queue}: jobs are stored, but their outcome is unknown, because asking the queue ended with ${reason}`,
+        );
+    }
+    for (const { resolve } of open) resolve("unknown");
+  }
+}

@@ -1,0 +1,210 @@
+// Creates a queue object's topic and group on first use, and stores its policy unless it has one.
+
+import {
+  ClusterError,
+  featureLevels,
+  type QueueConfigKey,
+  queueConfigTable,
+  requireFeature,
+  type TopicId,
+} from "@varve/model";
+import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { describeTopics, partitionsOf } from "../../connection/routing/partition-ranges.ts";
+import { featureLevelAt } from "../../log/job-records/job-checks.ts";
+import { createTopicIfMissing } from "../../log/topic-setup/create-topic.ts";
+import { startQueue } from "../admin/create.ts";
+import type { QueueAdmin } from "../admin/queue-admin.ts";
+import { ownTopicKey } from "../queue-state/describe.ts";
+import { checkNames } from "../schedules/definition.ts";
+import { warnOfEarlierRecords } from "../settings/first-start.ts";
+import { GroupSettings, newWorkGroup, type Settings } from "../settings/group-settings.ts";
+import { deadLetterKey, rateLimitSettings, settingsOf, settingText } from "../settings/option-settings.ts";
+import { checkRetry } from "./job-kinds.ts";
+import type { QueuePolicy } from "./queue-options.ts";
+
+export const policyNames: readonly (keyof QueuePolicy)[] = [
+  "retry",
+  "concurrency",
+  "rateLimit",
+  "perKey",
+  "orderBy",
+  "lockMs",
+  "deadLetter",
+  "deadLetterExpired",
+  "deduplicationWindowMs",
+  "resultRetentionMs",
+  "keepFinished",
+];
+
+/** The settings that a policy decides, by stating or omitting them. */
+const policyKeys = (Object.keys(queueConfigTable) as QueueConfigKey[]).filter((key) =>
+  /^share\.(retry|rate|key|order|record|delivery|expired|dedup|result|history|partition\.concurrency)/.test(key),
+);
+const newQueue: Settings = { ...newWorkGroup, "share.history.jobs": "1000" };
+
+export class Declaration {
+  isDone = false;
+  readonly #context: ClientContext;
+  readonly #name: string;
+  readonly #policy: ReadonlyMap<QueueConfigKey, string>;
+  #isUpdating = false;
+  /** The cluster's feature level when the queue was last declared. */
+  #featureLevel = 0;
+  /** Until the queue's settings have it. */
+  #createdTopicId: TopicId | undefined;
+  #declaring: Promise<void> | undefined;
+
+  /** @throws {ClusterError} INVALID_CONFIG */
+  constructor(context: ClientContext, name: string, policy: QueuePolicy) {
+    this.#context = context;
+    this.#name = name;
+    this.#policy = policySettings(policy);
+    this.#settings(this.#policy);
+  }
+
+  /** Callers share one attempt. After a failure, the next call tries again. */
+  ensure(): Promise<void> {
+    const { brokers, ports, requestTimeoutMs } = this.#context;
+    this.#declaring ??= withDeadline(
+      ports.clock,
+      requestTimeoutMs,
+      `creating queue ${this.#name}`,
+      undefined,
+      (deadline) => this.#declare(AbortSignal.any([deadline, brokers.signal])),
+    ).then(
+      () => {
+        this.isDone = true;
+      },
+      (error: unknown) => {
+        this.forget();
+        throw error;
+      },
+    );
+    return this.#declaring;
+  }
+
+  /** Whether the cluster is known to honour the longest wait of a debounce. */
+  get hasLongestWaits(): boolean {
+    return this.#featureLevel >= featureLevels.inheritedWaits;
+  }
+
+  /** As `ensure`, for a job with a longest wait. @throws {ClusterError} UNSUPPORTED_VERSION */
+  async requireLongestWaits(): Promise<void> {
+    // The level may have risen.
+    if (!this.hasLongestWaits) this.doubt();
+    await this.ensure();
+    requireFeature("deduplication.maxWaitMs", featureLevels.inheritedWaits, this.#featureLevel);
+  }
+
+  /** The next use creates the queue again. */
+  forget(): void {
+    this.isDone = false;
+    this.#declaring = undefined;
+  }
+
+  /** Another client may have deleted the queue. The next use checks that, unless a check is under way. */
+  doubt(): void {
+    if (this.isDone) this.forget();
+  }
+
+  /** Replaces the stored policy with this one. */
+  async update(admin: QueueAdmin, signal: AbortSignal | undefined): Promise<void> {
+    const set = {
+      ...newQueue,
+      [deadLetterKey]: `dlq.${this.#name}`,
+      ...Object.fromEntries(this.#policy),
+      "share.policy": "declared",
+    };
+    this.#isUpdating = true;
+    this.doubt();
+    await abandonable(this.ensure(), signal).finally(() => {
+      this.#isUpdating = false;
+    });
+    await admin.configure(this.#name, { set, unset: policyKeys.filter((key) => !(key in set)) }, { signal });
+  }
+
+  async #declare(signal: AbortSignal): Promise<void> {
+    const context = this.#context;
+    const name = this.#name;
+    await this.#createTopic(signal);
+    const partitions = partitionsOf(await describeTopics(context, [name], "throw", signal));
+    if (partitions.length > 1)
+      context.warn(
+        `queue ${name}: its topic has ${partitions.length} partitions; it adds jobs to the first, and its limits and order apply to each by itself`,
+        { group: name },
+      );
+    const settings = this.#settings(this.#policy);
+    // A user who may only add jobs cannot see the queue's settings.
+    const stored = await settings.read(signal).catch(ifGroupDenied);
+    if (stored === undefined) return;
+    const state = stored.get("share.policy") ?? "workers";
+    const wanted = this.#policy.size > 0 ? "declared" : "default";
+    if (state === "declared") this.#warnOfDifferences(stored);
+    else if (state !== wanted) {
+      const defaults = Object.entries(newQueue).filter(([key]) => !stored.has(key)) as [QueueConfigKey, string][];
+      const storing = this.#settings(new Map([...defaults, ...this.#policy, ["share.policy", wanted]])).store(signal, {
+        workerId: "",
+      });
+      await (wanted === "declared" ? storing : storing.catch(ifGroupDenied));
+      // Another client may have been first.
+      this.#warnOfDifferences(await settings.read(signal));
+    }
+    // A topic that was there before may be one that others read.
+    if (this.#createdTopicId !== undefined && this.#createdTopicId === partitions[0]?.topicId)
+      await this.#settings(new Map([[ownTopicKey, this.#createdTopicId]]))
+        .store(signal)
+        .catch(ifGroupDenied);
+    const isNewOnOlderTopic = stored.size === 0 && this.#createdTopicId === undefined;
+    this.#createdTopicId = undefined;
+    await startQueue(context, name, partitions, "earliest", signal).catch(ifDenied);
+    if (isNewOnOlderTopic) await warnOfEarlierRecords(context, name, [name], signal);
+  }
+
+  #warnOfDifferences(stored: ReadonlyMap<string, string>): void {
+    if (!this.#isUpdating) this.#settings(this.#policy).warnOfDifferences(stored);
+  }
+
+  async #createTopic(signal: AbortSignal): Promise<void> {
+    const spec = { name: this.#name, partitions: 1, config: { "cleanup.policy": "delete" } };
+    const need = `queue ${this.#name} needs its topic`;
+    this.#createdTopicId = (await createTopicIfMissing(this.#context, spec, need, signal)) ?? this.#createdTopicId;
+    await this.#context.metadata.resolve(this.#name, signal);
+    this.#featureLevel = await featureLevelAt(this.#context, this.#name, signal);
+    requireFeature("a queue object", featureLevels.jobRules, this.#featureLevel);
+  }
+
+  #settings(given: ReadonlyMap<QueueConfigKey, string>): GroupSettings {
+    return new GroupSettings(this.#context, [this.#name], this.#name, given, {});
+  }
+}
+
+/** The settings that a policy states. @throws {ClusterError} INVALID_CONFIG */
+export function policySettings(policy: QueuePolicy): Map<QueueConfigKey, string> {
+  const { concurrency, perKey = {}, keepFinished } = policy;
+  checkRetry(policy.retry);
+  checkNames("perKey", perKey, ["concurrency", "rateLimit"]);
+  const settings = settingsOf(policy);
+  // As for a job, a long backoff is not cut to the default maximum.
+  const { backoffMs = 0, backoffMsMax } = policy.retry ?? {};
+  const maxKey = "share.retry.backoff.max.ms";
+  if (backoffMsMax === undefined && backoffMs > queueConfigTable[maxKey].default)
+    settings.set(maxKey, String(backoffMs));
+  const numbers = [
+    ["concurrency", "share.partition.concurrency", concurrency],
+    ["perKey.concurrency", "share.key.concurrency", perKey.concurrency],
+    ["keepFinished", "share.history.jobs", keepFinished],
+  ] as const;
+  for (const [name, key, value] of numbers) if (value !== undefined) settings.set(key, settingText(name, key, value));
+  if (perKey.rateLimit !== undefined)
+    for (const [key, text] of rateLimitSettings(perKey.rateLimit, "share.key")) settings.set(key, text);
+  return settings;
+}
+
+function ifGroupDenied(error: unknown): undefined {
+  if (!(error instanceof ClusterError && error.code === "GROUP_AUTHORIZATION_FAILED")) throw error;
+}
+
+function ifDenied(error: unknown): undefined {
+  if (!(error instanceof ClusterError && error.code.endsWith("_AUTHORIZATION_FAILED"))) throw error;
+}

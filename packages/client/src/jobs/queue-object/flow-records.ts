@@ -1,0 +1,59 @@
+// Checks a flow, and flattens it into records: each parent before its children.
+
+import { childFailureRules, flowJobsMax, printFlowNode, queueHeaders, workerHeaders } from "@varve/model";
+import { andThen, type MaybePromise } from "../../base/async/maybe-promise.ts";
+import { checkChoice } from "../../log/group/group-options.ts";
+import { checkNames } from "../schedules/definition.ts";
+import type { JobKind, JobKinds } from "./job-kinds.ts";
+import { flowJobOptionNames, type JobRecord, jobRecordOf, observed } from "./job-records.ts";
+import type { AnyJobs, Flow, FlowJob } from "./queue-options.ts";
+
+export interface FlatJob {
+  readonly kind: JobKind;
+  readonly job: FlowJob<AnyJobs>;
+  readonly parent: number | undefined;
+  readonly children: number[];
+}
+
+const fieldNames = ["name", "data", "children", "onChildFailure", ...flowJobOptionNames];
+const rootFieldNames = [...fieldNames, "id"];
+
+/** Breadth first. @throws {ClusterError} INVALID_CONFIG */
+export function flatten(kinds: JobKinds, flow: Flow<AnyJobs>): FlatJob[] {
+  const jobs: FlatJob[] = [];
+  const add = (job: FlowJob<AnyJobs>, parent: number | undefined) => {
+    if (parent === undefined) checkNames("a flow", job, rootFieldNames);
+    else checkNames("a child in a flow", job, fieldNames);
+    for (let ancestor = parent; ancestor !== undefined; ancestor = jobs[ancestor]!.parent)
+      if (jobs[ancestor]!.job === job)
+        throw kinds.invalid(`the flow has a cycle: job ${job.name} is its own descendant`);
+    if (jobs.length === flowJobsMax) throw kinds.invalid(`a flow has at most ${flowJobsMax} jobs`);
+    checkChoice("onChildFailure", job.onChildFailure, childFailureRules);
+    if (job.children !== undefined && !Array.isArray(job.children))
+      throw kinds.invalid(`the children of job ${job.name} are not a list`);
+    if (parent !== undefined) jobs[parent]!.children.push(jobs.length);
+    jobs.push({ kind: kinds.get(job.name), job, parent, children: [] });
+  };
+  add(flow, undefined);
+  for (let at = 0; at < jobs.length; at += 1) for (const child of jobs[at]!.job.children ?? []) add(child, at);
+  return jobs;
+}
+
+/** @throws as `jobRecordOf` */
+export function flowRecordsOf(kinds: JobKinds, jobs: readonly FlatJob[]): MaybePromise<JobRecord>[] {
+  // An urgent parent would otherwise wait behind the whole backlog, for its children.
+  const priorities: (number | undefined)[] = [];
+  return jobs.map(({ kind, job, parent, children }, index) => {
+    const priority = job.priority ?? (parent === undefined ? undefined : priorities[parent]);
+    priorities.push(priority);
+    const node = { index, size: jobs.length, parent, onChildFailure: job.onChildFailure ?? "wait", children };
+    const links: [string, string][] = [[queueHeaders.flow, printFlowNode(node)]];
+    if (children.length > 0) links.push([workerHeaders.childNames, children.map((at) => jobs[at]!.kind.name).join()]);
+    return observed(
+      andThen(jobRecordOf(kinds, kind, job.data, { ...job, priority }, index), (record) => ({
+        ...record,
+        headers: record.headers.concat(links),
+      })),
+    );
+  });
+}

@@ -1,0 +1,127 @@
+// Stores flows. A batch is stored whole or not at all, so no flow is ever split between two. Flows that
+// arrive while a batch is in flight share the next.
+
+import type { ProducerIdentity } from "@varve/api";
+import { ClusterError, type Offset, toFailure } from "@varve/model";
+import { BatchBuilder, batchHeaderBytes } from "@varve/record";
+import type { ProducerRecord } from "../../base/records/producer-record.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { knownTopic } from "../../connection/routing/leader-calls.ts";
+import { quietMsMax } from "../../log/producer/batch-queue.ts";
+import type { RawLog } from "../../log/producer/raw-log.ts";
+import { type WholeBatch, wholeBatchOf } from "../../log/producer/whole-batch.ts";
+import { jobPartition } from "./job-records.ts";
+
+/** Within the default `max.message.bytes`. */
+export const flowBytesMax = 1_000_000;
+/** Keeps a producer's sequence an int32. */
+const sequenceMax = 2 ** 30;
+
+interface WaitingFlow extends PromiseWithResolvers<StoredFlow>, WholeBatch {}
+
+export interface StoredFlow {
+  /** Of its root. */
+  readonly offset: Offset;
+  readonly timestamp: number;
+}
+
+export class FlowSender {
+  readonly #context: ClientContext;
+  readonly #raw: RawLog;
+  readonly #topic: string;
+  readonly #waiting: WaitingFlow[] = [];
+  /** Undefined after a failure, since the next sequence is then in doubt. */
+  #producer: (ProducerIdentity & { sequence: number; usedMs: number }) | undefined;
+  #isSending = false;
+
+  constructor(context: ClientContext, raw: RawLog, topic: string) {
+    this.#context = context;
+    this.#raw = raw;
+    this.#topic = topic;
+  }
+
+  /** Checks the fields and the size of a flow. @throws {ClusterError} INVALID_RECORD, MESSAGE_TOO_LARGE */
+  check(flow: readonly ProducerRecord[]): WholeBatch {
+    let { records, bytes } = wholeBatchOf(flow);
+    // The bound counts three bytes per character.
+    if (bytes > flowBytesMax) bytes = this.#build([{ records }]).sizeBytes - batchHeaderBytes;
+    if (bytes > flowBytesMax) {
+      const problem = `the flow has ${bytes} bytes, and the limit is ${flowBytesMax}`;
+      throw new ClusterError("MESSAGE_TOO_LARGE", `queue ${this.#topic}: ${problem}; put large data elsewhere`);
+    }
+    return { records, bytes };
+  }
+
+  /** @throws as `check` and `RawLog.append`. */
+  send(flow: readonly ProducerRecord[]): Promise<StoredFlow> {
+    const waiting = { ...Promise.withResolvers<StoredFlow>(), ...this.check(flow) };
+    this.#waiting.push(waiting);
+    if (!this.#isSending) this.#context.ports.clock.defer(() => void this.#sendAll());
+    this.#isSending = true;
+    return waiting.promise;
+  }
+
+  async #sendAll(): Promise<void> {
+    while (this.#waiting.length > 0) {
+      let count = 0;
+      for (let bytes = 0; count < this.#waiting.length; count += 1) {
+        bytes += this.#waiting[count]!.bytes;
+        if (bytes > flowBytesMax) break;
+      }
+      await this.#store(this.#waiting.splice(0, count));
+    }
+    this.#isSending = false;
+  }
+
+  /** Never rejects. */
+  async #store(flows: readonly WaitingFlow[]): Promise<void> {
+    const timestamp = this.#context.ports.clock.wallMs();
+    try {
+      let offset: number = await this.#append(this.#build(flows, timestamp));
+      for (const { records, resolve } of flows) {
+        resolve({ offset: offset as Offset, timestamp });
+        offset += records.length;
+      }
+    } catch (error) {
+      this.#producer = undefined;
+      const isTooLarge = toFailure(error).code === "MESSAGE_TOO_LARGE";
+      for (const flow of flows) {
+        if (isTooLarge && flows.length > 1) await this.#store([flow]);
+        else flow.reject(error);
+      }
+      // Each later batch would wait out the same outage in turn.
+      if (!isTooLarge) for (const { reject } of this.#waiting.splice(0)) reject(error);
+    }
+  }
+
+  #build(flows: readonly Pick<WaitingFlow, "records">[], timestamp = 0): BatchBuilder {
+    const limits = { bytesTarget: Number.POSITIVE_INFINITY, bytesMax: Number.POSITIVE_INFINITY };
+    const builder = new BatchBuilder(limits, this.#context.ports.compression);
+    for (const { records } of flows)
+      for (const { key, value, headers } of records) builder.append(timestamp, key, value, headers);
+    return builder;
+  }
+
+  async #append(builder: BatchBuilder): Promise<Offset> {
+    const context = this.#context;
+    const { clock } = context.ports;
+    const place = { topic: this.#topic, partition: jobPartition };
+    const cached = context.metadata.get(this.#topic);
+    const { topicId } =
+      cached?.kind === "known"
+        ? cached
+        : await context.brokers.retry(
+            `looking up topic ${this.#topic}`,
+            (within) => knownTopic(context, place, within),
+            undefined,
+          );
+    let producer = this.#producer;
+    // The broker may have forgotten a quiet producer.
+    if (producer === undefined || producer.sequence > sequenceMax || clock.monotonicMs() - producer.usedMs > quietMsMax)
+      producer = { ...(await this.#raw.initProducerId()), sequence: 0, usedMs: 0 };
+    const { producerId: id, producerEpoch: epoch, sequence: baseSequence } = producer;
+    this.#producer = { ...producer, sequence: baseSequence + builder.recordCount, usedMs: clock.monotonicMs() };
+    const batch = builder.finish({ producer: { id, epoch, baseSequence } });
+    return (await this.#raw.append([{ ...place, topicId, batch }]))[0]!;
+  }
+}

@@ -1,0 +1,179 @@
+// Adds the jobs and flows of one queue object, in call order, and finds out what became of each.
+
+import { ClusterError, type Offset } from "@varve/model";
+import type { MaybePromise } from "../../base/async/maybe-promise.ts";
+import type { ProducerRecord } from "../../base/records/producer-record.ts";
+import type { Receipt } from "../../base/records/receipt.ts";
+import { abandonable } from "../../base/retries/deadline.ts";
+import { JobChecks } from "../../log/job-records/job-checks.ts";
+import { prepareJobs } from "../../log/job-records/prepare-jobs.ts";
+import { traceWhole } from "../../log/producer/whole-batch.ts";
+import { isTopicGone } from "../handles/job-status.ts";
+import { AddedJobHandle } from "./added-job.ts";
+import { Admissions } from "./admissions.ts";
+import type { Declaration } from "./declaration.ts";
+import type { FlatJob } from "./flow-records.ts";
+import { FlowSender, type StoredFlow } from "./flow-sender.ts";
+import type { IdClashes } from "./id-clashes.ts";
+import { hasLongestWait, type JobRecord, jobPartition, type NewJob } from "./job-records.ts";
+import type { QueueHost } from "./queue-host.ts";
+import type { AddedFlow, AddedJob } from "./queue-options.ts";
+
+/** A broker that recognizes a repeated batch may no longer know its offset. No job is at this one. */
+const unknownOffset = Number.MAX_SAFE_INTEGER as Offset;
+
+export class JobAdder {
+  readonly #host: QueueHost;
+  readonly #name: string;
+  readonly #declaration: Declaration;
+  readonly #admissions: Admissions;
+  readonly #clashes: IdClashes;
+  readonly #flows: FlowSender;
+  readonly #checks: JobChecks;
+  /** Resolves when the last call that had to wait has passed its records on. */
+  #lastTurn: Promise<unknown> | undefined;
+
+  constructor(host: QueueHost, name: string, declaration: Declaration, clashes: IdClashes) {
+    this.#clashes = clashes;
+    this.#host = host;
+    this.#name = name;
+    this.#declaration = declaration;
+    this.#admissions = new Admissions(host.lookups, name);
+    this.#flows = new FlowSender(host.context, host.raw, name);
+    this.#checks = new JobChecks(host.context);
+  }
+
+  async add(
+    jobs: readonly NewJob[],
+    records: readonly MaybePromise<JobRecord>[],
+    signal: AbortSignal | undefined,
+  ): Promise<AddedJob[]> {
+    this.#host.adds.begin();
+    try {
+      const gate =
+        !this.#declaration.hasLongestWaits && jobs.some(hasLongestWait) && this.#declaration.requireLongestWaits();
+      const gated = gate ? records.map((record) => gate.then(() => record)) : records;
+      const receipts = await this.#store(gated, signal, (ready, sends) =>
+        this.#host.send(this.#name, ready, signal, sends),
+      );
+      const isJudged = ({ options }: NewJob) => (options.id ?? options.deduplication) !== undefined;
+      const outcomes = jobs.some(isJudged)
+        ? await Promise.all(jobs.map((job, at) => (isJudged(job) ? this.#outcomeOf(receipts[at]!.offset) : "added")))
+        : undefined;
+      return receipts.map((receipt, at) => {
+        const stored =
+          receipt.offset === undefined
+            ? { ...receipt, offset: unknownOffset }
+            : (receipt as Receipt & { offset: Offset });
+        const added = new AddedJobHandle(this.#host.lookups, stored, jobs[at]!.kind.result, outcomes?.[at] ?? "added");
+        this.#clashes.check(jobs[at]!, added);
+        return added;
+      });
+    } finally {
+      this.#host.adds.end();
+    }
+  }
+
+  async addFlow(
+    jobs: readonly FlatJob[],
+    records: readonly MaybePromise<JobRecord>[],
+    jobId: string | undefined,
+    signal: AbortSignal | undefined,
+  ): Promise<AddedFlow> {
+    this.#host.adds.begin();
+    try {
+      const { offset, timestamp } = await this.#store(records, signal, (ready) => this.#sendFlow(ready, signal));
+      const outcome = jobId === undefined ? "added" : await this.#outcomeOf(offset);
+      const handles = new Array<AddedFlow>(jobs.length);
+      for (let at = jobs.length - 1; at >= 0; at -= 1) {
+        const { kind, children } = jobs[at]!;
+        const stored = {
+          topic: this.#name,
+          partition: jobPartition,
+          offset: (offset + at) as Offset,
+          timestamp,
+          jobId: at === 0 ? jobId : undefined,
+        };
+        handles[at] = new AddedJobHandle(
+          this.#host.lookups,
+          stored,
+          kind.result,
+          outcome,
+          children.map((child) => handles[child]!),
+        );
+      }
+      this.#clashes.check({ kind: jobs[0]!.kind, options: { id: jobId } }, handles[0]);
+      return handles[0]!;
+    } finally {
+      this.#host.adds.end();
+    }
+  }
+
+  #outcomeOf(offset: Offset | undefined): MaybePromise<AddedJob["outcome"]> {
+    return offset === undefined ? "unknown" : this.#admissions.of(offset);
+  }
+
+  /**
+   * As `#inTurn`. If another client has deleted the queue, creates it and passes the records on once more.
+   * @param pass lists in `sends` the records that succeed or fail apart from the others.
+   */
+  async #store<T>(
+    records: readonly MaybePromise<JobRecord>[],
+    signal: AbortSignal | undefined,
+    pass: (records: readonly JobRecord[], sends: Promise<Receipt>[]) => Promise<T>,
+  ): Promise<T> {
+    const sends: Promise<Receipt>[] = [];
+    try {
+      return await this.#inTurn(records, signal, (ready) => pass(ready, sends));
+    } catch (error) {
+      if (!(error instanceof ClusterError && isTopicGone(error))) throw error;
+      this.#declaration.doubt();
+      // Records that waited for buffer space may reach the queue's successor, which must not get them twice.
+      const noneStored = Promise.allSettled(sends).then((results) => {
+        if (results.some(({ status }) => status === "fulfilled")) throw error;
+      });
+      const again = records.map((record) => noneStored.then(() => record));
+      return await this.#inTurn(again, signal, (ready) => pass(ready, []));
+    }
+  }
+
+  /** Passes the records on once they are encoded, the queue exists, and earlier calls have passed theirs on. */
+  #inTurn<T>(
+    records: readonly MaybePromise<JobRecord>[],
+    signal: AbortSignal | undefined,
+    pass: (records: readonly JobRecord[]) => Promise<T>,
+  ): Promise<T> {
+    const isReady = this.#declaration.isDone && !records.some((record) => record instanceof Promise);
+    if (isReady && this.#lastTurn === undefined) return pass(records as readonly JobRecord[]);
+    const earlier = this.#lastTurn;
+    const turn = Promise.all([Promise.all(records), this.#declaration.ensure(), earlier]).then(([ready]) => {
+      signal?.throwIfAborted();
+      return { passed: pass(ready) };
+    });
+    const over = Promise.allSettled([earlier, turn]).then(() => {
+      if (this.#lastTurn === over) this.#lastTurn = undefined;
+    });
+    this.#lastTurn = over;
+    return abandonable(
+      turn.then(({ passed }) => passed),
+      signal,
+    );
+  }
+
+  async #sendFlow(given: readonly JobRecord[], signal: AbortSignal | undefined): Promise<StoredFlow> {
+    const { context } = this.#host;
+    let records: readonly ProducerRecord[] = given;
+    if (given.some(({ jobOptions }) => jobOptions !== undefined)) {
+      const prepared = prepareJobs(context, given, {});
+      await this.#checks.check(this.#name, prepared, signal);
+      records = prepared.map(({ record }) => record);
+    }
+    signal?.throwIfAborted();
+    const sent = traceWhole(context.tracing, this.#name, records, async (traced) => ({
+      topic: this.#name,
+      partition: jobPartition,
+      ...(await this.#flows.send(traced)),
+    }));
+    return abandonable(sent, signal);
+  }
+}

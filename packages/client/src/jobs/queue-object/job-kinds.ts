@@ -1,0 +1,128 @@
+// The job names of a queue, each with its checked schemas and options.
+
+import { ClusterError, jobFilterLengthMax, queueHeaders, workerHeaders } from "@varve/model";
+import { describeValue } from "../../base/errors/describe-value.ts";
+import { withDefaults } from "../../base/options/options.ts";
+import { schemaProblem } from "../../log/typed/define-topic.ts";
+import type { StandardSchema } from "../../log/typed/standard-schema.ts";
+import type { ValueFormat } from "../../log/typed/values.ts";
+import { checkNames } from "../schedules/definition.ts";
+import { settingsOf } from "../settings/option-settings.ts";
+import { workBounds } from "../settings/work-options.ts";
+import type { AttemptOptions, JobDefinition, JobDefinitions } from "./queue-options.ts";
+
+export type Header = readonly [key: string, value: string];
+
+export interface JobKind {
+  readonly name: string;
+  readonly data: ValueFormat;
+  readonly result: ValueFormat | undefined;
+  /** Whether what its handler returns is kept. */
+  readonly hasResult: boolean;
+  readonly options: JobDefinition;
+  /** Those of a job without options of its own. */
+  readonly headers: readonly Header[];
+}
+
+const anySchema: StandardSchema = { "~standard": { version: 1, vendor: "varve", validate: (value) => ({ value }) } };
+const nameSyntax = /^[\w.:/-]{1,100}$/;
+/** A worker sends its names in a filter. */
+const namesLengthMax = jobFilterLengthMax - 200;
+/** Bounds the memory of a queue that takes any name. */
+const cachedKindsMax = 1_000;
+
+export class JobKinds {
+  /** Undefined if the queue takes any name. */
+  readonly names: readonly string[] | undefined;
+  readonly #queue: string;
+  readonly #kinds = new Map<string, JobKind>();
+
+  /** @throws {ClusterError} INVALID_CONFIG */
+  constructor(queue: string, definitions: JobDefinitions | undefined) {
+    this.#queue = queue;
+    if (definitions === undefined) return;
+    if (typeof definitions !== "object" || definitions === null || "~standard" in definitions)
+      throw this.invalid("jobs has a schema for each job name, as in { welcome: z.object({ … }) }");
+    this.names = Object.keys(definitions);
+    this.checkNameList(this.names);
+    for (const [name, given] of Object.entries(definitions)) {
+      const isSchema = (given as Partial<StandardSchema> | undefined)?.["~standard"] !== undefined;
+      this.#kinds.set(
+        name,
+        this.#define(name, isSchema ? { data: given as StandardSchema } : (given as JobDefinition)),
+      );
+    }
+  }
+
+  /** @throws {ClusterError} INVALID_CONFIG for an unknown name. */
+  get(name: string): JobKind {
+    const known = this.#kinds.get(name);
+    if (known !== undefined) return known;
+    if (this.names !== undefined)
+      throw this.invalid(
+        `it has no job named ${typeof name === "string" ? JSON.stringify(name.slice(0, 100)) : describeValue(name)}; it has ${this.names.join(", ")}`,
+      );
+    const kind = { ...this.#define(name, {}), hasResult: true };
+    if (this.#kinds.size < cachedKindsMax) this.#kinds.set(name, kind);
+    return kind;
+  }
+
+  /** Undefined also for a name that a newer version of the application has added. */
+  resultFormatOf(name: string): ValueFormat | undefined {
+    return this.#kinds.get(name)?.result;
+  }
+
+  checkNameList(names: readonly string[]): void {
+    if (names.length === 0) throw this.invalid("it needs at least one job name");
+    if (JSON.stringify(names).length > namesLengthMax)
+      throw this.invalid(`its job names have over ${namesLengthMax} characters in all; use several queues`);
+  }
+
+  invalid(problem: string): ClusterError {
+    return new ClusterError("INVALID_CONFIG", `queue ${this.#queue}: ${problem}`);
+  }
+
+  #define(name: string, definition: JobDefinition): JobKind {
+    if (typeof name !== "string" || !nameSyntax.test(name))
+      throw this.invalid(`${describeValue(name)} is no job name; it must have 1 to 100 letters, digits or _ . : / -`);
+    checkNames(`job ${name} of queue ${this.#queue}`, definition, ["data", "result", "retry", "timeoutMs"]);
+    const formatOf = (field: "data" | "result"): ValueFormat => {
+      const schema = definition[field] ?? anySchema;
+      const problem = schemaProblem(schema);
+      if (problem !== undefined) throw this.invalid(`the ${field} schema of job ${name} ${problem}`);
+      return { name: this.#queue, schema, codec: undefined, jobPart: `the ${field} of job ${name}` };
+    };
+    const result = definition.result === undefined ? undefined : formatOf("result");
+    const headers = headersOf(name, definition);
+    return { name, data: formatOf("data"), result, hasResult: result !== undefined, options: definition, headers };
+  }
+}
+
+const retryHeaders = {
+  "share.delivery.count.limit": queueHeaders.attempts,
+  "share.retry.backoff.ms": queueHeaders.backoffMs,
+  "share.retry.backoff.max.ms": queueHeaders.backoffMsMax,
+} as const;
+
+export function checkRetry(retry: AttemptOptions["retry"]): void {
+  if (retry !== undefined) checkNames("retry", retry, ["attempts", "backoffMs", "backoffMsMax"]);
+}
+
+/** @param own override the name's options field by field. @throws {ClusterError} INVALID_CONFIG */
+export function headersOf(name: string, shared: JobDefinition, own: AttemptOptions = {}): Header[] {
+  const headers = new Map<string, string>([
+    [workerHeaders.name, name],
+    [queueHeaders.keepResult, "1"],
+  ]);
+  if (shared.data !== undefined) headers.set(workerHeaders.isValid, "1");
+  for (const { retry, timeoutMs } of [shared, own]) {
+    checkRetry(retry);
+    for (const [key, text] of settingsOf({ retry })) headers.set(retryHeaders[key as keyof typeof retryHeaders], text);
+    if (timeoutMs !== undefined) headers.set(workerHeaders.timeoutMs, String(checkTimeoutMs(timeoutMs)));
+  }
+  return [...headers];
+}
+
+export function checkTimeoutMs(timeoutMs: number | undefined): number {
+  return withDefaults({ timeoutMs: workBounds.processingTimeoutMs }, { timeoutMs }).timeoutMs;
+}

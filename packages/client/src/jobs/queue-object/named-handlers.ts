@@ -1,0 +1,114 @@
+// Makes one handler of those that a worker has for each job name, and selects the jobs that it can run.
+
+import { workerHeaders } from "@varve/model";
+import { andThen } from "../../base/async/maybe-promise.ts";
+import { describeValue } from "../../base/errors/describe-value.ts";
+import type { Job } from "../../log/job-records/job.ts";
+import { nameOf, textOf } from "../../log/job-records/job-fields.ts";
+import { InvalidRecordError, Rejection } from "../../log/typed/errors.ts";
+import { storableResult } from "../../log/typed/job-results.ts";
+import { decodeValue } from "../../log/typed/values.ts";
+import type { JobHandler } from "../settings/work-options.ts";
+import type { JobSelectionOptions } from "../worker/job-selection.ts";
+import { childrenOf, invalidChildResultIn } from "./children.ts";
+import type { JobKind, JobKinds } from "./job-kinds.ts";
+import type { QueueHost } from "./queue-host.ts";
+import { type JobCalls, jobEnded, QueueJob } from "./queue-job.ts";
+import { SchemaMismatches } from "./schema-mismatches.ts";
+import { WorkerKeys } from "./worker-keys.ts";
+
+interface NamedHandler {
+  readonly kind: JobKind;
+  readonly handler: (job: QueueJob) => unknown;
+  /**
+   * The handler has failed on a child's invalid result. From then on the worker checks the results first, or each
+   * delivery of a waiting parent would repeat the handler's first steps and use up the rate limit.
+   */
+  checksChildren?: boolean;
+}
+
+export class NamedHandlers {
+  readonly selection: JobSelectionOptions;
+  readonly keys: WorkerKeys;
+  readonly #handlers = new Map<string, NamedHandler>();
+  readonly #calls: JobCalls;
+  readonly #mismatches: SchemaMismatches;
+
+  /** @throws {ClusterError} INVALID_CONFIG */
+  constructor(host: QueueHost, kinds: JobKinds, handlers: object) {
+    if (typeof handlers !== "object" || handlers === null)
+      throw kinds.invalid("work takes a handler for each job name, as in { welcome: (job) => … }");
+    for (const [name, handler] of Object.entries(handlers)) {
+      if (typeof handler === "function") this.#handlers.set(name, { kind: kinds.get(name), handler });
+      else if (handler !== undefined)
+        throw kinds.invalid(`the handler of ${name} is ${describeValue(handler)}, not a function`);
+    }
+    const names = [...this.#handlers.keys()].sort();
+    kinds.checkNameList(names);
+    const header = workerHeaders.name;
+    this.keys = new WorkerKeys(host);
+    this.#mismatches = new SchemaMismatches(host.context);
+    this.#calls = {
+      children: (job) => childrenOf(host.lookups, kinds, job),
+      pauseKey: (job, key, delayMs) => this.keys.pause(job, key, delayMs),
+    };
+    this.selection = {
+      // No worker could run a record without a name, so any of them dead-letters it.
+      filter: JSON.stringify({
+        any: [
+          { header, oneOf: names },
+          { header, exists: false },
+        ],
+      }),
+      accepts: (record) => {
+        const name = nameOf(record);
+        return name === undefined || this.#handlers.has(name);
+      },
+      isPartial: kinds.names !== undefined && names.length < kinds.names.length,
+      describeLeft: (record) =>
+        `this worker has no handler for ${JSON.stringify(nameOf(record)?.slice(0, 100))}, and leaves those jobs to another`,
+    };
+  }
+
+  readonly handle: JobHandler = (job) => {
+    const named = this.#handlers.get(nameOf(job) ?? "");
+    if (named === undefined) return reject(job, new Error(`the record has no header ${workerHeaders.name}`));
+    const givenBack = this.keys.giveBackIfPaused(job);
+    if (givenBack !== undefined) return givenBack;
+    return andThen(decodeValue(named.kind.data, job.value), (decoded) => {
+      if (decoded instanceof Rejection) {
+        const error = new InvalidRecordError(job, decoded);
+        const wasValid = textOf(job, workerHeaders.isValid) === "1";
+        return wasValid ? this.#mismatches.leave(job, error, { isUnstarted: true }) : reject(job, error);
+      }
+      return this.#run(named, job, decoded.value);
+    });
+  };
+
+  async #run(named: NamedHandler, job: Job, data: unknown): Promise<unknown> {
+    if (named.checksChildren) {
+      const invalid = await this.#calls.children(job).then(() => undefined, invalidChildResultIn);
+      job.signal.throwIfAborted();
+      if (invalid !== undefined) return this.#mismatches.leave(job, invalid, { isUnstarted: true });
+    }
+    const { name, result, hasResult } = named.kind;
+    try {
+      const value = await named.handler(new QueueJob(job, name, data, this.#calls));
+      if (!hasResult || value === jobEnded) return undefined;
+      return result === undefined ? value : storableResult(result, value);
+    } catch (thrown) {
+      const invalid = invalidChildResultIn(thrown);
+      if (invalid === undefined) throw thrown;
+      // The postponement fails if the handler has already ended the job.
+      await this.#mismatches.leave(job, invalid, { isUnstarted: false }).catch(() => Promise.reject(thrown));
+      named.checksChildren = true;
+      return undefined;
+    }
+  }
+}
+
+/** No attempt could succeed. Throwing afterwards only reports the error. */
+async function reject(job: Job, error: Error): Promise<never> {
+  await job.reject(error);
+  throw error;
+}

@@ -1,0 +1,35 @@
+// Decides which topics go with a queue object that is deleted.
+
+import { ClusterError } from "@varve/model";
+import { inParallel } from "../../base/async/in-parallel.ts";
+import { ignoreMissingGroup } from "../../log/group-admin/queries.ts";
+import { isTopicGone } from "../handles/job-status.ts";
+import { deadLetterTopicKey, ownTopicKey } from "../queue-state/describe.ts";
+import type { QueueHost } from "./queue-host.ts";
+
+/**
+ * The queue's topic, and its default dead-letter topic unless another queue uses that too.
+ * @throws {ClusterError} INVALID_CONFIG if the queue did not create its topic; NON_EMPTY_GROUP.
+ */
+export async function topicsToDelete(
+  admin: QueueHost["admin"],
+  name: string,
+  signal: AbortSignal | undefined,
+): Promise<string[]> {
+  const queue = await admin.queues.describe(name, { signal }).catch(ignoreMissingGroup);
+  const topic = await admin.describeTopic(name, { signal }).catch(ifTopicGone);
+  if (topic !== undefined && topic.topicId !== queue?.config[ownTopicKey]) {
+    const problem = `queue ${name} did not create its topic, which may have other readers`;
+    throw new ClusterError("INVALID_CONFIG", `${problem}; use admin.queues.delete and admin.deleteTopic`);
+  }
+  if (queue?.members.length) throw new ClusterError("NON_EMPTY_GROUP", `queue ${name} has workers; stop them first`);
+  const letters = `dlq.${name}`;
+  if (queue?.config[deadLetterTopicKey] !== letters) return [name];
+  const others = (await admin.queues.list({ signal })).filter(({ groupId }) => groupId !== name);
+  const configs = await inParallel(others, ({ groupId }) => admin.queues.config(groupId, { signal }));
+  return configs.some((config) => config[deadLetterTopicKey] === letters) ? [name] : [name, letters];
+}
+
+export function ifTopicGone(error: unknown): undefined {
+  if (!(error instanceof ClusterError && isTopicGone(error))) throw error;
+}

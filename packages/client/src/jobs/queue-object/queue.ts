@@ -1,0 +1,381 @@
+// A job queue as one object: typed job names, one policy, and the calls to add, run and manage jobs.
+
+import type { JobState, ScheduleChange } from "@varve/api";
+import type { CallOptions } from "../../base/options/call-options.ts";
+import { abandonable } from "../../base/retries/deadline.ts";
+import { closedError } from "../../connection/brokers/brokers.ts";
+import { ignoreMissingGroup } from "../../log/group-admin/queries.ts";
+import { isTransaction } from "../../log/typed/transactions.ts";
+import type { EmptyOptions } from "../admin/empty.ts";
+import type { FlowStatus } from "../admin/flow.ts";
+import { type PausedKey, type PauseKeyOptions, pausedKeysOf } from "../admin/key-pauses.ts";
+import type { QueueAdmin, QueueDetails } from "../admin/queue-admin.ts";
+import type { DiscardResult, LetterPosition, RedriveResult } from "../dead-letters/redrive.ts";
+import type { JobHandle } from "../handles/job-handle.ts";
+import type { JobRef } from "../handles/job-status.ts";
+import type { FinishedJob } from "../listing/finished.ts";
+import type { JobList, PageOptions, PeekedJob } from "../listing/peek.ts";
+import { checkNames, type Schedule } from "../schedules/definition.ts";
+import type { QueueRun } from "../settings/work-options.ts";
+import { QueueJobHandle } from "./added-job.ts";
+import { Declaration } from "./declaration.ts";
+import type { QueueDefinition } from "./define-queue.ts";
+import { flatten, flowRecordsOf } from "./flow-records.ts";
+import { IdClashes } from "./id-clashes.ts";
+import { JobAdder } from "./job-adder.ts";
+import { checkTimeoutMs, type JobKinds } from "./job-kinds.ts";
+import { addOptionNames, jobRecordOf, type NewJobs } from "./job-records.ts";
+import { withData } from "./listed-jobs.ts";
+import { NamedHandlers } from "./named-handlers.ts";
+import { ifTopicGone, topicsToDelete } from "./own-topics.ts";
+import type { QueueHost } from "./queue-host.ts";
+import type { JobHandlers, QueueJob } from "./queue-job.ts";
+import type {
+  AddArguments,
+  AddCallOptions,
+  AddedFlow,
+  AddedJob,
+  AddOptions,
+  AnyJobs,
+  Flow,
+  InTransaction,
+  JobCounts,
+  JobDefinitions,
+  JobInput,
+  JobResultOf,
+  JobToAdd,
+  JobTransaction,
+  ListedData,
+  QueueJobList,
+  QueueSchedule,
+  QueueWorkOptions,
+} from "./queue-options.ts";
+import { TransactionAdder } from "./transaction-adder.ts";
+
+type Page = Omit<PageOptions, "topics" | "partitions">;
+type AnyCall = CallOptions & { readonly tx?: JobTransaction | undefined };
+
+/** The `jobs` of a queue or of its definition. */
+export type JobsOf<Source> =
+  Source extends QueueDefinition<infer Jobs> ? Jobs : Source extends Queue<infer Jobs> ? Jobs : never;
+
+/** What a handler of a queue or of its definition gets, as in `QueueJobOf<typeof mail, "welcome">`. */
+export type QueueJobOf<Source, Name extends keyof JobsOf<Source> & string> = QueueJob<JobsOf<Source>, Name>;
+
+const callNames = ["signal", "tx"];
+const addCallNames = [...addOptionNames, ...callNames];
+const listedJobNames = ["name", "data", ...addOptionNames];
+const workOptionNames = ["concurrency", "timeoutMs", "prefetch", "closeTimeoutMs", "signal", "onError", "clientId"];
+
+/**
+ * It holds no resources. Its first use creates a topic and a group of its name. See docs/queues.md.
+ * An unknown option is an error.
+ */
+export class Queue<Jobs extends JobDefinitions = AnyJobs> {
+  readonly name: string;
+  /** The definition, for `fakeJob`. With `Jobs` in its type, a typed queue would not be assignable to `Queue`. @internal */
+  readonly definition: QueueDefinition<JobDefinitions>;
+  readonly #host: QueueHost;
+  readonly #kinds: JobKinds;
+  readonly #declaration: Declaration;
+  readonly #adder: JobAdder;
+  readonly #transactions: TransactionAdder;
+
+  /** Made by `varve.queue`. @internal */
+  constructor(host: QueueHost, definition: QueueDefinition<Jobs>) {
+    const { name, kinds, options } = definition;
+    const clashes = new IdClashes(host, name);
+    this.name = name;
+    this.definition = definition;
+    this.#host = host;
+    this.#kinds = kinds;
+    this.#declaration = new Declaration(host.context, name, options);
+    this.#adder = new JobAdder(host, name, this.#declaration, clashes);
+    this.#transactions = new TransactionAdder(host, name, this.#declaration, clashes);
+  }
+
+  /** Creates the queue now, as any other call would. */
+  ready({ signal }: CallOptions = {}): Promise<void> {
+    return abandonable(this.#declaration.ensure(), signal);
+  }
+
+  /** Replaces the stored policy with this object's, for all workers. A pause stays. */
+  update({ signal }: CallOptions = {}): Promise<void> {
+    return this.#declaration.update(this.#host.admin.queues, signal);
+  }
+
+  // The signatures spell out `keyof Jobs & string`, so that the error for a misspelt name lists the valid names.
+
+  /**
+   * Adds a job as part of a transaction, which waits for the add and fails with it. The queue sees the job after the
+   * commit, so there is no handle; give the job an `id` to find it. Awaiting the call applies backpressure.
+   */
+  add<Name extends keyof Jobs & string>(
+    name: Name,
+    data: JobInput<Jobs[Name]>,
+    options: AddOptions & InTransaction,
+  ): Promise<void>;
+  /**
+   * Resolves once the job is on disk, and if it has an id or a deduplication id, once the queue has judged it.
+   * @throws {InvalidValueError}; {ClusterError} INVALID_CONFIG; as `Varve.send`.
+   */
+  add<Name extends keyof Jobs & string>(
+    name: Name,
+    ...rest: AddArguments<Jobs[Name]>
+  ): Promise<AddedJob<JobResultOf<Jobs[Name]>>>;
+  add(name: string, data?: unknown, options: AddOptions & AnyCall = {}): Promise<unknown> {
+    const encode = (): NewJobs => {
+      this.#checkCall("add", options, addCallNames);
+      // With `add(name, { tx })`, the job would be added outside the transaction.
+      if (isTransaction((data as AnyCall | undefined)?.tx))
+        throw this.#kinds.invalid("tx is an option, not data; for a job without data, call add(name, null, { tx })");
+      const kind = this.#kinds.get(name);
+      return { jobs: [{ kind, options }], records: [jobRecordOf(this.#kinds, kind, data, options)] };
+    };
+    if (options?.tx !== undefined) return this.#transactions.add(options.tx, "list", encode);
+    return this.#addNow(encode, options).then(([added]) => added);
+  }
+
+  /** Adds jobs as part of a transaction, as `add` does. */
+  addBulk(list: readonly JobToAdd<Jobs>[], call: InTransaction): Promise<void>;
+  /** Adds no job if one is invalid. After any other error, some may be stored. */
+  addBulk(list: readonly JobToAdd<Jobs>[], call?: AddCallOptions): Promise<AddedJob[]>;
+  addBulk(list: unknown, call: AnyCall = {}): Promise<unknown> {
+    const encode = (): NewJobs => {
+      this.#checkCall("addBulk", call, callNames);
+      if (!Array.isArray(list)) throw this.#kinds.invalid("addBulk takes a list of jobs, as in [{ name, data }]");
+      const jobs = Array.from(list as readonly JobToAdd<AnyJobs>[], (options, at) => {
+        checkNames(`job ${at} of the list`, options, listedJobNames);
+        return { kind: this.#kinds.get(options.name), options };
+      });
+      const records = jobs.map(({ kind, options }, at) => jobRecordOf(this.#kinds, kind, options.data, options, at));
+      return { jobs, records };
+    };
+    return call?.tx === undefined ? this.#addNow(encode, call) : this.#transactions.add(call.tx, "list", encode);
+  }
+
+  /** Adds a flow as part of a transaction, as `add` does. */
+  addFlow(flow: Flow<Jobs>, options: InTransaction): Promise<void>;
+  /** Adds a tree of up to 1,000 jobs and 1 MB, whole or not at all. Each parent runs after its children. */
+  addFlow<Name extends keyof Jobs & string>(
+    flow: Flow<Jobs> & { readonly name: Name },
+    options?: AddCallOptions,
+  ): Promise<AddedFlow<JobResultOf<Jobs[Name]>>>;
+  addFlow(given: unknown, call: AnyCall = {}): Promise<unknown> {
+    const flow = given as Flow<AnyJobs>;
+    const encode = () => {
+      this.#checkCall("addFlow", call, callNames);
+      const flat = flatten(this.#kinds, flow);
+      const jobs = flat.map(({ kind, job }) => ({ kind, options: job }));
+      return { flat, jobs, records: flowRecordsOf(this.#kinds, flat) };
+    };
+    const addNow = async () => {
+      const { flat, records } = encode();
+      return this.#adder.addFlow(flat, records, flow.id, call.signal);
+    };
+    return call?.tx === undefined ? addNow() : this.#transactions.add(call.tx, "flow", encode);
+  }
+
+  /**
+   * Starts a worker. A handler finishes its job by returning, and fails the attempt by throwing or by timing out.
+   *
+   * ```ts
+   * await mail.work({ welcome: (job) => sendMail(job.data.to, job.signal) }, { concurrency: 16 });
+   * ```
+   */
+  work(handlers: JobHandlers<Jobs>, options: QueueWorkOptions = {}): QueueRun {
+    if (this.#host.isClosing()) throw closedError();
+    checkNames(`a worker of queue ${this.name}`, options, workOptionNames);
+    const { timeoutMs, ...rest } = options;
+    const { handle, selection, keys } = new NamedHandlers(this.#host, this.#kinds, handlers);
+    const declare = (signal: AbortSignal) => {
+      this.#declaration.doubt();
+      return this.ready({ signal });
+    };
+    const workOptions = { ...rest, group: this.name, processingTimeoutMs: checkTimeoutMs(timeoutMs) };
+    return this.#host.queues.work(this.name, workOptions, handle, {
+      declare,
+      selection,
+      isLimited: keys.isLimited,
+    }) as QueueRun;
+  }
+
+  /** One job, by its id, its `ref` or its position. With its name, the result is checked and typed. */
+  job(ref: JobRef): JobHandle;
+  job<Name extends keyof Jobs & string>(ref: JobRef, name: Name): JobHandle<JobResultOf<Jobs[Name]>>;
+  job(ref: JobRef, name?: string): JobHandle {
+    return new QueueJobHandle(
+      this.#host.lookups,
+      this.name,
+      ref,
+      name === undefined ? undefined : this.#kinds.get(name).result,
+    );
+  }
+
+  /** The state of each job in the flow of this one. Undefined if it is in none. */
+  flow(ref: JobRef, options: CallOptions = {}): Promise<FlowStatus | undefined> {
+    return this.#manage(options, (admin) => admin.describeFlow(this.name, ref, options));
+  }
+
+  async counts(options: CallOptions = {}): Promise<JobCounts> {
+    const { counts, partitions } = await this.describe(options);
+    const blocked = partitions.reduce((sum, { status }) => sum + (status?.blocked ?? 0), 0);
+    return { ...counts, waiting: counts.depth - counts.locked - counts.delayed, blocked };
+  }
+
+  /** Its settings, workers and counts, and what holds it up. */
+  describe(options: CallOptions = {}): Promise<QueueDetails> {
+    return this.#manage(options, (admin) => admin.describe(this.name, options));
+  }
+
+  /** A page of unfinished jobs. This and the next calls are as in `QueueAdmin`. */
+  jobs(
+    options: Page & { readonly states?: readonly JobState[] | undefined } = {},
+  ): Promise<QueueJobList<ListedData<Jobs>>> {
+    return this.#list(options, (admin) => admin.jobs(this.name, options));
+  }
+
+  async finished(options: Omit<Page, "after"> = {}): Promise<readonly (FinishedJob & ListedData<Jobs>)[]> {
+    const jobs = await this.#manage(options, (admin) => admin.finished(this.name, options));
+    return withData<Jobs, FinishedJob>(this.#kinds, jobs);
+  }
+
+  deadLetters(options: Page = {}): Promise<QueueJobList<ListedData<Jobs>>> {
+    return this.#list(options, (admin) => admin.deadLetters(this.name, options));
+  }
+
+  redrive(
+    options: CallOptions & { readonly letters?: readonly LetterPosition[]; readonly limit?: number } = {},
+  ): Promise<RedriveResult> {
+    return this.#manage(options, (admin) => admin.redrive(this.name, options));
+  }
+
+  discard(letters: readonly LetterPosition[] | "all", options: CallOptions = {}): Promise<DiscardResult> {
+    return this.#manage(options, (admin) => admin.discard(this.name, letters, options));
+  }
+
+  pause(options: CallOptions = {}): Promise<void> {
+    return this.#manage(options, (admin) => admin.pause(this.name, options));
+  }
+
+  resume(options: CallOptions = {}): Promise<void> {
+    return this.#manage(options, (admin) => admin.resume(this.name, options));
+  }
+
+  /** Delivers no more jobs with this key, while the others go on. A longer pause of the key stays. Needs feature level 7. */
+  pauseKey(key: string, options: PauseKeyOptions = {}): Promise<void> {
+    return this.#manage(options, (admin) => admin.pauseKey(this.name, key, options));
+  }
+
+  /** Ends the pause of a key, also one that a handler has asked for. */
+  resumeKey(key: string, options: CallOptions = {}): Promise<void> {
+    return this.#manage(options, (admin) => admin.resumeKey(this.name, key, options));
+  }
+
+  /** The keys that are paused now. */
+  async pausedKeys(options: CallOptions = {}): Promise<PausedKey[]> {
+    const config = await this.#manage(options, (admin) => admin.config(this.name, options));
+    return pausedKeysOf(config, this.#host.context.ports.clock.wallMs());
+  }
+
+  async purge(options: CallOptions & { readonly states?: readonly JobState[] | undefined } = {}): Promise<void> {
+    await this.#manage(options, (admin) => admin.purge(this.name, options));
+  }
+
+  /** Drops all jobs and dead letters for good. The policy, the workers and the schedules stay. */
+  empty(options: EmptyOptions = {}): Promise<void> {
+    return this.#manage(options, (admin) => admin.empty(this.name, options));
+  }
+
+  /**
+   * Deletes the queue with its jobs, its schedules and its own dead-letter topic. It may be repeated.
+   * @throws {ClusterError} NON_EMPTY_GROUP while it has workers, and then deletes nothing.
+   */
+  async delete({ signal }: CallOptions = {}): Promise<void> {
+    const { admin } = this.#host;
+    const topics = await topicsToDelete(admin, this.name, signal);
+    this.#declaration.forget();
+    for (const { name } of await this.schedules({ signal })) await this.unschedule(name, { signal });
+    for (const topic of topics) await admin.deleteTopic(topic, { signal }).catch(ifTopicGone);
+    // The settings go last, since a repeat needs them.
+    await admin.queues.delete(this.name, { signal }).catch(ignoreMissingGroup);
+  }
+
+  /**
+   * Adds a job at each tick. It replaces the queue's schedule of this name, so a service may call it at each start.
+   *
+   * ```ts
+   * await mail.schedule("digest", { cron: "0 7 * * *", job: "digest", overlap: "skip" });
+   * ```
+   */
+  async schedule(name: string, schedule: QueueSchedule<Jobs>, options: CallOptions = {}): Promise<ScheduleChange> {
+    if (typeof schedule !== "object" || schedule === null)
+      throw this.#kinds.invalid('schedule takes a name and options, as in { everyMs: 60_000, job: "sync" }');
+    const { job, data, key, headers, retry, timeoutMs, ...rules } = schedule as QueueSchedule<AnyJobs>;
+    const record = await jobRecordOf(this.#kinds, this.#kinds.get(job), data, { key, headers, retry, timeoutMs });
+    this.#declaration.doubt();
+    await this.ready(options);
+    const stored = {
+      ...rules,
+      topic: this.name,
+      record: { key: record.key, value: record.value, headers: record.headers },
+    };
+    return this.#host.admin.schedules.upsert(this.#scheduleName(name), stored, options);
+  }
+
+  /** @throws {ClusterError} RESOURCE_NOT_FOUND */
+  async unschedule(name: string, options: CallOptions = {}): Promise<void> {
+    await this.#host.admin.schedules.delete(this.#scheduleName(name), options);
+  }
+
+  /** Elsewhere, such as in `varve schedule ls`, their names start with the queue's and a colon. */
+  async schedules({ signal }: CallOptions = {}): Promise<Schedule[]> {
+    const prefix = this.#scheduleName("");
+    const found: Schedule[] = [];
+    for (let after: string | undefined = prefix; after?.startsWith(prefix); ) {
+      const page: { schedules: readonly Schedule[]; next: string | undefined } = await this.#host.admin.schedules.list({
+        after,
+        signal,
+      });
+      found.push(...page.schedules.filter(({ name, topic }) => name.startsWith(prefix) && topic === this.name));
+      after = page.next;
+    }
+    return found.map((schedule) => ({ ...schedule, name: schedule.name.slice(prefix.length) }));
+  }
+
+  #checkCall(method: string, call: AnyCall, names: readonly string[]): void {
+    checkNames(method, call, names);
+    if (call.tx !== undefined && call.signal !== undefined)
+      throw this.#kinds.invalid(`${method} takes either tx or signal; pass the signal to the transaction`);
+  }
+
+  async #addNow(encode: () => NewJobs, call: CallOptions): Promise<AddedJob[]> {
+    const { jobs, records } = encode();
+    return await this.#adder.add(jobs, records, call.signal);
+  }
+
+  async #list(
+    options: CallOptions,
+    call: (admin: QueueAdmin) => Promise<JobList>,
+  ): Promise<QueueJobList<ListedData<Jobs>>> {
+    const page = await this.#manage(options, call);
+    return { ...page, jobs: await withData<Jobs, PeekedJob>(this.#kinds, page.jobs) };
+  }
+
+  #scheduleName(name: string): string {
+    if (typeof name !== "string") throw this.#kinds.invalid("a schedule's name is a string");
+    return `${this.name}:${name}`;
+  }
+
+  async #manage<T>(options: CallOptions, call: (admin: QueueAdmin) => Promise<T>): Promise<T> {
+    const { queues } = this.#host.admin;
+    await this.ready({ signal: options.signal });
+    return call(queues).catch(async (error: unknown) => {
+      // Another client has deleted the queue. The group goes last, so that deletion is complete.
+      ignoreMissingGroup(error);
+      this.#declaration.doubt();
+      await this.ready({ signal: options.signal });
+      return call(queues);
+    });
+  }
+}

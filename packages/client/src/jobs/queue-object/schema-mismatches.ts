@@ -1,0 +1,40 @@
+// Leaves a job to other workers, if this worker's schemas reject its data or a child's result, as in a deploy.
+// There is no deadline: a worker cannot tell whether a newer one is missing, or only paused or busy.
+
+import type { ClientContext } from "../../connection/client-context.ts";
+import { Job } from "../../log/job-records/job.ts";
+
+const warningIntervalMs = 300_000;
+const delayMsMin = 500;
+const delayMsMax = 30_000;
+
+export class SchemaMismatches {
+  readonly #context: ClientContext;
+  /** When the current series of mismatches began (monotonic). The delays grow from then on. */
+  #firstSeenMs = 0;
+  #lastSeenMs = Number.NEGATIVE_INFINITY;
+  #warnedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(context: ClientContext) {
+    this.#context = context;
+  }
+
+  /** Postpones the job. If no handler has started it, it does not count against a rate limit. */
+  leave(job: Job, error: Error, { isUnstarted }: { readonly isUnstarted: boolean }): Promise<void> {
+    const { clock, entropy } = this.#context.ports;
+    const nowMs = clock.monotonicMs();
+    if (nowMs - this.#lastSeenMs > warningIntervalMs) this.#firstSeenMs = nowMs;
+    this.#lastSeenMs = nowMs;
+    if (nowMs - this.#warnedMs >= warningIntervalMs) {
+      this.#warnedMs = nowMs;
+      const problem = `this worker's schema rejects a value, so the job at ${job.topic}-${job.partition} offset ${job.offset} waits for another worker`;
+      const advice =
+        "start a worker with the sender's schema, or cancel such jobs with queue.job({ topic, partition, offset }).cancel()";
+      this.#context.warn(`queue ${job.topic}: ${problem} (${error.message}); ${advice}`, { group: job.topic });
+    }
+    const ageMs = Math.min(nowMs - this.#firstSeenMs, clock.wallMs() - job.timestamp);
+    // The jitter keeps the job from meeting the same worker each time.
+    const delayMs = Math.min(delayMsMax, Math.max(delayMsMin, Math.ceil(ageMs / 8))) + entropy.bytes(1)[0]!;
+    return Job.lockOf(job).acknowledge({ kind: "postpone", delayMs, isUnstarted });
+  }
+}

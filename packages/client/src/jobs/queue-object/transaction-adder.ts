@@ -1,0 +1,96 @@
+// Adds the jobs and flows of one queue object to transactions. Once the queue is known to exist, an add makes no
+// request of its own, and the queue judges the jobs when it reads them after the commit.
+
+import { ClusterError } from "@varve/model";
+import { Backoff } from "@varve/runtime";
+import { andThen, type MaybePromise } from "../../base/async/maybe-promise.ts";
+import { DeliveryError } from "../../base/errors/errors.ts";
+import type { ProducerRecord } from "../../base/records/producer-record.ts";
+import { abandonable } from "../../base/retries/deadline.ts";
+import { onAbort } from "../../base/retries/on-abort.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { retryIndefinitely } from "../../log/consumer/locator.ts";
+import { JobChecks } from "../../log/job-records/job-checks.ts";
+import { prepareJobs } from "../../log/job-records/prepare-jobs.ts";
+import { markRepeatable } from "../../log/transaction/errors.ts";
+import { wholeSend } from "../../log/transaction/open-transaction.ts";
+import { sendPrepared } from "../../log/typed/transactions.ts";
+import { isTopicGone } from "../handles/job-status.ts";
+import type { Declaration } from "./declaration.ts";
+import { FlowSender } from "./flow-sender.ts";
+import type { IdClashes } from "./id-clashes.ts";
+import { hasLongestWait, type JobRecord, type NewJobs } from "./job-records.ts";
+import type { QueueHost } from "./queue-host.ts";
+import type { JobTransaction } from "./queue-options.ts";
+
+export class TransactionAdder {
+  readonly #context: ClientContext;
+  readonly #name: string;
+  readonly #declaration: Declaration;
+  readonly #clashes: IdClashes;
+  readonly #checks: JobChecks;
+  readonly #flows: FlowSender;
+  /** The signals of the transactions that have added jobs. */
+  readonly #watched = new WeakSet<AbortSignal>();
+
+  constructor({ context, raw }: QueueHost, name: string, declaration: Declaration, clashes: IdClashes) {
+    this.#context = context;
+    this.#name = name;
+    this.#declaration = declaration;
+    this.#clashes = clashes;
+    this.#checks = new JobChecks(context);
+    this.#flows = new FlowSender(context, raw, name);
+  }
+
+  /** Adds the jobs that `encode` returns. If that or any check throws, the transaction or the handler's attempt fails. */
+  add(tx: JobTransaction, shape: "list" | "flow", encode: () => NewJobs): Promise<void> {
+    const prepare = () => {
+      const { jobs, records } = encode();
+      this.#watch(tx.signal);
+      const encoded = records.some((record) => record instanceof Promise)
+        ? Promise.all(records)
+        : (records as JobRecord[]);
+      const checked = andThen(encoded, (ready) => this.#check(ready, jobs.some(hasLongestWait), tx.signal));
+      return andThen(checked, (ready) => {
+        if (shape === "flow") this.#flows.check(ready);
+        for (const job of jobs) this.#clashes.check(job, undefined);
+        return ready;
+      });
+    };
+    return sendPrepared(this.#context, tx, this.#name, prepare, shape === "flow" ? wholeSend : undefined);
+  }
+
+  /** If the transaction fails because another client has deleted the queue, its repetition creates the queue again. */
+  #watch(signal: AbortSignal): void {
+    if (this.#watched.has(signal)) return;
+    this.#watched.add(signal);
+    onAbort(signal, () => {
+      const cause: unknown = signal.reason;
+      if (!(cause instanceof ClusterError && isTopicGone(cause))) return;
+      this.#declaration.doubt();
+      if (cause instanceof DeliveryError && cause.topic === this.#name) markRepeatable(cause);
+    });
+  }
+
+  /** Turns job options into headers here, because the producer would fail a pipeline's whole transaction for a bad one. */
+  #check(given: readonly JobRecord[], hasWait: boolean, signal: AbortSignal): MaybePromise<ProducerRecord[]> {
+    const context = this.#context;
+    const declaration = this.#declaration;
+    const jobs = prepareJobs(context, given, {});
+    const records = jobs.map(({ record }) => record);
+    if (declaration.isDone && (!hasWait || declaration.hasLongestWaits) && this.#checks.passes(this.#name, jobs))
+      return records;
+    // An outage is no fault of a pipeline's record, so it ends the transaction by its timeout, and costs no attempt.
+    const backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
+    return retryIndefinitely(context, backoff, signal, async () => {
+      await abandonable(hasWait ? declaration.requireLongestWaits() : declaration.ensure(), signal);
+      await this.#checks.check(this.#name, jobs, signal).catch(async (error: unknown) => {
+        if (!(error instanceof ClusterError && isTopicGone(error))) throw error;
+        declaration.doubt();
+        await abandonable(declaration.ensure(), signal);
+        await this.#checks.check(this.#name, jobs, signal);
+      });
+      return records;
+    });
+  }
+}

@@ -1,0 +1,74 @@
+// What the worker of a queue object does about keys: it pauses them for handlers, and knows their limits.
+
+import { ClusterError, queueHeaders } from "@varve/model";
+import { Job } from "../../log/job-records/job.ts";
+import { textOf } from "../../log/job-records/job-fields.ts";
+import type { QueueHost } from "./queue-host.ts";
+
+/** A job that was delivered before a pause may wait in the prefetch buffer for less than this. */
+const prefetchedMs = 500;
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true, fatal: true });
+
+export class WorkerKeys {
+  readonly #host: QueueHost;
+  /** The pauses that this worker has just asked for. Each promise resolves when its request has ended. */
+  readonly #pausing = new Map<string | undefined, { readonly requested: Promise<unknown>; untilMs: number }>();
+
+  constructor(host: QueueHost) {
+    this.#host = host;
+  }
+
+  /** Pauses a running job's key, and returns the job to the queue at no cost in attempts. */
+  async pause(job: Job, key: string, delayMs: number): Promise<void> {
+    const { admin, context } = this.#host;
+    const request = admin.queues.pauseKey(job.topic, key, { delayMs });
+    const pause = { requested: request.catch(() => {}), untilMs: Number.POSITIVE_INFINITY };
+    this.#pausing.set(key, pause);
+    try {
+      await request;
+    } catch (error) {
+      // The job itself can still wait, and the error then costs it no attempt.
+      await job.postpone({ delayMs });
+      throw error;
+    } finally {
+      pause.untilMs = context.ports.clock.monotonicMs() + Math.min(delayMs, prefetchedMs);
+    }
+    // The job waits for its key alone, so that resuming the key runs it too.
+    await job.postpone({ delayMs: 0 });
+  }
+
+  /** Gives back a job that was delivered before this worker paused its key. Undefined if the job may run. */
+  giveBackIfPaused(job: Job): Promise<void> | undefined {
+    if (this.#pausing.size === 0) return undefined;
+    const nowMs = this.#host.context.ports.clock.monotonicMs();
+    for (const [key, { untilMs }] of this.#pausing) if (untilMs <= nowMs) this.#pausing.delete(key);
+    const giveBack = () => Job.lockOf(job).acknowledge({ kind: "return", isUnstarted: true });
+    return this.#pausing.get(keyTextOf(job))?.requested.then(giveBack);
+  }
+
+  /** As in `QueueObjectWorker`. It is true if the queue's settings cannot be read. */
+  readonly isLimited = async (job: Job): Promise<boolean> => {
+    if (textOf(job, queueHeaders.deduplicationId) !== undefined) return true;
+    const config = await this.#host.admin.queues.config(job.topic).catch(() => undefined);
+    if (config === undefined || Number(config["share.partition.concurrency"]) > 0) return true;
+    return job.key !== null && (config["share.order"] === "key" || Number(config["share.key.concurrency"]) > 0);
+  };
+}
+
+/** The key by which a job can be paused. @throws {ClusterError} INVALID_CONFIG */
+export function pausableKeyOf(job: Job): string {
+  const key = keyTextOf(job);
+  if (key !== undefined) return key;
+  throw new ClusterError(
+    "INVALID_CONFIG",
+    "pauseKey needs a job whose key is text; add it with a key, or use postpone",
+  );
+}
+
+function keyTextOf({ key }: Job): string | undefined {
+  try {
+    return key === null ? undefined : decoder.decode(key);
+  } catch {
+    return undefined;
+  }
+}

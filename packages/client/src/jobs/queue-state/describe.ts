@@ -1,0 +1,72 @@
+// Reads a queue's settings, members and partitions, and selects among the partitions.
+
+import type { QueueMember, QueuePartitionStatus } from "@varve/api";
+import { ClusterError, type Failure, type QueueConfigKey } from "@varve/model";
+import type { CallOptions } from "../../base/options/call-options.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import type { IdentifiedPartition } from "../../connection/routing/partition-ranges.ts";
+
+export const deadLetterTopicKey: QueueConfigKey = "errors.deadletterqueue.topic.name";
+export const ownTopicKey: QueueConfigKey = "share.own.topic.id";
+
+export interface QueuePartition extends IdentifiedPartition {
+  /** Undefined if the group has not read the partition yet, or with `error`. */
+  readonly status: QueuePartitionStatus | undefined;
+  /** Why the partition's leader gave no status. */
+  readonly error: Failure | undefined;
+}
+
+export interface QueueState {
+  readonly groupId: string;
+  /** Only the settings that were set. */
+  readonly config: Readonly<Record<string, string>>;
+  /** The workers with a recent heartbeat. */
+  readonly members: readonly QueueMember[];
+  /** Of the topics that the group has read, sorted. */
+  readonly partitions: readonly QueuePartition[];
+}
+
+/** Narrows a call to some of the queue's partitions. */
+export interface QueueScope extends CallOptions {
+  readonly topics?: readonly string[] | undefined;
+  /** Of each topic. */
+  readonly partitions?: readonly number[] | undefined;
+}
+
+export async function describeQueue(
+  { brokers }: ClientContext,
+  groupId: string,
+  signal: AbortSignal | undefined,
+): Promise<QueueState> {
+  const queue = await brokers.lookUp(
+    `describing queue ${groupId}`,
+    ({ queues }, within) => queues.describeQueue(groupId, within),
+    signal,
+  );
+  const partitions = queue.partitions.map(({ id, topicName, status }) => ({
+    topic: topicName,
+    ...id,
+    status: status.kind === "ok" ? status.value : undefined,
+    error: status.kind === "failed" && status.failure.code !== "GROUP_ID_NOT_FOUND" ? status.failure : undefined,
+  }));
+  partitions.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
+  return { groupId, config: Object.fromEntries(queue.config), members: queue.members, partitions };
+}
+
+/** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION if the scope names something that the queue does not read. */
+export function partitionsIn(
+  { groupId, partitions: all }: QueueState,
+  { topics, partitions }: QueueScope,
+): readonly QueuePartition[] {
+  const selected = all.filter(
+    ({ topic, partition }) => (topics?.includes(topic) ?? true) && (partitions?.includes(partition) ?? true),
+  );
+  const read = [...new Set(all.map(({ topic }) => topic))];
+  const unknown = (what: string) =>
+    new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `queue ${groupId} does not read ${what}`);
+  for (const topic of topics ?? [])
+    if (!read.includes(topic)) throw unknown(`topic ${topic}; it reads ${read.join(", ") || "no topic"}`);
+  for (const wanted of partitions ?? [])
+    if (!selected.some(({ partition }) => partition === wanted)) throw unknown(`a partition ${wanted}`);
+  return selected;
+}

@@ -1,0 +1,76 @@
+// Recognizes the queues that belong to a protocol gateway, and rejects the changes that would bypass it.
+
+import { listedDeclarationsMax } from "@varve/api";
+import { amqpCommonTopics, ClusterError, deletedQueueOwnerPrefix, temporaryQueueOwner, toFailure } from "@varve/model";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { AmqpAdmin } from "../../log/admin/amqp-admin.ts";
+import type { QueueState } from "./describe.ts";
+
+/** "amqp" includes STOMP, which shares its queues. */
+export type QueueGateway = "sqs" | "pubsub" | "pulsar" | "amqp" | "mqtt" | "zeromq";
+
+/** A Pulsar subscription has no admin API, so deleting its group is how an operator drops its backlog. */
+const deletionAdvice: { readonly [Name in QueueGateway]?: string } = {
+  sqs: "is an SQS queue, which would deliver its deleted messages again; call DeleteQueue",
+  pubsub:
+    "belongs to Pub/Sub, whose subscriber would silently miss messages; call DeleteSubscription or DeleteSnapshot",
+};
+
+/** The gateway that has created the queue, or has a fixed name for it. */
+export function gatewayOf({ groupId, config }: Pick<QueueState, "groupId" | "config">): QueueGateway | undefined {
+  const owner = config["share.owner"] ?? "";
+  const named = /^(sqs|pubsub|pulsar):/.exec(owner)?.[1];
+  if (named !== undefined) return named as QueueGateway;
+  // Released nodes give a shared subscription no owner.
+  const isShared = /^mqtt\.[\w-]+\.[\w-]{11}$/.test(groupId) && config["share.retention.strict"] === "true";
+  if (owner === temporaryQueueOwner || isShared) return "mqtt";
+  if (/^zeromq(\.requests|\.[\w-]+\.(jobs|requests))?$/.test(groupId)) return "zeromq";
+  const isRelay = groupId === amqpCommonTopics.deadLetters || groupId === amqpCommonTopics.waitingLetters;
+  const isAmqp = isRelay || (owner !== "" && !owner.startsWith(deletedQueueOwnerPrefix));
+  return isAmqp ? "amqp" : undefined;
+}
+
+/** As `gatewayOf`, by group id. It also finds the queues that a worker has created, and AMQP has declared since. */
+export async function gatewaysUsing(
+  context: ClientContext,
+  queues: readonly QueueState[],
+  signal: AbortSignal | undefined,
+): Promise<ReadonlyMap<string, QueueGateway | undefined>> {
+  const gateways = new Map(queues.map((queue) => [queue.groupId, gatewayOf(queue)]));
+  const mayBeDeclared = (queue: QueueState) => queue.partitions.some(({ topic }) => isAmqpTopic(topic, queue.groupId));
+  if (!queues.some((queue) => gatewayOf(queue) === undefined && mayBeDeclared(queue))) return gateways;
+  try {
+    const query = { kind: "queue", limit: listedDeclarationsMax, signal } as const;
+    for (let after: string | undefined = ""; after !== undefined; ) {
+      const page = await new AmqpAdmin(context).list({ ...query, after });
+      for (const { groupId } of page.queues) if (groupId !== undefined) gateways.set(groupId, "amqp");
+      after = page.next || undefined;
+    }
+  } catch (error) {
+    if (toFailure(error).code !== "UNSUPPORTED_VERSION") throw error;
+  }
+  return gateways;
+}
+
+/** Whether the gateway's relay routes, and so settles, the group's dead letters from the topic `source`. */
+export function isRelayed(groupId: string, deadLetterTopic: string, source: string | undefined): boolean {
+  return deadLetterTopic === amqpCommonTopics.deadLetters && isAmqpTopic(source, groupId);
+}
+
+/** Whether an AMQP queue with this group could keep its messages in the topic. */
+function isAmqpTopic(topic: string | undefined, groupId: string): boolean {
+  return topic === groupId || topic === amqpCommonTopics.temporary;
+}
+
+/** @throws {ClusterError} INVALID_REQUEST if a gateway would keep serving the queue, without its progress. */
+export function requireDeletable(groupId: string, config: Readonly<Record<string, string>>): void {
+  const gateway = gatewayOf({ groupId, config });
+  const advice = gateway && deletionAdvice[gateway];
+  if (advice === undefined) return;
+  throw new ClusterError("INVALID_REQUEST", `${groupId} ${advice}, purge it, or use force (--force)`);
+}
+
+export function sqsLettersError(groupId: string, deadLetterTopic: string): ClusterError {
+  const problem = `the dead letters of ${groupId} are messages of the SQS queue with the topic ${deadLetterTopic}`;
+  return new ClusterError("INVALID_REQUEST", `${problem}; call StartMessageMoveTask or PurgeQueue on that queue`);
+}

@@ -1,0 +1,22 @@
+// Sends a queue operation to one partition's leader.
+
+import type { QueueApi } from "@varve/api";
+import type { PartitionId } from "@varve/model";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { callLeaders, type LeaderCall, type TopicPartition } from "../../connection/routing/leader-calls.ts";
+
+/** @param call is repeated after a transient failure. */
+export async function callQueueLeader<Value>(
+  context: ClientContext,
+  partition: TopicPartition,
+  what: string,
+  signal: AbortSignal | undefined,
+  call: (queues: QueueApi, id: PartitionId, signal: AbortSignal) => Promise<Value>,
+): Promise<Value> {
+  const operation: LeaderCall<TopicPartition, PartitionId, Value> = {
+    what,
+    entryOf: (_, id) => id,
+    call: async ({ queues }, [id], within) => [{ kind: "ok", value: await call(queues, id!, within) }],
+  };
+  return (await callLeaders(context, operation, [partition], signal))[0]!;
+}

@@ -1,0 +1,42 @@
+// Looks up one incarnation of a topic, for a caller whose own metadata is newer than the client's.
+
+import { ClusterError, type TopicId } from "@varve/model";
+import { sleep } from "@varve/runtime";
+import type { ClientContext } from "../../connection/client-context.ts";
+
+export interface TopicPin {
+  readonly topicId: TopicId;
+  /** False once the caller knows that the topic was deleted. */
+  exists(): boolean;
+}
+
+type TopicMetadata = Awaited<ReturnType<ClientContext["metadata"]["resolve"]>>;
+
+const lagMsMax = 5_000;
+const backoffMs = 20;
+
+/**
+ * Waits while the brokers that the client asks still show a namesake, or no topic.
+ * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION once the topic is deleted; LEADER_NOT_AVAILABLE after 5 s.
+ */
+export async function resolvePinned(
+  { metadata, ports: { clock } }: ClientContext,
+  topic: string,
+  pin: TopicPin | undefined,
+  signal: AbortSignal | undefined,
+): Promise<TopicMetadata> {
+  if (pin === undefined) return metadata.resolve(topic, signal);
+  const startMs = clock.monotonicMs();
+  for (let isFirst = true; pin.exists(); isFirst = false) {
+    const known = await (isFirst ? metadata.resolve(topic, signal) : metadata.resolveFresh(topic, signal)).catch(
+      (error) => {
+        if (!(error instanceof ClusterError && error.code === "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
+      },
+    );
+    if (known?.topicId === pin.topicId) return known;
+    if (clock.monotonicMs() - startMs >= lagMsMax)
+      throw new ClusterError("LEADER_NOT_AVAILABLE", `not every broker knows topic ${topic} yet`);
+    if (!isFirst) await sleep(clock, backoffMs, signal);
+  }
+  throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${topic} was deleted`);
+}

@@ -1,0 +1,197 @@
+// `varve.request`: sends a request to a queue and waits for its reply. Each topic has one reply reader.
+
+import { ClusterError, uuidToText, validateTopicName } from "@varve/model";
+import type { Timer } from "@varve/runtime";
+import type { CallOptions } from "../../base/options/call-options.ts";
+import { withDefaults } from "../../base/options/options.ts";
+import { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import type { ProducerRecord } from "../../base/records/producer-record.ts";
+import { withHeaders } from "../../base/records/with-headers.ts";
+import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
+import { closedError } from "../../connection/brokers/brokers.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { Consumer } from "../../log/consumer/consumer.ts";
+import { replyTopicOf } from "../../log/typed/topic.ts";
+import { createReplyTopic, requestBounds, requestHeaders, type Send } from "./request-protocol.ts";
+import { probeLeadMs, ServerProbe } from "./server-probe.ts";
+
+/** Unanswered requests per client. */
+export const pendingRequestsMax = 10_000;
+/** A reply reader without requests closes after this long. */
+const replyReaderIdleMs = 60_000;
+
+export interface RequestOptions extends CallOptions {
+  /** Time limit from the call to the reply. Servers skip a request after it. Default 30,000. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** The server's handler threw. The message is that of its error. */
+export class RemoteError extends Error {
+  override readonly name = "RemoteError";
+}
+
+export class Requester {
+  readonly #context: ClientContext;
+  readonly #send: Send;
+  readonly #readers = new Map<string, ReplyReader>();
+  #pending = 0;
+  #isClosed = false;
+
+  constructor(context: ClientContext, send: Send) {
+    this.#context = context;
+    this.#send = send;
+  }
+
+  request(topic: string, record: ProducerRecord, options: RequestOptions): Promise<ConsumerRecord> {
+    return this.#context.tracing.request(topic, () => this.#request(topic, record, options));
+  }
+
+  async #request(topic: string, record: ProducerRecord, options: RequestOptions): Promise<ConsumerRecord> {
+    const { clock, entropy } = this.#context.ports;
+    const { timeoutMs } = withDefaults(requestBounds, options);
+    options.signal?.throwIfAborted();
+    if (this.#isClosed) throw closedError();
+    if (this.#pending >= pendingRequestsMax)
+      throw new ClusterError(
+        "THROTTLING_QUOTA_EXCEEDED",
+        `${pendingRequestsMax} requests are already waiting for a reply`,
+      );
+    const id = uuidToText(entropy.bytes(16));
+    const request = withHeaders(record, {
+      [requestHeaders.id]: id,
+      [requestHeaders.deadline]: String(clock.wallMs() + timeoutMs),
+    });
+    const reader = this.#readerOf(topic);
+    const reply = reader.expect(id);
+    this.#pending += 1;
+    let isStored = false;
+    const probing = clock.setTimer(Math.max(timeoutMs / 2, timeoutMs - probeLeadMs), () => void reader.probe.refresh());
+    try {
+      const response = await withDeadline(clock, timeoutMs, `request to ${topic}`, options.signal, async (signal) => {
+        const partition = await abandonable(reader.partition, signal);
+        const sent = this.#send(
+          topic,
+          withHeaders(request, { [requestHeaders.replyPartition]: String(partition) }),
+          signal,
+        );
+        const replyAfterAck = sent.then(() => {
+          isStored = true;
+          return reply;
+        });
+        // The reply may arrive before the ack of the request.
+        return abandonable(Promise.race([reply, replyAfterAck]), signal);
+      });
+      const error = response.header(requestHeaders.error);
+      if (error !== undefined) throw new RemoteError(error);
+      return response;
+    } catch (error) {
+      if (
+        !isStored ||
+        options.signal?.aborted ||
+        !(error instanceof ClusterError) ||
+        error.code !== "REQUEST_TIMED_OUT"
+      )
+        throw error;
+      throw new ClusterError(error.code, `${error.message}; ${reader.probe.finding}`);
+    } finally {
+      probing.cancel();
+      this.#pending -= 1;
+      reader.forget(id);
+    }
+  }
+
+  /** Fails the unanswered requests. */
+  close(): void {
+    this.#isClosed = true;
+    for (const reader of [...this.#readers.values()]) reader.close(closedError());
+  }
+
+  #readerOf(topic: string): ReplyReader {
+    const known = this.#readers.get(topic);
+    if (known !== undefined) return known;
+    validateTopicName(topic);
+    validateTopicName(replyTopicOf(topic));
+    const reader = new ReplyReader(this.#context, topic, () => this.#readers.delete(topic));
+    this.#readers.set(topic, reader);
+    return reader;
+  }
+}
+
+/** Reads one partition of a reply topic, which may also carry the replies to other clients. */
+class ReplyReader {
+  /** Resolves when every later record of this partition will be read. */
+  readonly partition: Promise<number>;
+  readonly probe: ServerProbe;
+  readonly #context: ClientContext;
+  readonly #onClosed: () => void;
+  readonly #expected = new Map<string, PromiseWithResolvers<ConsumerRecord>>();
+  readonly #closing = new AbortController();
+  #idleTimer: Timer | undefined;
+
+  constructor(context: ClientContext, topic: string, onClosed: () => void) {
+    this.#context = context;
+    this.#onClosed = onClosed;
+    this.probe = new ServerProbe(context, topic, this.#closing.signal);
+    this.partition = this.#open(topic);
+    this.partition.catch((error: unknown) => this.close(error));
+  }
+
+  expect(id: string): Promise<ConsumerRecord> {
+    const reply = Promise.withResolvers<ConsumerRecord>();
+    // The caller awaits it only after `partition`, which fails for the same reason.
+    reply.promise.catch(() => {});
+    this.#expected.set(id, reply);
+    this.#idleTimer?.cancel();
+    return reply.promise;
+  }
+
+  forget(id: string): void {
+    this.#expected.delete(id);
+    if (this.#expected.size > 0 || this.#closing.signal.aborted) return;
+    this.#idleTimer = this.#context.ports.clock.setTimer(replyReaderIdleMs, () => this.close(closedError()));
+  }
+
+  close(reason: unknown): void {
+    if (this.#closing.signal.aborted) return;
+    this.#closing.abort(reason);
+    this.#idleTimer?.cancel();
+    for (const { reject } of this.#expected.values()) reject(reason);
+    this.#onClosed();
+  }
+
+  async #open(requestTopic: string): Promise<number> {
+    const context = this.#context;
+    const { signal } = this.#closing;
+    const topic = replyTopicOf(requestTopic);
+    await context.metadata.resolve(requestTopic, signal);
+    await createReplyTopic(context, requestTopic, "read", signal);
+    const { partitions } = await context.metadata.resolve(topic, signal);
+    const available = [...partitions.keys()].filter((index) => partitions[index]!.leader !== undefined);
+    const partition = available[context.ports.entropy.u32() % available.length] ?? 0;
+    const options = { from: "latest", onOutOfRange: "earliest", onDamaged: "skip", signal } as const;
+    const consumer = new Consumer(context, [{ topic, partition }], options, () => {});
+    this.#read(consumer).catch((error: unknown) => this.close(error));
+    await consumer.ready({ signal });
+    return partition;
+  }
+
+  async #read(consumer: Consumer): Promise<void> {
+    for await (const record of consumer) this.#expected.get(record.keyText() ?? "")?.resolve(detached(record));
+  }
+}
+
+/** A copy that does not keep the whole fetch response in memory. */
+function detached({
+  topic,
+  partition,
+  offset,
+  timestamp,
+  key,
+  value,
+  headers,
+  leaderEpoch,
+}: ConsumerRecord): ConsumerRecord {
+  const copy = (field: Uint8Array | null) => field && new Uint8Array(field);
+  const copied = headers.map((header) => ({ key: header.key, value: copy(header.value) }));
+  return new ConsumerRecord(topic, partition, offset, timestamp, copy(key), copy(value), copied, leaderEpoch);
+}

@@ -1,0 +1,72 @@
+// Finds out whether a topic has a server, for the error of a request that is about to time out.
+
+import { ClusterError, toFailure } from "@varve/model";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { TopicAdmin } from "../../log/admin/topic-admin.ts";
+import { QueueAdmin } from "../admin/queue-admin.ts";
+import { serveGroupOf } from "./request-protocol.ts";
+
+/** A probe starts at most this long before a request's deadline, and so never extends it. */
+export const probeLeadMs = 1_000;
+/** Every denial is audited. */
+const deniedRetryMs = 600_000;
+/** Servers may choose their own group. With more active queues than this, the probe gives no result. */
+const queuesMax = 32;
+const unknown = "check that a server is running";
+
+export class ServerProbe {
+  /** The end of the error message, from the latest probe. */
+  finding: string = unknown;
+  readonly #context: ClientContext;
+  readonly #topic: string;
+  readonly #signal: AbortSignal;
+  /** Monotonic. Infinite during a probe. */
+  #nextMs = Number.NEGATIVE_INFINITY;
+
+  constructor(context: ClientContext, topic: string, signal: AbortSignal) {
+    this.#context = context;
+    this.#topic = topic;
+    this.#signal = signal;
+  }
+
+  /** Updates `finding` in the background, unless it is recent. */
+  async refresh(): Promise<void> {
+    const { clock } = this.#context.ports;
+    const startMs = clock.monotonicMs();
+    if (startMs < this.#nextMs) return;
+    // The old finding serves other requests meanwhile, unless it is stale.
+    if (startMs > this.#nextMs + probeLeadMs) this.finding = unknown;
+    this.#nextMs = Number.POSITIVE_INFINITY;
+    let retryMs = probeLeadMs;
+    try {
+      this.finding = await this.#find();
+    } catch (error) {
+      this.finding = unknown;
+      if (toFailure(error).code === "GROUP_AUTHORIZATION_FAILED") retryMs = deniedRetryMs;
+    }
+    this.#nextMs = clock.monotonicMs() + retryMs;
+  }
+
+  async #find(): Promise<string> {
+    const queues = new QueueAdmin(this.#context, new TopicAdmin(this.#context));
+    const options = { signal: this.#signal };
+    const isServing = async (groupId: string) => {
+      try {
+        return (await queues.describe(groupId, options)).members.some(({ topicNames }) =>
+          topicNames.includes(this.#topic),
+        );
+      } catch (error) {
+        if (error instanceof ClusterError && error.code === "GROUP_ID_NOT_FOUND") return false;
+        throw error;
+      }
+    };
+    const silent = (groupId: string) => `queue ${groupId} has a worker for this topic, but no reply came`;
+    // A user who may not see the default group fails here, instead of finding no server in a filtered list.
+    const usual = serveGroupOf(this.#topic);
+    if (await isServing(usual)) return silent(usual);
+    const active = (await queues.list(options)).filter(({ memberCount }) => memberCount > 0);
+    if (active.length > queuesMax) return unknown;
+    for (const { groupId } of active) if (await isServing(groupId)) return silent(groupId);
+    return `no server is running, in any queue that this client may see; start one with varve.serve("${this.#topic}", handler)`;
+  }
+}

@@ -1,0 +1,171 @@
+// A schedule as applications give and get it. The broker checks the ranges; this checks the types,
+// which the wire would coerce.
+
+import type { MissedTickRule, ScheduleDefinition, ScheduleDescription, ScheduleTiming } from "@varve/api";
+import { ClusterError, type DeduplicationMode, queueHeaders, scheduleLimits } from "@varve/model";
+import type { RecordField } from "@varve/record";
+import { type DateLike, describeValue, isDate } from "../../base/errors/describe-value.ts";
+import { checkFields, checkIsRecord, headerFields } from "../../base/records/producer-record.ts";
+import { InvalidValueError, Rejection } from "../../log/typed/errors.ts";
+import type { ProducerRecordOf } from "../../log/typed/inference.ts";
+import { isTopic, type TopicRef, topicName } from "../../log/typed/topic.ts";
+import { encodeValue } from "../../log/typed/values.ts";
+
+/** When a schedule ticks. Give either `cron` or `everyMs`. */
+export interface ScheduleTimes<Time = number | DateLike> {
+  /** Five fields, six with seconds first, or a name such as `@daily`. */
+  readonly cron?: string | undefined;
+  /** The IANA zone of `cron`, such as "Europe/Berlin". Default "UTC". */
+  readonly timeZone?: string | undefined;
+  /** At least 100. Ticks are `startAt`, or else the Unix epoch, plus a multiple of this. */
+  readonly everyMs?: number | undefined;
+  /** No tick is earlier. A `Date`, or milliseconds since the Unix epoch. */
+  readonly startAt?: Time | undefined;
+  /** No tick is later. */
+  readonly endAt?: Time | undefined;
+}
+
+export type ScheduleOverlap = "allow" | "skip" | "keepLast";
+
+export interface ScheduleRules {
+  /** The job's priority in queues, from -255 to 255. */
+  readonly priority?: number | undefined;
+  /** No queue delivers the job from this long after its tick. */
+  readonly expiresInMs?: number | undefined;
+  /**
+   * What a queue does with a tick while an earlier one's job is unfinished: run it too (the default), skip it, or
+   * keep the latest tick waiting.
+   */
+  readonly overlap?: ScheduleOverlap | undefined;
+  /** The schedule finishes once it has written this many ticks. */
+  readonly limit?: number | undefined;
+  /** Which ticks are still written after an outage: none, the latest (the default), or `catchUpMax`. */
+  readonly missed?: MissedTickRule | undefined;
+  /** `missed` applies to ticks that are later than this. Default 60,000. */
+  readonly graceMs?: number | undefined;
+  /** With `missed: "all"`, how many of the latest are written. Default 100, at most 1,000. */
+  readonly catchUpMax?: number | undefined;
+}
+
+export interface ScheduleOptions<T extends TopicRef = string> extends ScheduleTimes, ScheduleRules {
+  /** An existing topic. A typed one checks and encodes the value. */
+  readonly topic: T;
+  /** What each tick writes. */
+  readonly record: Pick<ProducerRecordOf<T>, "key" | "value" | "headers">;
+}
+
+/** A stored schedule, with its defaults and its status. */
+export interface Schedule extends ScheduleTimes<number>, ScheduleRules, Omit<ScheduleDescription, "definition"> {
+  readonly topic: string;
+  readonly record: {
+    readonly key: Uint8Array | null;
+    readonly value: Uint8Array | null;
+    readonly headers: readonly (readonly [key: string, value: Uint8Array | null])[];
+  };
+}
+
+const timeNames = ["cron", "timeZone", "everyMs", "startAt", "endAt"] as const;
+const ruleNames = ["priority", "expiresInMs", "overlap", "limit", "missed", "graceMs", "catchUpMax"] as const;
+/** Overlap rules are deduplication modes, with an id for each schedule. */
+const overlapModes = { skip: "drop", keepLast: "keepLast" } as const satisfies Record<string, DeduplicationMode>;
+const overlapHeaders: readonly string[] = [queueHeaders.deduplicationId, queueHeaders.deduplicationMode];
+const encoder = new TextEncoder();
+
+/** @throws {ClusterError} INVALID_CONFIG, as do the other checks. */
+export function toTiming(times: ScheduleTimes, otherNames: readonly string[] = []): ScheduleTiming {
+  checkNames("a schedule", times, [...timeNames, ...otherNames]);
+  const { cron, timeZone, everyMs, startAt, endAt } = times;
+  return {
+    cron: checkText("cron", cron),
+    timeZone: checkText("timeZone", timeZone),
+    everyMs: checkInteger("everyMs", everyMs),
+    startAtMs: checkInteger("startAt", isDate(startAt) ? startAt.getTime() : startAt),
+    endAtMs: checkInteger("endAt", isDate(endAt) ? endAt.getTime() : endAt),
+  };
+}
+
+/** @throws also INVALID_RECORD; {InvalidValueError} */
+export async function toDefinition(name: string, options: ScheduleOptions<TopicRef>): Promise<ScheduleDefinition> {
+  const timing = toTiming(options, ["topic", "record", ...ruleNames]);
+  const { topic, record, priority, expiresInMs, limit, missed, graceMs, catchUpMax } = options;
+  if (record === undefined) throw invalid('a schedule needs a record, as in record: { value: "text" }');
+  checkIsRecord(record);
+  checkNames("a schedule's record", record, ["key", "value", "headers"]);
+  const { key = null } = record;
+  const value = isTopic(topic) ? await encodeValue(topic, record.value) : (record.value as RecordField);
+  if (value instanceof Rejection) throw new InvalidValueError(topicName(topic), value);
+  checkFields(key, value);
+  const headers = [...headerFields(record.headers ?? []), ...overlapFields(name, options.overlap)];
+  if (headers.length > scheduleLimits.headersMax)
+    throw invalid(`the record has ${headers.length} headers; a schedule's may have ${scheduleLimits.headersMax}`);
+  return {
+    timing,
+    topic: checkText("topic", topicName(topic) ?? null),
+    key: toBytes(key),
+    value: toBytes(value),
+    headers: headers.map((header) => ({ key: header.key, value: toBytes(header.value) })),
+    priority: checkInteger("priority", priority, 2 ** 31),
+    expiresInMs: checkInteger("expiresInMs", expiresInMs),
+    limit: checkInteger("limit", limit),
+    missed: checkText("missed", missed),
+    graceMs: checkInteger("graceMs", graceMs),
+    catchUpMax: checkInteger("catchUpMax", catchUpMax),
+  };
+}
+
+export function toSchedule({ name, definition, ...status }: ScheduleDescription): Schedule {
+  const { timing, topic, key = null, value = null, headers, ...rules } = definition;
+  const { startAtMs: startAt, endAtMs: endAt, ...times } = timing;
+  const [id, mode] = overlapHeaders.map((wanted) =>
+    new TextDecoder().decode(headers.findLast((header) => header.key === wanted)?.value ?? new Uint8Array(0)),
+  );
+  const overlap = id !== overlapIdOf(name) ? undefined : mode === "drop" ? "skip" : "keepLast";
+  const own = headers.filter((header) => overlap === undefined || !overlapHeaders.includes(header.key));
+  const record = { key, value, headers: own.map((header) => [header.key, header.value ?? null] as const) };
+  return { name, topic, ...times, startAt, endAt, record, ...(overlap && { overlap }), ...rules, ...status };
+}
+
+function overlapFields(name: string, overlap: ScheduleOverlap = "allow"): { key: string; value: string }[] {
+  if (overlap === "allow") return [];
+  if (!Object.hasOwn(overlapModes, overlap))
+    throw invalid(`overlap is ${describeValue(overlap)}; it must be "allow", "skip" or "keepLast"`);
+  return [
+    { key: queueHeaders.deduplicationId, value: overlapIdOf(name) },
+    { key: queueHeaders.deduplicationMode, value: overlapModes[overlap] },
+  ];
+}
+
+function overlapIdOf(name: string): string {
+  return `schedule ${name}`;
+}
+
+export function checkText<Text extends string | undefined>(name: string, value: Text | null): Text {
+  if (value === undefined || typeof value === "string") return value as Text;
+  throw invalid(`${name} is ${describeValue(value)}; it must be a string`);
+}
+
+/** @param bound is exclusive, on both sides of 0. */
+export function checkInteger(name: string, value: number | undefined, bound: number = 2 ** 53): number | undefined {
+  if (value === undefined) return undefined;
+  if (!Number.isInteger(value)) throw invalid(`${name} is ${describeValue(value)}; it must be a whole number`);
+  if (Math.abs(value) >= bound) throw invalid(`${name} is ${value}, which is out of range`);
+  return value;
+}
+
+/** An error rather than a warning: with a misspelt `timeZone`, a schedule would tick at other times. */
+export function checkNames(what: string, given: object, known: readonly string[]): void {
+  if (typeof given !== "object" || given === null) throw invalid(`${what} is an object, not ${describeValue(given)}`);
+  for (const name of Object.keys(given))
+    if (!known.includes(name) && given[name as keyof object] !== undefined)
+      throw invalid(`${what} has no option ${name}; it has ${known.join(", ")}`);
+}
+
+/** Copies, since a retry may come after the caller has reused its buffer. */
+function toBytes(field: RecordField): Uint8Array | undefined {
+  if (field === null) return undefined;
+  return typeof field === "string" ? encoder.encode(field) : new Uint8Array(field);
+}
+
+function invalid(message: string): ClusterError {
+  return new ClusterError("INVALID_CONFIG", message);
+}

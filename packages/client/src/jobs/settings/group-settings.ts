@@ -1,0 +1,164 @@
+// Stores the settings that a worker or a declaration asks for, if they differ from the queue's.
+
+import {
+  ClusterError,
+  parseQueueConfig,
+  type QueueConfigKey,
+  queueConfigTable,
+  toFailure,
+  topicNameProblem,
+  unionOfJobFilters,
+} from "@varve/model";
+import type { Wait } from "../../base/retries/wait-warnings.ts";
+import { isTransient } from "../../connection/brokers/brokers.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { DeadLetterTopic } from "../../log/run/dead-letter-topic.ts";
+import { deadLetterKey, describeDifference } from "./option-settings.ts";
+
+export type Settings = { readonly [Key in QueueConfigKey]?: string };
+
+/** Without a backoff, a short outage would use up a job's attempts. */
+export const newWorkGroup: Settings = { "share.retry.backoff.ms": "1000" };
+
+/** How a store differs from that of a worker which starts alone. */
+export interface StoreOptions {
+  /** As in `QueueConfigChange`. */
+  readonly workerId?: string | undefined;
+  /** The worker is running, and has learned that others disagree or no longer do. */
+  readonly isRepeat?: boolean;
+  readonly wait?: Wait | undefined;
+}
+
+/** Operators often change these while workers run, so a running worker must not store them again. */
+const operatorKeys: readonly QueueConfigKey[] = ["share.rate.limit.jobs", "share.rate.limit.interval.ms"];
+
+export class GroupSettings {
+  /** After `store`: whether the group has neither a backoff nor a delivery limit, and the options did not ask for that. */
+  retriesAtOnce = false;
+  /** After `store`: whether the group had no settings, and so is new. */
+  isNew = false;
+  readonly given: ReadonlyMap<QueueConfigKey, string>;
+  readonly #context: ClientContext;
+  readonly #topics: readonly string[];
+  readonly #group: string;
+  readonly #newGroup: Settings;
+
+  /**
+   * @param newGroup the defaults for a group that has no settings yet.
+   * @throws {ClusterError} for invalid options.
+   */
+  constructor(
+    context: ClientContext,
+    topics: readonly string[],
+    group: string,
+    given: ReadonlyMap<QueueConfigKey, string>,
+    newGroup: Settings,
+  ) {
+    this.#context = context;
+    this.#topics = topics;
+    this.#group = group;
+    this.given = given;
+    this.#newGroup = newGroup;
+    if (given.get(deadLetterKey)) this.#deadLetterTopic(given.get(deadLetterKey)!);
+  }
+
+  /** Writes nothing if the group already has these settings, so that a worker needs only read permissions. */
+  async store(signal: AbortSignal, { workerId, isRepeat = false, wait }: StoreOptions = {}): Promise<void> {
+    const { brokers } = this.#context;
+    const groupId = this.#group;
+    const stored = await this.read(signal, wait);
+    this.isNew ||= stored.size === 0;
+    const storedFilter = stored.get("share.filter") ?? "";
+    if (workerId && !isRepeat && storedFilter !== "" && !this.given.has("share.filter")) {
+      const advice = "pass it as the filter option, or remove it with filter: false";
+      this.#warn(`it skips the records that fail its stored filter ${storedFilter}; ${advice}`);
+    }
+    if (workerId !== undefined && stored.get("share.policy") === "declared") return this.warnOfDifferences(stored);
+    const isKept = (key: QueueConfigKey, text: string) => !this.given.has(key) && stored.get(key) === text;
+    this.retriesAtOnce = isKept("share.retry.backoff.ms", "0") && isKept("share.delivery.count.limit", "-1");
+    const set = new Map<string, string>(stored.size === 0 ? Object.entries(this.#newGroup) : []);
+    for (const [key, text] of stored.size === 0 ? this.given : this.#differences(stored)) {
+      if (isRepeat && operatorKeys.includes(key)) continue;
+      // The worker whose jobs the stored filter keeps may only be restarting.
+      set.set(key, isRepeat && key === "share.filter" ? unionOfJobFilters(storedFilter, text) : text);
+    }
+    if (!this.given.has(deadLetterKey) && !stored.has(deadLetterKey) && !set.has(deadLetterKey))
+      set.set(deadLetterKey, this.#defaultDeadLetterName());
+    if (set.size === 0) return;
+    try {
+      const deadLetter = set.get(deadLetterKey) ?? "";
+      if (deadLetter !== "") await this.#deadLetterTopic(deadLetter).createIfMissing(signal);
+      const change = { groupId, set, unset: [], validateOnly: false, ...(workerId !== undefined && { workerId }) };
+      await brokers.change(
+        `configuring queue ${groupId}`,
+        ({ queues }, within) => queues.alterQueueConfig(change, within),
+        signal,
+      );
+    } catch (error) {
+      const { code, message } = toFailure(error);
+      if (isTransient(error)) wait?.retrying({ code, message });
+      if (!code.endsWith("_AUTHORIZATION_FAILED")) throw explainOlderBroker(error);
+      const settings = [...set].map(([key, text]) => `${key}=${text}`).join(", ");
+      throw new ClusterError(
+        code,
+        `queue ${groupId} needs ${settings}, which an administrator can set in advance: ${message}`,
+        {
+          cause: error,
+        },
+      );
+    }
+  }
+
+  async read(signal: AbortSignal, wait?: Wait): Promise<ReadonlyMap<string, string>> {
+    const { brokers } = this.#context;
+    const describe = async (within: AbortSignal) =>
+      (await brokers.callAny(({ queues }, each) => queues.describeQueueConfig(this.#group, each), within)).value;
+    return brokers.retry(`describing queue ${this.#group}`, describe, signal, 0, wait);
+  }
+
+  /** For a queue whose policy is declared. */
+  warnOfDifferences(stored: ReadonlyMap<string, string>): void {
+    const differences = this.#differences(stored).map(([key, text]) => describeDifference(key, stored.get(key), text));
+    if (differences.length > 0)
+      this.#warn(`it keeps the policy that was declared first (${differences.join("; ")}); queue.update() replaces it`);
+  }
+
+  /** Creates the dead-letter topic again, if this user may. Never rejects. */
+  async restoreDeadLetterTopic(name: string, signal: AbortSignal): Promise<void> {
+    try {
+      await this.#deadLetterTopic(name).createIfMissing(signal);
+    } catch {
+      // The coordinator goes on reporting the missing topic, which the worker turns into a warning.
+    }
+  }
+
+  #differences(stored: ReadonlyMap<string, string>): [QueueConfigKey, string][] {
+    // A newer broker may have more keys. The stored texts may have units.
+    const current = parseQueueConfig(new Map([...stored].filter(([key]) => this.given.has(key as QueueConfigKey))));
+    return [...this.given].filter(([key, text]) => String(current[key]) !== text);
+  }
+
+  #warn(message: string): void {
+    this.#context.warn(`queue ${this.#group}: ${message}`, { group: this.#group });
+  }
+
+  #deadLetterTopic(name: string): DeadLetterTopic {
+    return new DeadLetterTopic(this.#context, name, this.#group, this.#topics);
+  }
+
+  #defaultDeadLetterName(): string {
+    const name = `dlq.${this.#group}`;
+    if (topicNameProblem(name) === undefined) return name;
+    const advice = `name one in the queue setting ${deadLetterKey} (the SDK's deadLetter option)`;
+    throw new ClusterError("INVALID_CONFIG", `${JSON.stringify(name)} cannot name a dead-letter topic; ${advice}`);
+  }
+}
+
+/** A released broker calls the newer settings unknown, and says so only in its message. */
+export function explainOlderBroker(error: unknown): unknown {
+  const key = error instanceof ClusterError && /"([a-z.]+)" is not a queue setting/.exec(error.message)?.[1];
+  if (!key || !Object.hasOwn(queueConfigTable, key)) return error;
+  return new ClusterError("UNSUPPORTED_VERSION", `the cluster is too old for ${key}; upgrade every node`, {
+    cause: error,
+  });
+}

@@ -1,0 +1,68 @@
+// Decodes the jobs of an acquire response.
+
+import type { AcquiredJobs } from "@varve/api";
+import type { Codec, Compression, Offset } from "@varve/model";
+import { batchSize, leaderEpochOf, RecordReader, RepeatedHeaders } from "@varve/record";
+import { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import type { ClientPorts } from "../../connection/client-context.ts";
+import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
+
+const codecsByPort = new WeakMap<Compression, readonly Codec[]>();
+
+/**
+ * The codecs of the stored batches that a worker accepts. Snappy and LZ4 need optional packages, and
+ * zstd a recent Node; the broker decompresses what is not listed.
+ */
+export function storedCodecsOf(compression: Compression): readonly Codec[] {
+  let codecs = codecsByPort.get(compression);
+  if (codecs === undefined) {
+    try {
+      compression.compress("zstd", new Uint8Array(1));
+      codecs = ["none", "gzip", "zstd"];
+    } catch {
+      codecs = ["none", "gzip"];
+    }
+    codecsByPort.set(compression, codecs);
+  }
+  return codecs;
+}
+
+/**
+ * Skips the records that were not acquired.
+ * @param sharesHeaders records share their equal headers. Not for records that reach an application, which may change them.
+ * @returns the uncompressed size of all records, which the jobs keep in memory.
+ * @throws {ClusterError} CORRUPT_MESSAGE
+ */
+export function forEachJob(
+  { compression, heap }: Pick<ClientPorts, "compression" | "heap">,
+  { topic, partition }: TopicPartition,
+  { ranges, chunks, isVerified }: AcquiredJobs,
+  visit: (record: ConsumerRecord, deliveryCount: number) => void,
+  sharesHeaders = false,
+): number {
+  const repeated = sharesHeaders ? new RepeatedHeaders() : undefined;
+  const reader = new RecordReader(compression, heap?.preventTransfer);
+  const options = { verify: !isVerified };
+  let next = 0;
+  let bytes = 0;
+  for (const chunk of chunks) {
+    for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
+      reader.open(chunk, at, options);
+      const leaderEpoch = leaderEpochOf(chunk, at);
+      while (reader.next()) {
+        const offset = reader.offset as Offset;
+        while (next < ranges.length && ranges[next]!.lastOffset < offset) next += 1;
+        const range = ranges[next];
+        if (range === undefined || offset < range.firstOffset) continue;
+        const { timestamp, key, value } = reader;
+        const headers = repeated?.read(reader, value) ?? reader.headers();
+        visit(
+          new ConsumerRecord(topic, partition, offset, timestamp, key, value, headers, leaderEpoch),
+          range.deliveryCount,
+        );
+      }
+      bytes += reader.decompressedBytes;
+    }
+  }
+  return bytes;
+}

@@ -1,0 +1,115 @@
+// Sends what a worker's handlers report of their jobs. Progress and log lines travel with a renewal of the
+// lock, and a result with the accept.
+
+import type { JobAction, JobReport } from "@varve/api";
+import { ClusterError, featureLevels, logTimeOf, newestLines } from "@varve/model";
+import type { Timer } from "@varve/runtime";
+import type { ClientContext } from "../../connection/client-context.ts";
+import type { EncodedProgress } from "../../log/job-records/job-values.ts";
+import type { AckCallback, Lease } from "./lease.ts";
+
+/** Renews the job's lock with this report. */
+export type Renew = (lease: Lease, report: JobReport, done: AckCallback) => void;
+
+/** What no broker has confirmed yet. */
+interface Unconfirmed {
+  progress: Uint8Array | undefined;
+  log: string;
+  /** A report is in flight, or its interval has not passed. */
+  isBusy: boolean;
+  timer: Timer | undefined;
+}
+
+/** Between two reports of one job. */
+const reportIntervalMs = 100;
+const logLineLengthMax = 2_000;
+
+export class JobReports {
+  readonly #context: ClientContext;
+  readonly #groupId: string;
+  readonly #warn: (kind: string, message: string) => void;
+  readonly #unconfirmed = new Map<Lease, Unconfirmed>();
+  #lineCount = 0;
+  #isSupported: Promise<boolean> | undefined;
+
+  /** @param warn gives one warning per kind. */
+  constructor(context: ClientContext, groupId: string, warn: (kind: string, message: string) => void) {
+    this.#context = context;
+    this.#groupId = groupId;
+    this.#warn = warn;
+  }
+
+  progress(lease: Lease, latest: EncodedProgress, renew: Renew): void {
+    if (typeof latest === "string")
+      return this.#warn("invalid progress", `a progress report of the job at ${lease.name} is dropped; ${latest}`);
+    const report = this.#reportOf(lease, renew);
+    if (report !== undefined) report.progress = latest;
+  }
+
+  log(lease: Lease, message: string, renew: Renew): void {
+    // The broker tells resent lines by their text, so each must be unique.
+    const stamp = logTimeOf(this.#context.ports.clock.wallMs(), this.#lineCount++);
+    const report = this.#reportOf(lease, renew);
+    if (report !== undefined)
+      report.log = newestLines(`${report.log}${stamp} ${message.slice(0, logLineLengthMax).toWellFormed()}\n`);
+  }
+
+  /** Adds what is not stored yet to the action that ends a delivery. */
+  finish(lease: Lease, action: JobAction): JobAction {
+    if (action.result?.format === "error") {
+      const problem = new TextDecoder().decode(action.result.bytes);
+      this.#warn("result", `the job at ${lease.name} is accepted without its result, because ${problem}`);
+    }
+    const report = this.#unconfirmed.size === 0 ? undefined : this.#unconfirmed.get(lease);
+    if (report === undefined) return action;
+    report.timer?.cancel();
+    this.#unconfirmed.delete(lease);
+    return { ...action, ...contentOf(report) };
+  }
+
+  /** Sends the report after the caller has changed it. Undefined if the job's lock is gone. */
+  #reportOf(lease: Lease, renew: Renew): Unconfirmed | undefined {
+    if (lease.state !== "running" || lease.isLost) return undefined;
+    const report = this.#unconfirmed.get(lease) ?? { progress: undefined, log: "", isBusy: false, timer: undefined };
+    this.#unconfirmed.set(lease, report);
+    if (!report.isBusy) void this.#send(lease, report, renew);
+    return report;
+  }
+
+  async #send(lease: Lease, report: Unconfirmed, renew: Renew): Promise<void> {
+    const { clock } = this.#context.ports;
+    report.isBusy = true;
+    this.#isSupported ??= this.#checkSupport();
+    if (!(await this.#isSupported) || this.#unconfirmed.get(lease) !== report) return;
+    const { progress, log } = report;
+    renew(lease, contentOf(report), (error) => {
+      if (error === undefined && report.progress === progress) report.progress = undefined;
+      if (error === undefined && report.log.startsWith(log)) report.log = report.log.slice(log.length);
+      // The lock's own renewal finds out if it is lost.
+      if (this.#unconfirmed.get(lease) !== report || (error !== undefined && !error.retriable)) return;
+      report.timer = clock.setTimer(reportIntervalMs, () => {
+        report.isBusy = false;
+        if (report.progress !== undefined || report.log !== "") void this.#send(lease, report, renew);
+      });
+    });
+  }
+
+  /** An older broker would ignore the progress. While the cluster is too old, each job asks again. */
+  async #checkSupport(): Promise<boolean> {
+    const { brokers } = this.#context;
+    try {
+      const request = { groupId: this.#groupId, jobs: [], maxWaitMs: 0 };
+      await brokers.lookUp("checking for job progress", ({ jobs }, signal) => jobs.awaitJobs(request, signal));
+    } catch (error) {
+      if (!(error instanceof ClusterError) || error.code !== "UNSUPPORTED_VERSION") return true;
+      this.#warn("progress", `job.progress has no effect until the cluster is at feature level ${featureLevels.jobs}`);
+      this.#isSupported = undefined;
+      return false;
+    }
+    return true;
+  }
+}
+
+function contentOf({ progress, log }: Unconfirmed): JobReport {
+  return { ...(progress && { progress }), ...(log !== "" && { log }) };
+}

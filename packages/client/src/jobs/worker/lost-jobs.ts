@@ -1,0 +1,84 @@
+// Returns the jobs that a leader has locked for this worker in vain: their response was lost, or their return failed.
+// They would otherwise wait for their locks to expire, and hold up their keys.
+//
+// The worker lists the jobs that it has, so no other request for jobs of that partition may be in flight meanwhile.
+
+import { type QueueStart, receivedOf } from "@varve/api";
+import { ClusterError, type Failure, type NodeId } from "@varve/model";
+import { isTransient } from "../../connection/brokers/brokers.ts";
+import type { PendingAck } from "./ack-ranges.ts";
+import type { Acknowledger } from "./acknowledger.ts";
+import type { JobLeases } from "./job-leases.ts";
+import type { Lease } from "./lease.ts";
+import type { QueuePartition, QueuePartitions } from "./queue-partitions.ts";
+
+export interface LostJobsOptions {
+  readonly groupId: string;
+  readonly memberId: string;
+  readonly from: QueueStart;
+  readonly partitions: QueuePartitions;
+  readonly leases: JobLeases;
+  readonly acks: Acknowledger;
+}
+
+/** A lease without its record, which would keep a whole response in memory. */
+type Delivery = Pick<Lease, "offset" | "deliveryCount" | "grant">;
+
+const unconfirmedMax = 10_000;
+
+export class LostJobs {
+  readonly #options: LostJobsOptions;
+  readonly #due = new Set<QueuePartition>();
+  readonly #inProgress = new Set<QueuePartition>();
+  /** Jobs whose acks have failed. They may have run, so their deliveries must count. */
+  readonly #unconfirmed: Delivery[] = [];
+  #generation = 0;
+
+  constructor(options: LostJobsOptions) {
+    this.#options = options;
+  }
+
+  readonly isInDoubt = (partition: QueuePartition): boolean =>
+    this.#due.has(partition) || this.#inProgress.has(partition);
+
+  acquireFailed(partition: QueuePartition): void {
+    this.#due.add(partition);
+  }
+
+  ackFailed({ lease: { offset, deliveryCount, grant }, action }: PendingAck, { code }: Failure): void {
+    if (action.kind === "renew" || code === "INVALID_RECORD_STATE") return;
+    // A return that timed out may still arrive, and would hit the job's next delivery.
+    if (action.kind === "return" && code !== "REQUEST_TIMED_OUT") this.#due.add(grant.partition);
+    else if (this.#unconfirmed.push({ offset, deliveryCount, grant }) > unconfirmedMax)
+      this.#unconfirmed.splice(0, unconfirmedMax / 2);
+  }
+
+  /** Returns the lost jobs of those partitions that are in doubt. @returns the partitions that stay so, with the cause. */
+  async returnAt(leader: NodeId, asked: readonly QueuePartition[]): Promise<Map<QueuePartition, Failure>> {
+    const { groupId, memberId, from, partitions, leases, acks } = this.#options;
+    const due = asked.filter((partition) => this.#due.delete(partition));
+    const deliveries = [...leases.all, ...acks.leases, ...this.#unconfirmed];
+    // A job may have come again after its lock expired, and `receivedOf` lists its last entry.
+    deliveries.sort((one, other) => one.grant.receivedAtMs - other.grant.receivedAtMs);
+    const known = Map.groupBy(deliveries, ({ grant }) => grant.partition);
+    const received = due.map((partition) => receivedOf(known.get(partition) ?? []));
+    const request = { groupId, memberId, from, partitions: due.map(({ id }) => id), received };
+    const generation = ++this.#generation;
+    for (const partition of due) this.#inProgress.add(partition);
+    const outcomes = await partitions.subscriptionAt(leader).call({
+      partitions: due,
+      outcomeCount: due.length,
+      throttleMs: 0,
+      isWaiting: false,
+      send: async (subscription) => (await subscription.hold({ ...request, generation, onlyReturns: true })) ?? [],
+    });
+    for (const partition of due) this.#inProgress.delete(partition);
+    const failures = new Map<QueuePartition, Failure>();
+    for (const [at, outcome] of outcomes.entries()) {
+      // The acquire meets any lasting failure too.
+      if (outcome.kind === "failed" && isTransient(new ClusterError(outcome.failure.code, outcome.failure.message)))
+        failures.set(due[at]!, outcome.failure);
+    }
+    return failures;
+  }
+}

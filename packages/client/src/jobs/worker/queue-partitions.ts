@@ -1,0 +1,179 @@
+// The partitions of a worker's topics, with their current leaders. Sends calls to those leaders.
+
+import type { QueueApi, TopicPartitions } from "@varve/api";
+import { ClusterError, type Failure, type NodeId, type PartitionId } from "@varve/model";
+import type { Backoff } from "@varve/runtime";
+import { withDeadline } from "../../base/retries/deadline.ts";
+import { RetryState } from "../../base/retries/retry-state.ts";
+import { isTransient } from "../../connection/brokers/brokers.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import type { TopicMetadata } from "../../connection/metadata/topic-metadata.ts";
+import { type TopicPartition, whileLeaderUnchanged } from "../../connection/routing/leader-calls.ts";
+import { LeaderSubscription } from "./leader-subscription.ts";
+
+export interface QueuePartition extends TopicPartition {
+  readonly id: PartitionId;
+  leader: NodeId | undefined;
+  leaderEpoch: number;
+  /** Whether an acquire has succeeded, so that the group has a position here. */
+  isPositioned: boolean;
+  /** The topic was recreated. */
+  isDeleted: boolean;
+  readonly acquireRetry: RetryState;
+  readonly ackRetry: RetryState;
+}
+
+export interface QueuePartitionEvents {
+  changed(): void;
+  failed(error: ClusterError): void;
+}
+
+export interface LeaderCall<Response> {
+  readonly leader: NodeId;
+  readonly partitions: readonly QueuePartition[];
+  /** How long the leader may hold the request. */
+  readonly waitMs: number;
+  readonly send: (queues: QueueApi, signal: AbortSignal) => Promise<Response>;
+}
+
+export class QueuePartitions {
+  readonly #context: ClientContext;
+  readonly #backoff: Backoff;
+  readonly #events: QueuePartitionEvents;
+  readonly #byTopic: Map<string, readonly QueuePartition[]>;
+  readonly #subscriptions = new Map<NodeId, LeaderSubscription>();
+  readonly #ended = new AbortController();
+  #all: readonly QueuePartition[] = [];
+  /** Since when a topic has been missing, or a partition has had no leader (monotonic). */
+  #incompleteSinceMs: number | undefined;
+
+  constructor(context: ClientContext, topics: readonly string[], backoff: Backoff, events: QueuePartitionEvents) {
+    this.#context = context;
+    this.#backoff = backoff;
+    this.#events = events;
+    this.#byTopic = new Map(topics.map((name) => [name, []]));
+  }
+
+  get all(): readonly QueuePartition[] {
+    return this.#all;
+  }
+
+  /** Follows the client's metadata until `dispose`. */
+  watch(): void {
+    const { metadata } = this.#context;
+    const removers = [
+      metadata.onLookUp((names) => {
+        if (names.some((name) => this.#byTopic.has(name))) this.#update();
+      }),
+      metadata.onInvalidate((name) => {
+        if (this.#byTopic.has(name)) void metadata.refresh(name);
+      }),
+    ];
+    for (const remove of removers) this.#ended.signal.addEventListener("abort", remove);
+    this.#update();
+  }
+
+  /** Refreshes the metadata if the coordinator knows of other partitions. */
+  compare(assignment: readonly TopicPartitions[]): void {
+    for (const [name, known] of this.#byTopic) {
+      const assigned = assignment.find(({ topicId }) => topicId === known[0]?.id.topicId);
+      if (assigned?.partitions.length !== known.length) void this.#context.metadata.refresh(name);
+    }
+  }
+
+  subscriptionAt(leader: NodeId): LeaderSubscription {
+    let subscription = this.#subscriptions.get(leader);
+    if (subscription === undefined) {
+      subscription = new LeaderSubscription(this.#context, leader, this.#ended.signal);
+      this.#subscriptions.set(leader, subscription);
+    }
+    return subscription;
+  }
+
+  /** Ends early if the leader is silent and has been replaced. @throws {ClusterError} */
+  callLeader<Response>({ leader, partitions, waitMs, send }: LeaderCall<Response>): Promise<Response> {
+    const context = this.#context;
+    const { brokers, ports } = context;
+    const address = brokers.addressOf(leader);
+    if (address === undefined)
+      throw new ClusterError("LEADER_NOT_AVAILABLE", `the address of broker ${leader} is unknown`);
+    const routed = partitions.map((item) => ({ item, id: item.id, leaderEpoch: item.leaderEpoch }));
+    return withDeadline(
+      ports.clock,
+      brokers.attemptMsMax + waitMs,
+      `calling broker ${leader}`,
+      this.#ended.signal,
+      (within) =>
+        whileLeaderUnchanged(context, routed, within, (signal) =>
+          brokers.poll(address, waitMs, ({ queues }) => send(queues, signal)),
+        ),
+    );
+  }
+
+  /** Starts a backoff and looks for a new leader. @returns false if retrying cannot help. */
+  backOff(partition: QueuePartition, retry: RetryState, { code, message }: Failure): boolean {
+    if (!isTransient(new ClusterError(code, message))) return false;
+    retry.backOff(this.#context.ports.clock.monotonicMs());
+    if (!this.#ended.signal.aborted) void this.#context.metadata.refresh(partition.topic);
+    return true;
+  }
+
+  /** Also cancels the calls in flight. */
+  dispose(): void {
+    const closed = new ClusterError("REQUEST_TIMED_OUT", "the worker closed before the leader responded");
+    this.#ended.abort(closed);
+    for (const subscription of this.#subscriptions.values()) subscription.close(closed);
+  }
+
+  #update(): void {
+    const { metadata, ports } = this.#context;
+    const nowMs = ports.clock.monotonicMs();
+    let isComplete = true;
+    for (const name of this.#byTopic.keys()) {
+      const topic = metadata.get(name);
+      if (topic?.kind === "missing" && metadata.isGone(topic)) {
+        this.#events.failed(new ClusterError(topic.failure.code, topic.failure.message));
+        for (const partition of this.#byTopic.get(name)!) partition.isDeleted = true;
+        continue;
+      }
+      if (topic?.kind === "known") this.#merge(topic);
+      if (topic?.kind === "known" && topic.partitions.every(({ leader }) => leader !== undefined)) continue;
+      isComplete = false;
+      this.#incompleteSinceMs ??= nowMs;
+      void metadata.refresh(name, nowMs - this.#incompleteSinceMs);
+    }
+    if (isComplete) this.#incompleteSinceMs = undefined;
+    this.#all = [...this.#byTopic.values()].flat();
+    this.#events.changed();
+  }
+
+  #merge({ name, topicId, partitions }: TopicMetadata): void {
+    const before = this.#byTopic.get(name)!;
+    for (const partition of before) partition.isDeleted ||= partition.id.topicId !== topicId;
+    const known = before.filter(({ isDeleted }) => !isDeleted);
+    partitions.forEach(({ leader, leaderEpoch }, index) => {
+      known[index] ??= this.#newPartition(name, { topicId, partition: index });
+      const partition = known[index];
+      if (partition.leader === leader && partition.leaderEpoch === leaderEpoch) return;
+      partition.leader = leader;
+      partition.leaderEpoch = leaderEpoch;
+      partition.acquireRetry.reset();
+      partition.ackRetry.reset();
+    });
+    this.#byTopic.set(name, known);
+  }
+
+  #newPartition(topic: string, id: PartitionId): QueuePartition {
+    const retries = { acquireRetry: new RetryState(this.#backoff), ackRetry: new RetryState(this.#backoff) };
+    return {
+      topic,
+      partition: id.partition,
+      id,
+      leader: undefined,
+      leaderEpoch: -1,
+      isPositioned: false,
+      isDeleted: false,
+      ...retries,
+    };
+  }
+}

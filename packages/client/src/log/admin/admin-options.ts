@@ -1,0 +1,65 @@
+// The arguments of the admin client's changes.
+
+import type { NodeId, Offset } from "@varve/model";
+import type { CallOptions } from "../../base/options/call-options.ts";
+import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
+import type { TopicSpec } from "../topic-setup/topic-spec.ts";
+import { isTopic, type Topic } from "../typed/topic.ts";
+
+export interface ChangeOptions extends CallOptions {
+  /** Validates the change without applying it. */
+  readonly validateOnly?: boolean | undefined;
+}
+
+export interface WarnOptions extends CallOptions {
+  /** False skips the warning that the change harms a compacted topic or a pipeline's state. Default true. */
+  readonly warn?: boolean | undefined;
+}
+
+export interface BalanceOptions extends ChangeOptions {
+  /** Limits what each broker sends, and what each receives; 0 for no limit. Defaults to the running plan's. */
+  readonly throttleBytesPerSecond?: number | undefined;
+  /** Lets a decommission leave a partition in fewer racks or hosts, instead of failing. */
+  readonly allowSharedRacks?: boolean | undefined;
+}
+
+/** A typed topic stands for its name, alone or as the `name` of a spec. */
+export type TopicToCreate = Topic | (Omit<TopicSpec, "name"> & { readonly name: string | Topic });
+
+export function specOf(topic: TopicToCreate): TopicSpec {
+  if (isTopic(topic)) return { name: topic.name };
+  return isTopic(topic?.name) ? { ...topic, name: topic.name.name } : (topic as TopicSpec);
+}
+
+export interface ConfigChanges {
+  readonly set?: Readonly<Record<string, string | number | boolean>> | undefined;
+  /** Keys to reset to their defaults. */
+  readonly unset?: readonly string[] | undefined;
+}
+
+export interface CreateTopicOptions extends ChangeOptions {
+  /** The default of each topic's `ifNotExists`. */
+  readonly ifNotExists?: boolean | undefined;
+}
+
+export interface RecordsBefore {
+  readonly partition: number;
+  /** The new log start offset. Defaults to the high watermark, which deletes every committed record. */
+  readonly before?: Offset | undefined;
+}
+
+export interface PartitionMove extends TopicPartition {
+  /** The new replicas, preferred leader first. An empty list cancels an ongoing reassignment. */
+  readonly replicas: readonly NodeId[];
+  /**
+   * Limits what each broker sends, and what each receives, for all moves with this rate. It ends
+   * with the move; submitting the move again changes it. Absent or 0 for no limit.
+   */
+  readonly throttleBytesPerSecond?: number | undefined;
+}
+
+export interface ReplicaOffsets extends TopicPartition {
+  readonly from: Offset;
+  /** Exclusive. A batch that extends past this offset is left out. */
+  readonly below: Offset;
+}

@@ -1,0 +1,208 @@
+// `varve.admin.mirrors`: copies another cluster's topics into this one, at the same offsets.
+
+import type { MirrorAction, MirroredTopicStatus, MirrorPlan, MirrorStatus, SourceLogin } from "@varve/api";
+import { ClusterError, type MirrorKey, parseMirrorConfig } from "@varve/model";
+import { murmur2 } from "@varve/record";
+import { sleep } from "@varve/runtime";
+import type { CallOptions } from "../../base/options/call-options.ts";
+import type { BrokerCall } from "../../connection/brokers/brokers.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+
+export type { MirroredTopicStatus, MirrorPlan, MirrorStatus };
+
+export interface MirrorSpec {
+  readonly name: string;
+  /** `kafka://host:port` or `varve://host:port`, with commas between several brokers. */
+  readonly from: string;
+  /** Such as "orders,logs-*,!logs-debug". By default all, which from Varve makes a standby. */
+  readonly topics?: string | undefined;
+  /** Also copies these. A standby always does. */
+  readonly acls?: boolean | undefined;
+  readonly schemas?: boolean | undefined;
+  /** For a cluster that returns after a promotion: deletes what it has written, and the source lacks. */
+  readonly discard?: boolean | undefined;
+  readonly replicationFactor?: number | undefined;
+  /**
+   * With `acls`, from Kafka: the users that get the rules of a principal, as in
+   * `{ "User:CN=app,OU=hr": "User:hr", "Group:ops": ["User:ada", "User:bo"] }`.
+   */
+  readonly principals?: Readonly<Record<string, string | readonly string[]>> | undefined;
+  /**
+   * For the source. `ca`, `cert` and `key` are PEM texts, which the cluster stores. `serverName` is the name that
+   * every broker's certificate must have, in place of its host.
+   */
+  readonly tls?: boolean | { readonly [Part in "ca" | "cert" | "key" | "serverName"]?: string | undefined } | undefined;
+  readonly auth?:
+    | (Omit<SourceLogin, "mechanism"> & { readonly mechanism?: SourceLogin["mechanism"] | undefined })
+    | undefined;
+  /** In place of `auth`: logs in with tokens from the client-credentials grant. It needs `tls`. */
+  readonly oauth?:
+    | {
+        /** An https URL, whose host is in the nodes' `mirror.allowed.hosts`. */
+        readonly tokenUrl: string;
+        readonly clientId: string;
+        readonly clientSecret: string;
+        readonly scope?: string | undefined;
+        /** PEM text of the CAs to trust for `tokenUrl`, instead of the public ones. */
+        readonly ca?: string | undefined;
+        /** SASL extensions for a Kafka source, such as `logicalCluster`. */
+        readonly extensions?: Readonly<Record<string, string>> | undefined;
+      }
+    | undefined;
+}
+
+export interface PromoteOptions extends CallOptions {
+  /** The source is lost: promotes what has been copied. */
+  readonly force?: boolean | undefined;
+  /** A pattern, as in `MirrorSpec`. Promotes only these topics, and the mirror goes on with the others. */
+  readonly topics?: string | undefined;
+  /** Called about every second with what the promotion waits for. */
+  readonly onWait?: ((cause: string) => void) | undefined;
+}
+
+const promotePollMs = 500;
+/** Leaves space for a suffix within the 249 characters of a name. */
+const splitNameLengthMax = 240;
+
+export class MirrorAdmin {
+  readonly #context: ClientContext;
+
+  constructor(context: ClientContext) {
+    this.#context = context;
+  }
+
+  /**
+   * Creates the mirror. For an existing one it replaces the definition, and resumes paused topics.
+   * @throws {ClusterError} if the source cannot be read, or a topic here is in the way.
+   */
+  async create(spec: MirrorSpec, options: CallOptions & { readonly validateOnly?: boolean } = {}): Promise<MirrorPlan> {
+    const definition = { name: spec.name, config: configOf(spec), validateOnly: options.validateOnly ?? false };
+    parseMirrorConfig(definition.name, definition.config, "given");
+    return this.#context.brokers.change(
+      `creating mirror ${spec.name}`,
+      ({ admin }, signal) => admin.saveMirror(definition, signal),
+      options.signal,
+    );
+  }
+
+  list({ signal }: CallOptions = {}): Promise<readonly MirrorStatus[]> {
+    return this.#context.brokers.lookUp(
+      "describing mirrors",
+      ({ admin }, within) => admin.describeMirrors(within),
+      signal,
+    );
+  }
+
+  /**
+   * Makes the topics writable, and removes the mirror. Without `force` it first waits, for as long as it takes,
+   * until everything is copied and the source has stopped changing. An abort during that wait calls it off.
+   * @throws {ClusterError} RESOURCE_NOT_FOUND
+   */
+  async promote(name: string, { topics, ...options }: PromoteOptions = {}): Promise<void> {
+    if (topics === undefined) {
+      for (const other of await this.list({ signal: options.signal }))
+        if (isSplitFrom(name, other)) await this.#promoteAll(other.name, options);
+      return this.#promoteAll(name, options);
+    }
+    // The topics wait in a mirror of their own. Its name follows from the pattern, so a repeated call finds it.
+    const hash = murmur2(new TextEncoder().encode(topics)) >>> 0;
+    const newName = `${name.slice(0, splitNameLengthMax)}.${hash.toString(16).padStart(8, "0")}`;
+    await this.#change(name, { kind: "split", topics, newName }, options);
+    await this.#promoteAll(newName, options);
+  }
+
+  /** Stops copying, and all calls to the source, until `resume`. @throws {ClusterError} RESOURCE_NOT_FOUND */
+  pause(name: string, options: CallOptions = {}): Promise<void> {
+    return this.#change(name, { kind: "pause" }, options);
+  }
+
+  /** @throws {ClusterError} RESOURCE_NOT_FOUND */
+  resume(name: string, options: CallOptions = {}): Promise<void> {
+    return this.#change(name, { kind: "resume" }, options);
+  }
+
+  /**
+   * Removes the mirror, and deletes its copies. The ACLs and schemas that it has copied stay.
+   * @throws {ClusterError} RESOURCE_NOT_FOUND; POLICY_VIOLATION for a standby.
+   */
+  async remove(name: string, options: CallOptions & { readonly validateOnly?: boolean } = {}): Promise<void> {
+    const { signal, validateOnly } = options;
+    await this.#change(name, { kind: "remove" }, options);
+    // The mirror ends as a promotion without topics.
+    const isEnding = (one: MirrorStatus) => one.isPromoting && (one.name === name || isSplitFrom(name, one));
+    while (!validateOnly && (await this.list({ signal })).some(isEnding))
+      await sleep(this.#context.ports.clock, promotePollMs, signal);
+  }
+
+  #change(
+    name: string,
+    given: Pick<MirrorAction, "kind"> & Partial<MirrorAction>,
+    { validateOnly = false, signal }: CallOptions & { readonly validateOnly?: boolean },
+  ): Promise<void> {
+    const request = { name, topics: "", newName: "", ...given, validateOnly };
+    const change: BrokerCall<void> = ({ admin }, within) => admin.changeMirror(request, within);
+    return this.#context.brokers.change(`changing mirror ${name}`, change, signal);
+  }
+
+  async #promoteAll(name: string, { force = false, onWait, signal }: PromoteOptions): Promise<void> {
+    const { brokers, ports } = this.#context;
+    const ask = () =>
+      brokers.lookUp(
+        `promoting mirror ${name}`,
+        ({ admin }, within) => admin.promoteMirror(name, force, within),
+        signal,
+      );
+    // After an attempt with an unknown outcome, a missing mirror is a promoted one.
+    const existed = (await this.list({ signal })).some((mirror) => mirror.name === name);
+    try {
+      for (;;) {
+        const cause = await ask();
+        onWait?.(cause);
+        await sleep(ports.clock, promotePollMs, signal);
+      }
+    } catch (error) {
+      if (!(existed && error instanceof ClusterError && error.code === "RESOURCE_NOT_FOUND")) throw error;
+    }
+  }
+}
+
+/** Whether `other` holds the topics of an unfinished `promote(name, { topics })`. */
+export function isSplitFrom(name: string, other: MirrorStatus): boolean {
+  return (
+    other.topicPattern === "!*" && /^(.+)\.[0-9a-f]{8}$/.exec(other.name)?.[1] === name.slice(0, splitNameLengthMax)
+  );
+}
+
+function configOf(spec: MirrorSpec): Map<string, string> {
+  const { name, from, topics, acls, schemas, discard, replicationFactor, principals, tls, auth, oauth, ...rest } = spec;
+  const { ca, cert, key, serverName, ...otherTls } = typeof tls === "object" ? tls : {};
+  const { mechanism, username, password, ...otherAuth } = auth ?? {};
+  const { tokenUrl, clientId, clientSecret, scope, ca: oauthCa, extensions, ...otherOauth } = oauth ?? {};
+  const [unknown] = Object.keys({ ...rest, ...otherTls, ...otherAuth, ...otherOauth });
+  if (unknown !== undefined) throw new ClusterError("INVALID_CONFIG", `mirror ${name}: there is no option ${unknown}`);
+  const users = Object.entries(principals ?? {}).map(([principal, targets]) => [principal, [targets].flat()]);
+  const values: Record<MirrorKey, unknown> = {
+    from,
+    topics,
+    acls,
+    schemas,
+    discard,
+    "replication.factor": replicationFactor,
+    tls: Boolean(tls),
+    "tls.ca": ca,
+    "tls.cert": cert,
+    "tls.key": key,
+    "tls.server.name": serverName,
+    "sasl.mechanism": oauth === undefined ? mechanism : "OAUTHBEARER",
+    "sasl.username": username,
+    "sasl.password": password,
+    "oauth.token.url": tokenUrl,
+    "oauth.client.id": clientId,
+    "oauth.client.secret": clientSecret,
+    "oauth.scope": scope,
+    "oauth.ca": oauthCa,
+    "oauth.extensions": extensions && JSON.stringify(extensions),
+    principals: users.length > 0 ? JSON.stringify(Object.fromEntries(users)) : undefined,
+  };
+  return new Map(Object.entries(values).flatMap(([key, value]) => (value === undefined ? [] : [[key, String(value)]])));
+}

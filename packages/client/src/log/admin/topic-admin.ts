@@ -1,0 +1,230 @@
+// The admin calls on topics. Reads are retried across brokers. A metadata change is sent once,
+// because it may have taken effect even if its response is lost.
+
+import type { ConfigEntry, DeletedTopic, Isolation, Outcome, TopicDescription, TopicSummary } from "@varve/api";
+import { ClusterError, type LogPlaceInput, type Offset } from "@varve/model";
+import type { CallOptions } from "../../base/options/call-options.ts";
+import { withDeadline } from "../../base/retries/deadline.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { callBroker } from "../../connection/routing/call-broker.ts";
+import { listPositions, type PartitionOffset } from "../../connection/routing/list-positions.ts";
+import { resolvePlace } from "../consumer/places.ts";
+import { configMap } from "../topic-setup/topic-spec.ts";
+import { type TopicRef, topicName } from "../typed/topic.ts";
+import type {
+  ChangeOptions,
+  ConfigChanges,
+  CreateTopicOptions,
+  RecordsBefore,
+  TopicToCreate,
+  WarnOptions,
+} from "./admin-options.ts";
+import { deleteRecords } from "./delete-records.ts";
+import { createTopics } from "./topic-creation.ts";
+import { type SizedTopic, withSizes } from "./topic-sizes.ts";
+import { TopicWarnings } from "./topic-warnings.ts";
+
+/** The most topics that one request lists or describes. */
+export const topicsPerPage = 1_000;
+const sizesMs = 2_000;
+
+/** Creates, describes, configures and deletes topics. `varve.admin` has all of these methods. */
+export class TopicAdmin {
+  readonly #context: ClientContext;
+  readonly #warnings: TopicWarnings;
+
+  constructor(context: ClientContext) {
+    this.#context = context;
+    this.#warnings = new TopicWarnings(context, this);
+  }
+
+  /** Lists all topics, sorted by name (UTF-16 code units). */
+  async listTopics(options: CallOptions = {}): Promise<readonly TopicSummary[]> {
+    const topics: TopicSummary[] = [];
+    for (let more = true; more; ) {
+      const after = topics.at(-1)?.name ?? "";
+      const page = await this.#context.brokers.lookUp(
+        "listing topics",
+        ({ admin }, signal) => admin.listTopics(after, topicsPerPage, signal),
+        options.signal,
+      );
+      topics.push(...page.topics);
+      more = page.more && page.topics.length > 0;
+    }
+    return topics;
+  }
+
+  /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION. */
+  async describeTopic(name: TopicRef, options: CallOptions = {}): Promise<TopicDescription> {
+    return unwrap((await this.describeTopics([name], options))[0]!);
+  }
+
+  /** @returns one outcome per name, in request order. */
+  describeTopics(
+    topics: readonly TopicRef[],
+    options: CallOptions = {},
+  ): Promise<readonly Outcome<TopicDescription>[]> {
+    const references = topics.map((topic) => ({ name: topicName(topic) }));
+    return this.#context.brokers.lookUp(
+      "describing topics",
+      ({ admin }, signal) => admin.describeTopics(references, signal),
+      options.signal,
+    );
+  }
+
+  /**
+   * Describes topics with their sizes. A broker that is down, or needs more than two seconds, is left out.
+   * @returns those of the topics that exist and that the user may describe, in request order.
+   */
+  async describeSizes(names: readonly string[], options: CallOptions = {}): Promise<readonly SizedTopic[]> {
+    const { signal } = options;
+    const topics: TopicDescription[] = [];
+    for (let at = 0; at < names.length; at += topicsPerPage)
+      for (const outcome of await this.describeTopics(names.slice(at, at + topicsPerPage), options))
+        if (outcome.kind === "ok") topics.push(outcome.value);
+    const sized = await withSizes(topics, (brokerId, ids) =>
+      withDeadline(this.#context.ports.clock, sizesMs, "reading log sizes", signal, (soon) =>
+        callBroker(this.#context, brokerId, ({ admin }, within) => admin.describeReplicas(brokerId, ids, within), soon),
+      ),
+    );
+    signal?.throwIfAborted();
+    return sized;
+  }
+
+  /** @throws {ClusterError} TOPIC_ALREADY_EXISTS, INVALID_TOPIC_EXCEPTION, INVALID_PARTITIONS, INVALID_CONFIG, … */
+  async createTopic(topic: TopicToCreate, options: CreateTopicOptions = {}): Promise<TopicSummary> {
+    return unwrap((await this.createTopics([topic], options))[0]!);
+  }
+
+  /** @returns one outcome per topic, in request order. */
+  async createTopics(
+    specs: readonly TopicToCreate[],
+    options: CreateTopicOptions = {},
+  ): Promise<readonly Outcome<TopicSummary>[]> {
+    return createTopics(this.#context, this, specs, options);
+  }
+
+  /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION. */
+  async deleteTopic(name: TopicRef, options: WarnOptions = {}): Promise<DeletedTopic> {
+    return unwrap((await this.deleteTopics([name], options))[0]!);
+  }
+
+  /** Deletes topics, with a warning for those of a pipeline. @returns one outcome per name, in request order. */
+  async deleteTopics(
+    topics: readonly TopicRef[],
+    options: WarnOptions = {},
+  ): Promise<readonly Outcome<DeletedTopic>[]> {
+    const names = topics.map((topic) => topicName(topic));
+    const references = names.map((name) => ({ name }));
+    for (const warning of options.warn === false ? [] : await this.#warnings.ofDeletion(names, options.signal))
+      this.#context.warn(warning, { event: "topic.deleting-state" });
+    const { outcomes, address } = await this.#context.brokers.change(
+      "deleting topics",
+      async ({ admin, address }, signal) => ({ outcomes: await admin.deleteTopics(references, signal), address }),
+      options.signal,
+    );
+    for (const outcome of outcomes)
+      if (outcome.kind === "ok") this.#context.metadata.deleted(outcome.value.topicId, address);
+    for (const name of names) this.#context.metadata.invalidate(name);
+    return outcomes;
+  }
+
+  /**
+   * Says what adding partitions would do to a compacted topic, and to the pipelines that keep state for it.
+   * Leaves out what the user may not describe, or what takes over two seconds to look up.
+   */
+  partitionWarnings(topic: TopicRef, options: CallOptions = {}): Promise<readonly string[]> {
+    return this.#warnings.ofGrowth(topicName(topic), options.signal);
+  }
+
+  /**
+   * Adds partitions to a topic. It first emits the `partitionWarnings`, also with `validateOnly`.
+   * @param partitions the new total.
+   */
+  async createPartitions(
+    nameOrTopic: TopicRef,
+    partitions: number,
+    options: ChangeOptions & WarnOptions = {},
+  ): Promise<void> {
+    const topic = topicName(nameOrTopic);
+    const { warn, ...others } = options;
+    this.#context.unknownOptions.check("admin", others);
+    const { validateOnly = false, signal } = options;
+    for (const warning of warn === false ? [] : await this.#warnings.ofGrowth(topic, signal))
+      this.#context.warn(warning, { event: "topic.moving-keys", topic });
+    await this.#context.brokers.change(
+      `adding partitions to ${topic}`,
+      ({ admin }, within) => admin.createPartitions(topic, partitions, validateOnly, within),
+      signal,
+    );
+    await this.#context.metadata.refresh(topic);
+  }
+
+  /** Returns a topic's settings. */
+  describeConfigs(nameOrTopic: TopicRef, options: CallOptions = {}): Promise<readonly ConfigEntry[]> {
+    const topic = topicName(nameOrTopic);
+    const what = `describing the configuration of ${topic}`;
+    return this.#context.brokers.lookUp(
+      what,
+      ({ admin }, signal) => admin.describeConfigs(topic, signal),
+      options.signal,
+    );
+  }
+
+  /** Sets or resets the given topic settings, and leaves the others unchanged. */
+  alterConfigs(nameOrTopic: TopicRef, changes: ConfigChanges, options: ChangeOptions = {}): Promise<void> {
+    const topic = topicName(nameOrTopic);
+    this.#context.unknownOptions.check("admin", options);
+    const { validateOnly = false, signal } = options;
+    this.#context.unknownOptions.check("alterConfigs", changes);
+    const change = { topicName: topic, set: configMap(changes.set), unset: changes.unset ?? [], validateOnly };
+    const what = `changing the configuration of ${topic}`;
+    return this.#context.brokers.change(what, ({ admin }, within) => admin.alterConfigs(change, within), signal);
+  }
+
+  /**
+   * Deletes the oldest records of partitions.
+   * @returns the new log start offsets, in request order.
+   */
+  async deleteRecords(
+    nameOrTopic: TopicRef,
+    records: readonly RecordsBefore[],
+    options: CallOptions = {},
+  ): Promise<readonly Offset[]> {
+    const topic = topicName(nameOrTopic);
+    return deleteRecords(this.#context, topic, records, options);
+  }
+
+  /**
+   * Resolves a position to offsets.
+   * @param options `partitions` defaults to all. "latest" is the high watermark, or with the isolation
+   * "read-committed" the last stable offset.
+   * @returns one result per partition, in request order.
+   */
+  async listOffsets(
+    nameOrTopic: TopicRef,
+    place: Exclude<LogPlaceInput, { readonly offset: number } | `@${number}`>,
+    options: CallOptions & {
+      readonly partitions?: readonly number[] | undefined;
+      readonly isolation?: Isolation | undefined;
+    } = {},
+  ): Promise<readonly PartitionOffset[]> {
+    const topic = topicName(nameOrTopic);
+    const position = resolvePlace(this.#context, "the position", place);
+    if (typeof position === "object" && "offset" in position)
+      throw new ClusterError("INVALID_CONFIG", "listOffsets takes the start, the end or a time, not an offset");
+    const partitions = options.partitions ?? [
+      ...(await this.#context.metadata.resolveFresh(topic, options.signal)).partitions.keys(),
+    ];
+    return listPositions(
+      this.#context,
+      partitions.map((partition) => ({ topic, partition, position, isolation: options.isolation })),
+      options.signal,
+    );
+  }
+}
+
+function unwrap<T>(outcome: Outcome<T>): T {
+  if (outcome.kind === "ok") return outcome.value;
+  throw new ClusterError(outcome.failure.code, outcome.failure.message);
+}

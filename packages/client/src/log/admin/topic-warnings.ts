@@ -1,0 +1,77 @@
+// Looks up what a change to a topic would do to a table, or to the state of a pipeline.
+
+import type { ConfigEntry, Outcome, TopicDescription } from "@varve/api";
+import {
+  ClusterError,
+  inputGrowthWarning,
+  internalTopicNames,
+  type PipelineTopic,
+  parsePipelineTopic,
+  pipelineDeletionWarning,
+  topicGrowthWarning,
+} from "@varve/model";
+import type { CallOptions } from "../../base/options/call-options.ts";
+import { withDeadline } from "../../base/retries/deadline.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { listGroups } from "../group-admin/queries.ts";
+
+const lookupMsMax = 2_000;
+
+/** The members of `Admin` that the lookups use. */
+interface TopicReader {
+  describeTopics(names: readonly string[], options: CallOptions): Promise<readonly Outcome<TopicDescription>[]>;
+  describeConfigs(name: string, options: CallOptions): Promise<readonly ConfigEntry[]>;
+}
+
+export class TopicWarnings {
+  readonly #context: ClientContext;
+  readonly #topics: TopicReader;
+
+  constructor(context: ClientContext, topics: TopicReader) {
+    this.#context = context;
+    this.#topics = topics;
+  }
+
+  async ofGrowth(name: string, outer: AbortSignal | undefined): Promise<string[]> {
+    // The broker rejects the change.
+    if (internalTopicNames.includes(name)) return [];
+    const [owners, config, groups] = await Promise.all([
+      this.#ownersOf([name], outer),
+      this.#lookUp(outer, (signal) => this.#topics.describeConfigs(name, { signal })),
+      this.#lookUp(outer, (signal) => listGroups(this.#context, signal)),
+    ]);
+    const isCompacted = config.some(({ key, value }) => key === "cleanup.policy" && value.includes("compact"));
+    const readers = groups.filter(({ pipeline }) => pipeline?.inputs.includes(name));
+    return [
+      topicGrowthWarning(name, owners.get(name), isCompacted) ?? [],
+      readers.map(({ groupId }) => inputGrowthWarning(name, groupId)),
+    ].flat();
+  }
+
+  async ofDeletion(names: readonly string[], signal: AbortSignal | undefined): Promise<string[]> {
+    return Array.from(await this.#ownersOf(names, signal), ([name, owner]) => pipelineDeletionWarning(name, owner));
+  }
+
+  async #ownersOf(names: readonly string[], outer: AbortSignal | undefined): Promise<Map<string, PipelineTopic>> {
+    const owners = new Map<string, PipelineTopic>();
+    // The change itself reports a name that is no string.
+    const candidates = names.filter((name) => typeof name === "string" && parsePipelineTopic(name) !== undefined);
+    if (candidates.length === 0) return owners;
+    for (const outcome of await this.#lookUp(outer, (signal) => this.#topics.describeTopics(candidates, { signal })))
+      if (outcome.kind === "ok" && outcome.value.pipeline) owners.set(outcome.value.name, outcome.value.pipeline);
+    return owners;
+  }
+
+  /** A lookup that is slow or denied finds nothing, since a warning must not fail the change. */
+  async #lookUp<Item>(
+    outer: AbortSignal | undefined,
+    read: (signal: AbortSignal) => Promise<readonly Item[]>,
+  ): Promise<readonly Item[]> {
+    try {
+      return await withDeadline(this.#context.ports.clock, lookupMsMax, "checking a topic's uses", outer, read);
+    } catch (error) {
+      if (outer?.aborted || !(error instanceof ClusterError)) throw error;
+      return [];
+    }
+  }
+}

@@ -1,0 +1,98 @@
+// Expands the topics or assignments passed to `consume` into partitions with start positions.
+
+import { ClusterError, type NodeId } from "@varve/model";
+import type { Backoff } from "@varve/runtime";
+import type { ClientContext } from "../../connection/client-context.ts";
+import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
+import type { Assignment, ConsumerOptions } from "./consumer-options.ts";
+import { type Place, type PlacedPartition, retryIndefinitely } from "./locator.ts";
+import { type Resolved, resolvePlace } from "./places.ts";
+
+export interface ResolvedAssignment extends TopicPartition {
+  readonly from: Place | undefined;
+}
+
+export interface Assigned {
+  /** Never empty. */
+  readonly partitions: readonly PlacedPartition[];
+  /** Topics whose new partitions are picked up automatically. */
+  readonly followed: readonly string[];
+}
+
+/** @throws as `resolvePlace`. */
+export function resolveAssignments(
+  context: ClientContext,
+  what: readonly (string | Assignment)[],
+): readonly (string | ResolvedAssignment)[] {
+  return Array.from(what, (item) => {
+    if (typeof item === "string") return item;
+    const { topic, partition, from } = item;
+    return { topic, partition, from: from === undefined ? undefined : resolvePlace(context, "from", from) };
+  });
+}
+
+/**
+ * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST if no partition is selected;
+ * the signal's reason.
+ */
+export async function assign(
+  context: ClientContext,
+  backoff: Backoff,
+  what: readonly (string | ResolvedAssignment)[],
+  { from, partitions: requested, until }: Resolved<ConsumerOptions>,
+  signal: AbortSignal,
+): Promise<Assigned> {
+  const partitions: PlacedPartition[] = [];
+  const followed: string[] = [];
+  for (const item of what) {
+    const topic = typeof item === "string" ? item : item.topic;
+    // Only a bounded read needs fresh metadata. An unbounded one discovers new partitions later.
+    const needsFreshMetadata = typeof item === "string" && requested === undefined && until !== "never";
+    const { partitions: known } = await retryIndefinitely(context, backoff, signal, () =>
+      needsFreshMetadata ? context.metadata.resolveFresh(topic, signal) : context.metadata.resolve(topic, signal),
+    );
+    if (typeof item !== "string") {
+      partitions.push({ topic, partition: item.partition, place: item.from ?? from });
+      continue;
+    }
+    if (requested === undefined && until === "never") followed.push(topic);
+    for (const partition of requested ?? known.keys()) partitions.push({ topic, partition, place: from });
+  }
+  if (partitions.length === 0)
+    throw new ClusterError("INVALID_REQUEST", "consume() needs at least one topic or partition");
+  return { partitions, followed };
+}
+
+/** Groups partitions by their cached leader. */
+export function byLeader<Item extends TopicPartition>(
+  { metadata }: ClientContext,
+  items: readonly Item[],
+): Iterable<readonly Item[]> {
+  const groups = new Map<NodeId | undefined, Item[]>();
+  for (const item of items) {
+    const topic = metadata.get(item.topic);
+    const leader = topic?.kind === "known" ? topic.partitions[item.partition]?.leader : undefined;
+    const group = groups.get(leader);
+    if (group === undefined) groups.set(leader, [item]);
+    else group.push(item);
+  }
+  return groups.values();
+}
+
+/** @throws {ClusterError} INVALID_REQUEST unless exactly one item matches. */
+export function findPartition<Item extends TopicPartition>(
+  items: readonly Item[],
+  partition: number | TopicPartition,
+): Item {
+  const isThis = (item: Item) =>
+    typeof partition === "number"
+      ? item.partition === partition
+      : item.partition === partition.partition && item.topic === partition.topic;
+  const found = items.filter(isThis);
+  if (found.length === 1) return found[0]!;
+  const what =
+    typeof partition === "number" ? `partition ${partition}` : `partition ${partition.topic}-${partition.partition}`;
+  const why =
+    found.length === 0 ? "is not assigned to this consumer" : "is ambiguous between topics; pass { topic, partition }";
+  throw new ClusterError("INVALID_REQUEST", `${what} ${why}`);
+}

@@ -1,0 +1,296 @@
+// One partition's part of a fetch response, with verified checksums. Records are decoded lazily, so
+// malformed ones surface during iteration.
+
+import type { AbortedTransaction } from "@varve/api";
+import { ClusterError, type Compression, codecs, type Offset, queueHeaders } from "@varve/model";
+import {
+  attributesOf,
+  baseOffsetOf,
+  batchSize,
+  CommittedFilter,
+  lastOffsetOf,
+  leaderEpochOf,
+  OversizedRecordError,
+  type RecordHeader,
+  RecordReader,
+  recordsBytesBound,
+} from "@varve/record";
+import { DamagedRecordsError } from "../../base/errors/errors.ts";
+import { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import type { Heap } from "../../connection/client-context.ts";
+import { type GroupReader, isForeignCopy } from "../job-records/redrive-mark.ts";
+import { epochAt } from "./checked-batches.ts";
+
+/** The codec bits of a batch's attributes. */
+const codecMask = 0b111;
+
+/** A fetch is delivered in parts whose records take at most this much, or are one stored batch. */
+export const deliveryBytesMax = 33_554_432;
+
+/** Called for a corrupt batch. Returns to skip the rest of it, or throws. */
+export type OnDamage = (error: DamagedRecordsError) => void;
+
+export interface ConsumedBatchFields {
+  readonly topic: string;
+  readonly partition: number;
+  /** Records below this offset are skipped. */
+  readonly from: Offset;
+  /** Records at or above this offset are skipped. */
+  readonly nextOffset: Offset;
+  readonly highWatermark: Offset;
+  readonly logStart: Offset;
+  /** Complete, verified batches. */
+  readonly bytes: Uint8Array;
+  /** The transactions whose batches in `bytes` are hidden. */
+  readonly aborted?: readonly AbortedTransaction[] | undefined;
+  /** Set for a group member, which skips the copies that a redrive wrote to this topic for others. */
+  readonly skipRedrivenIn?: GroupReader | undefined;
+  readonly compression: Compression;
+  readonly heap?: Heap | undefined;
+  readonly onDamage: OnDamage;
+}
+
+/** The record passed to a `forEach` callback. Valid only during that call. */
+export type RecordView = Pick<RecordReader, "offset" | "timestamp" | "key" | "value" | "headers">;
+
+/** The records of one partition from one fetch, decoded on demand. */
+export class ConsumedBatch implements Iterable<ConsumerRecord> {
+  readonly topic: string;
+  readonly partition: number;
+  /** The offset at which this batch starts. */
+  readonly from: Offset;
+  /** The offset at which the next batch starts. Compaction and transactions may leave a gap before it. */
+  readonly nextOffset: Offset;
+  /** The partition's high watermark at the time of the fetch. */
+  readonly highWatermark: Offset;
+  readonly logStart: Offset;
+  readonly #fields: ConsumedBatchFields;
+  #records: readonly ConsumerRecord[] | undefined;
+  #visibleBytes: Uint8Array | undefined;
+
+  constructor(fields: ConsumedBatchFields) {
+    this.topic = fields.topic;
+    this.partition = fields.partition;
+    this.from = fields.from;
+    this.nextOffset = fields.nextOffset;
+    this.highWatermark = fields.highWatermark;
+    this.logStart = fields.logStart;
+    this.#fields = fields;
+  }
+
+  /**
+   * The encoded batches, back to back, without markers and hidden aborted batches. They may hold
+   * records outside `from` and `nextOffset`, and redriven copies that a group skips.
+   */
+  get bytes(): Uint8Array {
+    this.#visibleBytes ??= visibleBatches(this.#fields);
+    return this.#visibleBytes;
+  }
+
+  /** As fetched, so it includes the batches that `bytes` omits. */
+  get byteLength(): number {
+    return this.#fields.bytes.length;
+  }
+
+  /** The leader epoch of the offset before `nextOffset`, unless compaction has removed it. */
+  get leaderEpoch(): number | undefined {
+    return epochAt(this.#fields.bytes, (this.nextOffset - 1) as Offset);
+  }
+
+  /**
+   * Contiguous parts that each decompress to a bounded size.
+   * @internal
+   */
+  static split(batch: ConsumedBatch): ConsumedBatch[] {
+    const parts = splitFields(batch.#fields);
+    return parts.length === 1 ? [batch] : parts.map((fields) => new ConsumedBatch(fields));
+  }
+
+  /** A copy with its own bytes: holding it does not keep the whole fetch response in memory. */
+  copy(): ConsumedBatch {
+    return new ConsumedBatch({ ...this.#fields, bytes: new Uint8Array(this.#fields.bytes) });
+  }
+
+  /**
+   * All records, decoded on first access.
+   * @throws {DamagedRecordsError} unless `onDamaged` skips corrupt records.
+   */
+  get records(): readonly ConsumerRecord[] {
+    this.#records ??= [...this];
+    return this.#records;
+  }
+
+  /**
+   * Calls `visit` for each record. Faster than iterating, since it allocates no record objects.
+   * @throws {DamagedRecordsError} as `records`; any error from `visit`.
+   */
+  forEach(visit: (record: RecordView) => void): void {
+    const cursor = new RecordCursor(this.#fields);
+    while (cursor.next()) visit(cursor.reader);
+  }
+
+  /**
+   * Decodes records one at a time.
+   * @throws {DamagedRecordsError} as `records`.
+   */
+  [Symbol.iterator](): Iterator<ConsumerRecord> {
+    const cursor = new RecordCursor(this.#fields);
+    const { topic, partition } = this;
+    return {
+      next: () => {
+        if (!cursor.next()) return { done: true, value: undefined };
+        const { offset, timestamp, key, value } = cursor.reader;
+        return {
+          done: false,
+          value: new ConsumerRecord(
+            topic,
+            partition,
+            offset as Offset,
+            timestamp,
+            key,
+            value,
+            cursor.headers(),
+            cursor.leaderEpoch,
+          ),
+        };
+      },
+    };
+  }
+}
+
+function splitFields(fields: ConsumedBatchFields): ConsumedBatchFields[] {
+  const { bytes, compression } = fields;
+  const filter = new CommittedFilter(fields.aborted);
+  const parts: ConsumedBatchFields[] = [];
+  let { from, aborted } = fields;
+  let start = 0;
+  let partBytes = 0;
+  let nextOffset = from;
+  for (let at = 0; at < bytes.length && nextOffset < fields.nextOffset; at += batchSize(bytes, at)) {
+    const isCompressed = (attributesOf(bytes, at) & codecMask) !== 0;
+    const batchBytes = isCompressed ? recordsBytesBound(bytes, at, compression) : 0;
+    if (partBytes > 0 && partBytes + batchBytes > deliveryBytesMax && nextOffset > from) {
+      parts.push({ ...fields, from, nextOffset, aborted, bytes: bytes.subarray(start, at) });
+      [from, start, partBytes] = [nextOffset, at, 0];
+      aborted = filter.remaining as readonly AbortedTransaction[];
+    }
+    filter.drops(bytes, at);
+    partBytes += batchBytes;
+    nextOffset = (lastOffsetOf(bytes, at) + 1) as Offset;
+  }
+  return [...parts, { ...fields, from, aborted, bytes: bytes.subarray(start) }];
+}
+
+/** Copies only if a batch has to be dropped. */
+function visibleBatches({ bytes, aborted }: ConsumedBatchFields): Uint8Array {
+  const filter = new CommittedFilter(aborted);
+  let kept: Uint8Array | undefined;
+  let end = 0;
+  for (let at = 0; at < bytes.length; at += batchSize(bytes, at)) {
+    if (filter.drops(bytes, at)) {
+      kept ??= new Uint8Array(bytes);
+    } else {
+      kept?.set(bytes.subarray(at, at + batchSize(bytes, at)), end);
+      end += batchSize(bytes, at);
+    }
+  }
+  return kept?.subarray(0, end) ?? bytes;
+}
+
+/** Iterates over the records of all batches, within `from` and `nextOffset`. */
+class RecordCursor {
+  readonly reader: RecordReader;
+  /** The leader epoch of the open batch. */
+  leaderEpoch: number | undefined;
+  readonly #fields: ConsumedBatchFields;
+  readonly #filter: CommittedFilter;
+  /** Byte positions of the open batch and the next one. */
+  #at = 0;
+  #nextAt = 0;
+  #isOpen = false;
+  /** The first unread offset. */
+  #first = 0;
+  /** The last headers that were decoded, and the offset of their record. */
+  #headers: readonly RecordHeader[] = [];
+  #headersOffset = -1;
+
+  constructor(fields: ConsumedBatchFields) {
+    this.#fields = fields;
+    this.#filter = new CommittedFilter(fields.aborted);
+    this.reader = new RecordReader(fields.compression, fields.heap?.preventTransfer);
+  }
+
+  next(): boolean {
+    const { from, nextOffset } = this.#fields;
+    for (;;) {
+      try {
+        if (!this.#isOpen && !this.#open()) return false;
+        while (this.reader.next()) {
+          const { offset } = this.reader;
+          this.#first = offset + 1;
+          if (offset >= from && offset < nextOffset && (this.reader.headerCount < 2 || !this.#isSkipped())) return true;
+        }
+      } catch (error) {
+        // A codec that this process cannot load is not corruption.
+        if (
+          !(error instanceof ClusterError) ||
+          (error.code === "UNSUPPORTED_COMPRESSION_TYPE" && this.#hasKnownCodec())
+        )
+          throw error;
+        if (error instanceof OversizedRecordError) {
+          this.#first = error.offset + 1;
+          if (error.offset >= from && error.offset < nextOffset)
+            this.#reportCorruption(error, error.offset, error.offset);
+          continue;
+        }
+        this.#reportCorruption(error, Math.max(from, this.#first), lastOffsetOf(this.#fields.bytes, this.#at));
+      }
+      this.#isOpen = false;
+    }
+  }
+
+  /** The current record's headers, decoded at most once. */
+  headers(): readonly RecordHeader[] {
+    return this.#headersOffset === this.reader.offset ? this.#headers : this.reader.headers();
+  }
+
+  /** A redrive's mark takes two headers. */
+  #isSkipped(): boolean {
+    const { skipRedrivenIn } = this.#fields;
+    if (skipRedrivenIn === undefined) return false;
+    const { reader } = this;
+    const headers = reader.headers();
+    this.#headers = headers;
+    this.#headersOffset = reader.offset;
+    const mayBeCopy = headers.some(({ key }) => key === queueHeaders.onlyGroupScope);
+    return mayBeCopy && isForeignCopy({ key: reader.key, value: reader.value, headers }, skipRedrivenIn);
+  }
+
+  #hasKnownCodec(): boolean {
+    return (attributesOf(this.#fields.bytes, this.#at) & codecMask) < codecs.length;
+  }
+
+  /** Opens the next batch of records. @returns false when none is left. */
+  #open(): boolean {
+    const { bytes } = this.#fields;
+    while (this.#nextAt < bytes.length) {
+      this.#at = this.#nextAt;
+      this.#nextAt += batchSize(bytes, this.#at);
+      this.#first = baseOffsetOf(bytes, this.#at);
+      if (this.#filter.drops(bytes, this.#at)) continue;
+      this.#isOpen = true;
+      this.leaderEpoch = leaderEpochOf(bytes, this.#at);
+      this.reader.open(bytes, this.#at, { verify: false });
+      return true;
+    }
+    return false;
+  }
+
+  #reportCorruption(cause: ClusterError, firstOffset: number, lastOffset: number): void {
+    const { topic, partition, onDamage } = this.#fields;
+    const first = firstOffset as Offset;
+    const resumeAt = (lastOffset + 1) as Offset;
+    const message = `${topic}-${partition}: the records from offset ${first} to ${resumeAt - 1} cannot be read: ${cause.message}`;
+    onDamage(new DamagedRecordsError(cause.code, message, { topic, partition, from: first, resumeAt, cause }));
+  }
+}

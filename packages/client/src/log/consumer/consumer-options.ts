@@ -1,0 +1,58 @@
+// Consumer options.
+
+import type { Isolation } from "@varve/api";
+import { ClusterError, type LogPlaceInput, type Offset } from "@varve/model";
+import { describeValue } from "../../base/errors/describe-value.ts";
+import type { DamagedRecordsError } from "../../base/errors/errors.ts";
+import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
+
+/** A partition to read. Its `from` overrides the consumer's. */
+export interface Assignment extends TopicPartition {
+  readonly from?: LogPlaceInput | undefined;
+}
+
+/** Where reading stops: never, at the initial end of the log, or before an offset or timestamp. */
+export type Until = "never" | "end" | { readonly offset: Offset | number } | { readonly timestamp: number };
+
+/** The ranges of the numeric options are in `consumerBounds`. */
+export interface ConsumerOptions {
+  /** Where to start. Default "latest": only new records. Also takes "start", "end", "@42", "-2h" and ISO times. */
+  readonly from?: LogPlaceInput | undefined;
+  /** Where to stop. Default "never". */
+  readonly until?: Until | LogPlaceInput | undefined;
+  /**
+   * "read-committed" (default) drops aborted records, and treats the start of the oldest open
+   * transaction as the end of the log. "read-uncommitted" delivers records of any transaction.
+   */
+  readonly isolation?: Isolation | undefined;
+  /** The partitions to read in each topic. Default: all, including new ones if `until` is "never". */
+  readonly partitions?: readonly number[] | undefined;
+  /** Closes the consumer immediately. Pending reads reject with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * What to do if the position is outside the log or the topic was recreated, like Kafka's
+   * `auto.offset.reset`. Default "throw".
+   */
+  readonly onOutOfRange?: "throw" | "earliest" | "latest" | undefined;
+  /** What to do with corrupt records. A function decides per error. Default "throw". */
+  readonly onDamaged?: "throw" | "skip" | ((error: DamagedRecordsError) => "throw" | "skip") | undefined;
+  /** How long a broker may wait for minBytes before it responds. Default 500. */
+  readonly maxWaitMs?: number | undefined;
+  /** A broker responds to a fetch as soon as this many bytes are available. Default 1. */
+  readonly minBytes?: number | undefined;
+  /** Size limit of a fetch response. A larger first batch is still returned whole. Default 4 MiB. */
+  readonly maxBytes?: number | undefined;
+  /** Like maxBytes, per partition. Default 1 MiB. */
+  readonly partitionMaxBytes?: number | undefined;
+  /** Limit on fetched but unconsumed bytes per broker. The last response may exceed it. Default 8 MiB. */
+  readonly prefetchBytes?: number | undefined;
+}
+
+/** @throws {ClusterError} INVALID_CONFIG for an unknown level. */
+export function isolationOf({ isolation = "read-committed" }: ConsumerOptions): Isolation {
+  if (isolation === "read-committed" || isolation === "read-uncommitted") return isolation;
+  throw new ClusterError(
+    "INVALID_CONFIG",
+    `isolation is ${describeValue(isolation)}; expected "read-committed" or "read-uncommitted"`,
+  );
+}

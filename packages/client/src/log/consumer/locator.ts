@@ -1,0 +1,113 @@
+// Resolves a consumer's start, end and seek positions to offsets, retrying indefinitely.
+
+import type { Isolation } from "@varve/api";
+import type { Offset, TopicId } from "@varve/model";
+import { type Backoff, sleep } from "@varve/runtime";
+import { FinalError, isTransient } from "../../connection/brokers/brokers.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { knownTopic, type TopicPartition } from "../../connection/routing/leader-calls.ts";
+import { listPositions, type Position } from "../../connection/routing/list-positions.ts";
+
+/** A position in a partition. A timestamp after the newest record resolves to "latest". */
+export type Place = Position | { readonly offset: Offset | number };
+
+export interface Located {
+  readonly offset: Offset;
+  /** The incarnation of the topic that the offset belongs to. */
+  readonly topicId: TopicId;
+}
+
+export interface PlacedPartition extends TopicPartition {
+  readonly place: Place;
+  /** Default "read-committed". */
+  readonly isolation?: Isolation | undefined;
+}
+
+/** Retries `work` until it returns a value, fails permanently or is aborted. */
+export async function retryIndefinitely<T>(
+  context: ClientContext,
+  backoff: Backoff,
+  signal: AbortSignal,
+  work: () => Promise<T | undefined>,
+): Promise<T> {
+  // Most work warns by itself, unless `requestTimeoutMs` ends it too soon.
+  const wait = context.waits.track("the client is waiting for the cluster", 1);
+  for (let failures = 1; ; failures += 1) {
+    try {
+      const result = await work();
+      if (result !== undefined) return result;
+    } catch (error) {
+      // A consumer has no deadline, so it retries errors that are final for other calls.
+      const failure = error instanceof FinalError ? error.cause : error;
+      if (signal.aborted || !isTransient(failure) || failure.code === "UNKNOWN_TOPIC_OR_PARTITION") throw failure;
+      wait.retrying(failure);
+    }
+    await sleep(context.ports.clock, backoff.delayMs(failures), signal);
+  }
+}
+
+/**
+ * @returns one result per item, in order.
+ * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION or a non-retriable error; the signal's reason.
+ */
+export function locate(
+  context: ClientContext,
+  backoff: Backoff,
+  items: readonly PlacedPartition[],
+  signal: AbortSignal,
+): Promise<readonly Located[]> {
+  return retryIndefinitely(context, backoff, signal, () => attempt(context, items, signal));
+}
+
+/** @returns undefined if a topic was recreated during the lookup. */
+async function attempt(
+  context: ClientContext,
+  items: readonly PlacedPartition[],
+  signal: AbortSignal,
+): Promise<readonly Located[] | undefined> {
+  const before = await topicIds(context, items, signal);
+  const offsets = await offsetsOf(context, items, signal);
+  const after = await topicIds(context, items, signal);
+  if (before.some((topicId, at) => topicId !== after[at])) return undefined;
+  return offsets.map((offset, at) => ({ offset, topicId: after[at]! }));
+}
+
+function topicIds(
+  context: ClientContext,
+  items: readonly TopicPartition[],
+  signal: AbortSignal,
+): Promise<readonly TopicId[]> {
+  return Promise.all(items.map(async (item) => (await knownTopic(context, item, signal)).topicId));
+}
+
+async function offsetsOf(
+  context: ClientContext,
+  items: readonly PlacedPartition[],
+  signal: AbortSignal,
+): Promise<readonly Offset[]> {
+  const offsets = new Map<PlacedPartition, Offset>();
+  const lookups: (TopicPartition & {
+    readonly item: PlacedPartition;
+    readonly position: Position;
+    readonly isolation: Isolation;
+  })[] = [];
+  for (const item of items) {
+    const { place, topic, partition, isolation = "read-committed" } = item;
+    if (typeof place === "object" && "offset" in place) offsets.set(item, place.offset as Offset);
+    else lookups.push({ topic, partition, item, position: place, isolation });
+  }
+  // List the end offsets first, so that falling back to them skips no record produced during the
+  // timestamp lookup.
+  const timed = lookups
+    .filter(({ position }) => typeof position === "object")
+    .map((entry) => ({ ...entry, position: "latest" }) as const);
+  const ends = await listPositions(context, timed, signal);
+  ends.forEach(({ offset }, at) => {
+    offsets.set(timed[at]!.item, offset!);
+  });
+  const listed = await listPositions(context, lookups, signal);
+  listed.forEach(({ offset }, at) => {
+    if (offset !== undefined) offsets.set(lookups[at]!.item, offset);
+  });
+  return items.map((item) => offsets.get(item)!);
+}

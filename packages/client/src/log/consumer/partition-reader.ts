@@ -1,0 +1,395 @@
+// The core of every consumer: queues fetched batches, and advances positions as they are consumed.
+
+import type { AbortedTransaction, Isolation } from "@varve/api";
+import { ClusterError, type Offset } from "@varve/model";
+import { Backoff, turn } from "@varve/runtime";
+import { isAccessError } from "@varve/transport-grpc";
+import { DamagedRecordsError } from "../../base/errors/errors.ts";
+import { consumerBounds, withDefaults } from "../../base/options/options.ts";
+import { RetryState } from "../../base/retries/retry-state.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
+import { assign, byLeader, type ResolvedAssignment, resolveAssignments } from "./assignments.ts";
+import type { CheckedBatches } from "./checked-batches.ts";
+import { ConsumedBatch } from "./consumed-batch.ts";
+import { type Assignment, type ConsumerOptions, isolationOf } from "./consumer-options.ts";
+import { DeliveryQueue, type Ending } from "./delivery-queue.ts";
+import type { ResponseLease } from "./fetch-outcomes.ts";
+import { Fetcher } from "./fetcher.ts";
+import { type Located, locate, type Place, type PlacedPartition } from "./locator.ts";
+import { type Resolved, resolveRange } from "./places.ts";
+import { PartitionPosition } from "./position.ts";
+import { type GroupControl, PositionRecovery } from "./position-recovery.ts";
+import type { BatchSource } from "./record-stream.ts";
+
+interface Start extends PlacedPartition {
+  readonly position: PartitionPosition;
+}
+
+export interface AddedPartition extends TopicPartition, Located {
+  /** Of the record before `offset`. The first fetch compares it to detect truncation (KIP-320). */
+  readonly leaderEpoch: number | undefined;
+  readonly end: Offset | undefined;
+}
+
+const noLease: ResponseLease = { hold: () => {}, release: () => {} };
+
+export class PartitionReader implements BatchSource {
+  readonly positions: PartitionPosition[] = [];
+  /** Resolves when all start offsets are known. */
+  readonly started: Promise<void>;
+  readonly #context: ClientContext;
+  readonly #options: Resolved<ConsumerOptions>;
+  readonly #isolation: Isolation;
+  readonly #group: GroupControl | undefined;
+  readonly #backoff: Backoff;
+  readonly #fetcher: Fetcher;
+  readonly #recovery: PositionRecovery;
+  readonly #queue = new DeliveryQueue(() => this.#fetcher.schedule());
+  readonly #ending = new AbortController();
+  readonly #onClosed: () => void;
+  readonly #abort = () => this.#end({ kind: "failed", error: this.#options.signal?.reason }, true);
+  readonly #stopListening: () => void;
+  /** Topics whose new partitions are picked up automatically. */
+  #followed: readonly string[] = [];
+  /** The iterator that owns this reader, until it ends or throws. */
+  #loop: object | undefined;
+
+  /**
+   * @throws {ClusterError} INVALID_CONFIG.
+   * @throws {RangeError} for an invalid offset.
+   */
+  constructor(
+    context: ClientContext,
+    what: readonly string[] | readonly Assignment[] | GroupControl,
+    options: ConsumerOptions,
+    onClosed: () => void,
+  ) {
+    this.#context = context;
+    this.#options = resolveRange(context, options);
+    this.#isolation = isolationOf(options);
+    this.#onClosed = onClosed;
+    const settings = withDefaults(consumerBounds, options);
+    this.#group = "reset" in what ? what : undefined;
+    const items = "reset" in what ? undefined : resolveAssignments(context, what);
+    this.#backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
+    this.#recovery = new PositionRecovery(this.#options, this.#isolation, this.#group, {
+      locate: (partitions) => locate(context, this.#backoff, partitions, this.#ending.signal),
+      skipTo: (position, nextOffset) => this.#skipTo(position, nextOffset),
+      stop: (position, error) => this.#stop(position, error),
+      checkDone: () => this.#checkDone(),
+      scheduleFetch: () => this.#fetcher.schedule(),
+      failed: (error) => this.#end({ kind: "failed", error }),
+    });
+    this.#fetcher = new Fetcher(context, settings, this.#backoff, {
+      positions: this.positions,
+      isolation: this.#isolation,
+      fetched: (position, batches, held, aborted) => this.#fetched(position, batches, held, aborted),
+      corrupt: (position, message, resumeAt) => this.#recovery.onCorruption(position, message, resumeAt),
+      outOfRange: (position, failure, range) => this.#recovery.outOfRange(position, failure, range),
+      truncated: (position, range) => this.#recovery.truncated(position, range),
+      failed: (error) => this.#end({ kind: "failed", error }),
+    });
+    this.#stopListening = context.metadata.onLookUp((names) => this.#onMetadata(names));
+    options.signal?.addEventListener("abort", this.#abort, { once: true });
+    this.started = items === undefined ? Promise.resolve() : this.#start(items);
+    // The error surfaces in the application's loop.
+    this.started.catch((error: unknown) => this.#end({ kind: "failed", error }));
+    if (options.signal?.aborted) this.#abort();
+  }
+
+  add({ topic, partition, topicId, offset, leaderEpoch, end }: AddedPartition): PartitionPosition {
+    const position = this.#newPosition(topic, partition);
+    position.topicId = topicId;
+    position.end = end;
+    position.startAt(offset);
+    if (leaderEpoch !== undefined && offset > 0) position.lastFetched = { offset: (offset - 1) as Offset, leaderEpoch };
+    // A position past its end is never fetched, so no response would report it as out of range.
+    if (this.#options.until === "end" && offset > end!) {
+      const message = `${position.name}: offset ${offset} is beyond the end of the log, ${end}`;
+      this.#recovery.outOfRange(position, { code: "OFFSET_OUT_OF_RANGE", message }, { highWatermark: end! });
+    }
+    this.#fetcher.schedule();
+    return position;
+  }
+
+  /** Stops reading the partition and drops what was fetched for it. */
+  remove(position: PartitionPosition): void {
+    this.positions.splice(this.positions.indexOf(position), 1);
+    this.#queue.drop(position);
+    position.restartAt(position.next);
+  }
+
+  /** Counts bytes that the caller buffers (or frees, if negative) against the partition's prefetch. */
+  addBuffered(position: PartitionPosition, bytes: number): void {
+    position.bufferedBytes += bytes;
+    if (bytes < 0) this.#fetcher.schedule();
+  }
+
+  pause(position: PartitionPosition): void {
+    if (position.isPaused) return;
+    position.isPaused = true;
+    // Its buffered batches would use up the window that other partitions need.
+    this.#queue.rewind(position);
+  }
+
+  resume(position: PartitionPosition): void {
+    position.isPaused = false;
+    this.#fetcher.schedule();
+  }
+
+  async seek(position: PartitionPosition, place: Place): Promise<void> {
+    this.#queue.drop(position);
+    this.#fetcher.wake();
+    if (typeof place === "object" && "offset" in place) {
+      position.startAt(place.offset as Offset);
+      this.#fetcher.schedule();
+    } else {
+      await this.#recovery.relocate(position, place);
+    }
+  }
+
+  close(): void {
+    this.#loop = undefined;
+    this.#end({ kind: "done" }, true);
+  }
+
+  async take(loop: object | undefined, signal?: AbortSignal): Promise<ConsumedBatch | undefined> {
+    signal?.throwIfAborted();
+    if (this.#loop !== undefined && this.#loop !== loop) {
+      const advice = "use its iterator, or call consume() again for a separate consumer";
+      throw new ClusterError("INVALID_REQUEST", `another loop reads from this consumer: ${advice}`);
+    }
+    this.#loop = loop;
+    this.#queue.releaseTaken();
+    if (this.#queue.hasLaterPart) {
+      // One response can take seconds to decompress, which would hold up heartbeats.
+      await turn(this.#context.ports.clock);
+      signal?.throwIfAborted();
+    }
+    if (this.#isDone) this.close();
+    this.#fetcher.wake();
+    try {
+      const batch = await this.#queue.take(signal);
+      if (batch === undefined) this.close();
+      else this.#context.ports.heap?.consumed(batch.byteLength, this.#fetcher.heldBytes);
+      return batch;
+    } catch (error) {
+      // A caller that only aborted its wait is expected to call again.
+      if (error !== signal?.reason) this.#suspend();
+      throw error;
+    }
+  }
+
+  isCurrent(batch: ConsumedBatch): boolean {
+    return this.#queue.positionOf(batch) !== undefined;
+  }
+
+  markConsumed(batch: ConsumedBatch, offset: number): void {
+    const position = this.#queue.positionOf(batch);
+    if (position !== undefined) position.next = offset as Offset;
+  }
+
+  onDecodeError(batch: ConsumedBatch, error: unknown): void {
+    const position = this.#queue.positionOf(batch);
+    if (position !== undefined) {
+      this.#queue.drop(position);
+      const isCorrupt = error instanceof DamagedRecordsError;
+      // If the `onDamaged` callback itself threw, the same records are fetched again.
+      position.startAt(isCorrupt ? error.from : position.next);
+      if (isCorrupt) position.state = "stopped";
+      this.#queue.releaseTaken();
+    }
+    this.#suspend();
+  }
+
+  async #start(what: readonly (string | ResolvedAssignment)[]): Promise<void> {
+    const { partitions, followed } = await assign(
+      this.#context,
+      this.#backoff,
+      what,
+      this.#options,
+      this.#ending.signal,
+    );
+    const starts = partitions.map(
+      (item): Start => ({
+        ...item,
+        isolation: this.#isolation,
+        position: this.#newPosition(item.topic, item.partition),
+      }),
+    );
+    this.#followed = followed;
+    // Start each leader's partitions separately, so that one unavailable leader blocks no others.
+    await Promise.all([...byLeader(this.#context, starts)].map((group) => this.#initPositions(group)));
+  }
+
+  #newPosition(topic: string, partition: number): PartitionPosition {
+    const position = new PartitionPosition(topic, partition, new RetryState(this.#backoff));
+    this.positions.push(position);
+    return position;
+  }
+
+  async #initPositions(starts: readonly Start[]): Promise<void> {
+    const { until } = this.#options;
+    const begins = await locate(this.#context, this.#backoff, starts, this.#ending.signal);
+    if (until !== "never") {
+      const ends = starts.map((item) => ({ ...item, place: until === "end" ? ("latest" as const) : until }));
+      const located = await locate(this.#context, this.#backoff, ends, this.#ending.signal);
+      located.forEach(({ offset }, at) => {
+        starts[at]!.position.end = offset;
+      });
+    }
+    begins.forEach(({ offset, topicId }, at) => {
+      const { position } = starts[at]!;
+      position.topicId ??= topicId;
+      // The application may have called `seek` meanwhile.
+      if (!position.hasStarted) position.startAt(offset);
+    });
+    this.#checkDone();
+    this.#fetcher.schedule();
+  }
+
+  #fetched(
+    position: PartitionPosition,
+    batches: CheckedBatches,
+    held: ResponseLease,
+    aborted?: readonly AbortedTransaction[],
+  ): void {
+    const { topic, partition, fetchFrom, end, highWatermark, logStart } = position;
+    const nextOffset = end === undefined ? batches.nextOffset : (Math.min(batches.nextOffset, end) as Offset);
+    const batch = new ConsumedBatch({
+      heap: this.#context.ports.heap,
+      topic,
+      partition,
+      from: fetchFrom,
+      nextOffset,
+      highWatermark: highWatermark!,
+      logStart: logStart!,
+      bytes: batches.bytes,
+      aborted,
+      skipRedrivenIn: this.#group && position.topicId && { groupId: this.#group.groupId, topicId: position.topicId },
+      compression: this.#context.ports.compression,
+      onDamage: (error) => {
+        if (!this.#recovery.shouldSkip(error)) throw error;
+      },
+    });
+    position.bufferedBytes += batch.byteLength;
+    this.#queue.push({ kind: "batch", position, batch, held, fetchedBefore: position.lastFetched });
+    if (end !== undefined && batches.nextOffset >= end) {
+      position.fetchFrom = batches.nextOffset;
+      this.#checkDone();
+    }
+  }
+
+  #skipTo(position: PartitionPosition, nextOffset: Offset): void {
+    // An empty batch moves the group's offset, in order behind the records that are still queued.
+    if (this.#group !== undefined)
+      this.#fetched(
+        position,
+        { bytes: new Uint8Array(), nextOffset, leaderEpoch: undefined, corruption: undefined },
+        noLease,
+      );
+    position.fetchFrom = nextOffset;
+    this.#checkDone();
+  }
+
+  /** Stops the partition. The application gets the error after the batches already queued. */
+  #stop(position: PartitionPosition, error: ClusterError): void {
+    position.state = "stopped";
+    this.#queue.push({ kind: "error", position, error });
+  }
+
+  #onMetadata(names: readonly string[]): void {
+    const { metadata } = this.#context;
+    for (const name of names) {
+      const topic = metadata.get(name);
+      const read = this.positions.filter((position) => position.topic === name);
+      if (read.length === 0) continue;
+      // Without access, a partition that has lost its leader would wait forever.
+      if (isAccessError(metadata.lastError) && read.some(({ retry }) => retry.suspectSinceMs !== undefined)) {
+        this.#end({ kind: "failed", error: metadata.lastError });
+        return;
+      }
+      const isDenied = topic?.kind === "missing" && topic.failure.code === "TOPIC_AUTHORIZATION_FAILED";
+      if (isDenied || (this.#group === undefined && topic?.kind === "missing" && metadata.isGone(topic))) {
+        this.#end({ kind: "failed", error: new ClusterError(topic.failure.code, topic.failure.message) });
+        return;
+      }
+      if (topic?.kind !== "known") continue;
+      this.#fetcher.onMetadata(topic);
+      if (this.#group !== undefined) continue;
+      for (const position of read)
+        if (position.topicId !== undefined && position.topicId !== topic.topicId) this.#recreated(position);
+      if (this.#followed.includes(name)) this.#addPartitions(name, topic.partitions.length, read);
+    }
+    this.#fetcher.schedule();
+  }
+
+  /** The topic was recreated, so the old offsets are meaningless. */
+  #recreated(position: PartitionPosition): void {
+    const { onOutOfRange = "throw", until } = this.#options;
+    this.#queue.drop(position);
+    position.restartAt(position.next);
+    position.topicId = undefined;
+    if (onOutOfRange === "throw" || until !== "never") {
+      this.#stop(
+        position,
+        new ClusterError(
+          "UNKNOWN_TOPIC_ID",
+          `${position.name}: the topic was deleted and created again; seek to read the new one`,
+        ),
+      );
+      return;
+    }
+    void this.#recovery
+      .relocate(position, onOutOfRange)
+      .catch((error: unknown) => this.#end({ kind: "failed", error }));
+  }
+
+  /** New partitions start at "earliest", since all their records postdate the consumer's start. */
+  #addPartitions(topic: string, count: number, read: readonly PartitionPosition[]): void {
+    const known = new Set(read.map(({ partition }) => partition));
+    for (let partition = 0; partition < count; partition += 1) {
+      if (known.has(partition)) continue;
+      void this.#recovery
+        .relocate(this.#newPosition(topic, partition), "earliest")
+        .catch((error: unknown) => this.#end({ kind: "failed", error }));
+    }
+  }
+
+  /** Frees buffers and streams after an error, since the application may never call `take` again. */
+  #suspend(): void {
+    this.#loop = undefined;
+    if (this.#queue.isAwaited) return;
+    for (const position of this.positions) this.#queue.rewind(position);
+    this.#fetcher.suspend();
+  }
+
+  /** Whether every partition has been delivered up to its end offset. */
+  get #isDone(): boolean {
+    return (
+      this.#group === undefined &&
+      this.#queue.isEmpty &&
+      this.positions.length > 0 &&
+      this.positions.every(({ isAtEnd }) => isAtEnd)
+    );
+  }
+
+  #checkDone(): void {
+    if (this.#isDone) this.#queue.notifyDone();
+  }
+
+  #end(ending: Ending, discardQueued = false): void {
+    if (this.#ending.signal.aborted) {
+      if (discardQueued) this.#queue.abandon(ending);
+      return;
+    }
+    this.#ending.abort(new ClusterError("INVALID_REQUEST", "the consumer is closed"));
+    this.#options.signal?.removeEventListener("abort", this.#abort);
+    this.#stopListening();
+    this.#fetcher.close();
+    if (discardQueued) this.#queue.abandon(ending);
+    else this.#queue.end(ending);
+    this.#onClosed();
+  }
+}

@@ -1,0 +1,121 @@
+// A consumer's state for one partition: consumed offset, fetch offset and in-flight fetch.
+
+import type { FetchEntry } from "@varve/api";
+import { type Offset, offsetZero, type TopicId } from "@varve/model";
+import type { RetryState } from "../../base/retries/retry-state.ts";
+import type { PartitionMetadata } from "../../connection/metadata/topic-metadata.ts";
+
+/**
+ * - locating: the offset is being looked up.
+ * - reading: fetching from `fetchFrom`.
+ * - stopped: an error was queued for the application. `seek` resumes.
+ */
+export type PositionState = "locating" | "reading" | "stopped";
+
+/** Two logs with the same epoch at an offset are identical up to that offset (KIP-101). */
+export interface OffsetAndEpoch {
+  readonly offset: Offset;
+  readonly leaderEpoch: number;
+}
+
+export class PartitionPosition {
+  readonly topic: string;
+  readonly partition: number;
+  readonly retry: RetryState;
+  /** Undefined before the first lookup, and after the topic was recreated. */
+  topicId: TopicId | undefined;
+  state: PositionState = "locating";
+  isPaused = false;
+  /** The fetch in flight. Responses to any other are ignored. */
+  fetching: FetchEntry | undefined;
+  /** When the last fetch was sent (monotonic). */
+  sentMs: number = Number.NEGATIVE_INFINITY;
+  /** The leader and epoch to which the last fetch was sent. */
+  sentTo: PartitionMetadata | undefined;
+  /** When a fetch last returned records (monotonic). */
+  lastRecordsMs: number = Number.NEGATIVE_INFINITY;
+  /** Incremented on every reposition, to invalidate pending offset lookups. */
+  generation = 0;
+  /** The first unconsumed offset. */
+  next: Offset = offsetZero;
+  /** The next offset to fetch. */
+  fetchFrom: Offset = offsetZero;
+  /** The exclusive end offset, if `until` sets one. */
+  end: Offset | undefined;
+  /** Fetched but not yet consumed. */
+  bufferedBytes = 0;
+  /** When the last successful fetch response arrived (monotonic). */
+  respondedMs: number = Number.NEGATIVE_INFINITY;
+  /** From the last fetch response. */
+  highWatermark: Offset | undefined;
+  /** The high watermark, or with "read-committed" the last stable offset. */
+  readableEnd: Offset | undefined;
+  logStart: Offset | undefined;
+  /** The last record fetched, for truncation checks. Undefined at the start and after a reset. */
+  lastFetched: OffsetAndEpoch | undefined;
+  /** The leader epoch in which `lastFetched` was confirmed to be in the log. */
+  validatedEpoch: number | undefined;
+  /** The offset of a corrupt response. A second one here rules out corruption in transit. */
+  suspectAt: Offset | undefined;
+
+  constructor(topic: string, partition: number, retry: RetryState) {
+    this.topic = topic;
+    this.partition = partition;
+    this.retry = retry;
+  }
+
+  get name(): string {
+    return `${this.topic}-${this.partition}`;
+  }
+
+  /** Whether a start offset has been set. */
+  get hasStarted(): boolean {
+    return this.generation > 0;
+  }
+
+  /** Whether everything up to `end` was fetched. */
+  get isAtEnd(): boolean {
+    return this.state === "reading" && this.end !== undefined && this.fetchFrom >= this.end;
+  }
+
+  /** @param bufferedBytesMax no fetch while more is buffered. */
+  wantsFetch(nowMs: number, bufferedBytesMax: number): boolean {
+    const isFree = this.state === "reading" && !this.isPaused && this.fetching === undefined && !this.isAtEnd;
+    return isFree && nowMs >= this.retry.retryAtMs && this.bufferedBytes <= bufferedBytesMax;
+  }
+
+  /** False if the next fetch from this epoch's leader must check for truncation. */
+  isValidatedIn(leaderEpoch: number): boolean {
+    return (
+      this.lastFetched === undefined ||
+      this.lastFetched.offset + 1 !== this.fetchFrom ||
+      this.validatedEpoch === leaderEpoch
+    );
+  }
+
+  /** Moves both the consumed and the fetch offset. The caller frees buffered batches. */
+  startAt(offset: Offset): void {
+    this.state = "reading";
+    this.next = offset;
+    this.restartAt(offset);
+  }
+
+  /**
+   * Moves the fetch offset.
+   * @param lastFetched the preceding record, if it was read from this log.
+   */
+  restartAt(offset: Offset, lastFetched?: OffsetAndEpoch): void {
+    this.generation += 1;
+    this.abandonFetch();
+    this.fetchFrom = offset;
+    this.lastFetched = lastFetched;
+    this.validatedEpoch = undefined;
+    this.suspectAt = undefined;
+  }
+
+  /** Ignores the fetch in flight, so that a new one can be sent. */
+  abandonFetch(): void {
+    this.fetching = undefined;
+    this.retry.reset();
+  }
+}

@@ -1,0 +1,47 @@
+// Tracks the follower in the client's rack to which a leader has redirected each partition (KIP-392).
+// Only the leader's word counts on errors: after any problem with a follower, the leader is asked.
+
+import type { NodeId } from "@varve/model";
+import type { PartitionMetadata } from "../../connection/metadata/topic-metadata.ts";
+import type { PartitionPosition } from "./position.ts";
+
+/** How long the leader serves a partition after its follower has failed. */
+export const leaderOnlyMs = 30_000;
+
+/** It ends with the leader epoch in which it was made. */
+type Choice = { readonly under: PartitionMetadata | undefined } & (
+  | { readonly kind: "follower"; readonly follower: NodeId }
+  | { readonly kind: "leader"; readonly untilMs: number }
+);
+
+export class ReadReplicas {
+  readonly #choices = new WeakMap<PartitionPosition, Choice>();
+
+  /** The follower that serves the partition under its latest leader, `position.sentTo`. */
+  followerOf(position: PartitionPosition): NodeId | undefined {
+    const choice = this.#choiceOf(position);
+    return choice?.kind === "follower" ? choice.follower : undefined;
+  }
+
+  /** Whether the leader must not redirect the next fetch. */
+  isLeaderOnly(position: PartitionPosition, nowMs: number): boolean {
+    const choice = this.#choiceOf(position);
+    return choice?.kind === "leader" && nowMs < choice.untilMs;
+  }
+
+  redirect(position: PartitionPosition, follower: NodeId): void {
+    this.#choices.set(position, { under: position.sentTo, kind: "follower", follower });
+  }
+
+  /** @returns false if the partition was not read from a follower. */
+  returnToLeader(position: PartitionPosition, nowMs: number): boolean {
+    if (this.followerOf(position) === undefined) return false;
+    this.#choices.set(position, { under: position.sentTo, kind: "leader", untilMs: nowMs + leaderOnlyMs });
+    return true;
+  }
+
+  #choiceOf(position: PartitionPosition): Choice | undefined {
+    const choice = this.#choices.get(position);
+    return choice?.under === position.sentTo ? choice : undefined;
+  }
+}

@@ -1,0 +1,119 @@
+// `varve.admin.groups`: inspects, moves and deletes consumer groups.
+
+import type { GroupDescription, GroupSummary } from "@varve/api";
+import { type LogPlaceInput, resolveLogPlace } from "@varve/model";
+import type { CallOptions } from "../../base/options/call-options.ts";
+import type { CoordinatorCall } from "../../connection/brokers/coordinator-calls.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { describeTopics } from "../../connection/routing/partition-ranges.ts";
+import { type TopicRef, topicName, type WithTopicRefs, withTopicNames } from "../typed/topic.ts";
+import { type GroupLag, groupLag, type LagOptions } from "./lag.ts";
+import { describeGroup, fetchOffsets, type GroupOffset, ignoreMissingGroup, listGroups } from "./queries.ts";
+import { planSeek, type SeekOptions, type SeekPlan } from "./seek-plan.ts";
+import type { SeekTarget } from "./seek-target.ts";
+
+/** Every call follows a change of coordinator. After a timeout, a change may have taken effect. */
+export class GroupAdmin {
+  readonly #context: ClientContext;
+
+  constructor(context: ClientContext) {
+    this.#context = context;
+  }
+
+  /** All groups, sorted by id. Fails instead of omitting those of an unavailable coordinator. */
+  list(options: CallOptions = {}): Promise<readonly GroupSummary[]> {
+    return listGroups(this.#context, options.signal);
+  }
+
+  /** Members, assignments, recent rebalances and a pipeline's state. @throws {ClusterError} GROUP_ID_NOT_FOUND */
+  describe(groupId: string, options: CallOptions = {}): Promise<GroupDescription> {
+    return describeGroup(this.#context, groupId, options.signal);
+  }
+
+  /** Committed offsets, sorted by topic and partition. An unknown group has none. */
+  async offsets(
+    groupId: string,
+    options: CallOptions & { readonly topics?: readonly TopicRef[] | undefined } = {},
+  ): Promise<readonly GroupOffset[]> {
+    const offsets = await fetchOffsets(this.#context, groupId, options.signal);
+    return offsets.filter(({ topic }) => options.topics?.some((named) => topicName(named) === topic) ?? true);
+  }
+
+  /** @throws {ClusterError} GROUP_ID_NOT_FOUND */
+  lag(groupId: string, options: LagOptions = {}): Promise<GroupLag> {
+    return groupLag(this.#context, groupId, options);
+  }
+
+  /**
+   * Previews a seek, also of an active group.
+   * @throws {ClusterError} INVALID_CONFIG, GROUP_ID_NOT_FOUND, UNKNOWN_TOPIC_OR_PARTITION;
+   * OFFSET_OUT_OF_RANGE for an explicit offset past the end.
+   */
+  planSeek(
+    groupId: string,
+    to: SeekTarget | LogPlaceInput,
+    options: WithTopicRefs<SeekOptions> = {},
+  ): Promise<SeekPlan> {
+    const target = resolveLogPlace(to, this.#context.ports.clock.wallMs());
+    return planSeek(this.#context, groupId, target, withTopicNames(options));
+  }
+
+  /**
+   * Commits all offsets of a plan, or none.
+   * @throws {ClusterError} NON_EMPTY_GROUP; UNKNOWN_TOPIC_ID if a topic was deleted after planning.
+   */
+  async applySeek({ groupId, partitions }: SeekPlan, options: CallOptions = {}): Promise<void> {
+    // The epoch of the preceding record is unknown, and a wrong one would look like truncation.
+    const offsets = partitions.map(({ topicId, partition, offset, metadata }) => ({
+      id: { topicId, partition },
+      offset,
+      leaderEpoch: undefined,
+      metadata,
+    }));
+    const commit: CoordinatorCall<unknown> = (groups, signal) =>
+      groups.commitOffsets({ groupId, member: undefined, offsets }, signal);
+    await this.#context.coordinators.call(groupId, `seeking group ${groupId}`, commit, options);
+  }
+
+  /** `planSeek`, then `applySeek`. @returns the applied plan. */
+  async seek(
+    groupId: string,
+    to: SeekTarget | LogPlaceInput,
+    options: WithTopicRefs<SeekOptions> = {},
+  ): Promise<SeekPlan> {
+    const plan = await this.planSeek(groupId, to, options);
+    await this.applySeek(plan, options);
+    return plan;
+  }
+
+  /** Deletes a group and its offsets. @throws {ClusterError} GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP */
+  delete(groupId: string, options: CallOptions = {}): Promise<void> {
+    return this.#delete(
+      groupId,
+      `deleting group ${groupId}`,
+      (groups, signal) => groups.deleteGroup(groupId, signal),
+      options,
+    );
+  }
+
+  /** @throws {ClusterError} GROUP_ID_NOT_FOUND, GROUP_SUBSCRIBED_TO_TOPIC, UNKNOWN_TOPIC_OR_PARTITION */
+  async deleteOffsets(groupId: string, topics: readonly TopicRef[], options: CallOptions = {}): Promise<void> {
+    const described = await describeTopics(this.#context, topics.map(topicName<string>), "throw", options.signal);
+    const named = described.map(({ topicId, partitions }) => ({
+      topicId,
+      partitions: partitions.map(({ partition }) => partition),
+    }));
+    await this.#delete(
+      groupId,
+      `deleting offsets of group ${groupId}`,
+      (groups, signal) => groups.deleteOffsets(groupId, named, signal),
+      options,
+    );
+  }
+
+  /** Checks existence first: a retry after a lost response finds the group gone, which is success. */
+  async #delete(groupId: string, what: string, call: CoordinatorCall<void>, options: CallOptions): Promise<void> {
+    await this.describe(groupId, options);
+    await this.#context.coordinators.call(groupId, what, call, options).catch(ignoreMissingGroup);
+  }
+}

@@ -1,0 +1,51 @@
+// The notes of a group's lag that concern its progress: stalls, expiring offsets and deleted records.
+
+import { ClusterError } from "@varve/model";
+import { withDeadline } from "../../base/retries/deadline.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { keyOf, type PartitionRange } from "../../connection/routing/partition-ranges.ts";
+
+const lookupMsMax = 2_000;
+const namedPartitionsMax = 5;
+/** The findings that need the coordinator's history or settings. */
+const coordinatorKinds: readonly string[] = ["group-stalled", "group-offsets-expiring"];
+
+export function deletedRecordNotes(
+  partitions: readonly (PartitionRange & { readonly committed: number | undefined })[],
+): string[] {
+  const passed = partitions.filter(({ committed, start }) => committed !== undefined && committed < start);
+  if (passed.length === 0) return [];
+  const count = passed.reduce((sum, { committed, start }) => sum + start - committed!, 0);
+  const names = passed.slice(0, namedPartitionsMax).map((item) => `${keyOf(item)} from offset ${item.committed}`);
+  const list = `${names.join(", ")}${passed.length > names.length ? ", …" : ""}`;
+  return [
+    `${count} unread ${count === 1 ? "record was" : "records were"} deleted (${list}); the lag does not count deleted records`,
+  ];
+}
+
+/** The group's health warnings. Empty if the caller may not describe the cluster, or the lookup is slow. */
+export async function healthNotes(
+  { brokers, ports }: ClientContext,
+  groupId: string,
+  outer: AbortSignal | undefined,
+): Promise<string[]> {
+  const what = "describing cluster health";
+  try {
+    const { findings } = await withDeadline(
+      ports.clock,
+      lookupMsMax,
+      what,
+      AbortSignal.any([outer ?? brokers.signal]),
+      (signal) => brokers.lookUp(what, ({ admin }, within) => admin.describeHealth(within), signal),
+    );
+    return (findings ?? [])
+      .filter(
+        ({ kind, resources }) =>
+          coordinatorKinds.includes(kind) && resources.some(({ type, name }) => type === "group" && name === groupId),
+      )
+      .map((finding) => `${finding.what}; ${finding.next}`);
+  } catch (error) {
+    if (outer?.aborted || !(error instanceof ClusterError)) throw error;
+    return [];
+  }
+}

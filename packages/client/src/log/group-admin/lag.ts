@@ -1,0 +1,95 @@
+// Computes how far a group's committed offsets are behind the ends of its partitions.
+
+import type { GroupState } from "@varve/api";
+import type { Offset } from "@varve/model";
+import type { CallOptions } from "../../base/options/call-options.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import {
+  byPartition,
+  describeTopics,
+  keyOf,
+  type PartitionRange,
+  partitionsOf,
+  rangesOf,
+} from "../../connection/routing/partition-ranges.ts";
+import { type HeldPartition, heldPartitionNotes } from "../transaction-admin/held-partitions.ts";
+import { TransactionAdmin } from "../transaction-admin/transaction-admin.ts";
+import { deletedRecordNotes, healthNotes } from "./lag-notes.ts";
+import { describeGroup, fetchOffsets } from "./queries.ts";
+import { writeProblemNotes } from "./rebalance-notes.ts";
+
+export interface PartitionLag extends PartitionRange {
+  readonly committed: Offset | undefined;
+  /**
+   * Retained offsets at or after `committed`, or all of them without a commit. Never negative.
+   * Trailing markers do not count. With compaction or transactions it is an upper bound on the number
+   * of records.
+   */
+  readonly lag: number;
+  /** The current owner, if any. */
+  readonly memberId: string | undefined;
+}
+
+export interface GroupLag {
+  readonly groupId: string;
+  readonly state: GroupState;
+  /** The sum over `partitions`. */
+  readonly lag: number;
+  /** Every partition of the topics that the group is assigned or has offsets for. */
+  readonly partitions: readonly PartitionLag[];
+  /** The partitions with lag in which an open transaction holds back read-committed members. */
+  readonly held: readonly HeldPartition[];
+  /**
+   * Sentences on why the lag cannot shrink and on records that are or will be skipped, with advice.
+   * They contain text chosen by clients.
+   */
+  readonly notes: readonly string[];
+}
+
+export interface LagOptions extends CallOptions {
+  /**
+   * False skips the requests that look for open transactions and health warnings, and leaves `held`
+   * empty. Default true.
+   */
+  readonly findHeld?: boolean | undefined;
+}
+
+export async function groupLag(
+  context: ClientContext,
+  groupId: string,
+  { signal, findHeld = true }: LagOptions,
+): Promise<GroupLag> {
+  const [{ state, members, writeProblem }, offsets] = await Promise.all([
+    describeGroup(context, groupId, signal),
+    fetchOffsets(context, groupId, signal),
+  ]);
+  const owned = members.flatMap(({ memberId, assigned, revoking }) =>
+    [...assigned, ...revoking].flatMap(({ topicName, partitions }) =>
+      partitions.map((partition) => ({ topic: topicName, partition, memberId })),
+    ),
+  );
+  const names = [...offsets, ...owned].map(({ topic }) => topic).filter((topic) => topic !== "");
+  const ranges = await rangesOf(context, partitionsOf(await describeTopics(context, names, "skip", signal)), signal);
+  const commits = byPartition(offsets);
+  const owners = byPartition(owned);
+  const partitions = ranges.map((range) => {
+    const committed = commits.get(keyOf(range))?.offset;
+    const lag = Math.max(0, (range.recordsEnd ?? range.end) - Math.max(range.start, committed ?? 0));
+    return { ...range, committed, lag, memberId: owners.get(keyOf(range))?.memberId };
+  });
+  const behind = partitions.filter(({ lag }) => lag > 0);
+  const [held, warnings] =
+    findHeld && behind.length > 0
+      ? await Promise.all([
+          new TransactionAdmin(context).heldPartitions(behind, { signal }),
+          healthNotes(context, groupId, signal),
+        ])
+      : [[], []];
+  const notes = [
+    ...writeProblemNotes(writeProblem),
+    ...heldPartitionNotes(held),
+    ...warnings,
+    ...deletedRecordNotes(partitions),
+  ];
+  return { groupId, state, lag: partitions.reduce((sum, { lag }) => sum + lag, 0), partitions, held, notes };
+}

@@ -1,0 +1,72 @@
+// Reads group state from coordinators: the list of groups, one group, and its committed offsets.
+
+import type { GroupDescription, GroupSummary, TopicPartitions } from "@varve/api";
+import { ClusterError, type Offset, offsetsTopicName } from "@varve/model";
+import type { ClientContext } from "../../connection/client-context.ts";
+import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
+import { listShards, type ShardListing } from "../../connection/routing/list-shards.ts";
+
+/** A group's committed position in one partition. */
+export interface GroupOffset extends TopicPartition {
+  /** The next record to read. */
+  readonly offset: Offset;
+  /** Of the last record read, if known. */
+  readonly leaderEpoch: number | undefined;
+  readonly metadata: string;
+  readonly commitTimeMs: number;
+}
+
+export function describeGroup(
+  { coordinators }: ClientContext,
+  groupId: string,
+  signal: AbortSignal | undefined,
+): Promise<GroupDescription> {
+  return coordinators.call(
+    groupId,
+    `describing group ${groupId}`,
+    (groups, within) => groups.describeGroup(groupId, within),
+    { signal },
+  );
+}
+
+/** A rejection handler that turns a missing group into undefined. */
+export function ignoreMissingGroup(error: unknown): undefined {
+  if (!(error instanceof ClusterError && error.code === "GROUP_ID_NOT_FOUND")) throw error;
+}
+
+/** @param stableIn reads only these partitions, once no open transaction can change their offsets. */
+export async function fetchOffsets(
+  { coordinators }: ClientContext,
+  groupId: string,
+  signal: AbortSignal | undefined,
+  stableIn?: readonly TopicPartitions[],
+): Promise<readonly GroupOffset[]> {
+  const what = `fetching the offsets of group ${groupId}`;
+  const offsets = await coordinators.call(
+    groupId,
+    what,
+    (groups, within) => groups.fetchOffsets(groupId, stableIn, within),
+    { signal },
+  );
+  return offsets
+    .map(({ id, topicName, ...committed }) => ({ topic: topicName, partition: id.partition, ...committed }))
+    .sort((a, b) => compareText(a.topic, b.topic) || a.partition - b.partition);
+}
+
+const listing: ShardListing<GroupSummary> = {
+  what: "listing groups",
+  topic: offsetsTopicName,
+  idOf: ({ groupId }) => groupId,
+  async page(connection, partition, after, signal) {
+    const { groups, more } = await connection.groups.listGroups(partition, after, signal);
+    return { items: groups, more };
+  },
+};
+
+export function listGroups(context: ClientContext, signal: AbortSignal | undefined): Promise<readonly GroupSummary[]> {
+  return listShards(context, listing, signal);
+}
+
+function compareText(a: string, b: string): number {
+  return a < b ? -1 : Number(a > b);
+}

@@ -1,0 +1,173 @@
+// Resolves a seek target to one absolute offset per partition, without changing the group.
+
+import { ClusterError, commitOffsetsMax, type Offset } from "@varve/model";
+import type { ClientContext } from "../../connection/client-context.ts";
+import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
+import { listPositions } from "../../connection/routing/list-positions.ts";
+import {
+  byPartition,
+  describeTopics,
+  type IdentifiedPartition,
+  keyOf,
+  type PartitionRange,
+  partitionsOf,
+  rangesOf,
+} from "../../connection/routing/partition-ranges.ts";
+import { describeGroup, fetchOffsets, ignoreMissingGroup } from "./queries.ts";
+import { type SeekOffset, type SeekTarget, validateSeekTarget } from "./seek-target.ts";
+
+export interface SeekOptions {
+  /** Default: the topics that the group has offsets for, or those of `{ group }` or `{ offsets }`. */
+  readonly topics?: readonly string[] | undefined;
+  /** Only these partitions of each topic. */
+  readonly partitions?: readonly number[] | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface PartitionSeek extends PartitionRange {
+  /** The offset before the seek. */
+  readonly committed: Offset | undefined;
+  /** What the target resolves to. */
+  readonly requested: number;
+  /** What the seek commits: `requested`, clamped to `start` and `end`. */
+  readonly offset: Offset;
+  readonly metadata: string;
+}
+
+export interface SeekPlan {
+  readonly groupId: string;
+  /** Applying the plan creates the group. */
+  readonly isNewGroup: boolean;
+  /** The plan can only be applied while the group has no members. */
+  readonly memberCount: number;
+  readonly partitions: readonly PartitionSeek[];
+}
+
+export async function planSeek(
+  context: ClientContext,
+  groupId: string,
+  to: SeekTarget,
+  options: SeekOptions,
+): Promise<SeekPlan> {
+  const { signal } = options;
+  validateSeekTarget(to);
+  const [group, committed] = await Promise.all([
+    describeGroup(context, groupId, signal).catch(ignoreMissingGroup),
+    fetchOffsets(context, groupId, signal),
+  ]);
+  const listed = await listedOffsets(context, to, committed, signal);
+  const topics = options.topics ?? (listed ?? committed).map(({ topic }) => topic);
+  if (topics.length === 0 && listed === undefined) {
+    if (group === undefined)
+      throw new ClusterError("GROUP_ID_NOT_FOUND", `group ${groupId} does not exist; name a topic to create it`);
+    throw new ClusterError("INVALID_CONFIG", `no topic of group ${groupId} is selected; name the topics to seek`);
+  }
+  const selected = select(
+    partitionsOf(await describeTopics(context, topics, "throw", signal)),
+    listed,
+    options.partitions,
+  );
+  const ranges = await rangesOf(context, selected, signal);
+  const targets = byPartition(listed ?? (await positionOffsets(context, to, ranges, signal)));
+  const commits = byPartition(committed);
+  const partitions = ranges.map((range) => {
+    const { offset: requested, metadata = "" } = targets.get(keyOf(range))!;
+    const offset = Math.min(range.end, Math.max(range.start, requested)) as Offset;
+    // Metadata describes one position, so it does not follow a clamped offset.
+    return {
+      ...range,
+      committed: commits.get(keyOf(range))?.offset,
+      requested,
+      offset,
+      metadata: offset === requested ? metadata : "",
+    };
+  });
+  rejectPastEnd(to, partitions);
+  return { groupId, isNewGroup: group === undefined, memberCount: group?.members.length ?? 0, partitions };
+}
+
+/** The offsets of a target that names its own partitions; undefined for the other targets. */
+async function listedOffsets(
+  context: ClientContext,
+  to: SeekTarget,
+  committed: readonly SeekOffset[],
+  signal: AbortSignal | undefined,
+): Promise<readonly SeekOffset[] | undefined> {
+  if (typeof to === "string") return undefined;
+  if ("offsets" in to) return to.offsets;
+  if ("shift" in to) {
+    if (committed.length === 0)
+      throw new ClusterError("GROUP_ID_NOT_FOUND", "the group has no committed offsets to shift");
+    return committed.map(({ topic, partition, offset }) => ({ topic, partition, offset: offset + to.shift }));
+  }
+  if (!("group" in to)) return undefined;
+  const offsets = await fetchOffsets(context, to.group, signal);
+  if (offsets.length === 0)
+    throw new ClusterError("GROUP_ID_NOT_FOUND", `group ${to.group} has no committed offsets to copy`);
+  return offsets;
+}
+
+async function positionOffsets(
+  context: ClientContext,
+  to: SeekTarget,
+  ranges: readonly PartitionRange[],
+  signal: AbortSignal | undefined,
+): Promise<readonly SeekOffset[]> {
+  if (typeof to === "object" && "offset" in to) return ranges.map((range) => ({ ...range, offset: to.offset }));
+  if (typeof to === "object" && "timestamp" in to) {
+    // The ends were read before this search, so falling back to them skips no newer record.
+    const found = await listPositions(
+      context,
+      ranges.map((range) => ({ ...range, position: to })),
+      signal,
+    );
+    return ranges.map((range, at) => ({ ...range, offset: found[at]!.offset ?? range.end }));
+  }
+  return ranges.map((range) => ({ ...range, offset: to === "earliest" ? range.start : range.end }));
+}
+
+/** The partitions to move. @throws {ClusterError} if one does not exist, or a topic has none to move. */
+function select(
+  all: readonly IdentifiedPartition[],
+  listed: readonly TopicPartition[] | undefined,
+  numbers: readonly number[] | undefined,
+): readonly IdentifiedPartition[] {
+  const existing = byPartition(all);
+  const topics = new Set(all.map(({ topic }) => topic));
+  const available = byPartition(listed ?? all);
+  const wanted =
+    numbers === undefined
+      ? [...available.values()].filter(({ topic }) => topics.has(topic))
+      : [...topics].flatMap((topic) => numbers.map((partition) => ({ topic, partition })));
+  for (const item of wanted) {
+    if (!existing.has(keyOf(item)))
+      throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${item.topic} has no partition ${item.partition}`);
+    if (!available.has(keyOf(item)))
+      throw new ClusterError("INVALID_CONFIG", `the seek target has no offset for ${keyOf(item)}`);
+  }
+  const covered = new Set(wanted.map(({ topic }) => topic));
+  const uncovered = [...topics].find((topic) => !covered.has(topic));
+  if (uncovered !== undefined)
+    throw new ClusterError("INVALID_CONFIG", `the seek target has no offsets for topic ${uncovered}`);
+  if (wanted.length === 0 || wanted.length > commitOffsetsMax) {
+    throw new ClusterError("INVALID_CONFIG", `a seek moves 1 to ${commitOffsetsMax} partitions, not ${wanted.length}`);
+  }
+  const keys = byPartition(wanted);
+  return all.filter((item) => keys.has(keyOf(item)));
+}
+
+/**
+ * An explicit offset past the end is a typo or comes from another cluster, and clamping it would
+ * skip the whole backlog. One offset for all partitions only has to fit the longest.
+ */
+function rejectPastEnd(to: SeekTarget, partitions: readonly PartitionSeek[]): void {
+  const past = partitions.filter(({ requested, end }) => requested > end);
+  if (past.length === 0 || typeof to === "string") return;
+  if ("offsets" in to || ("offset" in to && past.length === partitions.length)) {
+    const { requested, start, end } = past[0]!;
+    throw new ClusterError(
+      "OFFSET_OUT_OF_RANGE",
+      `offset ${requested} is past the end of ${keyOf(past[0]!)} (start ${start}, end ${end})`,
+    );
+  }
+}

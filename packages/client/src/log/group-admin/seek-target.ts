@@ -1,0 +1,61 @@
+// What a group can be moved to, and the validation of a caller's target.
+
+import { ClusterError } from "@varve/model";
+import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
+import { keyOf } from "../../connection/routing/partition-ranges.ts";
+
+export interface SeekOffset extends TopicPartition {
+  /** The next record to read. */
+  readonly offset: number;
+  readonly metadata?: string | undefined;
+}
+
+export type SeekTarget =
+  | "earliest"
+  | "latest"
+  /** The same offset in every partition. */
+  | { readonly offset: number }
+  /** The first record at or after this time in milliseconds; the end if there is none. */
+  | { readonly timestamp: number }
+  /** Relative to each committed offset; negative goes back. */
+  | { readonly shift: number }
+  /** The committed offsets of another group. */
+  | { readonly group: string }
+  | { readonly offsets: readonly SeekOffset[] };
+
+/** @throws {ClusterError} INVALID_CONFIG */
+export function validateSeekTarget(to: SeekTarget): void {
+  if (to === "earliest" || to === "latest") return;
+  if (typeof to !== "object" || to === null || Object.keys(to).length !== 1) throw unknownTarget();
+  if ("offset" in to) validateOffset("the offset", to.offset);
+  else if ("timestamp" in to) validateInteger("the timestamp", to.timestamp);
+  else if ("shift" in to) validateInteger("the shift", to.shift);
+  else if ("offsets" in to && Array.isArray(to.offsets)) validateOffsets(to.offsets);
+  else if (!("group" in to && typeof to.group === "string")) throw unknownTarget();
+}
+
+function unknownTarget(): ClusterError {
+  const targets =
+    '"earliest", "latest", { offset }, { timestamp }, { agoMs }, text such as "-2h", { shift }, { group } or { offsets }';
+  return new ClusterError("INVALID_CONFIG", `a seek target is one of ${targets}`);
+}
+
+function validateOffsets(offsets: readonly SeekOffset[]): void {
+  const seen = new Set<string>();
+  for (const entry of offsets) {
+    const key = keyOf(entry);
+    validateOffset(`the offset of ${key}`, entry.offset);
+    if (seen.has(key)) throw new ClusterError("INVALID_CONFIG", `${key} is listed twice`);
+    seen.add(key);
+  }
+}
+
+function validateOffset(name: string, value: number): void {
+  validateInteger(name, value);
+  if (value < 0) throw new ClusterError("INVALID_CONFIG", `${name} cannot be negative: ${value}`);
+}
+
+function validateInteger(name: string, value: number): void {
+  if (!Number.isSafeInteger(value))
+    throw new ClusterError("INVALID_CONFIG", `${name} must be an integer, not the ${typeof value} ${value}`);
+}

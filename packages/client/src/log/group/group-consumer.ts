@@ -1,0 +1,197 @@
+// The public API of a group member that is read with `for await`.
+
+import { ClusterError, type LogPlaceInput, type Offset, offsetMetadataBytesMax, toOffset } from "@varve/model";
+import type { CallOptions } from "../../base/options/call-options.ts";
+import { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import { abandonable } from "../../base/retries/deadline.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
+import { findPartition } from "../consumer/assignments.ts";
+import { ConsumedBatch } from "../consumer/consumed-batch.ts";
+import { resolveSeek } from "../consumer/places.ts";
+import { byBatch, byRecord, type Granularity, GroupLoop } from "./group-loop.ts";
+import type { GroupConsumerOptions, Subscription } from "./group-options.ts";
+import { Member } from "./member.ts";
+
+/** A record or batch that is finished, or an explicit offset: that of the next record to read. */
+export type Committable =
+  | ConsumerRecord
+  | ConsumedBatch
+  | (TopicPartition & { readonly offset: number; readonly leaderEpoch?: number | undefined });
+
+export interface CommitOptions extends CallOptions {
+  /** Stored with each offset; at most 4,096 bytes. */
+  readonly metadata?: string | undefined;
+}
+
+export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable {
+  readonly #member: Member;
+  #hasLoop = false;
+
+  /** Made by `varve.consume`. */
+  constructor(context: ClientContext, topics: Subscription, options: GroupConsumerOptions, members: Set<Member>) {
+    this.#member = new Member(context, topics, options, members);
+  }
+
+  /**
+   * Resolves when the member has joined and knows where its first partitions start. It may have
+   * none yet, while other members are still giving them up.
+   */
+  ready(options: CallOptions = {}): Promise<void> {
+    return this.#member.ready(options.signal);
+  }
+
+  /**
+   * Record by record. Leaving the loop by `break`, `return` or an exception closes the consumer
+   * without committing the current record; `close` stops after it.
+   */
+  [Symbol.asyncIterator](): AsyncIterableIterator<ConsumerRecord, undefined> {
+    return this.#loop(byRecord);
+  }
+
+  /** Batch by batch, as fetched. A batch is finished as a whole. */
+  batches(): AsyncIterableIterator<ConsumedBatch, undefined> {
+    return this.#loop(byBatch);
+  }
+
+  /** Changes when the member rejoins after being fenced. */
+  get memberId(): string | undefined {
+    return this.#member.ownership?.session.identity.memberId;
+  }
+
+  get assignment(): readonly TopicPartition[] {
+    return this.#member.partitions.map(({ topic, partition }) => ({ topic, partition }));
+  }
+
+  /** Aborts when the partition, such as that of a record, is revoked or lost. */
+  signalOf(partition: TopicPartition): AbortSignal {
+    return this.#member.ownership?.get(partition)?.signal ?? AbortSignal.abort(notAssigned(partition));
+  }
+
+  /** The first unfinished record of an assigned partition; undefined until its start is known. */
+  position(partition: number | TopicPartition): Offset | undefined {
+    return findPartition(this.#member.partitions, partition).next;
+  }
+
+  /** Unfinished offsets of an assigned partition, as of the last fetch; undefined before the first. */
+  lag(partition: number | TopicPartition): number | undefined {
+    const { next, position } = findPartition(this.#member.partitions, partition);
+    if (next === undefined || position?.readableEnd === undefined) return undefined;
+    return Math.max(0, position.readableEnd - Math.max(next, position.logStart ?? 0));
+  }
+
+  /**
+   * Commits now and resolves on the coordinator's ack.
+   * @param what By default every record whose loop body has completed, so not the current one.
+   * @throws {ClusterError} STALE_MEMBER_EPOCH or UNKNOWN_MEMBER_ID if a partition is no longer
+   * assigned to this member; OFFSET_METADATA_TOO_LARGE.
+   */
+  async commit(
+    what?: Committable | readonly Committable[],
+    { metadata = "", signal }: CommitOptions = {},
+  ): Promise<void> {
+    signal?.throwIfAborted();
+    if (typeof metadata !== "string") throw new ClusterError("INVALID_REQUEST", "offset metadata must be a string");
+    if (new TextEncoder().encode(metadata).length > offsetMetadataBytesMax)
+      throw new ClusterError(
+        "OFFSET_METADATA_TOO_LARGE",
+        `offset metadata is limited to ${offsetMetadataBytesMax} bytes`,
+      );
+    const { ownership, options } = this.#member;
+    if (options.commit === "before")
+      throw new ClusterError("INVALID_REQUEST", 'commit() cannot be combined with commit: "before"');
+    ownership?.session.signal.throwIfAborted();
+    const commits = [what ?? this.#finished].flat().map((item) => {
+      const partition = ownership?.get(item);
+      if (partition === undefined) throw notAssigned(item);
+      return { partition, checkpoint: { offset: offsetToCommit(item), leaderEpoch: item.leaderEpoch, metadata } };
+    });
+    for (const { partition, checkpoint } of commits) partition.store(checkpoint);
+    if (ownership !== undefined)
+      await abandonable(ownership.committer.commit(commits.map(({ partition }) => partition)), signal);
+  }
+
+  /**
+   * Delivers nothing beyond the current batch, while the member keeps its partitions. Without
+   * arguments it pauses all partitions, including those assigned later.
+   */
+  pause(...partitions: readonly (number | TopicPartition)[]): void {
+    this.#setPaused(partitions, true);
+  }
+
+  /** Ignores partitions that were revoked meanwhile. */
+  resume(...partitions: readonly (number | TopicPartition)[]): void {
+    const isAssigned = (named: number | TopicPartition) =>
+      typeof named === "number"
+        ? this.#member.partitions.some(({ partition }) => partition === named)
+        : this.#member.ownership?.get(named) !== undefined;
+    const assigned = partitions.filter(isAssigned);
+    if (assigned.length > 0 || partitions.length === 0) this.#setPaused(assigned, false);
+  }
+
+  /** Continues an assigned partition at `place`, which is committed like any other progress. */
+  async seek(
+    partition: number | TopicPartition,
+    place: LogPlaceInput | number,
+    options: CallOptions = {},
+  ): Promise<void> {
+    const target = resolveSeek(this.#member.context, place);
+    const owned = findPartition(this.#member.partitions, partition);
+    await abandonable(this.#member.ownership!.seek(owned, target), options.signal);
+  }
+
+  /**
+   * Ends the loop after the current record; the consumer then commits and leaves the group. It
+   * returns at once, so the loop body may call it. Elsewhere, await the loop or `closed`.
+   */
+  close(): void {
+    this.#member.close();
+  }
+
+  /** Settles after the consumer has left the group. Rejects with the error that ended it. */
+  get closed(): Promise<void> {
+    return this.#member.closed;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    // The failure of a consumer that was already closing is reported by its loop.
+    const closed = this.#member.closing.aborted ? Promise.allSettled([this.closed]) : this.closed;
+    this.close();
+    await closed;
+  }
+
+  get #finished(): readonly Committable[] {
+    return this.#member.partitions.flatMap(({ topic, partition, next, leaderEpoch }) =>
+      next === undefined ? [] : [{ topic, partition, offset: next, leaderEpoch }],
+    );
+  }
+
+  #loop<Item extends ConsumerRecord | ConsumedBatch>(granularity: Granularity<Item>): GroupLoop<Item> {
+    if (this.#hasLoop)
+      throw new ClusterError("INVALID_REQUEST", "a group consumer can be iterated only once; call consume() again");
+    this.#hasLoop = true;
+    return new GroupLoop(this.#member, granularity);
+  }
+
+  #setPaused(named: readonly (number | TopicPartition)[], isPaused: boolean): void {
+    const { partitions, reader } = this.#member;
+    if (named.length === 0) this.#member.isPaused = isPaused;
+    for (const owned of named.length === 0
+      ? partitions
+      : named.map((partition) => findPartition(partitions, partition))) {
+      owned.isPaused = isPaused;
+      if (owned.position === undefined) continue;
+      if (isPaused) reader.pause(owned.position);
+      else reader.resume(owned.position);
+    }
+  }
+}
+
+function offsetToCommit(item: Committable): Offset {
+  if (item instanceof ConsumedBatch) return item.nextOffset;
+  return toOffset(item instanceof ConsumerRecord ? item.offset + 1 : item.offset);
+}
+
+function notAssigned({ topic, partition }: TopicPartition): ClusterError {
+  return new ClusterError("STALE_MEMBER_EPOCH", `${topic}-${partition} is not assigned to this consumer`);
+}

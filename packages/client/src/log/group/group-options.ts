@@ -1,0 +1,123 @@
+// Options of a group member, and their translation into the settings sent to the coordinator.
+
+import type { AssignorName, MemberSettings } from "@varve/api";
+import { ClusterError, type LogPlaceInput, type Offset, validateGroupId, validateTopicName } from "@varve/model";
+import type { groupBounds, Values } from "../../base/options/options.ts";
+import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
+import type { ConsumerOptions } from "../consumer/consumer-options.ts";
+
+/** Topic names, or a pattern that also matches topics created later. */
+export type Subscription = string | readonly string[] | RegExp;
+
+export interface MemberIdentity {
+  readonly memberId: string;
+  readonly memberEpoch: number;
+}
+
+/** What a commit stores for one partition. */
+export interface Checkpoint {
+  /** The next record to read. */
+  readonly offset: Offset;
+  /** Of the record before `offset`, if known. */
+  readonly leaderEpoch: number | undefined;
+  readonly metadata: string;
+}
+
+/** May return a promise, which the member awaits. An error closes the member. */
+export type RebalanceCallback = (partitions: readonly TopicPartition[], member: MemberIdentity) => unknown;
+
+/** The ranges of the numeric options are in `groupBounds` and `consumerBounds`. */
+export interface GroupOptions extends Omit<ConsumerOptions, "partitions"> {
+  readonly group: string;
+  /** Where to start in partitions without a committed offset. Default "latest". */
+  readonly from?: LogPlaceInput | undefined;
+  /** By default an offset that retention has passed resets to "earliest", and any other throws. */
+  readonly onOutOfRange?: ConsumerOptions["onOutOfRange"];
+  /** Aborts the handlers' signals and closes the member, which then throws the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+  readonly assignor?: AssignorName | undefined;
+  /** Makes the member static: a restart within the session timeout keeps its partitions. */
+  readonly instanceId?: string | undefined;
+  /** Names the member in `varve group desc`. */
+  readonly clientId?: string | undefined;
+  /** A member that sends no heartbeat for this long loses its partitions. Default 45,000. */
+  readonly sessionTimeoutMs?: number | undefined;
+  /**
+   * A dynamic member loses its partitions this long after its connection closes, unless it
+   * reconnects. Default 1,000.
+   */
+  readonly disconnectTimeoutMs?: number | undefined;
+  /** Time limit for one loop body, handler call or callback. Default 300,000. */
+  readonly processingTimeoutMs?: number | undefined;
+  /** Finished records are committed in the background after this delay. Default 1,000. */
+  readonly commitIntervalMs?: number | undefined;
+  /** How long closing waits for records in progress. Default 30,000. */
+  readonly closeTimeoutMs?: number | undefined;
+  /** Runs before the first record of newly assigned partitions. */
+  readonly onAssigned?: RebalanceCallback | undefined;
+  /** Runs after the partitions' last record and before their final commit, also when closing. */
+  readonly onRevoked?: RebalanceCallback | undefined;
+  /** Runs instead of `onRevoked` if the member was fenced. It can no longer commit. */
+  readonly onLost?: RebalanceCallback | undefined;
+  /** The coordinator has acked these offsets. */
+  readonly onCommitted?:
+    | ((offsets: readonly (TopicPartition & Checkpoint)[], member: MemberIdentity) => void)
+    | undefined;
+  /** The log does not hold offset `from`, and reading continues at `to`. */
+  readonly onReset?: ((reset: TopicPartition & { readonly from: Offset; readonly to: Offset }) => void) | undefined;
+}
+
+export interface GroupConsumerOptions extends GroupOptions {
+  /**
+   * - "after" (default): after the loop body completes. At least once.
+   * - "before": before delivery. At most once.
+   * - "manual": when the application calls `commit`.
+   */
+  readonly commit?: "after" | "before" | "manual" | undefined;
+}
+
+export type GroupTimeouts = Values<typeof groupBounds>;
+
+/** @throws {ClusterError} INVALID_CONFIG, INVALID_GROUP_ID, INVALID_TOPIC_EXCEPTION. */
+export function memberSettings(
+  topics: Subscription,
+  options: GroupConsumerOptions,
+  timeouts: GroupTimeouts,
+): MemberSettings {
+  const { group, assignor, instanceId, clientId = "varve" } = options;
+  if (typeof group !== "string")
+    throw new ClusterError("INVALID_CONFIG", "the group option must be the name of a consumer group");
+  validateGroupId(group);
+  checkChoice("assignor", assignor, ["uniform", "range"]);
+  checkChoice("commit", options.commit, ["after", "before", "manual"]);
+  checkChoice("onOutOfRange", options.onOutOfRange, ["throw", "earliest", "latest"]);
+  const isPattern = topics instanceof RegExp;
+  const topicNames = isPattern ? [] : [...new Set([topics].flat())];
+  if (topicNames.some((name) => typeof name !== "string") || (options as ConsumerOptions).partitions !== undefined)
+    throw new ClusterError("INVALID_CONFIG", "a group assigns partitions itself; give it topic names or one RegExp");
+  if (!isPattern && topicNames.length === 0)
+    throw new ClusterError("INVALID_CONFIG", "a group consumer needs at least one topic");
+  for (const name of topicNames) validateTopicName(name);
+  const { sessionTimeoutMs, disconnectTimeoutMs, processingTimeoutMs, closeTimeoutMs } = timeouts;
+  return {
+    topicNames,
+    // The coordinator matches whole names, but a JavaScript pattern matches anywhere in a name.
+    topicPattern: isPattern ? `${topics.ignoreCase ? "(?i)" : ""}.*(?:${topics.source}).*` : undefined,
+    assignor,
+    instanceId,
+    clientId,
+    sessionTimeoutMs,
+    // The member's own limits expire first, and leave time for its final commit.
+    rebalanceTimeoutMs: processingTimeoutMs + closeTimeoutMs + sessionTimeoutMs,
+    disconnectTimeoutMs: Math.min(disconnectTimeoutMs, sessionTimeoutMs),
+  };
+}
+
+/** @throws {ClusterError} INVALID_CONFIG if `value` is given and is none of `choices`. */
+export function checkChoice(name: string, value: string | undefined, choices: readonly string[]): void {
+  if (value === undefined || choices.includes(value)) return;
+  throw new ClusterError(
+    "INVALID_CONFIG",
+    `${name} is ${JSON.stringify(value)}; expected one of: ${choices.join(", ")}`,
+  );
+}

@@ -1,0 +1,261 @@
+// The lifetime of a group member: one session after another until it closes or fails. A group
+// consumer's loop and `run` both take their batches from here.
+
+import type { MemberSettings } from "@varve/api";
+import { ClusterError } from "@varve/model";
+import { Backoff, sleep, type Timer, turn } from "@varve/runtime";
+import { ProcessingTimeoutError } from "../../base/errors/errors.ts";
+import { groupBounds, withDefaults } from "../../base/options/options.ts";
+import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import { abandonable, withGrace } from "../../base/retries/deadline.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import type { ConsumedBatch } from "../consumer/consumed-batch.ts";
+import { retryIndefinitely } from "../consumer/locator.ts";
+import { PartitionReader } from "../consumer/partition-reader.ts";
+import { type Resolved, resolveRange } from "../consumer/places.ts";
+import type { GroupControl } from "../consumer/position-recovery.ts";
+import { type GroupConsumerOptions, type GroupTimeouts, memberSettings, type Subscription } from "./group-options.ts";
+import type { OwnedPartition } from "./owned-partition.ts";
+import { Ownership, type OwnershipHost } from "./ownership.ts";
+import { isFencing } from "./session.ts";
+
+/** How long a closing member tries to leave. Failing that, its closed connection removes it. */
+const leaveMs = 2_000;
+/** Delivery yields to the event loop this often, so synchronous handlers do not starve heartbeats. */
+const yieldIntervalMs = 10;
+/** How often a member with an `until` position checks whether it is done. */
+const endCheckMs = 50;
+
+export interface AssignedBatch {
+  readonly batch: ConsumedBatch;
+  readonly partition: OwnedPartition;
+}
+
+/** What a pipeline with state adds to its member. */
+export interface MemberExtension {
+  /** Further topics to read. `prepare` creates them, and `until` does not apply to them. */
+  readonly ownTopics: readonly string[];
+  /** If set, only the member that owns partition 0 of this own topic subscribes to the other topics, and so gets all their partitions. */
+  readonly lockTopic: string | undefined;
+  /** Topics that start at their oldest record, whatever `from` says. */
+  readonly wholeTopics: readonly string[];
+  /** The metadata to commit with the start of a partition in which the group has no offset. Called after `prepare`. */
+  startMetadata(): string;
+  /** Whether the member has reached `until`, and no work remains. */
+  hasReachedEnd(): Promise<boolean>;
+}
+
+export class Member implements OwnershipHost {
+  readonly context: ClientContext;
+  readonly options: Resolved<GroupConsumerOptions>;
+  readonly settings: MemberSettings;
+  readonly timeouts: GroupTimeouts;
+  readonly reader: PartitionReader;
+  readonly extension: MemberExtension | undefined;
+  /** Settles after the member has left. Rejects with its first failure. */
+  readonly closed: Promise<void>;
+  /** Of the current session. */
+  ownership: Ownership | undefined;
+  isPaused = false;
+  /** Monotonic. From then on, `yield` must be awaited before the next record is delivered. */
+  yieldAtMs = 0;
+  readonly #allTopics: readonly string[];
+  readonly #closing = new AbortController();
+  readonly #abandoned = new AbortController();
+  readonly #ready = Promise.withResolvers<void>();
+  #failure: { readonly error: unknown } | undefined;
+  #yielding: Promise<void> | undefined;
+  #closeTimer: Timer | undefined;
+
+  /**
+   * @param members The client's open members. This one is among them until it has closed.
+   * @param prepare Runs before the member joins, and again after a transient error.
+   * @throws {ClusterError} For invalid options.
+   */
+  constructor(
+    context: ClientContext,
+    topics: Subscription,
+    options: GroupConsumerOptions,
+    members: Set<Member>,
+    prepare?: (signal: AbortSignal) => Promise<void>,
+    extension?: MemberExtension,
+  ) {
+    this.context = context;
+    this.extension = extension;
+    this.options = resolveRange(context, options);
+    this.timeouts = withDefaults(groupBounds, options);
+    const settings = memberSettings(topics, options, this.timeouts);
+    this.#allTopics = [...settings.topicNames, ...(extension?.ownTopics ?? [])];
+    this.settings = { ...settings, topicNames: extension?.lockTopic ? extension.ownTopics : this.#allTopics };
+    const control: GroupControl = {
+      groupId: options.group,
+      reset: ({ topic, partition, fetchFrom: from }, to) => {
+        if (options.onReset !== undefined)
+          return void this.notify(() => options.onReset?.({ topic, partition, from, to }));
+        if (to <= from) return;
+        const what = `group ${options.group} skips ${to - from} unread record${to - from === 1 ? "" : "s"} of ${topic}-${partition}`;
+        context.warn(
+          `${what}: offset ${from} was deleted, so it continues at ${to}; raise the topic's retention, or pass onReset`,
+          { event: "records.skipped", group: options.group, topic, partition, from, to },
+        );
+      },
+    };
+    this.reader = new PartitionReader(context, control, { ...this.options, signal: undefined }, () => {});
+    members.add(this);
+    this.closed = this.#run(settings.topicNames, prepare).finally(() => members.delete(this));
+    this.closed.then(this.#ready.resolve, this.#ready.reject);
+    this.#ready.promise.catch(() => {});
+    context.log.follow("consumer", options.group, this.#ready.promise, this.closed);
+  }
+
+  get closing(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  get abandoned(): AbortSignal {
+    return this.#abandoned.signal;
+  }
+
+  get partitions(): readonly OwnedPartition[] {
+    return this.ownership?.partitions ?? [];
+  }
+
+  ready(signal: AbortSignal | undefined): Promise<void> {
+    return abandonable(this.#ready.promise, signal);
+  }
+
+  assignmentStarted(): void {
+    const topic = this.extension?.lockTopic;
+    if (topic !== undefined) {
+      const hasLock = this.ownership!.get({ topic, partition: 0 })?.state === "active";
+      this.ownership!.session.subscribe(hasLock ? this.#allTopics : this.settings.topicNames);
+      // A further assignment brings the other topics.
+      if (hasLock && !this.partitions.some((one) => one.topic !== topic && one.position !== undefined)) return;
+    }
+    this.#ready.resolve();
+  }
+
+  /** The next fetched batch, or undefined once the member is closing or `signal` has aborted. */
+  async take(signal?: AbortSignal): Promise<AssignedBatch | undefined> {
+    try {
+      for (;;) {
+        const batch = await this.reader.take(undefined, signal);
+        if (batch === undefined) return undefined;
+        this.context.tracing.refresh();
+        const partition = this.ownership?.get(batch);
+        if (partition?.state === "active") return { batch, partition };
+      }
+    } catch (error) {
+      if (error !== signal?.reason) this.fail(error);
+      return undefined;
+    }
+  }
+
+  /** Concurrent callers share one turn of the event loop, and must check `yieldAtMs` again. */
+  yield(): Promise<void> {
+    const { clock } = this.context.ports;
+    this.#yielding ??= turn(clock).then(() => {
+      this.#yielding = undefined;
+      // After a pause of the whole process, the session's timer may not have fired yet.
+      this.ownership?.session.checkExpiry();
+      this.yieldAtMs = clock.monotonicMs() + yieldIntervalMs;
+    });
+    return this.#yielding;
+  }
+
+  /** Runs a callback of the application, in the trace of `record` or else in none. */
+  async notify(callback: () => unknown, record?: ConsumerRecord): Promise<void> {
+    try {
+      await this.context.tracing.within(record, callback);
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  /** Stops delivery. The member then waits for work in progress, commits and leaves. */
+  close(): void {
+    if (this.closing.aborted) return;
+    const reason = new DOMException("the consumer is closed", "AbortError");
+    this.#closing.abort(reason);
+    this.#closeTimer = this.context.ports.clock.setTimer(this.timeouts.closeTimeoutMs, () =>
+      this.#abandoned.abort(reason),
+    );
+    void this.ownership?.stop();
+    this.reader.close();
+  }
+
+  /** As `close`, but aborts the handlers' signals, and `closed` rejects. */
+  fail(error: unknown): void {
+    this.#failure ??= { error };
+    this.close();
+    for (const partition of this.partitions) partition.abort(error);
+  }
+
+  /** As `fail`, without waiting for work in progress. */
+  abandon(error: unknown): void {
+    this.fail(error);
+    this.#abandoned.abort(error);
+  }
+
+  async #run(topics: readonly string[], prepare: ((signal: AbortSignal) => Promise<void>) | undefined): Promise<void> {
+    const { context, closing } = this;
+    const { signal } = this.options;
+    const backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
+    const abort = () => this.fail(signal?.reason);
+    signal?.addEventListener("abort", abort, { once: true });
+    try {
+      signal?.throwIfAborted();
+      // The coordinator accepts unknown topics, so a mistyped name would wait silently forever.
+      await Promise.all(
+        topics.map((name) =>
+          retryIndefinitely(context, backoff, closing, () => context.metadata.resolve(name, closing)),
+        ),
+      );
+      if (prepare) await retryIndefinitely(context, backoff, closing, () => prepare(closing).then(() => true));
+      while (!closing.aborted) {
+        await this.#runSession();
+        await sleep(context.ports.clock, backoff.delayMs(1), closing);
+      }
+    } catch (error) {
+      if (!closing.aborted) this.fail(error);
+    }
+    signal?.removeEventListener("abort", abort);
+    this.#closeTimer?.cancel();
+    if (this.#failure !== undefined) throw this.#failure.error;
+  }
+
+  async #runSession(): Promise<void> {
+    const ownership = new Ownership(this);
+    const { session } = ownership;
+    this.ownership = ownership;
+    const ended = AbortSignal.any([this.closing, session.signal]);
+    try {
+      await abandonable(this.#untilEnd(ownership, ended), ended);
+      this.close();
+    } catch (error) {
+      if (!this.closing.aborted && !isFencing(error)) this.fail(error);
+    }
+    await ownership.stop();
+    const isStuck = this.#failure?.error instanceof ProcessingTimeoutError;
+    const reason = isStuck ? "processingTimeoutMs exceeded" : this.#leaveReason;
+    try {
+      await withGrace(this.context.ports.clock, this.closing, leaveMs, "leaving", (signal) =>
+        session.leave(reason, !isStuck, signal),
+      );
+    } catch (error) {
+      if (!(error instanceof ClusterError)) throw error;
+    }
+  }
+
+  get #leaveReason(): string {
+    if (!this.closing.aborted) return "the session expired";
+    return this.#failure === undefined || this.options.signal?.aborted ? "the consumer closed" : "the consumer failed";
+  }
+
+  /** Resolves when the member has reached its `until` position; never, if it has none. */
+  async #untilEnd(ownership: Ownership, signal: AbortSignal): Promise<void> {
+    if (this.options.until === "never") return new Promise(() => {});
+    while (!(await (this.extension ?? ownership).hasReachedEnd()))
+      await sleep(this.context.ports.clock, endCheckMs, signal);
+  }
+}

@@ -1,0 +1,264 @@
+// Reconciles the partitions of one session with its assignment. A revoked partition is drained and
+// committed before a heartbeat acks the revocation; the other partitions keep flowing meanwhile.
+
+import type { AssignedTopic, MemberSettings } from "@varve/api";
+import { ClusterError, type Offset, type PartitionId, partitionKey } from "@varve/model";
+import { ProcessingTimeoutError } from "../../base/errors/errors.ts";
+import { abandonable, withDeadline, withGrace } from "../../base/retries/deadline.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
+import type { Place } from "../consumer/locator.ts";
+import type { PartitionReader } from "../consumer/partition-reader.ts";
+import type { Resolved } from "../consumer/places.ts";
+import { Committer } from "./committer.ts";
+import type { GroupConsumerOptions, GroupTimeouts } from "./group-options.ts";
+import { OwnedPartition, toTopicPartitions } from "./owned-partition.ts";
+import { Session } from "./session.ts";
+import { findStartPositions } from "./start-positions.ts";
+
+/** How long a revocation waits for a start position to be committed. */
+const startGraceMs = 2_000;
+const changes = { onAssigned: "assigned", onRevoked: "revoked", onLost: "lost" } as const;
+/** How long a closing member retries its final commit. Outlasts a coordinator failover. */
+const finalCommitMs = 10_000;
+
+/** What outlives a session. */
+export interface OwnershipHost {
+  readonly context: ClientContext;
+  readonly options: Resolved<GroupConsumerOptions>;
+  readonly settings: MemberSettings;
+  readonly timeouts: GroupTimeouts;
+  readonly reader: PartitionReader;
+  readonly extension:
+    | { readonly ownTopics: readonly string[]; readonly wholeTopics: readonly string[]; startMetadata(): string }
+    | undefined;
+  /** Whether newly assigned partitions start paused. */
+  readonly isPaused: boolean;
+  readonly closing: AbortSignal;
+  /** Aborts when work in progress is no longer awaited. */
+  readonly abandoned: AbortSignal;
+  /** Every assigned partition knows its start position. */
+  assignmentStarted(): void;
+  /** Runs an application callback. An error closes the member. */
+  notify(callback: () => unknown): Promise<void>;
+  fail(error: unknown): void;
+  abandon(error: unknown): void;
+}
+
+export class Ownership {
+  readonly session: Session;
+  readonly committer: Committer;
+  readonly #host: OwnershipHost;
+  /** By `partitionKey`, as is `#target`. */
+  readonly #held = new Map<string, OwnedPartition>();
+  #target = new Map<string, { readonly id: PartitionId; readonly topic: AssignedTopic }>();
+  readonly #byName = new Map<string, OwnedPartition>();
+  /** Passed to `onAssigned`, but not yet to `onRevoked` or `onLost`. */
+  readonly #announced = new Set<OwnedPartition>();
+  readonly #releases = new Set<Promise<void>>();
+  #isStopped = false;
+
+  /** Joins the group. */
+  constructor(host: OwnershipHost) {
+    const { context, options, settings, timeouts } = host;
+    this.#host = host;
+    this.session = new Session(context, options.group, settings, {
+      owned: () => toTopicPartitions([...this.#held.values(), ...this.#target.values()].map(({ id }) => id)),
+      assigned: (topics) => this.#assigned(topics),
+    });
+    this.committer = new Committer(context.ports.clock, this.session, timeouts.commitIntervalMs, (offsets, member) => {
+      void host.notify(() => options.onCommitted?.(offsets, member));
+    });
+    this.session.signal.addEventListener("abort", () => this.#lost(), { once: true });
+    this.session.heartbeat();
+  }
+
+  /** The partitions that may still be committed. */
+  get partitions(): readonly OwnedPartition[] {
+    return [...this.#byName.values()];
+  }
+
+  get({ topic, partition }: TopicPartition): OwnedPartition | undefined {
+    return this.#byName.get(`${topic}-${partition}`);
+  }
+
+  /** Stops delivery at once. Resolves when every partition is drained and committed. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#release(this.#active);
+    while (this.#releases.size > 0) await Promise.all(this.#releases);
+  }
+
+  async seek(partition: OwnedPartition, place: Place): Promise<void> {
+    const { position } = partition;
+    if (position === undefined) {
+      partition.pendingSeek = place;
+      return;
+    }
+    const seekCount = ++partition.seekCount;
+    if (partition.state !== "active") return;
+    const seeking = this.#host.reader.seek(position, place);
+    // A seek to an offset takes effect at once, also if the caller does not await it.
+    if (position.state === "locating") await seeking;
+    if (partition.state !== "active" || partition.seekCount !== seekCount) return;
+    partition.advance(position.next, undefined);
+    if (this.#host.options.commit !== "manual") partition.storeProgress();
+  }
+
+  /** Whether every partition, including those still on their way here, has reached `until`. */
+  async hasReachedEnd(): Promise<boolean> {
+    const { groupId, identity } = this.session;
+    const isAtEnd = () => this.partitions.every((partition) => partition.isAtEnd);
+    if (identity.memberEpoch <= 0 || !isAtEnd()) return false;
+    const { members } = await this.session.call("describing the group", (groups, signal) =>
+      groups.describeGroup(groupId, signal),
+    );
+    const target = members.find(({ memberId }) => memberId === identity.memberId)?.target;
+    const isHeld = ({ topicId, partitions }: AssignedTopic) =>
+      partitions.every((partition) => this.#held.has(partitionKey({ topicId, partition })));
+    return target?.every(isHeld) === true && isAtEnd();
+  }
+
+  get #active(): readonly OwnedPartition[] {
+    return [...this.#held.values()].filter(({ state }) => state === "active");
+  }
+
+  #assigned(topics: readonly AssignedTopic[]): void {
+    this.#target = new Map();
+    for (const topic of topics.filter(({ topicName }) => topicName !== "")) {
+      for (const partition of topic.partitions) {
+        const id = { topicId: topic.topicId, partition };
+        this.#target.set(partitionKey(id), { id, topic });
+      }
+    }
+    const revoked = this.#active.filter(({ id }) => !this.#target.has(partitionKey(id)));
+    this.#release(revoked);
+    for (const partition of revoked) partition.abort(new DOMException(`${partition.name} was revoked`, "AbortError"));
+    this.#acquire();
+    void Promise.all(this.partitions.map(({ started }) => started)).then(() => {
+      if (!this.#isStopped) this.#host.assignmentStarted();
+    });
+  }
+
+  #acquire(): void {
+    if (this.#isStopped) return;
+    const added: OwnedPartition[] = [];
+    for (const [key, { id, topic }] of this.#target) {
+      // A partition of a recreated topic waits until its namesake is released.
+      if (this.#held.has(key) || this.get({ topic: topic.topicName, partition: id.partition })) continue;
+      const isWhole =
+        id.partition >= topic.firstAddedPartition ||
+        this.#host.extension?.wholeTopics.includes(topic.topicName) === true;
+      const partition = new OwnedPartition(id, topic.topicName, isWhole, (owned) => this.committer.queue(owned));
+      partition.isPaused = this.#host.isPaused;
+      partition.beginWork();
+      this.#held.set(key, partition);
+      this.#byName.set(partition.name, partition);
+      this.#announced.add(partition);
+      added.push(partition);
+    }
+    if (added.length === 0) return;
+    const started = this.#start(added).catch((error: unknown) => {
+      if (!this.session.signal.aborted) this.#host.fail(error);
+    });
+    for (const partition of added) partition.started = started;
+  }
+
+  async #start(partitions: readonly OwnedPartition[]): Promise<void> {
+    const { context, options } = this.#host;
+    await this.#callBack("onAssigned", partitions);
+    for (const partition of partitions) partition.endWork();
+    const located = (partition: OwnedPartition, end: Offset | undefined) =>
+      this.#read(partition, this.#host.extension?.ownTopics.includes(partition.topic) ? undefined : end);
+    const metadata = this.#host.extension?.startMetadata() ?? "";
+    await findStartPositions(
+      { context, options, session: this.session, committer: this.committer, metadata, located },
+      partitions,
+    );
+  }
+
+  #read(partition: OwnedPartition, end: Offset | undefined): void {
+    if (partition.state !== "active") return;
+    const { reader } = this.#host;
+    const { id, topic, next, leaderEpoch, pendingSeek } = partition;
+    partition.position = reader.add({ ...id, topic, offset: next!, leaderEpoch, end });
+    if (partition.isPaused) reader.pause(partition.position);
+    if (pendingSeek === undefined) return;
+    this.seek(partition, pendingSeek).catch((error: unknown) => {
+      if (partition.state === "active") this.#host.fail(error);
+    });
+  }
+
+  #release(partitions: readonly OwnedPartition[]): void {
+    if (partitions.length === 0) return;
+    for (const partition of partitions) {
+      partition.state = "draining";
+      if (partition.position !== undefined) this.#host.reader.remove(partition.position);
+    }
+    this.#track(this.#drainAndCommit(partitions));
+  }
+
+  async #drainAndCommit(partitions: readonly OwnedPartition[]): Promise<void> {
+    const { abandoned, closing, context, options } = this.#host;
+    const { clock } = context.ports;
+    await abandonable(Promise.all(partitions.map((partition) => partition.idle())), abandoned).catch(() => {});
+    // Members that start together must not move "latest" forward by passing partitions around.
+    const started = Promise.all(
+      partitions.filter(({ next }) => next === undefined).map((partition) => partition.started),
+    );
+    await withDeadline(clock, startGraceMs, "starting", abandoned, (signal) => abandonable(started, signal)).catch(
+      () => {},
+    );
+    await this.#callBack(
+      "onRevoked",
+      partitions.filter((partition) => this.#announced.delete(partition)),
+    );
+    for (const partition of partitions) {
+      // Hands back the records that were committed ahead but not delivered.
+      if (options.commit === "before") partition.storeProgress();
+      partition.state = "released";
+      partition.abort(new ClusterError("INVALID_REQUEST", `${partition.name} is no longer assigned to this consumer`));
+      this.#byName.delete(partition.name);
+    }
+    try {
+      await withGrace(clock, closing, finalCommitMs, `the final commit of group ${options.group}`, () =>
+        this.committer.flush(),
+      );
+    } catch (error) {
+      if (closing.aborted) this.#host.fail(error);
+    }
+    for (const { id } of partitions) this.#held.delete(partitionKey(id));
+    this.#acquire();
+    if (!this.#isStopped) this.session.heartbeat();
+  }
+
+  #lost(): void {
+    void this.stop();
+    const lost = [...this.#announced];
+    this.#announced.clear();
+    for (const partition of this.#held.values()) partition.abort(this.session.signal.reason);
+    this.#track(this.#callBack("onLost", lost));
+  }
+
+  #track(release: Promise<void>): void {
+    this.#releases.add(release);
+    void release.finally(() => this.#releases.delete(release));
+  }
+
+  async #callBack(name: "onAssigned" | "onRevoked" | "onLost", partitions: readonly OwnedPartition[]): Promise<void> {
+    const host = this.#host;
+    const callback = host.options[name];
+    host.context.log.partitions(changes[name], host.options.group, partitions);
+    if (callback === undefined || partitions.length === 0) return;
+    const { processingTimeoutMs } = host.timeouts;
+    const timer = host.context.ports.clock.setTimer(processingTimeoutMs, () =>
+      host.abandon(new ProcessingTimeoutError(name, processingTimeoutMs)),
+    );
+    const named = partitions.map(({ topic, partition }) => ({ topic, partition }));
+    await abandonable(
+      host.notify(() => callback(named, this.session.identity)),
+      host.abandoned,
+    ).catch(() => {});
+    timer.cancel();
+  }
+}

@@ -1,0 +1,268 @@
+// One membership under one member id: joins, keeps a long-poll heartbeat outstanding, and fences
+// itself when no heartbeat has succeeded for a session timeout (KIP-848).
+
+import {
+  type AssignedTopic,
+  type GroupApi,
+  type GroupHeartbeatRequest,
+  type GroupHeartbeatResponse,
+  joinEpoch,
+  leaveEpoch,
+  type MemberSettings,
+  type PartitionRestore,
+  staticLeaveEpoch,
+  type TopicPartitions,
+} from "@varve/api";
+import { ClusterError, type ErrorCode, uuidToText } from "@varve/model";
+import { Backoff, type Timer } from "@varve/runtime";
+import { Alarm } from "../../base/retries/alarm.ts";
+import type { Wait } from "../../base/retries/wait-warnings.ts";
+import { isTransient } from "../../connection/brokers/brokers.ts";
+import type { HeartbeatLease } from "../../connection/brokers/heartbeat-connections.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { retryIndefinitely } from "../consumer/locator.ts";
+import type { MemberIdentity } from "./group-options.ts";
+
+/** A heartbeat response this late suggests a stalled coordinator. */
+const overdueMsMax = 2_000;
+/** The longest wait of a heartbeat while it reports a restore, so that the progress stays current. */
+const restoringWaitMsMax = 1_000;
+const fencingCodes: ReadonlySet<ErrorCode> = new Set([
+  "UNKNOWN_MEMBER_ID",
+  "FENCED_MEMBER_EPOCH",
+  "STALE_MEMBER_EPOCH",
+]);
+
+export interface SessionOwner {
+  /** Every partition that the member may still process or commit. */
+  owned(): readonly TopicPartitions[];
+  assigned(topics: readonly AssignedTopic[]): void;
+}
+
+/** Whether a session that ended with `error` should be followed by a new one. */
+export function isFencing(error: unknown): boolean {
+  return error instanceof ClusterError && fencingCodes.has(error.code);
+}
+
+export class Session {
+  readonly groupId: string;
+  readonly backoff: Backoff;
+  readonly #context: ClientContext;
+  readonly #settings: MemberSettings;
+  readonly #owner: SessionOwner;
+  readonly #memberId: string;
+  readonly #ended = new AbortController();
+  readonly #expiry: Alarm;
+  readonly #heartbeatWait: Wait;
+  readonly #restores = new Set<() => PartitionRestore>();
+  /** The settings with a changed subscription. Every heartbeat repeats them, since any one may be lost. */
+  #changedSettings: MemberSettings | undefined;
+  #memberEpoch = joinEpoch;
+  #assignmentVersion = 0;
+  /** Monotonic. Counts from when a heartbeat was sent, so it is never later than the coordinator's. */
+  #expiresMs: number | undefined;
+  /** Numbers the heartbeats. Only the latest one schedules its successor. */
+  #sequence = 0;
+  #failures = 0;
+  /** How long past its wait the last response came. */
+  #lateMs = 0;
+  #lastSentMs = 0;
+  #unreleasedSinceMs: number | undefined;
+  #timer: Timer | undefined;
+  #lease: HeartbeatLease | undefined;
+  /** Of the last successful heartbeat. Stays open until the coordinator has seen its replacement. */
+  #provenLease: HeartbeatLease | undefined;
+
+  constructor(context: ClientContext, groupId: string, settings: MemberSettings, owner: SessionOwner) {
+    const { clock, entropy } = context.ports;
+    this.groupId = groupId;
+    this.backoff = new Backoff(
+      entropy,
+      context.retryBackoffMs,
+      Math.min(context.retryBackoffMsMax, settings.sessionTimeoutMs / 10),
+    );
+    this.#context = context;
+    this.#settings = settings;
+    this.#owner = owner;
+    this.#memberId = uuidToText(entropy.bytes(16));
+    this.#expiry = new Alarm(clock, () => this.checkExpiry());
+    this.#heartbeatWait = this.#newWait();
+  }
+
+  /** Aborts, with the cause, when the session ends. */
+  get signal(): AbortSignal {
+    return this.#ended.signal;
+  }
+
+  get identity(): MemberIdentity {
+    return { memberId: this.#memberId, memberEpoch: this.#memberEpoch };
+  }
+
+  /** Sends a heartbeat now, which supersedes the outstanding one. The first one joins the group. */
+  heartbeat(): void {
+    if (this.signal.aborted) return;
+    this.#timer?.cancel();
+    const sequence = ++this.#sequence;
+    this.#send(sequence).catch((error: unknown) => {
+      if (sequence === this.#sequence) this.#failed(error);
+    });
+  }
+
+  /** Adds a restore's progress to every heartbeat, until the returned function is called. */
+  reportRestore(progress: () => PartitionRestore): () => void {
+    this.#restores.add(progress);
+    // Only the first ends the long poll: superseding heartbeats again and again would hide a stalled coordinator.
+    if (this.#restores.size === 1 && this.#failures === 0) this.heartbeat();
+    return () => this.#restores.delete(progress);
+  }
+
+  /** Replaces the topics of a member that has joined. */
+  subscribe(topicNames: readonly string[]): void {
+    if (topicNames.join() === (this.#changedSettings ?? this.#settings).topicNames.join()) return;
+    this.#changedSettings = { ...this.#settings, topicNames };
+    this.heartbeat();
+  }
+
+  checkExpiry(): void {
+    if (this.#expiresMs === undefined || this.signal.aborted) return;
+    if (this.#context.ports.clock.monotonicMs() < this.#expiresMs) return this.#expiry.at(this.#expiresMs);
+    this.end(
+      new ClusterError(
+        "UNKNOWN_MEMBER_ID",
+        `group ${this.groupId}: no heartbeat succeeded for ${this.#settings.sessionTimeoutMs} ms`,
+      ),
+    );
+  }
+
+  /** Calls the coordinator, and retries until the call succeeds or `signal` aborts. */
+  call<T extends object>(
+    what: string,
+    work: (groups: GroupApi, signal: AbortSignal) => Promise<T>,
+    signal: AbortSignal = this.signal,
+  ): Promise<T> {
+    const wait = this.#newWait();
+    return retryIndefinitely(this.#context, this.backoff, signal, () =>
+      this.#context.coordinators.call(this.groupId, what, work, { signal, wait }),
+    );
+  }
+
+  /** Stops heartbeats. `leave` must follow. */
+  end(reason: unknown): void {
+    this.#sequence += 1;
+    this.#timer?.cancel();
+    this.#expiry.cancel();
+    this.#ended.abort(reason);
+  }
+
+  /**
+   * Tells the coordinator that the member is gone. An expired session leaves too: a newly elected
+   * coordinator would otherwise reserve its partitions for another session timeout.
+   * @param mayReturn A static member keeps its partitions until its session times out.
+   */
+  async leave(reason: string, mayReturn: boolean, signal: AbortSignal): Promise<void> {
+    this.end(new ClusterError("INVALID_REQUEST", `the consumer has left group ${this.groupId}`));
+    if (this.#lease === undefined) return;
+    const memberEpoch = mayReturn && this.#settings.instanceId !== undefined ? staticLeaveEpoch : leaveEpoch;
+    const request = { ...this.#request(0), memberEpoch, settings: undefined, owned: undefined, reason };
+    try {
+      await this.call("leaving the group", (groups, within) => groups.heartbeat(request, within), signal);
+    } finally {
+      this.#lease.release();
+      this.#provenLease?.release();
+    }
+  }
+
+  #newWait(): Wait {
+    return this.#context.waits.track(`a member of group ${this.groupId} is waiting for its coordinator`);
+  }
+
+  #request(waitMs: number): GroupHeartbeatRequest {
+    return {
+      groupId: this.groupId,
+      ...this.identity,
+      assignmentVersion: this.#assignmentVersion,
+      settings: this.#memberEpoch === joinEpoch ? this.#settings : this.#changedSettings,
+      owned: this.#owner.owned(),
+      waitMs,
+      reason: undefined,
+      ...(this.#restores.size > 0 && { restores: Array.from(this.#restores, (progress) => progress()) }),
+    };
+  }
+
+  async #send(sequence: number): Promise<void> {
+    const { brokers, coordinators, ports } = this.#context;
+    const { sessionTimeoutMs } = this.#settings;
+    const address = await coordinators.find(this.groupId, this.signal);
+    if (sequence !== this.#sequence) return;
+    if (address !== this.#lease?.connection.address) this.#unreleasedSinceMs = undefined;
+    const lease = brokers.heartbeatConnections.acquire(address);
+    if (this.#lease !== this.#provenLease) this.#lease?.release();
+    this.#lease = lease;
+    const sentMs = ports.clock.monotonicMs();
+    this.#lastSentMs = sentMs;
+    // Keep a third of the session in reserve to find a new coordinator if this one stalls.
+    const spareMs = this.#failures > 0 ? 0 : (this.#expiresMs ?? sentMs) - sentMs - sessionTimeoutMs / 3;
+    const waitMsMax = this.#restores.size > 0 ? restoringWaitMsMax : Number.POSITIVE_INFINITY;
+    const waitMs = Math.floor(Math.max(0, Math.min(spareMs, sessionTimeoutMs / 3, waitMsMax)));
+    const overdueMs = Math.min(overdueMsMax, sessionTimeoutMs / 8) * Math.min(this.#failures + 1, 4);
+    const overdue = ports.clock.setTimer(waitMs + overdueMs + this.#lateMs, () =>
+      this.#failed(new ClusterError("REQUEST_TIMED_OUT", "the heartbeat is overdue")),
+    );
+    // A retry may reach a hung coordinator just before it is replaced, and outlast the session there.
+    const moved = this.#failures > 0 ? coordinators.watch(this.groupId, address, () => this.heartbeat()) : undefined;
+    this.#timer = {
+      cancel() {
+        overdue.cancel();
+        moved?.cancel();
+      },
+    };
+    const response = await lease.connection.groups.heartbeat(this.#request(waitMs), this.signal);
+    this.checkExpiry();
+    if (this.signal.aborted) return;
+    this.#heartbeatWait.end();
+    this.#apply(response, sentMs);
+    this.#lateMs = Math.min(Math.max(0, ports.clock.monotonicMs() - sentMs - waitMs), sessionTimeoutMs / 4);
+    // On a congested link a new connection may never get through, while this one still works.
+    if (this.#failures > 0) lease.reinstate();
+    if (sequence !== this.#sequence) return;
+    this.#failures = 0;
+    this.#provenLease?.release();
+    this.#provenLease = lease;
+    this.heartbeat();
+  }
+
+  #apply({ memberEpoch, assignmentVersion, assignment }: GroupHeartbeatResponse, sentMs: number): void {
+    this.#expiresMs = Math.max(this.#expiresMs ?? sentMs, sentMs + this.#settings.sessionTimeoutMs);
+    this.checkExpiry();
+    if (assignmentVersion <= this.#assignmentVersion || this.signal.aborted) return;
+    this.#assignmentVersion = assignmentVersion;
+    this.#memberEpoch = memberEpoch;
+    if (assignment !== undefined) this.#owner.assigned(assignment);
+  }
+
+  #failed(error: unknown): void {
+    const { coordinators, ports } = this.#context;
+    if (!this.#awaitsPredecessor(error) && !isTransient(error)) return this.end(error);
+    if (this.#lease !== undefined) coordinators.forget(this.groupId, this.#lease.connection.address);
+    if (error.code === "NETWORK_EXCEPTION" || error.code === "REQUEST_TIMED_OUT") this.#lease?.retire();
+    this.#heartbeatWait.retrying(error);
+    this.#failures += 1;
+    this.#timer?.cancel();
+    this.#timer = ports.clock.setTimer(this.backoff.delayMs(this.#failures), () => this.heartbeat());
+  }
+
+  /**
+   * A static member whose machine failed holds its instance id until its session times out. Any
+   * other failure restarts the wait, as does an unconfirmed holder, because a coordinator that loads restarts that session.
+   */
+  #awaitsPredecessor(error: unknown): error is ClusterError {
+    if (!(error instanceof ClusterError) || error.code !== "UNRELEASED_INSTANCE_ID") {
+      this.#unreleasedSinceMs = undefined;
+      return false;
+    }
+    if (error.details?.reason === "holder-unconfirmed") this.#unreleasedSinceMs = undefined;
+    this.#unreleasedSinceMs ??= this.#context.ports.clock.monotonicMs();
+    // The response may be old, if this process was paused. It only proves a holder when the request left.
+    return this.#lastSentMs - this.#unreleasedSinceMs < 1.5 * this.#settings.sessionTimeoutMs;
+  }
+}

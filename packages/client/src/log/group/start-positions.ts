@@ -1,0 +1,94 @@
+// Finds where reading starts and ends in newly assigned partitions: at the committed offset, or
+// at the `from` option where there is none.
+
+import { ClusterError, type Offset, partitionKey } from "@varve/model";
+import { retry } from "@varve/runtime";
+import { withDeadline } from "../../base/retries/deadline.ts";
+import { isTransient } from "../../connection/brokers/brokers.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { byLeader } from "../consumer/assignments.ts";
+import { locate, type Place } from "../consumer/locator.ts";
+import type { Resolved } from "../consumer/places.ts";
+import type { Committer } from "./committer.ts";
+import type { GroupOptions } from "./group-options.ts";
+import { type OwnedPartition, toTopicPartitions } from "./owned-partition.ts";
+import type { Session } from "./session.ts";
+
+export interface StartContext {
+  readonly context: ClientContext;
+  readonly options: Resolved<GroupOptions>;
+  readonly session: Session;
+  readonly committer: Committer;
+  /** The metadata of the start of a partition in which the group has no offset. */
+  readonly metadata: string;
+  /** Called once `partition.next` is known and records may be delivered. */
+  readonly located: (partition: OwnedPartition, end: Offset | undefined) => void;
+}
+
+/** Resolves when every partition is located or released. @throws the error that ended the session. */
+export async function findStartPositions(start: StartContext, partitions: readonly OwnedPartition[]): Promise<void> {
+  const { context, session } = start;
+  const topics = toTopicPartitions(partitions.map(({ id }) => id));
+  const offsets = await session.call("fetching committed offsets", (groups, signal) =>
+    groups.fetchOffsets(session.groupId, topics, signal),
+  );
+  const committed = new Map(offsets.map((offset) => [partitionKey(offset.id), offset]));
+  for (const partition of partitions) {
+    const checkpoint = committed.get(partitionKey(partition.id));
+    if (checkpoint !== undefined) partition.startAt(checkpoint);
+  }
+  // An offline leader or a deleted topic must not hold up the other partitions.
+  const byTopic = [...Map.groupBy(partitions, ({ id }) => id.topicId).values()];
+  await Promise.all(
+    byTopic.flatMap((ofTopic) => [...byLeader(context, ofTopic)]).map((together) => locateWithRetry(start, together)),
+  );
+}
+
+async function locateWithRetry(start: StartContext, partitions: readonly OwnedPartition[]): Promise<void> {
+  const { context, session } = start;
+  const { backoff, signal } = session;
+  const owned = () => partitions.filter(({ state }) => state !== "released");
+  await retry(() => locateOnce(start, owned()), {
+    clock: context.ports.clock,
+    signal,
+    backoff,
+    shouldRetry: isTransient,
+  });
+}
+
+async function locateOnce(start: StartContext, partitions: readonly OwnedPartition[]): Promise<void> {
+  const { from, until } = start.options;
+  const fresh = partitions.filter(({ next }) => next === undefined);
+  const offsets = await lookUp(start, fresh, ({ isWhole }) => (isWhole ? "earliest" : from));
+  const checkpoints = offsets.map((offset) => ({ offset, leaderEpoch: undefined, metadata: start.metadata }));
+  // Without this commit, a member that takes over would resolve "latest" again and skip records.
+  // An explicit offset needs none, and must not be stored before it has proved to be in range.
+  if (fresh.length > 0 && !(typeof from === "object" && "offset" in from)) {
+    for (const [at, partition] of fresh.entries()) partition.store(checkpoints[at]!);
+    await start.committer.commit(fresh);
+  }
+  for (const [at, partition] of fresh.entries()) partition.startAt(checkpoints[at]!);
+  const ends = until === "never" ? [] : await lookUp(start, partitions, () => (until === "end" ? "latest" : until));
+  for (const [at, partition] of partitions.entries()) start.located(partition, ends[at]);
+}
+
+/** @param partitions All of one topic. */
+async function lookUp(
+  { context, options: { isolation }, session }: StartContext,
+  partitions: readonly OwnedPartition[],
+  placeOf: (partition: OwnedPartition) => Place,
+): Promise<readonly Offset[]> {
+  if (partitions.length === 0) return [];
+  const { topic, id } = partitions[0]!;
+  const items = partitions.map((owned) => ({ topic, partition: owned.partition, place: placeOf(owned), isolation }));
+  const located = await withDeadline(
+    context.ports.clock,
+    context.requestTimeoutMs,
+    "listing offsets",
+    session.signal,
+    (signal) => locate(context, session.backoff, items, signal),
+  );
+  if (located.every(({ topicId }) => topicId === id.topicId)) return located.map(({ offset }) => offset);
+  void context.metadata.refresh(topic);
+  throw new ClusterError("UNKNOWN_TOPIC_ID", `topic ${topic} was deleted and created again`);
+}

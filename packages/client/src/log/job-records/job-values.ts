@@ -1,0 +1,112 @@
+// Encodes and decodes the results and the progress of jobs.
+
+import type { JobAction, JobResult } from "@varve/api";
+import { jobProgressBytesMax, jobResultBytesMax, queueHeaders, toFailure } from "@varve/model";
+import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+
+export interface StoredResult {
+  readonly value: unknown;
+  /** Why there is no value. */
+  readonly problem: string | undefined;
+}
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+const problemLengthMax = 500;
+
+/** Stands for a return value that its schema has rejected. */
+export class InvalidResult {
+  readonly problem: string;
+
+  constructor(problem: string) {
+    this.problem = problem;
+  }
+}
+
+/** As for the broker, the last header counts. */
+export function keepsResult({ headers }: Pick<ConsumerRecord, "headers">): boolean {
+  const value =
+    headers.length === 0 ? undefined : headers.findLast(({ key }) => key === queueHeaders.keepResult)?.value;
+  return value?.length === 1 && decoder.decode(value) === "1";
+}
+
+export function acceptWith(value: unknown): JobAction {
+  return { kind: "accept", result: encodeResult(value) };
+}
+
+/** Never throws, because the job has succeeded: a value that cannot be stored becomes an "error" result. */
+function encodeResult(value: unknown): JobResult | undefined {
+  if (value === undefined) return undefined;
+  if (value instanceof InvalidResult)
+    return noResult(`the handler's return value fails its result schema: ${value.problem}`);
+  try {
+    const isBytes = value instanceof Uint8Array;
+    const bytes = isBytes ? value : toJson(value, rejectLossy);
+    // The copy lets the handler reuse its buffer while the ack is on its way.
+    if (bytes.length <= jobResultBytesMax)
+      return isBytes ? { format: "bytes", bytes: new Uint8Array(bytes) } : { format: "json", bytes };
+    return noResult(`the handler returned ${bytes.length} bytes, and the limit is ${jobResultBytesMax}`);
+  } catch (error) {
+    return noResult(`the handler's return value cannot be written as JSON: ${toFailure(error).message}`);
+  }
+}
+
+export function decodeResult(result: JobResult | undefined): StoredResult {
+  if (result === undefined) return { value: undefined, problem: undefined };
+  if (result.format === "error") return { value: undefined, problem: decoder.decode(result.bytes) };
+  if (result.format === "bytes") return { value: new Uint8Array(result.bytes), problem: undefined };
+  try {
+    return { value: JSON.parse(decoder.decode(result.bytes)), problem: undefined };
+  } catch (error) {
+    return { value: undefined, problem: `the worker sent invalid JSON: ${toFailure(error).message}` };
+  }
+}
+
+/** JSON, or why the value cannot be reported. */
+export type EncodedProgress = Uint8Array | string;
+
+/** Never throws, because a report must not fail its job. */
+export function encodeProgress(value: unknown): EncodedProgress {
+  try {
+    const bytes = toJson(value);
+    if (bytes.length <= jobProgressBytesMax) return bytes;
+    throw new RangeError(`it has ${bytes.length}`);
+  } catch (cause) {
+    const rule = `a job's progress must be a JSON value of at most ${jobProgressBytesMax} bytes`;
+    return `${rule}: ${toFailure(cause).message}`;
+  }
+}
+
+/** What a worker of another client sent may not be JSON. It then stays text. */
+export function decodeProgress(bytes: Uint8Array): unknown {
+  if (bytes.length === 0) return undefined;
+  const text = decoder.decode(bytes);
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}
+
+/** JSON has these as `{}`, or as an object of another shape. */
+const lossyClasses = [Map, Set, WeakMap, WeakSet, Error, RegExp, Promise, ArrayBuffer];
+
+/** A replacer that throws where JSON would lose a value's content. A `toJSON` method is trusted, except a Buffer's. */
+function rejectLossy(this: Record<string, unknown>, key: string, value: unknown): unknown {
+  let lost: string | undefined;
+  if (typeof value === "number" && !Number.isFinite(value)) lost = String(value);
+  else if (typeof value === "object" && value !== null)
+    lost = ArrayBuffer.isView(this[key]) ? "bytes" : lossyClasses.find((type) => value instanceof type)?.name;
+  if (lost === undefined) return value;
+  throw new TypeError(`JSON has no ${lost}${key === "" ? "" : ` (at ${JSON.stringify(key)})`}`);
+}
+
+function toJson(value: unknown, replacer?: typeof rejectLossy): Uint8Array {
+  const text: string | undefined = JSON.stringify(value, replacer);
+  if (text === undefined) throw new TypeError(`its type is ${typeof value}`);
+  return encoder.encode(text);
+}
+
+function noResult(problem: string): JobResult {
+  return { format: "error", bytes: encoder.encode(problem.slice(0, problemLengthMax)) };
+}

@@ -1,0 +1,152 @@
+// Checks the job options of records, and turns them into headers.
+
+import { ClusterError, jobIdBytesMax, jobPriorityMax, queueHeaders, uuidToText } from "@varve/model";
+import { describeValue, isDate } from "../../base/errors/describe-value.ts";
+import type { JobOptions } from "../../base/records/job-options.ts";
+import { checkNumbers, type ProducerRecord } from "../../base/records/producer-record.ts";
+import { withHeaders } from "../../base/records/with-headers.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+
+/** 1973. As seconds, every date up to the year 5000 is below it. */
+const plausibleTimeMsMin = 100_000_000_000;
+const implausibleTime =
+  "deliverAt is a time before 1974, so the job is due at once; pass a Date or Unix time in milliseconds, not seconds, or use delayMs";
+/** The range of `Date`. */
+const timeMsMax = 8_640_000_000_000_000;
+/** The most that a header's 15 digits hold. */
+const headerTimeMsMax = 999_999_999_999_999;
+const newOptions = ["jobId", "priority", "expiresInMs", "expiresAt"] as const;
+const encoder = new TextEncoder();
+
+/** A record whose options have become headers, and what the cluster must support for it. */
+export interface PreparedJob {
+  readonly record: ProducerRecord;
+  readonly jobId: string | undefined;
+  /** The first option that needs `featureLevels.jobs`. */
+  readonly newOption: keyof JobOptions | undefined;
+  /** From the record's timestamp, which is where retention counts from, to its due time. */
+  readonly dueAgeMs: number | undefined;
+  /** Ends an error about the delay. */
+  readonly clockNote: string;
+}
+
+/**
+ * @returns one copy per record.
+ * @throws {ClusterError} INVALID_CONFIG for a bad option; as `copyOf` and `checkNumbers`.
+ */
+export function prepareJobs(
+  context: ClientContext,
+  records: readonly ProducerRecord[],
+  options: JobOptions,
+): PreparedJob[] {
+  const lacksId = (record: ProducerRecord) => (record?.jobOptions?.jobId ?? null) === null;
+  if (options.jobId !== undefined && records.filter(lacksId).length > 1)
+    throw invalid("one jobId for a list would drop all its jobs but the first; give each record jobOptions: { jobId }");
+  const nowMs = context.ports.clock.wallMs();
+  return Array.from(records, (record, at) => {
+    try {
+      return prepare(context, record, merged(context, record?.jobOptions ?? null, options), nowMs);
+    } catch (error) {
+      if (records.length === 1 || !(error instanceof ClusterError)) throw error;
+      throw new ClusterError(error.code, `record ${at} of the list: ${error.message}`, { cause: error });
+    }
+  });
+}
+
+function merged(context: ClientContext, own: JobOptions | null, shared: JobOptions): JobOptions {
+  if (own === null) return shared;
+  if (typeof own !== "object" || Array.isArray(own))
+    throw invalid(`jobOptions is ${describeValue(own)}; it must be an object, such as { priority: 1 }`);
+  context.unknownOptions.check("jobOptions", own);
+  const delay = (own.delayMs ?? own.deliverAt ?? null) === null ? shared : own;
+  const expiry = (own.expiresInMs ?? own.expiresAt ?? null) === null ? shared : own;
+  return {
+    delayMs: delay.delayMs ?? undefined,
+    deliverAt: delay.deliverAt ?? undefined,
+    expiresInMs: expiry.expiresInMs ?? undefined,
+    expiresAt: expiry.expiresAt ?? undefined,
+    jobId: own.jobId ?? shared.jobId,
+    priority: own.priority ?? shared.priority,
+    keepResult: own.keepResult ?? shared.keepResult,
+  };
+}
+
+function prepare(context: ClientContext, given: ProducerRecord, options: JobOptions, nowMs: number): PreparedJob {
+  const { priority, keepResult = false } = options;
+  const dueMs = timeOf("delayMs", "deliverAt", options, nowMs);
+  const expiryMs = timeOf("expiresInMs", "expiresAt", options, nowMs);
+  if (typeof keepResult !== "boolean")
+    throw invalid(`keepResult is ${describeValue(keepResult)}; it must be true or false`);
+  if (options.jobId !== undefined) checkJobId(options.jobId);
+  if (priority !== undefined) checkPriority(priority);
+  if (expiryMs !== undefined) checkExpiry(options, expiryMs, dueMs, nowMs);
+  if (dueMs !== undefined && dueMs > 0 && isImplausible(dueMs, nowMs)) context.unknownOptions.warnOnce(implausibleTime);
+  const jobId = options.jobId ?? (keepResult ? uuidToText(context.ports.entropy.bytes(16)) : undefined);
+  const headers: Record<string, string> = {};
+  if (dueMs !== undefined) headers[queueHeaders.deliverAt] = String(dueMs);
+  if (expiryMs !== undefined) headers[queueHeaders.expiresAt] = String(Math.min(expiryMs, headerTimeMsMax));
+  if (jobId !== undefined) headers[queueHeaders.jobId] = jobId;
+  if (priority !== undefined) headers[queueHeaders.priority] = String(priority);
+  if (keepResult) headers[queueHeaders.keepResult] = "1";
+  const { key, value, timestamp, partition, headers: all } = withHeaders(given, headers);
+  context.unknownOptions.check("record", given);
+  const record = { key, value, timestamp, partition, headers: all };
+  checkNumbers(record);
+  return {
+    record,
+    jobId,
+    newOption: keepResult ? "keepResult" : newOptions.find((name) => options[name] !== undefined),
+    dueAgeMs: dueMs === undefined ? undefined : dueMs - Math.min(nowMs, record.timestamp ?? nowMs),
+    clockNote: options.deliverAt === undefined ? "" : ` (deliverAt is ${dueMs}, and the client's clock shows ${nowMs})`,
+  };
+}
+
+function timeOf(
+  spanName: "delayMs" | "expiresInMs",
+  timeName: "deliverAt" | "expiresAt",
+  { [spanName]: span, [timeName]: time }: JobOptions,
+  nowMs: number,
+): number | undefined {
+  if (span !== undefined && time !== undefined) throw invalid(`give either ${spanName} or ${timeName}`);
+  if (span !== undefined) return checkDelayMs(spanName, span) + nowMs;
+  return time === undefined ? undefined : checkDelayMs(timeName, isDate(time) ? time.getTime() : time);
+}
+
+function checkJobId(jobId: string): void {
+  if (typeof jobId !== "string" || !jobId.isWellFormed())
+    throw invalid(`jobId is ${describeValue(jobId)}; it must be a string without unpaired surrogates`);
+  const bytes = jobId.length > jobIdBytesMax ? jobId.length : encoder.encode(jobId).length;
+  if (bytes === 0 || bytes > jobIdBytesMax)
+    throw invalid(`jobId is ${bytes === 0 ? "empty" : "too long"}; it must have 1 to ${jobIdBytesMax} bytes of UTF-8`);
+}
+
+function checkPriority(priority: number): void {
+  if (Number.isInteger(priority) && Math.abs(priority) <= jobPriorityMax) return;
+  const range = `a whole number from -${jobPriorityMax} to ${jobPriorityMax}; higher ones run first`;
+  throw invalid(`priority is ${describeValue(priority)}; it must be ${range}`);
+}
+
+/** An `expiresAt` that has just passed is no mistake of the caller, and the queue counts the job as expired. */
+function checkExpiry({ expiresInMs }: JobOptions, expiryMs: number, dueMs: number | undefined, nowMs: number): void {
+  if (expiresInMs === 0) throw invalid("expiresInMs is 0, so the job could never run; leave it out for no expiry");
+  if (isImplausible(expiryMs, nowMs))
+    throw invalid(
+      `expiresAt is ${expiryMs}, a time before 1974; pass a Date or Unix time in milliseconds, not seconds`,
+    );
+  if (dueMs !== undefined && dueMs > nowMs && expiryMs <= dueMs)
+    throw invalid(`the job is due in ${dueMs - nowMs} ms but expires in ${expiryMs - nowMs} ms, so it could never run`);
+}
+
+function isImplausible(timeMs: number, nowMs: number): boolean {
+  return timeMs < plausibleTimeMsMin && nowMs >= plausibleTimeMsMin;
+}
+
+/** @returns the value, rounded up so that no job is early. @throws {ClusterError} INVALID_CONFIG */
+export function checkDelayMs(name: string, value: number): number {
+  if (typeof value === "number" && value >= 0 && value <= timeMsMax) return Math.ceil(value);
+  throw invalid(`${name} is ${describeValue(value)}; it must be a number of milliseconds, 0 or more`);
+}
+
+function invalid(problem: string): ClusterError {
+  return new ClusterError("INVALID_CONFIG", problem);
+}

@@ -1,0 +1,432 @@
+// One partition's batches, from append to ack: decides what to send, retry, resequence or fail. It
+// does no I/O. The sequence rules are in idempotence.ts.
+
+import type { ProduceResult, ProducerIdentity } from "@varve/api";
+import { errorTable, type Failure, type TopicId } from "@varve/model";
+import type { BatchBuilder, HeaderList, RecordField } from "@varve/record";
+import type { Settled } from "../../base/records/receipt.ts";
+import { silentMsMax } from "../../base/retries/retry-state.ts";
+import { isStaleMetadataError } from "../../connection/metadata/stale-metadata.ts";
+import { endsTooSoon, intakeEndMs } from "./batch-intake.ts";
+import { BatchSplitter } from "./batch-splitter.ts";
+import { isNotAppended, isSequenceGap, SequenceRun } from "./idempotence.ts";
+import { type Attempt, PendingBatch } from "./pending-batch.ts";
+import type { QueueOptions, QueueOwner } from "./queue-owner.ts";
+import { blamesRecords, sizeLimitOf } from "./rejections.ts";
+import { noEpochFailure, timeoutFailure } from "./settlement.ts";
+import { UnsettledBatches } from "./unsettled-batches.ts";
+
+/** After this long without an ack, only one batch is sent: the broker may have expired the producer. */
+export const quietMsMax = 60_000;
+
+export class BatchQueue {
+  readonly topic: string;
+  readonly partition: number;
+  readonly splitter: BatchSplitter;
+  readonly #options: QueueOptions;
+  readonly #owner: QueueOwner;
+  readonly #batches: UnsettledBatches;
+  #ordinal = 0;
+  /** The space that the next record needs in its batch for itself and its successors; 0 outside `keepWhole`. */
+  #wholeBytes = 0;
+  #confirmedMs = Number.NEGATIVE_INFINITY;
+  /** The producer's last ack while this partition was healthy. */
+  #progressMs = Number.NEGATIVE_INFINITY;
+
+  constructor(topic: string, partition: number, options: QueueOptions, owner: QueueOwner) {
+    this.topic = topic;
+    this.partition = partition;
+    this.#options = options;
+    this.#owner = owner;
+    this.splitter = new BatchSplitter(options);
+    this.#batches = new UnsettledBatches(this, options, owner);
+  }
+
+  get lastFailure(): Failure | undefined {
+    return this.#batches.lastFailure;
+  }
+
+  /** Whether any batch is unsettled. */
+  get isActive(): boolean {
+    return this.#batches.isActive;
+  }
+
+  get isLeaderSuspect(): boolean {
+    return this.#batches.retry.suspectSinceMs !== undefined;
+  }
+
+  /** When the oldest batch in flight was sent. */
+  get inFlightSinceMs(): number | undefined {
+    const first = this.#batches.sent[0];
+    return first?.state === "in-flight" ? first.sentMs : undefined;
+  }
+
+  /**
+   * Appends a record.
+   * @param deadlineMs set if the record has already waited elsewhere.
+   * @returns whether it opened a new batch, which is then `lastBatch`.
+   * @throws {ClusterError} MESSAGE_TOO_LARGE, INVALID_TIMESTAMP. The record is then not appended.
+   */
+  append(
+    generation: number,
+    timestamp: number,
+    key: RecordField,
+    value: RecordField,
+    headers: HeaderList | undefined,
+    settled: Settled | undefined,
+    deadlineMs?: number,
+    ticket = 0,
+  ): boolean {
+    let batch = this.#batches.waiting.at(-1);
+    let builder = batch?.builder;
+    let isNew = false;
+    const needsNewBatch =
+      batch === undefined || batch.generation < generation || endsTooSoon(batch, deadlineMs, this.#options);
+    if (
+      batch === undefined ||
+      builder === undefined ||
+      needsNewBatch ||
+      (this.#wholeBytes > 0 && !this.#options.builders.fits(this.#wholeBytes, builder.sizeBytes)) ||
+      !builder.append(timestamp, key, value, headers)
+    ) {
+      batch = this.#open(generation, deadlineMs, builder);
+      builder = batch.builder!;
+      try {
+        builder.append(timestamp, key, value, headers);
+      } catch (error) {
+        this.#options.builders.put(builder);
+        throw error;
+      }
+      this.#ordinal += 1;
+      batch.stoppedBy = this.#batches.stoppedBy;
+      this.#batches.waiting.push(batch);
+      this.#owner.charged(batch.chargedBytes);
+      isNew = true;
+    }
+    const neededBytes = this.#options.builders.heldBytes(builder);
+    if (neededBytes > batch.chargedBytes) {
+      this.#owner.charged(neededBytes - batch.chargedBytes);
+      batch.chargedBytes = neededBytes;
+    }
+    batch.trackRecord(timestamp, settled, ticket);
+    this.#wholeBytes = 0;
+    return isNew;
+  }
+
+  /** Puts the records that `append` appends, of at most `bytes` and with one timestamp, into one batch. */
+  keepWhole(bytes: number, append: () => void): void {
+    this.#wholeBytes = bytes;
+    append();
+    this.lastBatch!.isWhole = true;
+    if (!this.#options.builders.fits(bytes)) this.#batches.seal(this.lastBatch!, undefined);
+  }
+
+  /** The last batch, which holds the most recently appended record. */
+  get lastBatch(): PendingBatch | undefined {
+    return this.#batches.waiting.at(-1);
+  }
+
+  /** An upper bound on the size of the batch that `next` would return. */
+  get nextBytes(): number {
+    let bytes = this.#batches.waiting[0]?.sizeBytes ?? 0;
+    for (const batch of this.#batches.sent) if (batch.state === "resend") bytes = Math.max(bytes, batch.sizeBytes);
+    return bytes;
+  }
+
+  get firstWaiting(): PendingBatch | undefined {
+    return this.#batches.waiting[0];
+  }
+
+  /**
+   * Returns the next sendable batch, if any, and marks it in flight.
+   * @param topicId the topic's current id.
+   * @param attempt identifies this send in `onResponse` and `lost`.
+   * @param producer undefined if the producer is not idempotent.
+   */
+  next(
+    nowMs: number,
+    topicId: TopicId,
+    attempt: Attempt,
+    producer: ProducerIdentity | undefined,
+  ): PendingBatch | undefined {
+    if (nowMs < this.#batches.retry.retryAtMs) return undefined;
+    if (this.#options.isTransactional && this.#batches.run?.isOutdated(producer!))
+      this.#batches.run = this.#batches.confirmedOn = undefined;
+    if (this.#batches.run !== undefined && this.#batches.run.topicId !== topicId)
+      this.#batches.changeTopicId(this.#batches.run.topicId, topicId);
+    if (this.#batches.inFlight >= this.#window(nowMs, attempt.stream, producer !== undefined)) return undefined;
+    const resend = this.#batches.sent.find(({ state }) => state === "resend");
+    if (resend !== undefined) return this.#batches.startAttempt(nowMs, resend, attempt);
+    if (!this.#ensureRun(topicId, producer)) return undefined;
+    const batch = this.#batches.waiting[0];
+    if (batch === undefined || isDoomed(batch) || !this.#isDue(batch, nowMs)) return undefined;
+    if (this.splitter.mustRebuild(batch)) {
+      this.#rebuildFirst(batch);
+      return this.next(nowMs, topicId, attempt, producer);
+    }
+    // The broker deduplicates only its latest batches. The oldest unacked one must stay among them,
+    // even if later ones are acked.
+    if (batch.ordinal - (this.#batches.sent[0]?.ordinal ?? batch.ordinal) >= this.#options.inFlightMax)
+      return undefined;
+    this.#batches.waiting.shift();
+    this.#batches.seal(batch, this.#batches.run!.allocate(batch.builder?.recordCount ?? batch.recordCount));
+    if (this.#options.acks !== "none") this.#batches.sent.push(batch);
+    return this.#batches.startAttempt(nowMs, batch, attempt);
+  }
+
+  /** When the queue next needs a timer; undefined if it is empty. */
+  wakeMs(nowMs: number): number | undefined {
+    const first = this.#batches.sent[0] ?? this.#batches.waiting[0];
+    if (first === undefined) return undefined;
+    const open = this.#batches.waiting[0];
+    const { retryAtMs } = this.#batches.retry;
+    const sentMs = this.inFlightSinceMs;
+    if (open !== undefined && isDoomed(open)) return nowMs;
+    let wakeMs = Math.min(
+      this.#deadlineMs(first),
+      this.#deadlineMs(open ?? first),
+      intakeEndMs(this.lastBatch, this.#options),
+    );
+    if (retryAtMs > nowMs) wakeMs = Math.min(wakeMs, retryAtMs);
+    if (sentMs !== undefined) wakeMs = Math.min(wakeMs, (sentMs + silentMsMax > nowMs ? sentMs : nowMs) + silentMsMax);
+    if (open !== undefined && !this.#isDue(open, nowMs))
+      wakeMs = Math.min(wakeMs, open.createdMs + this.#options.lingerMs);
+    return wakeMs;
+  }
+
+  /** Since when the leader has been stale, unreachable or silent. Undefined if it is healthy. */
+  suspectSinceMs(nowMs: number): number | undefined {
+    const sentMs = this.inFlightSinceMs;
+    if (sentMs !== undefined && nowMs - sentMs >= silentMsMax) this.#suspectLeader(sentMs);
+    return this.#batches.retry.suspectSinceMs;
+  }
+
+  onResponse(nowMs: number, batch: PendingBatch, result: ProduceResult, attempt: Attempt): void {
+    if (!this.#batches.endAttempt(batch, attempt)) return;
+    if (result.kind === "failed" && result.failure.code !== "DUPLICATE_SEQUENCE_NUMBER") {
+      this.#onError(nowMs, batch, result.failure);
+      return;
+    }
+    this.#batches.confirmedOn = attempt.stream;
+    this.#confirmedMs = nowMs;
+    this.#batches.run?.stored(batch);
+    this.#batches.removeSent(batch);
+    this.#batches.succeed(batch, result.kind === "stored" ? result : undefined);
+  }
+
+  /** The stream closed or the request timed out before a response arrived. */
+  lost(nowMs: number, batch: PendingBatch, failure: Failure, attempt: Attempt): void {
+    if (!this.#batches.endAttempt(batch, attempt)) return;
+    batch.isInDoubt = true;
+    this.#suspectLeader(nowMs);
+    this.#retryBatch(nowMs, batch, failure);
+  }
+
+  /** The broker rejected the stream, so it did not execute this attempt. */
+  notExecuted(batch: PendingBatch, attempt: Attempt): void {
+    if (this.#batches.endAttempt(batch, attempt)) this.#batches.confirmedOn = undefined;
+  }
+
+  /** Fails every batch, with `failure` as the cause. The queue can be used again once access is granted. */
+  deny(failure: Failure): void {
+    this.#batches.lastFailure = failure;
+    this.failAll(failure);
+    this.#batches.lastFailure = undefined;
+  }
+
+  /** With acks "none", a batch succeeds once the transport has taken it. */
+  handedOver(batch: PendingBatch): void {
+    this.#batches.inFlight -= 1;
+    this.#batches.succeed(batch, undefined);
+  }
+
+  /**
+   * The leader or leader epoch changed. Resends in-flight batches, since the old leader may never
+   * respond, and ignores its late responses.
+   */
+  leaderChanged(nowMs: number): void {
+    this.#batches.retry.reset();
+    this.#batches.confirmedOn = undefined;
+    const failure: Failure = {
+      code: "NOT_LEADER_OR_FOLLOWER",
+      message: "the leader changed before the batch was acknowledged",
+    };
+    for (const batch of this.#batches.sent.filter(({ state }) => state === "in-flight")) {
+      // The batch may have failed along with an earlier one in this loop.
+      if (!this.#batches.endAttempt(batch, batch.attempt)) continue;
+      batch.isInDoubt = true;
+      batch.isBufferShared = true;
+      this.#retryBatch(nowMs, batch, failure);
+    }
+  }
+
+  /**
+   * Records why nothing can be sent.
+   * @returns whether the leader was not already suspect.
+   */
+  unreachable(nowMs: number, failure: Failure): boolean {
+    const isNew = !this.isLeaderSuspect;
+    this.#batches.noteFailure(failure);
+    this.#suspectLeader(nowMs);
+    return isNew;
+  }
+
+  /** Fails expired or doomed batches, and seals one that has been open too long. */
+  expire(nowMs: number): void {
+    if (intakeEndMs(this.lastBatch, this.#options) <= nowMs) this.#batches.seal(this.lastBatch!, undefined);
+    for (let first = this.#batches.waiting[0]; first !== undefined && isDoomed(first); first = this.#batches.waiting[0])
+      this.#batches.fail(first, first.failure ?? first.stoppedBy!);
+    const isLate = (batch: PendingBatch) => this.#deadlineMs(batch) <= nowMs;
+    const late = [...this.#batches.sent.filter(isLate), ...this.#batches.waiting.filter(isLate)];
+    if (late.length === 0) return;
+    const failure = timeoutFailure(this.#options.deliveryTimeoutMs, this.#batches.lastFailure);
+    for (const batch of late) this.#batches.fail(batch, failure);
+  }
+
+  failAll(failure: Failure): void {
+    for (const batch of [...this.#batches.sent, ...this.#batches.waiting]) this.#batches.fail(batch, failure);
+  }
+
+  /**
+   * The topic was recreated with another partition count.
+   * @returns the unacknowledged batches, sealed and in order. The caller places their records again.
+   */
+  evict(nowMs: number, topicId: TopicId): readonly PendingBatch[] {
+    this.leaderChanged(nowMs);
+    if (this.#batches.run !== undefined && this.#batches.run.topicId !== topicId)
+      this.#batches.changeTopicId(this.#batches.run.topicId, topicId);
+    this.#batches.failInDoubt(topicId);
+    const evicted = this.#batches.waiting.filter(({ stoppedBy }) => stoppedBy === undefined);
+    this.#batches.waiting = this.#batches.waiting.filter(({ stoppedBy }) => stoppedBy !== undefined);
+    for (const batch of evicted) this.#batches.seal(batch, undefined, "none");
+    return evicted;
+  }
+
+  /** Acks of other partitions extend it only while this one merely waits for its turn. */
+  #deadlineMs(batch: PendingBatch): number {
+    if (this.#batches.lastFailure === undefined) this.#progressMs = this.#options.progressMs();
+    return Math.max(batch.deadlineMs, this.#progressMs + this.#options.deliveryTimeoutMs);
+  }
+
+  #rebuildFirst(batch: PendingBatch): void {
+    this.#batches.seal(batch, undefined, "none");
+    const parts = this.splitter.rebuild(batch);
+    this.#batches.waiting = parts.concat(this.#batches.waiting.slice(1));
+    this.#ordinal = batch.ordinal;
+    for (const waiting of this.#batches.waiting) waiting.ordinal = this.#ordinal++;
+    batch.release();
+    this.#owner.split(batch, parts);
+  }
+
+  /** Makes the sender refresh the partition's metadata. */
+  #suspectLeader(sinceMs: number): void {
+    if (this.isLeaderSuspect) return;
+    this.#batches.retry.suspectLeader(sinceMs);
+    this.#owner.leaderSuspected(this);
+  }
+
+  #open(generation: number, deadlineMs: number | undefined, previous: BatchBuilder | undefined): PendingBatch {
+    const { builders, deliveryTimeoutMs, now } = this.#options;
+    const nowMs = now();
+    const builder = this.#wholeBytes > 0 ? builders.takeWhole(this.#wholeBytes) : builders.take(previous?.sizeBytes);
+    const dueMs = deadlineMs ?? nowMs + deliveryTimeoutMs;
+    return new PendingBatch(this.#ordinal, nowMs, dueMs, builder, builders.heldBytes(builder), generation);
+  }
+
+  /** The in-flight limit: one, until an ack on this stream shows that the broker knows the sequence. */
+  #window(nowMs: number, stream: object, isIdempotent: boolean): number {
+    if (this.#options.acks === "none") return Number.POSITIVE_INFINITY;
+    const isConfirmed = this.#batches.confirmedOn === stream && nowMs - this.#confirmedMs <= quietMsMax;
+    return isIdempotent && isConfirmed ? this.#options.inFlightMax : 1;
+  }
+
+  #isDue(batch: PendingBatch, nowMs: number): boolean {
+    const isClosed = batch.builder === undefined || this.#batches.waiting.length > 1;
+    return (
+      isClosed || batch.generation < this.#options.generation() || nowMs >= batch.createdMs + this.#options.lingerMs
+    );
+  }
+
+  /**
+   * Starts a sequence run if needed.
+   * @returns false while a broken run drains, or if epochs run out.
+   */
+  #ensureRun(topicId: TopicId, producer: ProducerIdentity | undefined): boolean {
+    this.#batches.run ??= new SequenceRun(topicId, producer?.producerId, producer?.producerEpoch ?? 0, 0);
+    if (!this.#batches.run.isBroken && this.#batches.run.matches(topicId, producer?.producerId)) return true;
+    if (this.#batches.sent.length > 0) return false;
+    const next = this.#batches.run.successor(topicId, producer?.producerId);
+    if (next === undefined || (this.#options.isTransactional && next.isOutdated(producer!))) {
+      this.#owner.failed(noEpochFailure(this, this.#options.isTransactional));
+      return false;
+    }
+    this.#batches.run = next;
+    this.#batches.confirmedOn = undefined;
+    return true;
+  }
+
+  #onError(nowMs: number, batch: PendingBatch, failure: Failure): void {
+    const { code } = failure;
+    const isDiskFull = failure.details?.reason === "disk-full";
+    if (!isNotAppended(code) && !isDiskFull) batch.isInDoubt = true;
+    if (isSequenceGap(code)) this.#onSequenceGap(nowMs, batch, failure);
+    else if (code === "INVALID_PRODUCER_EPOCH") this.#owner.failed(failure);
+    else if (isDiskFull && nowMs - batch.createdMs >= this.#options.fullDiskTimeoutMs)
+      this.#batches.fail(batch, failure);
+    else if (errorTable[code].retriable) {
+      this.#batches.retry.backOff(nowMs);
+      if (isStaleMetadataError(code)) this.#suspectLeader(nowMs);
+      this.#retryBatch(nowMs, batch, failure);
+    } else if (blamesRecords(failure)) this.#onRecordsRejected(batch, failure);
+    else this.#batches.fail(batch, failure);
+  }
+
+  #onRecordsRejected(batch: PendingBatch, failure: Failure): void {
+    this.splitter.setLimit(sizeLimitOf(failure), batch.sentMs);
+    // An attempt with an unknown outcome may have been stored under other topic settings.
+    const mayBeStored = batch.isInDoubt && this.#batches.run!.retryAction(batch) === "resend";
+    const isFinal = batch.isWhole || (batch.recordCount === 1 && !this.splitter.mayCompress(batch));
+    if (mayBeStored || isFinal) return this.#batches.fail(batch, this.splitter.explain(batch, failure));
+    batch.rejection = failure;
+    this.#batches.confirmedOn = undefined;
+    this.#batches.requeue(batch);
+    this.#batches.requeueAfterBreak();
+  }
+
+  /** The broker reports a sequence gap before this batch. */
+  #onSequenceGap(nowMs: number, batch: PendingBatch, failure: Failure): void {
+    const run = this.#batches.run!;
+    const isFirst = this.#batches.sent[0] === batch;
+    // A broker that evicted this producer's state has lost no records.
+    const showsLoss = this.#options.reportLoss && !run.followsDoubt && failure.code !== "UNKNOWN_PRODUCER_ID";
+    if (!isFirst || batch.isOvertaken || run.retryAction(batch) === "resequence") {
+      // An earlier batch explains the gap. Either it is being retried, or it failed and this one is
+      // resequenced.
+      this.#retryBatch(nowMs, batch, failure);
+    } else if (run.isAfterBreak(batch) || batch.isInDoubt || showsLoss) {
+      // Either this batch is in doubt, or the log lost acked records. Only the application may
+      // decide to resend.
+      run.requireEpochBump(batch);
+      this.#batches.fail(batch, failure);
+    } else {
+      // An abandoned batch never arrived, or the log lost its tail and the caller accepts that.
+      // Continue in a new epoch.
+      run.requireEpochBump(batch);
+      this.#batches.confirmedOn = undefined;
+      this.#batches.requeue(batch);
+      this.#batches.requeueAfterBreak();
+    }
+  }
+
+  #retryBatch(nowMs: number, batch: PendingBatch, failure: Failure): void {
+    this.#batches.noteFailure(failure);
+    this.#batches.confirmedOn = undefined;
+    for (const other of this.#batches.sent) other.isOvertaken ||= other.ordinal > batch.ordinal;
+    this.#batches.requeueAfterBreak();
+    if (batch.deadlineMs <= nowMs) this.expire(nowMs);
+  }
+}
+
+function isDoomed(batch: PendingBatch): boolean {
+  return batch.failure !== undefined || batch.stoppedBy !== undefined;
+}

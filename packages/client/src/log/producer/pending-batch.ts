@@ -1,0 +1,174 @@
+// The state of one unsettled batch. batch-queue.ts drives its transitions.
+
+import type { Codec, Compression, Failure, TopicId } from "@varve/model";
+import { type BatchBuilder, type BatchProducer, stampProducer } from "@varve/record";
+import type { Settled } from "../../base/records/receipt.ts";
+
+/** The delivery callback of one record. */
+export interface Waiter {
+  /** The record's index in its batch. */
+  readonly index: number;
+  readonly timestamp: number;
+  readonly settled: Settled;
+}
+
+/** The producer id, epoch and base sequence by which a broker deduplicates a batch. */
+export interface BatchSequence {
+  readonly id: number;
+  readonly epoch: number;
+  readonly sequence: number;
+}
+
+/** One send of a batch. Compared by identity. */
+export interface Attempt {
+  readonly stream: object;
+}
+
+/**
+ * - waiting: not yet sent in the current sequence run.
+ * - in-flight: awaiting a response.
+ * - resend: to be retried with the same sequence number.
+ * - settled: acked or failed.
+ */
+export type BatchState = "waiting" | "in-flight" | "resend" | "settled";
+
+/** A transactional batch must name a producer, even if it is sealed before it has a sequence number. */
+const placeholder: BatchProducer = { id: 0, epoch: 0, baseSequence: 0 };
+
+export class PendingBatch {
+  /** The batch's order within its partition. */
+  ordinal: number;
+  readonly createdMs: number;
+  readonly deadlineMs: number;
+  state: BatchState = "waiting";
+  number: BatchSequence | undefined;
+  /** An attempt ended with an unknown outcome, so the batch may be stored. */
+  isInDoubt = false;
+  /** Earlier topic ids under which the batch may be stored. */
+  inDoubtTopicIds: readonly TopicId[] | undefined;
+  /** The latest attempt. Results of earlier ones are ignored. */
+  attempt: Attempt | undefined;
+  /** The leader epoch that the latest attempt has named. */
+  leaderEpoch: number | undefined;
+  /** When the latest attempt was sent (monotonic). */
+  sentMs: number = Number.NEGATIVE_INFINITY;
+  /** An earlier batch is being resent after this attempt, so a sequence gap error is expected. */
+  isOvertaken = false;
+  /** An abandoned attempt may still be queued on an open stream, so the buffer must not be reused. */
+  isBufferShared = false;
+  /** Bytes counted against the producer's buffer. */
+  chargedBytes: number;
+  /** See flush-tracker.ts. */
+  generation: number;
+  waiters: Waiter[] | undefined;
+  recordCount = 0;
+  /** Records without a delivery callback. */
+  noCallbackCount = 0;
+  /** One per record; see `ticketOf`. */
+  readonly tickets: number[] = [];
+  /** The broker rejected it for some of its records: it is split before the next attempt. */
+  rejection: Failure | undefined;
+  /** It fails with this instead of being sent. */
+  failure: Failure | undefined;
+  /** With `stopOnError`: the failure of an earlier batch, after which this one gets no new number. */
+  stoppedBy: Failure | undefined;
+  /** The batch holds the records of a `WholeBatch`, so it fails rather than be split. */
+  isWhole = false;
+  #builder: BatchBuilder | undefined;
+  #bytes: Uint8Array | undefined;
+
+  constructor(
+    ordinal: number,
+    createdMs: number,
+    deadlineMs: number,
+    builder: BatchBuilder,
+    chargedBytes: number,
+    generation: number,
+  ) {
+    this.ordinal = ordinal;
+    this.createdMs = createdMs;
+    this.deadlineMs = deadlineMs;
+    this.chargedBytes = chargedBytes;
+    this.generation = generation;
+    this.#builder = builder;
+  }
+
+  /** Undefined once the batch is sealed. */
+  get builder(): BatchBuilder | undefined {
+    return this.#builder;
+  }
+
+  /** The encoded batch, once sealed. Callers must not modify it. */
+  get bytes(): Uint8Array | undefined {
+    return this.#bytes;
+  }
+
+  /** Before compression until it is sealed. */
+  get sizeBytes(): number {
+    return this.#builder?.sizeBytes ?? this.#bytes!.length;
+  }
+
+  /** Registers the record just appended, and its callback if it has one. */
+  trackRecord(timestamp: number, settled: Settled | undefined, ticket: number): void {
+    this.tickets.push(ticket);
+    if (settled === undefined) {
+      this.noCallbackCount += 1;
+      return;
+    }
+    const waiter = { index: this.#builder!.recordCount - 1, timestamp, settled };
+    if (this.waiters === undefined) this.waiters = [waiter];
+    else this.waiters.push(waiter);
+  }
+
+  /**
+   * Encodes the batch, or restamps it if it is already sealed.
+   * @returns on the first call, the emptied builder for reuse.
+   */
+  seal(
+    number: BatchSequence | undefined,
+    codec: Codec,
+    compression: Compression,
+    isTransactional: boolean,
+    uncompressedBytesMax?: number,
+  ): BatchBuilder | undefined {
+    const producer: BatchProducer | undefined = number && {
+      id: number.id,
+      epoch: number.epoch,
+      baseSequence: number.sequence,
+    };
+    this.number = number;
+    const builder = this.#builder;
+    if (builder !== undefined) {
+      this.recordCount = builder.recordCount;
+      this.#bytes = builder.finish({
+        codec,
+        producer: producer ?? (isTransactional ? placeholder : undefined),
+        isTransactional,
+        uncompressedBytesMax,
+      });
+      this.#builder = undefined;
+      return builder;
+    }
+    if (producer === undefined) return undefined;
+    // The socket of an earlier attempt may still be reading the bytes.
+    if (this.attempt !== undefined) this.#bytes = this.#bytes!.slice();
+    this.isBufferShared = false;
+    stampProducer(this.#bytes!, 0, producer, compression);
+    return undefined;
+  }
+
+  startAttempt(attempt: Attempt, nowMs: number): void {
+    this.state = "in-flight";
+    this.attempt = attempt;
+    this.sentMs = nowMs;
+    this.isOvertaken = false;
+  }
+
+  /** Marks the batch settled and drops its buffers. */
+  release(): void {
+    this.state = "settled";
+    this.#builder = undefined;
+    this.#bytes = undefined;
+    this.waiters = undefined;
+  }
+}

@@ -1,0 +1,86 @@
+// The options of a producer and of its calls.
+
+import type { Acks } from "@varve/api";
+import type { Codec } from "@varve/model";
+import type { JobOptions } from "../../base/records/job-options.ts";
+
+/** The ranges of the numeric options are in `producerBounds`. */
+export interface ProducerOptions {
+  /** When a record is acknowledged. Default "all": once it is on disk on all in-sync replicas. */
+  readonly acks?: Acks | undefined;
+  /** The codec for record batches. Default "none". */
+  readonly compression?: Codec | undefined;
+  /**
+   * Prevents duplicates on retry, and allows five ordered batches in flight per partition. Default
+   * true, unless acks is "none".
+   */
+  readonly idempotent?: boolean | undefined;
+  /**
+   * Default false. After a record fails, no later record of its partition is stored: they fail with
+   * `skipped` set. A record that fails before it has a partition stops its whole topic.
+   */
+  readonly stopOnError?: boolean | undefined;
+  /**
+   * Whether the next record fails when a log has lost acknowledged ones. Default true with acks "all".
+   * @internal
+   */
+  readonly reportLoss?: boolean | undefined;
+  /**
+   * Whether each ack restarts the delivery timeout of waiting records, so that a slow link does not
+   * fail them. Default true, unless `deliveryTimeoutMs` is given.
+   */
+  readonly extendOnProgress?: boolean | undefined;
+  /**
+   * How long a partial batch waits for more records; must be below deliveryTimeoutMs. Even at 0,
+   * records accumulate while inFlightMax batches are in flight. Default 0.
+   */
+  readonly lingerMs?: number | undefined;
+  /** Target batch size, before compression. Default 65,536. */
+  readonly batchBytes?: number | undefined;
+  /**
+   * A record that makes its batch larger than this, before compression, is rejected. The topic's
+   * max.message.bytes must allow it too. Default 8,387,584.
+   */
+  readonly batchBytesMax?: number | undefined;
+  /** No more batches are added to a produce request once it reaches this size. Default 1 MiB. */
+  readonly requestBytes?: number | undefined;
+  /**
+   * Memory for unacknowledged records. When it is full, `post` returns false and `send` waits.
+   * Default 16 MiB.
+   */
+  readonly bufferBytes?: number | undefined;
+  /**
+   * How many `send` calls may wait for buffer space. Further calls fail with
+   * THROTTLING_QUOTA_EXCEEDED. Default 65,536.
+   */
+  readonly waitingSendsMax?: number | undefined;
+  /** Time limit for delivering a record, including buffering and retries. Default 120,000. */
+  readonly deliveryTimeoutMs?: number | undefined;
+  /**
+   * A batch of this age fails when a leader rejects it for a full disk, without waiting for
+   * deliveryTimeoutMs. Default 86,400,000.
+   */
+  readonly fullDiskTimeoutMs?: number | undefined;
+  /** How long to wait for a produce response before resending the batch. Default 30,000. */
+  readonly requestTimeoutMs?: number | undefined;
+  /**
+   * Unacknowledged batches per partition. Brokers deduplicate an idempotent producer's last five.
+   * Default 5.
+   */
+  readonly inFlightMax?: number | undefined;
+}
+
+export interface SendOptions extends JobOptions {
+  /** Aborts the wait. A record that is already buffered may still be written. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Leaves out all other fields, of which a producer would warn. */
+export function sendOptionsOf(options: SendOptions): Required<SendOptions> {
+  const { signal, delayMs, deliverAt, jobId, priority, expiresInMs, expiresAt, keepResult } = options;
+  return { signal, delayMs, deliverAt, jobId, priority, expiresInMs, expiresAt, keepResult };
+}
+
+export interface WaitOptions {
+  readonly signal?: AbortSignal | undefined;
+}

@@ -1,0 +1,49 @@
+// A producer's state for one topic, and the choice of each record's partition.
+
+import type { Failure, TopicId } from "@varve/model";
+import type { RecordField } from "@varve/record";
+import type { TopicMetadata } from "../../connection/metadata/topic-metadata.ts";
+import type { BatchQueue } from "./batch-queue.ts";
+import type { HeldRecord } from "./held-record.ts";
+import { partitionOfKey, type StickyPartition } from "./partitioner.ts";
+
+export class ProducerTopic {
+  readonly name: string;
+  readonly queues: BatchQueue[] = [];
+  readonly sticky: StickyPartition;
+  metadata: TopicMetadata | undefined;
+  /** The metadata used to partition the queued records. Unlike `metadata`, it outlives the topic. */
+  placedBy: TopicMetadata | undefined;
+  /** See `Producer.pin`. */
+  pinnedId: TopicId | undefined;
+  /** With `stopOnError`: a record failed before it had a partition, so no further one is taken. */
+  stoppedBy: Failure | undefined;
+  /** In order. While the topic is known: those whose partition is not, and with `stopOnError` all later ones. */
+  held: HeldRecord[] = [];
+  /** Records accepted so far. */
+  recordCount = 0;
+  readonly #isAvailable: (partition: number) => boolean;
+
+  /** @param isAvailable whether the partition appears writable. */
+  constructor(
+    name: string,
+    metadata: TopicMetadata | undefined,
+    sticky: StickyPartition,
+    isAvailable: (partition: number) => boolean,
+  ) {
+    this.name = name;
+    this.metadata = metadata;
+    this.placedBy = metadata;
+    this.sticky = sticky;
+    this.#isAvailable = isAvailable;
+  }
+
+  /** @returns undefined if the topic or the requested partition is unknown. */
+  partitionOf(requested: number | undefined, key: RecordField, value: RecordField): number | undefined {
+    if (this.metadata === undefined) return undefined;
+    const { partitions } = this.metadata;
+    if (requested !== undefined) return requested < partitions.length ? requested : undefined;
+    if (key !== null) return partitionOfKey(key, partitions.length);
+    return this.sticky.choose(value === null ? 0 : value.length, partitions.length, this.#isAvailable);
+  }
+}

@@ -1,0 +1,465 @@
+// The producer's public API. Records flow through accumulator.ts, batch-queue.ts and sender.ts.
+
+import { ClusterError, type Failure, type TopicId, toFailure } from "@varve/model";
+import { Backoff } from "@varve/runtime";
+import type { DeliveryError } from "../../base/errors/errors.ts";
+import { hasJobOptions, hasOwnJobOptions } from "../../base/records/job-options.ts";
+import { checkIsRecord, copyOf, type ProducerRecord } from "../../base/records/producer-record.ts";
+import type { Receipt, Settled } from "../../base/records/receipt.ts";
+import { abandonable } from "../../base/retries/deadline.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { Accumulator } from "./accumulator.ts";
+import type { BatchQueue } from "./batch-queue.ts";
+import { BufferWaiters, type WaitingSend } from "./buffer-waiters.ts";
+import { BuilderPool } from "./builder-pool.ts";
+import { JobSends } from "./job-sends.ts";
+import { ProducerId } from "./producer-id.ts";
+import type { ProducerOptions, SendOptions, WaitOptions } from "./producer-options.ts";
+import { type ProducerSettings, producerSettingsOf } from "./producer-settings.ts";
+import { Sender } from "./sender.ts";
+import { unplacedError } from "./settlement.ts";
+import type { TransactionLink } from "./transaction-link.ts";
+import { traceWhole, wholeBatchOf } from "./whole-batch.ts";
+
+const ignoredJobOptions = "post: a record's jobOptions are ignored; use send or varve.delayed";
+
+type State =
+  | { readonly kind: "open" }
+  | { readonly kind: "closing"; readonly done: Promise<void> }
+  | { readonly kind: "failed"; readonly error: ClusterError };
+
+/** Batches records and sends them to partition leaders, with retries. */
+export class Producer implements AsyncDisposable {
+  readonly #context: ClientContext;
+  readonly #settings: ProducerSettings;
+  readonly #accumulator: Accumulator;
+  readonly #sender: Sender;
+  readonly #waiters: BufferWaiters;
+  readonly #ending = new AbortController();
+  readonly #onClosed: (producer: Producer) => void;
+  readonly #onUnreported: (error: DeliveryError) => void;
+  #state: State = { kind: "open" };
+  #jobSends: JobSends | undefined;
+  /** The first failure of a record posted without a callback, for the next `flush` to throw. */
+  #unreported: DeliveryError | undefined;
+  /** See `QueueOptions`. */
+  #progressMs = Number.NEGATIVE_INFINITY;
+
+  /**
+   * Made by `varve.producer`.
+   * @param recordBytesMax replaces `batchBytesMax` for copies of stored records, which compression
+   * may have let exceed its range.
+   * @throws {ClusterError} INVALID_CONFIG.
+   */
+  constructor(
+    context: ClientContext,
+    options: ProducerOptions,
+    onClosed: (producer: Producer) => void,
+    transaction?: TransactionLink,
+    recordBytesMax?: number,
+  ) {
+    context.unknownOptions.check("producer", options);
+    const settings = producerSettingsOf(options);
+    const { acks, codec, idempotent, stopOnError, extendOnProgress } = settings;
+    const { brokers, metadata, retryBackoffMs, retryBackoffMsMax, unknownTopicMs } = context;
+    const { clock, compression, entropy } = context.ports;
+    // A codec that cannot be loaded throws here, rather than later in a timer.
+    if (codec !== "none") compression.compress(codec, new Uint8Array(1));
+    this.#context = context;
+    this.#settings = settings;
+    this.#onClosed = onClosed;
+    this.#onUnreported = (error) => {
+      this.#unreported ??= error;
+      transaction?.failed(error);
+    };
+    this.#waiters = new BufferWaiters(settings.waitingSendsMax);
+    const backoff = new Backoff(entropy, retryBackoffMs, retryBackoffMsMax);
+    const builders = new BuilderPool(
+      { bytesTarget: settings.batchBytes, bytesMax: recordBytesMax ?? settings.batchBytesMax },
+      compression,
+    );
+    const { lingerMs, deliveryTimeoutMs, inFlightMax, bufferBytes, batchBytes, requestTimeoutMs, requestBytes } =
+      settings;
+    const now = () => clock.monotonicMs();
+    const generation = () => this.#accumulator.flushes.generation;
+    const progressed = () => {
+      if (extendOnProgress) this.#progressMs = now();
+    };
+    const progressMs = () => this.#progressMs;
+    const queue = {
+      now,
+      progressMs,
+      stopOnError,
+      reportLoss: options.reportLoss ?? acks === "all",
+      isTransactional: transaction !== undefined,
+      generation,
+      acks,
+      codec,
+      lingerMs,
+      deliveryTimeoutMs,
+      fullDiskTimeoutMs: settings.fullDiskTimeoutMs,
+      inFlightMax,
+      compression,
+      backoff,
+      builders,
+      waits: context.waits,
+    };
+    this.#accumulator = new Accumulator(
+      { clock, entropy, brokers, metadata, bufferBytes, batchBytes, deliveryTimeoutMs, unknownTopicMs, queue },
+      {
+        ready: (ready: BatchQueue) => this.#sender.wake(ready),
+        leaderChanged: (moved: BatchQueue) => this.#sender.leaderChanged(moved),
+        isDisconnected: (address) => this.#sender.isDisconnected(address),
+        stored: progressed,
+        released: () => this.#released(),
+        unreported: this.#onUnreported,
+        failed: (failure) => this.#fail(failure),
+      },
+    );
+    const producerId =
+      acks === "none" || idempotent === false || transaction !== undefined
+        ? undefined
+        : new ProducerId(clock, brokers, backoff, this.#ending.signal, {
+            known: () => this.#sender.wakeAll(),
+            denied: (failure) => this.#sender.denyAll(failure),
+            rejected: (error) => this.#fail(error),
+          });
+    const accumulator = this.#accumulator;
+    const onTimer = (nowMs: number) => this.#onTimer(nowMs);
+    this.#sender = new Sender({
+      clock,
+      backoff,
+      brokers,
+      metadata,
+      accumulator,
+      acks,
+      requestTimeoutMs,
+      requestBytes,
+      producerId,
+      transaction,
+      onTimer,
+      onUploading: progressed,
+    });
+  }
+
+  /** Buffer memory used by unacknowledged records. */
+  get bufferedBytes(): number {
+    return this.#accumulator.usedBytes;
+  }
+
+  /**
+   * The last failure in a partition of the topic that has had no ack since.
+   * @internal
+   */
+  retryCauseOf(topic: string): Failure | undefined {
+    return this.#accumulator.retryCauseOf(topic);
+  }
+
+  /**
+   * Makes the topic's records fail with UNKNOWN_TOPIC_ID rather than go to another topic of that name.
+   * @returns false if this producer has used the name without that id.
+   * @internal
+   */
+  pin(topic: string, topicId: TopicId): boolean {
+    return this.#accumulator.pin(topic, topicId);
+  }
+
+  /**
+   * Sends a record. Records for the same partition are stored in call order, except that one with
+   * job options may first wait for a check of the topic.
+   * @returns its partition and offset, once it is acknowledged according to `acks`.
+   * @throws {DeliveryError} whose `outcome` says whether the record may be stored; {ClusterError}
+   * such as INVALID_RECORD if it fails validation; the signal's reason.
+   */
+  send(topic: string, record: ProducerRecord, options: SendOptions = {}): Promise<Receipt> {
+    this.#context.unknownOptions.check("producer.send", options);
+    if (!hasJobOptions(options) && !hasOwnJobOptions(record)) return this.#send(topic, record, options.signal);
+    return this.#sendJobs(topic, [record], options).then(([receipt]) => receipt!);
+  }
+
+  /**
+   * As `send` for each record. With job options, no record is sent unless all have valid ones.
+   * @param sends gets the promise of each record that is sent.
+   * @internal
+   */
+  sendAll(
+    topic: string,
+    records: readonly ProducerRecord[],
+    options: SendOptions = {},
+    sends: Promise<Receipt>[] = [],
+  ): Promise<readonly Receipt[]> {
+    if (records.length === 0 || !(hasJobOptions(options) || records.some(hasOwnJobOptions))) {
+      for (const record of records) sends.push(this.send(topic, record, options));
+      return Promise.all(sends);
+    }
+    this.#context.unknownOptions.check("producer.send", options);
+    return this.#sendJobs(topic, records, options, sends);
+  }
+
+  /**
+   * Stores records without job options at consecutive offsets, in the partition that the first names.
+   * @returns the receipt of the first.
+   * @internal
+   */
+  sendWhole(topic: string, records: readonly ProducerRecord[]): Promise<Receipt> {
+    const send = (traced: readonly ProducerRecord[]) =>
+      new Promise<Receipt>((resolve, reject) => {
+        this.#assertOpen();
+        // These records cannot wait for space one by one, and must not overtake the sends that do.
+        this.#waiters.released(
+          () => this.#waiters.hasSends,
+          (waiting) => this.#admit(waiting),
+        );
+        const settled: Settled = (error, receipt) => (receipt === undefined ? reject(error) : resolve(receipt));
+        this.#accumulator.addWhole(topic, records[0]!.partition!, wholeBatchOf(traced), settled);
+      });
+    return traceWhole(this.#context.tracing, topic, records, send);
+  }
+
+  async #sendJobs(
+    topic: string,
+    records: readonly ProducerRecord[],
+    options: SendOptions,
+    sends?: Promise<Receipt>[],
+  ): Promise<Receipt[]> {
+    this.#assertOpen();
+    this.#jobSends ??= new JobSends(this.#context, this.#accumulator, this.#ending.signal);
+    return this.#jobSends.send(topic, records, options, (record, generation) => {
+      const sent = this.#send(topic, record, options.signal, generation);
+      sends?.push(sent);
+      return sent;
+    });
+  }
+
+  /** @param acceptedIn the flush generation of a record that was accepted earlier, while the producer was open. */
+  #send(topic: string, record: ProducerRecord, signal: AbortSignal | undefined, acceptedIn?: number): Promise<Receipt> {
+    const { tracing } = this.#context;
+    if (tracing.wants(record, this.#accumulator.usedBytes === 0))
+      return tracing.send(topic, record, (traced) => this.#send(topic, traced, signal, acceptedIn));
+    return new Promise((resolve, reject) => {
+      if (acceptedIn === undefined) this.#assertOpen();
+      signal?.throwIfAborted();
+      let waiting: WaitingSend | undefined;
+      const abort = () => {
+        if (waiting !== undefined && this.#waiters.withdraw(waiting)) {
+          this.#accumulator.flushes.leave(waiting.generation);
+          this.#accumulator.stop(topic, toFailure(signal?.reason));
+        }
+        reject(signal?.reason);
+      };
+      const settled: Settled = (error, receipt) => {
+        signal?.removeEventListener("abort", abort);
+        if (receipt === undefined) reject(error);
+        else resolve(receipt);
+      };
+      const generation = acceptedIn ?? this.#accumulator.flushes.generation;
+      if (this.#accumulator.hasSpace && !this.#waiters.hasSends) {
+        this.#add(topic, record, settled, generation);
+      } else {
+        waiting = this.#waitToAdd(topic, record, settled, generation);
+      }
+      signal?.addEventListener("abort", abort, { once: true });
+    });
+  }
+
+  /**
+   * Buffers a record without creating a promise, which is faster than `send`.
+   * @param settled the delivery callback. Without it, the next `flush` or `close` throws any
+   * failure.
+   * @returns false if the buffer is now full; await `ready` before posting again.
+   * @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED if the buffer was already full; the validation
+   * errors of `send`.
+   */
+  post(topic: string, record: ProducerRecord, settled?: Settled): boolean {
+    this.#assertOpen();
+    if (settled && typeof settled !== "function")
+      throw new ClusterError(
+        "INVALID_CONFIG",
+        "post takes a callback as its third argument; for options such as delayMs, use send",
+      );
+    // Not an error, since an application's records may have such a field for reasons of its own.
+    if (hasOwnJobOptions(record)) this.#context.unknownOptions.warnOnce(ignoredJobOptions);
+    const accumulator = this.#accumulator;
+    if (!accumulator.hasSpace || this.#waiters.hasSends) {
+      throw new ClusterError(
+        "THROTTLING_QUOTA_EXCEEDED",
+        `topic ${topic}: the buffer is full; await ready() when post() returns false`,
+      );
+    }
+    const { tracing } = this.#context;
+    if (tracing.wants(record, accumulator.usedBytes === 0))
+      return tracing.post(this, topic, record, settled, this.#onUnreported);
+    this.#add(topic, record, settled, accumulator.flushes.generation);
+    return accumulator.hasSpace;
+  }
+
+  /**
+   * Resolves when `post` may be called.
+   * @throws {ClusterError} when the producer is closed meanwhile; the signal's reason.
+   */
+  async ready(options: WaitOptions = {}): Promise<void> {
+    this.#assertOpen();
+    options.signal?.throwIfAborted();
+    if (this.#accumulator.hasSpace && !this.#waiters.hasSends) return;
+    await this.#waiters.waitUntilReady(options.signal);
+  }
+
+  /**
+   * Sends lingering batches now, and resolves when all earlier records are acknowledged or have
+   * failed.
+   * @throws {DeliveryError} the first failure since the last flush of a record posted without a
+   * callback; the signal's reason.
+   */
+  async flush(options: WaitOptions = {}): Promise<void> {
+    const settled = new Promise<void>((resolve) => this.#accumulator.flushes.flush(resolve));
+    this.#accumulator.wakeAll();
+    await abandonable(settled, options.signal);
+    const unreported = this.#unreported;
+    this.#unreported = undefined;
+    if (unreported !== undefined) throw unreported;
+  }
+
+  /**
+   * Stops accepting records, flushes and closes. Aborting the signal fails unacknowledged records.
+   * A second call waits for the first, and its signal has the same effect.
+   * @throws as `flush`.
+   */
+  close(options: WaitOptions = {}): Promise<void> {
+    if (this.#state.kind === "closing") return this.#closed(this.#state.done, options);
+    if (this.#state.kind === "failed") return this.flush(options).finally(() => this.#onClosed(this));
+    const done = this.#close(options);
+    this.#state = { kind: "closing", done };
+    return done;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** With `stopOnError`, fails the topic's later records, after one has failed before it got here. */
+  protected stopTopic(topic: string, error: unknown): void {
+    this.#accumulator.stop(topic, toFailure(error));
+  }
+
+  async #close(options: WaitOptions): Promise<void> {
+    try {
+      await this.flush(options);
+    } finally {
+      this.#end("the producer was closed before the record was acknowledged");
+      this.#onClosed(this);
+    }
+  }
+
+  async #closed(done: Promise<void>, { signal }: WaitOptions): Promise<void> {
+    try {
+      await abandonable(done, signal);
+    } finally {
+      // The caller may close the connections next, so stop sending.
+      if (signal?.aborted === true) this.#end("the producer was closed before the record was acknowledged");
+    }
+  }
+
+  #add(topic: string, record: ProducerRecord, settled: Settled | undefined, generation: number): void {
+    const wasEmpty = this.#accumulator.usedBytes === 0;
+    try {
+      if (record?.value === undefined) checkIsRecord(record);
+      // Only the first record of a burst, to keep the check off the hot path.
+      if (wasEmpty) this.#context.unknownOptions.check("record", record);
+      this.#accumulator.add(topic, record, settled, generation);
+    } catch (error) {
+      this.#accumulator.stop(topic, toFailure(error));
+      throw error;
+    }
+    // Records waiting for metadata are in no batch queue, so they need their own timer.
+    if (wasEmpty) this.#sender.setDeadline(this.#context.ports.clock.monotonicMs() + this.#settings.deliveryTimeoutMs);
+  }
+
+  #waitToAdd(topic: string, record: ProducerRecord, settled: Settled, generation: number): WaitingSend {
+    const deadlineMs = this.#context.ports.clock.monotonicMs() + this.#settings.deliveryTimeoutMs;
+    this.#accumulator.register(topic);
+    try {
+      const waiting = { topic, record: copyOf(record), settled, generation, deadlineMs };
+      this.#waiters.waitToSend(waiting);
+      this.#accumulator.flushes.enter(generation);
+      this.#sender.setDeadline(deadlineMs);
+      return waiting;
+    } catch (error) {
+      this.#accumulator.stop(topic, toFailure(error));
+      throw error;
+    }
+  }
+
+  #rejectRecord(topic: string, cause: ClusterError): DeliveryError {
+    this.#accumulator.stop(topic, cause);
+    return unplacedError(topic, cause);
+  }
+
+  /** No waiting send times out before this. */
+  get #extendedMs(): number {
+    return this.#progressMs + this.#settings.deliveryTimeoutMs;
+  }
+
+  #released(): void {
+    if (this.#accumulator.usedBytes === 0 && !this.#waiters.hasSends) this.#sender.cancelTimer();
+    if (!this.#waiters.hasWaiters) return;
+    this.#waiters.released(
+      () => this.#accumulator.hasSpace,
+      (send) => this.#admit(send),
+    );
+  }
+
+  #admit(send: WaitingSend): void {
+    const { topic, record, settled, generation, deadlineMs } = send;
+    try {
+      this.#accumulator.add(topic, record, settled, generation, Math.max(deadlineMs, this.#extendedMs));
+    } catch (error) {
+      if (!(error instanceof ClusterError)) throw error;
+      settled(this.#rejectRecord(topic, error), undefined);
+    } finally {
+      this.#accumulator.flushes.leave(generation);
+    }
+  }
+
+  #onTimer(nowMs: number): number | undefined {
+    for (const { topic, settled, generation } of nowMs < this.#extendedMs ? [] : this.#waiters.expired(nowMs)) {
+      const message = `topic ${topic}: no buffer space became free within ${this.#settings.deliveryTimeoutMs} ms`;
+      settled(this.#rejectRecord(topic, new ClusterError("REQUEST_TIMED_OUT", message)), undefined);
+      this.#accumulator.flushes.leave(generation);
+    }
+    const heldMs = this.#accumulator.expireHeld(nowMs);
+    const waitingMs = this.#waiters.hasSends ? Math.max(this.#waiters.deadlineMs!, this.#extendedMs) : undefined;
+    if (heldMs === undefined || waitingMs === undefined) return heldMs ?? waitingMs;
+    return Math.min(heldMs, waitingMs);
+  }
+
+  /** Fails all pending and future records. */
+  #fail(failure: Failure): void {
+    if (this.#state.kind === "failed") return;
+    this.#state = {
+      kind: "failed",
+      error: new ClusterError(failure.code, `the producer has failed: ${failure.message}`),
+    };
+    this.#end(failure.message, failure.code);
+    // With an unreported failure, stay registered so that `Varve.close` throws it.
+    if (this.#unreported === undefined) this.#onClosed(this);
+  }
+
+  #end(message: string, code: Failure["code"] = "INVALID_REQUEST"): void {
+    const error = new ClusterError(code, message);
+    this.#ending.abort(error);
+    this.#sender.close();
+    for (const { topic, settled, generation } of this.#waiters.close(error)) {
+      settled(this.#rejectRecord(topic, error), undefined);
+      this.#accumulator.flushes.leave(generation);
+    }
+    this.#accumulator.failAll(error);
+    this.#accumulator.close();
+  }
+
+  #assertOpen(): void {
+    if (this.#state.kind === "open") return;
+    if (this.#state.kind === "failed")
+      throw new ClusterError(this.#state.error.code, this.#state.error.message, { cause: this.#state.error });
+    throw new ClusterError("INVALID_REQUEST", "the producer is closed");
+  }
+}

@@ -1,0 +1,323 @@
+// Groups ready batches into produce requests, on one stream per leader, and runs the producer's
+// timer. The batch queues decide ordering, sequence numbers and retries.
+
+import type { Acks, ProduceEntry, ProduceResult } from "@varve/api";
+import { ClusterError, type Failure } from "@varve/model";
+import type { Backoff, Clock } from "@varve/runtime";
+import { entriesMax, isAccessError, type ProduceCall } from "@varve/transport-grpc";
+import { Alarm } from "../../base/retries/alarm.ts";
+import { silentMsMax } from "../../base/retries/retry-state.ts";
+import type { Brokers } from "../../connection/brokers/brokers.ts";
+import { StreamRoute } from "../../connection/brokers/stream-route.ts";
+import type { MetadataCache } from "../../connection/metadata/metadata-cache.ts";
+import type { Accumulator } from "./accumulator.ts";
+import type { BatchQueue } from "./batch-queue.ts";
+import type { Attempt, PendingBatch } from "./pending-batch.ts";
+import type { ProducerId } from "./producer-id.ts";
+import { sharedBatchBytesMax, TopicLimits } from "./topic-limits.ts";
+import type { TransactionLink } from "./transaction-link.ts";
+
+export interface SenderOptions {
+  readonly clock: Clock;
+  readonly backoff: Backoff;
+  readonly brokers: Brokers;
+  readonly metadata: MetadataCache;
+  readonly accumulator: Accumulator;
+  readonly acks: Acks;
+  readonly requestTimeoutMs: number;
+  readonly requestBytes: number;
+  /** Undefined when the producer is not idempotent, or a transaction supplies its identity. */
+  readonly producerId: ProducerId | undefined;
+  readonly transaction: TransactionLink | undefined;
+  /** A large request may still be uploading on a live connection. */
+  readonly onUploading: () => void;
+  /**
+   * Called when the timer fires.
+   * @returns the caller's next deadline, if any.
+   */
+  readonly onTimer: (nowMs: number) => number | undefined;
+}
+
+/** Shorter uploads are not worth extending a delivery timeout for. */
+const longUploadMs = 5_000;
+
+interface Route {
+  readonly stream: StreamRoute<ProduceCall>;
+  /** Queues that may have a batch for this broker, least recently served first. */
+  readonly queues: Set<BatchQueue>;
+  /** With acks "none": why the last stream was rejected, if no record has failed with it yet. */
+  denial?: ClusterError | undefined;
+}
+
+/** A request in flight, with one batch per queue. */
+interface Request extends Attempt {
+  readonly route: Route;
+  readonly queues: BatchQueue[];
+  readonly batches: PendingBatch[];
+}
+
+export class Sender {
+  readonly #options: SenderOptions;
+  readonly #alarm: Alarm;
+  readonly #limits: TopicLimits;
+  readonly #routes = new Map<string, Route>();
+  /** Queues to visit in the next drain. */
+  readonly #ready = new Set<BatchQueue>();
+  /** Queues with unsettled batches. */
+  readonly #active = new Set<BatchQueue>();
+  #isScheduled = false;
+  #isClosed = false;
+
+  constructor(options: SenderOptions) {
+    this.#options = options;
+    this.#alarm = new Alarm(options.clock, () => this.#onAlarm());
+    this.#limits = new TopicLimits(options.clock, options.brokers, () => this.wakeAll());
+  }
+
+  /** The queue may have something to send. */
+  wake(queue: BatchQueue): void {
+    this.#ready.add(queue);
+    this.#scheduleDrain();
+  }
+
+  /** Called when the producer id or a topic's size limit becomes known. */
+  wakeAll(): void {
+    for (const queue of this.#active) this.#ready.add(queue);
+    this.#scheduleDrain();
+  }
+
+  /** A newly elected leader was alive a moment ago, so its reconnect backoff is skipped. */
+  leaderChanged(queue: BatchQueue): void {
+    const leader = this.#options.accumulator.destinationOf(queue)?.leader;
+    if (leader !== undefined) this.#routes.get(leader)?.stream.skipBackoff();
+    this.wake(queue);
+  }
+
+  /** Fails the batches that wait for a producer id. */
+  denyAll(failure: Failure): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const queue of [...this.#active]) {
+      queue.deny(failure);
+      this.#track(queue, nowMs);
+    }
+  }
+
+  isDisconnected(address: string): boolean {
+    return this.#routes.get(address)?.stream.isDisconnected ?? false;
+  }
+
+  /** Schedules `onTimer` no later than this monotonic time. */
+  setDeadline(timeMs: number): void {
+    this.#alarm.at(timeMs);
+  }
+
+  /** An idle producer must leave no timer running. */
+  cancelTimer(): void {
+    this.#alarm.cancel();
+  }
+
+  /** Cancels all streams and stops sending. */
+  close(): void {
+    this.#isClosed = true;
+    this.#alarm.cancel();
+    for (const { stream } of this.#routes.values()) stream.close();
+    this.#routes.clear();
+  }
+
+  /** Defers the drain, so that records from one event loop turn are sent together. */
+  #scheduleDrain(): void {
+    if (this.#isScheduled || this.#isClosed) return;
+    this.#isScheduled = true;
+    this.#options.clock.defer(() => {
+      this.#isScheduled = false;
+      this.#drain();
+    });
+  }
+
+  #drain(): void {
+    if (this.#isClosed) return;
+    const { accumulator, clock, producerId } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const hasId = producerId === undefined || producerId.identity !== undefined;
+    if (!hasId) producerId.request();
+    for (const queue of this.#ready) {
+      this.#track(queue, nowMs);
+      if (!queue.isActive || !hasId) continue;
+      const destination = accumulator.destinationOf(queue);
+      if (destination === undefined) this.#withoutLeader(queue, nowMs);
+      else this.#route(destination.leader, nowMs).queues.add(queue);
+      this.#lookForLeader(queue, nowMs, destination?.leader);
+    }
+    this.#ready.clear();
+    for (const route of this.#routes.values()) if (route.queues.size > 0) this.#fill(route, nowMs);
+  }
+
+  #track(queue: BatchQueue, nowMs: number): void {
+    const wakeMs = queue.wakeMs(nowMs);
+    if (wakeMs !== undefined) {
+      this.#active.add(queue);
+      this.#alarm.at(wakeMs);
+    } else {
+      this.#active.delete(queue);
+    }
+  }
+
+  #withoutLeader(queue: BatchQueue, nowMs: number): void {
+    const message = `partition ${queue.partition} of topic ${queue.topic} has no known leader`;
+    queue.unreachable(nowMs, { code: "LEADER_NOT_AVAILABLE", message });
+  }
+
+  /** Polls metadata while the leader is suspect: each refresh wakes the queue again. */
+  #lookForLeader(queue: BatchQueue, nowMs: number, leader: string | undefined): void {
+    const sinceMs = queue.suspectSinceMs(nowMs);
+    if (sinceMs === undefined) return this.#refreshIfSilent(queue, leader);
+    void this.#options.metadata.refresh(queue.topic, nowMs - sinceMs);
+    const { inFlightSinceMs } = queue;
+    if (leader === undefined || inFlightSinceMs === undefined) return;
+    this.#routes.get(leader)?.stream.onOverdue(inFlightSinceMs);
+    if (nowMs - inFlightSinceMs >= silentMsMax) this.#options.brokers.onSilent(leader);
+  }
+
+  /** Another request has found the leader silent since the last lookup, so it may have been replaced. */
+  #refreshIfSilent({ topic }: BatchQueue, leader: string | undefined): void {
+    const { brokers, metadata } = this.#options;
+    const silentAtMs = leader === undefined ? undefined : brokers.silentAtMs(leader);
+    if (silentAtMs === undefined) return;
+    const known = metadata.get(topic);
+    if (known !== undefined && known.fetchedAtMs < silentAtMs) void metadata.refresh(topic);
+  }
+
+  #route(address: string, nowMs: number): Route {
+    const known = this.#routes.get(address);
+    if (known !== undefined) return known;
+    // Prune idle routes, since brokers may change addresses.
+    for (const [other, { queues, stream }] of this.#routes)
+      if (queues.size === 0 && stream.isIdle(nowMs)) this.#routes.delete(other);
+    const { backoff, brokers, clock } = this.#options;
+    const now = () => clock.monotonicMs();
+    const route: Route = {
+      queues: new Set(),
+      stream: new StreamRoute(address, {
+        brokers,
+        backoff,
+        now,
+        needsProbe: this.#options.acks === "none",
+        open: (to, events) => brokers.openProduce(to, events),
+        ready: () => this.#fill(route, now()),
+        lost: (error) => (isAccessError(error) ? this.#deny(route, error) : this.#fill(route, now())),
+      }),
+    };
+    this.#routes.set(address, route);
+    return route;
+  }
+
+  /** Sends batches round-robin across partitions until the stream applies backpressure. */
+  #fill(route: Route, nowMs: number): void {
+    const { acks, accumulator, producerId, requestBytes, requestTimeoutMs, transaction } = this.#options;
+    const { queues, stream } = route;
+    const producer = (transaction ?? producerId)?.identity;
+    if (producerId !== undefined && producer === undefined) {
+      // The cluster was replaced, and the new one has not assigned a producer id yet.
+      for (const queue of queues) this.wake(queue);
+      queues.clear();
+    }
+    if (route.denial !== undefined && queues.size > 0) this.#deny(route, route.denial);
+    const call = queues.size === 0 ? undefined : stream.call(nowMs);
+    if (call === undefined) {
+      this.#postpone(route, nowMs);
+      return;
+    }
+    while (queues.size > 0 && call.isReady) {
+      const entries: ProduceEntry[] = [];
+      const request: Request = { stream: call, route, queues: [], batches: [] };
+      let bytes = 0;
+      for (const queue of [...queues]) {
+        if (bytes >= requestBytes || entries.length === entriesMax) break;
+        if (bytes > 0 && queue.nextBytes > sharedBatchBytesMax) break;
+        queues.delete(queue);
+        const destination = accumulator.destinationOf(queue);
+        if (destination?.leader !== stream.address) {
+          this.wake(queue);
+          continue;
+        }
+        const batch = this.#limits.prepare(queue, acks !== "none")
+          ? queue.next(nowMs, destination.topicId, request, producer)
+          : undefined;
+        if (batch === undefined) {
+          this.#track(queue, nowMs);
+          continue;
+        }
+        queues.add(queue);
+        batch.leaderEpoch = destination.leaderEpoch;
+        entries.push({
+          id: { topicId: destination.topicId, partition: queue.partition },
+          leaderEpoch: destination.leaderEpoch,
+          batch: batch.bytes!,
+        });
+        request.batches.push(batch);
+        request.queues.push(queue);
+        bytes += batch.bytes!.length;
+      }
+      if (entries.length === 0) return;
+      call.send({ acks, timeoutMs: requestTimeoutMs, entries, transaction: transaction?.write }, (outcome) =>
+        this.#onResponse(request, outcome),
+      );
+    }
+  }
+
+  /** The broker does not admit this client, so all that waits for it fails. A later record tries again. */
+  #deny(route: Route, error: ClusterError): void {
+    const { queues, stream } = route;
+    const denied = [...queues];
+    route.denial = this.#options.acks === "none" && denied.length === 0 ? error : undefined;
+    queues.clear();
+    for (const queue of denied) {
+      if (this.#options.accumulator.destinationOf(queue)?.leader === stream.address) queue.deny(error);
+      this.wake(queue);
+    }
+  }
+
+  /** The broker is unreachable. Schedules a reconnect and has its queues check for a new leader. */
+  #postpone({ queues, stream }: Route, nowMs: number): void {
+    if (queues.size === 0) return;
+    this.#alarm.at(stream.retryAtMs);
+    for (const queue of queues) {
+      const isNew = queue.unreachable(nowMs, {
+        code: "NETWORK_EXCEPTION",
+        message: `${stream.address} cannot be reached`,
+      });
+      if (isNew) this.wake(queue);
+    }
+  }
+
+  #onResponse(request: Request, outcome: readonly ProduceResult[] | ClusterError): void {
+    const { batches, queues, route } = request;
+    const nowMs = this.#options.clock.monotonicMs();
+    if (!(outcome instanceof ClusterError)) route.stream.onResponse();
+    const isDenied: boolean = isAccessError(outcome);
+    for (let at = 0; at < queues.length; at += 1) {
+      const queue = queues[at]!;
+      const batch = batches[at]!;
+      if (this.#options.acks === "none") queue.handedOver(batch);
+      else if (!(outcome instanceof ClusterError)) queue.onResponse(nowMs, batch, outcome[at]!, request);
+      else if (isDenied) {
+        // `#deny` follows, when the stream has closed.
+        queue.notExecuted(batch, request);
+        route.queues.add(queue);
+      } else queue.lost(nowMs, batch, { code: outcome.code, message: outcome.message }, request);
+      if (!this.#isClosed) this.wake(queue);
+    }
+  }
+
+  #onAlarm(): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const { stream } of this.#routes.values())
+      if ((stream.current?.uploadMsMax ?? 0) > longUploadMs) this.#options.onUploading();
+    for (const queue of this.#active) {
+      queue.expire(nowMs);
+      this.wake(queue);
+    }
+    const nextMs = this.#options.onTimer(nowMs);
+    if (nextMs !== undefined) this.#alarm.at(nextMs);
+  }
+}

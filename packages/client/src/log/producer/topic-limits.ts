@@ -1,0 +1,83 @@
+// Looks up a topic's batch size limit where no rejection would reveal it: with acks "none", and for
+// a batch that may exceed the broker's request size.
+
+import { ClusterError, featureLevels } from "@varve/model";
+import type { Clock } from "@varve/runtime";
+import type { Brokers } from "../../connection/brokers/brokers.ts";
+import type { BatchQueue } from "./batch-queue.ts";
+import { type SizeLimit, sizeKeys } from "./rejections.ts";
+
+/** A batch up to this size fits into a request of any broker version, even behind `requestBytes` of others. */
+export const sharedBatchBytesMax = 5_242_880;
+const refreshMs = 10_000;
+/** Producing does not need the describe-configs permission, and every denial is audited. */
+const deniedRefreshMs = 600_000;
+
+export class TopicLimits {
+  readonly #clock: Clock;
+  readonly #brokers: Brokers;
+  readonly #onLookUp: () => void;
+  readonly #known = new Map<
+    string,
+    { readonly limit: SizeLimit | undefined; readonly asOfMs: number; readonly isDenied: boolean }
+  >();
+  readonly #pending = new Set<string>();
+  /** Stays true, since a cluster's feature level never falls. */
+  #allowsAnyRatio = false;
+
+  constructor(clock: Clock, brokers: Brokers, onLookUp: () => void) {
+    this.#clock = clock;
+    this.#brokers = brokers;
+    this.#onLookUp = onLookUp;
+  }
+
+  /** Gives the queue the limit, if its next batch needs it. @returns false while it must wait for a lookup. */
+  prepare(queue: BatchQueue, hasAcks: boolean): boolean {
+    const batch = queue.firstWaiting;
+    if (batch === undefined || (hasAcks && batch.sizeBytes <= sharedBatchBytesMax)) return true;
+    const known = this.#known.get(queue.topic);
+    if (known?.isDenied && batch.createdMs - known.asOfMs <= deniedRefreshMs) return true;
+    const isOver = batch.sizeBytes > (known?.limit?.bytes ?? sharedBatchBytesMax);
+    if (known === undefined || batch.createdMs - known.asOfMs > (isOver ? 0 : refreshMs)) {
+      if (!this.#pending.has(queue.topic))
+        void this.#lookUp(queue.topic, queue.splitter.isCompressing ? batch.sizeBytes : 0);
+      if (known === undefined || isOver) return false;
+    }
+    queue.splitter.setLimit(known.limit, known.asOfMs);
+    return true;
+  }
+
+  /** @param compressibleBytes the size of the batch that waits, if its producer compresses. */
+  async #lookUp(topic: string, compressibleBytes: number): Promise<void> {
+    const asOfMs = this.#clock.monotonicMs();
+    let limit: SizeLimit | undefined;
+    let isDenied = false;
+    this.#pending.add(topic);
+    try {
+      const config = await this.#brokers.lookUp(`describing ${topic}`, ({ admin }, signal) =>
+        admin.describeConfigs(topic, signal),
+      );
+      const limits = config
+        .filter(({ key }) => sizeKeys.includes(key))
+        .map(({ key, value }) => ({ key, bytes: Number(value) }));
+      limit = limits.sort((one, other) => one.bytes - other.bytes)[0];
+      if (
+        limit !== undefined &&
+        compressibleBytes > Math.max(limit.bytes, sharedBatchBytesMax) &&
+        !this.#allowsAnyRatio
+      ) {
+        const health = await this.#brokers.lookUp("reading the feature level", ({ admin }, signal) =>
+          admin.describeHealth(signal),
+        );
+        this.#allowsAnyRatio = (health.featureLevel ?? 0) >= featureLevels.anyCompressionRatio;
+      }
+    } catch (error) {
+      // Without a limit the batch is sent as it is, and the broker decides.
+      if (!(error instanceof ClusterError)) throw error;
+      isDenied = error.code === "TOPIC_AUTHORIZATION_FAILED";
+    }
+    this.#pending.delete(topic);
+    this.#known.set(topic, { limit: limit && { ...limit, allowsAnyRatio: this.#allowsAnyRatio }, asOfMs, isDenied });
+    this.#onLookUp();
+  }
+}

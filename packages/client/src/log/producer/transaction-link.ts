@@ -1,0 +1,12 @@
+// What makes a producer transactional. Its owner is transaction/transactional-producer.ts.
+
+import type { ProducerIdentity, TransactionalWrite } from "@varve/api";
+import type { DeliveryError } from "../../base/errors/errors.ts";
+
+export interface TransactionLink {
+  readonly write: TransactionalWrite;
+  /** Of the current transaction. It may change only while the producer has no unsettled record. */
+  readonly identity: ProducerIdentity;
+  /** A record that was posted without a callback has failed. */
+  failed(error: DeliveryError): void;
+}

@@ -1,0 +1,102 @@
+// The topic for records that `run` or a pipeline has given up on, with their origin in headers.
+
+import {
+  ClusterError,
+  deadLetterCauseLengthMax,
+  deadLetterHeaderPrefix,
+  deadLetterTopicConfig,
+  toFailure,
+  topicConfigTable,
+  validateTopicName,
+} from "@varve/model";
+import { describeFailure } from "../../base/errors/describe-failure.ts";
+import { HandlerError } from "../../base/errors/errors.ts";
+import { producerBounds } from "../../base/options/options.ts";
+import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import type { ProducerRecord } from "../../base/records/producer-record.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import type { Subscription } from "../group/group-options.ts";
+import { Producer } from "../producer/producer.ts";
+import { createTopicIfMissing } from "../topic-setup/create-topic.ts";
+
+/** A record that just fitted its source topic must still fit with the added headers. */
+const batchBytesMax = Math.min(producerBounds.batchBytesMax.max, topicConfigTable["max.message.bytes"].max);
+
+interface LetterSender {
+  send(topic: string, record: ProducerRecord): Promise<unknown>;
+}
+
+export class DeadLetterTopic {
+  readonly name: string;
+  readonly #context: ClientContext;
+  readonly #group: string;
+  #producer: Producer | undefined;
+
+  /** @throws {ClusterError} If the name is invalid, or `topics` includes it. */
+  constructor(context: ClientContext, name: string, group: string, topics: Subscription) {
+    if (typeof name !== "string") throw new ClusterError("INVALID_CONFIG", "deadLetter must be the name of a topic");
+    validateTopicName(name);
+    if (topics instanceof RegExp ? name.search(topics) >= 0 : [topics].flat().includes(name))
+      throw new ClusterError(
+        "INVALID_CONFIG",
+        `the subscription includes the dead-letter topic ${name}, so failed records would loop forever`,
+      );
+    this.name = name;
+    this.#context = context;
+    this.#group = group;
+  }
+
+  async createIfMissing(signal: AbortSignal): Promise<void> {
+    const spec = { name: this.name, config: { ...deadLetterTopicConfig, "max.message.bytes": batchBytesMax } };
+    await createTopicIfMissing(this.#context, spec, "the dead-letter topic needs the write permission", signal);
+  }
+
+  /** Resolves when all in-sync replicas have the dead letter. @throws {HandlerError} */
+  async send(record: ConsumerRecord, error: unknown, attempts: number): Promise<void> {
+    try {
+      this.#producer ??= new Producer(this.#context, { batchBytesMax }, () => {});
+      await this.sendThrough(this.#producer, record, error, attempts);
+    } catch (cause) {
+      throw this.writeError(record, cause);
+    }
+  }
+
+  /** Sends the dead letter in the trace of the failed attempt. */
+  sendThrough(sender: LetterSender, record: ConsumerRecord, error: unknown, attempts: number): Promise<unknown> {
+    const { log, tracing } = this.#context;
+    log.deadLettered(record, this.#group, this.name);
+    return tracing.within(record, () => sender.send(this.name, this.#letterOf(record, error, attempts)));
+  }
+
+  #letterOf(record: ConsumerRecord, error: unknown, attempts: number): ProducerRecord {
+    const { topic, partition, offset, timestamp, key, value } = record;
+    const stack = describeFailure(error);
+    const origin = {
+      topic,
+      partition,
+      offset,
+      timestamp,
+      group: this.#group,
+      attempts,
+      error: toFailure(error).message.slice(0, deadLetterCauseLengthMax),
+      ...(stack !== undefined && { stack }),
+    };
+    const headers = [
+      // A dead letter that was replayed and fails again gets its origin replaced.
+      ...record.headers
+        .filter((header) => !header.key.startsWith(deadLetterHeaderPrefix))
+        .map((header) => [header.key, header.value] as const),
+      ...Object.entries(origin).map(([name, field]) => [deadLetterHeaderPrefix + name, String(field)] as const),
+    ];
+    return { key, value, headers };
+  }
+
+  writeError(record: ConsumerRecord, cause: unknown): HandlerError {
+    return new HandlerError(record, `cannot write to the dead-letter topic ${this.name}`, cause);
+  }
+
+  /** Drops unsent records. Their source records are not committed, so they are delivered again. */
+  async close(): Promise<void> {
+    await this.#producer?.close({ signal: AbortSignal.abort() }).catch(() => {});
+  }
+}

@@ -1,0 +1,179 @@
+// The unfinished records of one partition in `run`: which may start next, and the low watermark
+// below which all are finished. Records are decoded only when a worker asks for one.
+
+import type { Offset } from "@varve/model";
+import { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import type { ConsumedBatch } from "../consumer/consumed-batch.ts";
+import type { Checkpoint } from "../group/group-options.ts";
+import { partitionOfKey } from "../producer/partitioner.ts";
+import { decodeFinished, encodeFinished, type FinishedOffsets, finishedSpanMax } from "./finished-offsets.ts";
+
+/** Estimated heap size of a decoded record or of a header, without its bytes. */
+const objectBytes = 400;
+/** Keys are compared by hash. A collision only makes two keys wait for each other. */
+const keyHashes = 2 ** 30;
+
+export interface Task {
+  record: ConsumerRecord;
+  /** Undefined for a record that waits for no other. */
+  readonly keyHash: number | undefined;
+  /** Of the record at the previous offset, if there is one. */
+  readonly previousEpoch: number | undefined;
+  /** Its share of the budget. */
+  bytes: number;
+  /** The next record with the same key. */
+  successor: Task | undefined;
+}
+
+export interface PartitionQueueOptions {
+  readonly start: Checkpoint;
+  readonly isByKey: boolean;
+  /** For decoded records, shared by all partitions. Each partition may always hold one record. */
+  readonly budget: { freeBytes: number };
+  /** The queue no longer holds the batch. */
+  readonly batchEnded: (batch: ConsumedBatch) => void;
+}
+
+export class PartitionQueue {
+  readonly #options: PartitionQueueOptions;
+  readonly #batches: ConsumedBatch[] = [];
+  #records: Iterator<ConsumerRecord> | undefined;
+  /** Decoded but unfinished, by ascending offset. */
+  readonly #pending = new Map<number, Task>();
+  readonly #lastOfKey = new Map<number, Task>();
+  /** Tasks whose predecessor has finished. */
+  readonly #unblocked: Task[] = [];
+  /** The first offset that is not decoded, and the leader epoch of the one before it. */
+  #cursor: Offset;
+  #cursorEpoch: number | undefined;
+  #highestEpoch = 0;
+  /** A lower bound of the low watermark. */
+  #floor = 0;
+  /** Finished by an earlier owner of the partition. */
+  #inherited: FinishedOffsets | undefined;
+
+  constructor(options: PartitionQueueOptions) {
+    const { offset, leaderEpoch, metadata } = options.start;
+    this.#options = options;
+    this.#cursor = offset;
+    this.#cursorEpoch = leaderEpoch;
+    this.#inherited = decodeFinished(offset, metadata);
+  }
+
+  push(batch: ConsumedBatch): void {
+    this.#batches.push(batch);
+  }
+
+  /** A record that may start now. @throws {DamagedRecordsError} */
+  take(): Task | undefined {
+    if (this.#unblocked.length > 0) return this.#unblocked.shift();
+    while (this.#mayDecode()) {
+      const task = this.#decode();
+      if (task === undefined) continue;
+      if (task.keyHash === undefined) return task;
+      const predecessor = this.#lastOfKey.get(task.keyHash);
+      this.#lastOfKey.set(task.keyHash, task);
+      if (predecessor === undefined) return task;
+      predecessor.successor = task;
+      task.record = detach(task.record);
+    }
+    return undefined;
+  }
+
+  finish({ record, bytes, keyHash, successor }: Task): void {
+    this.#pending.delete(record.offset);
+    this.#options.budget.freeBytes += bytes;
+    if (successor !== undefined) this.#unblocked.push(successor);
+    else if (keyHash !== undefined) this.#lastOfKey.delete(keyHash);
+  }
+
+  /** The low watermark, with the finished offsets above it as metadata. */
+  readonly checkpoint = (): Checkpoint => {
+    const first = this.#pending.values().next().value;
+    const offset = first?.record.offset ?? this.#cursor;
+    const inherited = this.#inherited;
+    const metadata = encodeFinished(offset, {
+      end: Math.max(this.#cursor, inherited?.end ?? 0),
+      leaderEpoch: inherited?.leaderEpoch ?? this.#highestEpoch,
+      has: (at) => (at < this.#cursor ? !this.#pending.has(at) : inherited?.has(at) === true),
+    });
+    return { offset, leaderEpoch: first === undefined ? this.#cursorEpoch : first.previousEpoch, metadata };
+  };
+
+  /** Returns the queue's share of the budgets. Tasks that are running may still finish. */
+  dispose(): void {
+    for (const batch of this.#batches.splice(0)) this.#options.batchEnded(batch);
+    for (const task of this.#pending.values()) {
+      this.#options.budget.freeBytes += task.bytes;
+      task.bytes = 0;
+    }
+  }
+
+  #mayDecode(): boolean {
+    const batch = this.#batches[0];
+    if (batch === undefined) return false;
+    if (this.#pending.size === 0) return true;
+    // An offset reset may lead back to offsets that are still pending.
+    if (!this.#options.isByKey || this.#options.budget.freeBytes <= 0 || batch.nextOffset < this.#cursor) return false;
+    if (this.#cursor - this.#floor >= finishedSpanMax) this.#floor = this.#pending.keys().next().value!;
+    return this.#cursor - this.#floor < finishedSpanMax;
+  }
+
+  /** @returns Undefined at the end of a batch, and for a record that is already finished. */
+  #decode(): Task | undefined {
+    this.#records ??= this.#batches[0]![Symbol.iterator]();
+    const next = this.#records.next();
+    if (next.done) {
+      this.#endBatch();
+      return undefined;
+    }
+    const record = next.value;
+    const { offset, key, leaderEpoch = 0 } = record;
+    const previousEpoch = offset === this.#cursor ? this.#cursorEpoch : undefined;
+    this.#cursor = (offset + 1) as Offset;
+    this.#cursorEpoch = leaderEpoch;
+    this.#highestEpoch = leaderEpoch;
+    if (this.#inherited !== undefined && (offset >= this.#inherited.end || leaderEpoch > this.#inherited.leaderEpoch))
+      this.#inherited = undefined;
+    if (this.#inherited?.has(offset)) return undefined;
+    const keyHash = this.#options.isByKey && key !== null ? partitionOfKey(key, keyHashes) : undefined;
+    const task: Task = { record, keyHash, previousEpoch, bytes: heapBytes(record), successor: undefined };
+    this.#pending.set(offset, task);
+    this.#options.budget.freeBytes -= task.bytes;
+    return task;
+  }
+
+  #endBatch(): void {
+    const batch = this.#batches.shift()!;
+    if (batch.nextOffset < this.#cursor) {
+      this.#inherited = undefined;
+      this.#floor = 0;
+    }
+    this.#records = undefined;
+    this.#cursor = batch.nextOffset;
+    this.#cursorEpoch = batch.leaderEpoch;
+    this.#options.batchEnded(batch);
+  }
+}
+
+/** Copies a record that has to wait, so that it does not keep its whole batch in memory. */
+function detach({
+  topic,
+  partition,
+  offset,
+  timestamp,
+  key,
+  value,
+  headers,
+  leaderEpoch,
+}: ConsumerRecord): ConsumerRecord {
+  const copy = (bytes: Uint8Array | null) => bytes && new Uint8Array(bytes);
+  const ownHeaders = headers.map((header) => ({ key: header.key, value: copy(header.value) }));
+  return new ConsumerRecord(topic, partition, offset, timestamp, copy(key), copy(value), ownHeaders, leaderEpoch);
+}
+
+function heapBytes({ key, value, headers }: ConsumerRecord): number {
+  let bytes = objectBytes + (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers) bytes += objectBytes + header.key.length + (header.value?.length ?? 0);
+  return bytes;
+}

@@ -1,0 +1,118 @@
+// Handles one record at a time for `run`: attempts, their time limit, backoff and dead-lettering.
+
+import { sleep } from "@varve/runtime";
+import { ProcessingTimeoutError } from "../../base/errors/errors.ts";
+import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import type { Member } from "../group/member.ts";
+import type { OwnedPartition } from "../group/owned-partition.ts";
+import { Watchdog } from "../group/watchdog.ts";
+import type { FailurePolicy } from "./failure-policy.ts";
+import type { HandlerContext, RecordHandler, RunOptions } from "./run-options.ts";
+
+export interface WorkerOptions {
+  readonly member: Member;
+  readonly options: RunOptions;
+  readonly handler: RecordHandler;
+  readonly policy: FailurePolicy;
+}
+
+/** Node creates a controller's signal on first use, which costs more than the rest of a dispatch. */
+class Attempt implements HandlerContext {
+  readonly attempt: number;
+  /** A handler that has read its signal may have returned early because of it. */
+  hasReadSignal = false;
+  readonly #controller = new AbortController();
+
+  constructor(attempt: number) {
+    this.attempt = attempt;
+  }
+
+  get signal(): AbortSignal {
+    this.hasReadSignal = true;
+    return this.#controller.signal;
+  }
+
+  abort(reason: unknown): void {
+    this.#controller.abort(reason);
+  }
+}
+
+interface Running {
+  readonly record: ConsumerRecord;
+  readonly partition: OwnedPartition;
+  readonly context: Attempt;
+  timeout: ProcessingTimeoutError | undefined;
+}
+
+export class Worker {
+  readonly #shared: WorkerOptions;
+  readonly #watchdog: Watchdog;
+  #running: Running | undefined;
+
+  constructor(shared: WorkerOptions) {
+    this.#shared = shared;
+    this.#watchdog = new Watchdog(shared.member.context.ports.clock, () => this.#timedOut(this.#running!));
+  }
+
+  /**
+   * @returns false if the partition was given up before the record was finished.
+   * @throws {HandlerError}
+   */
+  async handle(record: ConsumerRecord, partition: OwnedPartition): Promise<boolean> {
+    const { member, handler, policy } = this.#shared;
+    const { clock } = member.context.ports;
+    for (let attempt = 1; ; attempt += 1) {
+      while (clock.monotonicMs() >= member.yieldAtMs) await member.yield();
+      if (partition.state !== "active") return false;
+      const running: Running = { record, partition, context: new Attempt(attempt), timeout: undefined };
+      let error: unknown;
+      this.#running = running;
+      this.#watchdog.start(clock.monotonicMs() + member.timeouts.processingTimeoutMs);
+      try {
+        await member.context.tracing.handle(handler, record, member.options.group, attempt, running.context);
+        if (!running.context.hasReadSignal) return true;
+        if (partition.signal.aborted) return false;
+        if (running.timeout !== undefined) policy.reportLateReturn(member, record);
+        return true;
+      } catch (thrown) {
+        error = running.timeout ?? thrown;
+      } finally {
+        this.#watchdog.stop();
+        this.#running = undefined;
+      }
+      // The abort probably caused the error. The next owner starts over with this record.
+      if (partition.signal.aborted) return false;
+      policy.report(member, error, record, attempt);
+      if (partition.signal.aborted) return false;
+      if (policy.nextStep(error, record, attempt) === "dead-letter") {
+        await policy.deadLetters!.send(record, error, attempt);
+        return true;
+      }
+      await sleep(clock, policy.backoff.delayMs(attempt), AbortSignal.any([partition.signal, member.closing])).catch(
+        () => {},
+      );
+    }
+  }
+
+  /** Aborts the handler's signal if it is working on `partition`. */
+  abort(partition: OwnedPartition): void {
+    if (this.#running?.partition === partition) this.#running.context.abort(partition.signal.reason);
+  }
+
+  dispose(): void {
+    this.#watchdog.dispose();
+  }
+
+  #timedOut(running: Running): void {
+    const { member } = this.#shared;
+    const { processingTimeoutMs, closeTimeoutMs } = member.timeouts;
+    // The handler ignores its signal. A retry would run beside it and break the order.
+    if (running.timeout !== undefined) return member.abandon(running.timeout);
+    running.timeout = new ProcessingTimeoutError(
+      `the handler for ${running.partition.name} offset ${running.record.offset}`,
+      processingTimeoutMs,
+    );
+    this.#watchdog.start(member.context.ports.clock.monotonicMs() + closeTimeoutMs);
+    running.context.abort(running.timeout);
+  }
+}

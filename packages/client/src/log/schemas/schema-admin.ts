@@ -1,0 +1,205 @@
+// `varve.admin.schemas`: the subjects, versions and compatibility levels of the schema registry.
+
+import type * as api from "@varve/api";
+import { ClusterError } from "@varve/model";
+import type { CallOptions } from "../../base/options/call-options.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { RecordDecoder } from "./record-decoder.ts";
+import { SchemaCache } from "./schema-cache.ts";
+
+export type {
+  CompatibilityLevel,
+  RegisterResult,
+  RegistrySettingsReport,
+  ResolvedSchema,
+  SchemaFormat,
+  SchemaReference,
+  SubjectSummary,
+  VersionedSchema,
+  VersionIncompatibility,
+  VersionSummary,
+} from "@varve/api";
+
+export interface SchemaInput {
+  /** Default "AVRO". */
+  readonly format?: api.SchemaFormat | undefined;
+  readonly text: string;
+  /** Version -1 selects the latest. */
+  readonly references?: readonly api.SchemaReference[] | undefined;
+}
+
+export interface SchemaListOptions extends CallOptions {
+  /** Includes what is soft-deleted. */
+  readonly includeDeleted?: boolean | undefined;
+}
+
+export interface SchemaVersionOptions extends CallOptions {
+  readonly version?: number | "latest" | undefined;
+}
+
+export interface SchemaById {
+  readonly id: number;
+}
+
+export interface SchemaBySubject {
+  readonly subject: string;
+  /** Default "latest". */
+  readonly version?: number | "latest" | undefined;
+}
+
+type Call<Result> = (schemas: api.SchemaServiceApi, signal: AbortSignal) => Promise<Result>;
+
+const int32Max = 2_147_483_647;
+
+/** What does not exist is RESOURCE_NOT_FOUND, and an invalid schema INVALID_REQUEST. */
+export class SchemaAdmin {
+  /** Decodes records with the schemas that this client may read, and caches them. */
+  readonly decoder: RecordDecoder;
+  readonly #context: ClientContext;
+
+  constructor(context: ClientContext) {
+    this.#context = context;
+    this.decoder = new RecordDecoder(new SchemaCache(context.ports.clock), this);
+  }
+
+  /** The subjects that the caller may describe, by name. */
+  async list(
+    options: SchemaListOptions & { readonly prefix?: string | undefined } = {},
+  ): Promise<readonly api.SubjectSummary[]> {
+    const { prefix, includeDeleted, signal } = options;
+    return this.#call(
+      "listing subjects",
+      (api, within) => api.listSubjects({ prefix, includeDeleted }, within),
+      signal,
+    );
+  }
+
+  /** Oldest first. */
+  async versions(subject: string, options: SchemaListOptions = {}): Promise<readonly api.VersionSummary[]> {
+    const query = { subject, includeDeleted: options.includeDeleted };
+    return this.#call(
+      `listing the versions of ${subject}`,
+      (api, within) => api.listVersions(query, within),
+      options.signal,
+    );
+  }
+
+  /** A schema, with the text of all that it references. */
+  get(query: SchemaBySubject, options?: SchemaListOptions): Promise<api.ResolvedSchema & api.VersionedSchema>;
+  get(query: SchemaById | SchemaBySubject, options?: SchemaListOptions): Promise<api.ResolvedSchema>;
+  async get(query: SchemaById | SchemaBySubject, options: SchemaListOptions = {}): Promise<api.ResolvedSchema> {
+    const { includeDeleted, signal } = options;
+    if ("id" in query) {
+      const id = checkNumber("id", query.id);
+      return this.#call(`fetching schema ${id}`, (api, within) => api.getSchema(id, within), signal);
+    }
+    const request = { subject: query.subject, version: checkVersion(query.version) ?? "latest", includeDeleted };
+    return this.#call(`fetching subject ${query.subject}`, (api, within) => api.getVersion(request, within), signal);
+  }
+
+  /** No schema has a higher id. */
+  async highestId({ signal }: CallOptions = {}): Promise<number> {
+    return this.#call("looking up schemas", (api, within) => api.getHighestId(within), signal);
+  }
+
+  /** The subject's version that equals a schema. */
+  async find(subject: string, schema: SchemaInput, { signal }: CallOptions = {}): Promise<api.VersionedSchema> {
+    const query = { subject, schema: toDefinition(schema) };
+    return this.#call(`searching subject ${subject}`, (api, within) => api.lookUp(query, within), signal);
+  }
+
+  /**
+   * Adds a version, unless the subject has the schema already.
+   * @throws {ClusterError} POLICY_VIOLATION if it is incompatible; `check` lists the reasons.
+   */
+  async register(subject: string, schema: SchemaInput, { signal }: CallOptions = {}): Promise<api.RegisterResult> {
+    const request = { subject, schema: toDefinition(schema) };
+    return this.#call(`registering in subject ${subject}`, (api, within) => api.register(request, within), signal);
+  }
+
+  /** Compares a schema with `version`, or by default as `register` would. @returns nothing if it is compatible. */
+  async check(
+    subject: string,
+    schema: SchemaInput,
+    { version, signal }: SchemaVersionOptions = {},
+  ): Promise<readonly api.VersionIncompatibility[]> {
+    const request = { subject, schema: toDefinition(schema), version: checkVersion(version) };
+    return this.#call(`checking subject ${subject}`, (api, within) => api.checkCompatibility(request, within), signal);
+  }
+
+  /**
+   * Soft-deletes one version, or by default all. Records stay readable until a `permanent` delete follows.
+   * @returns the deleted versions.
+   * @throws {ChangeError} since it is sent only once.
+   */
+  async delete(
+    subject: string,
+    { version, permanent, signal }: SchemaVersionOptions & { readonly permanent?: boolean | undefined } = {},
+  ): Promise<readonly number[]> {
+    const request = { subject, version: checkVersion(version), permanent };
+    return this.#context.brokers.change(
+      `deleting from subject ${subject}`,
+      ({ schemas }, within) => schemas.delete(request, within),
+      signal,
+    );
+  }
+
+  /** @param subject undefined for the global settings. */
+  async settings(subject?: string, { signal }: CallOptions = {}): Promise<api.RegistrySettingsReport> {
+    return this.#call("reading the registry's settings", (api, within) => api.getSettings(subject, within), signal);
+  }
+
+  /** @param level null returns to the global level, or to BACKWARD. */
+  async setCompatibility(
+    subject: string | undefined,
+    level: api.CompatibilityLevel | null,
+    { signal }: CallOptions = {},
+  ): Promise<void> {
+    const change: api.RegistrySettingsChange =
+      level === null ? { subject, set: {}, clear: ["compatibility"] } : { subject, set: { compatibility: level } };
+    await this.#call("setting a compatibility level", (api, within) => api.changeSettings(change, within), signal);
+  }
+
+  /**
+   * Says whether the serializers of a subject count map entries in a Protobuf record's message indexes.
+   * @param counting null returns to the global choice, or to none.
+   */
+  async setProtobufMapEntries(
+    subject: string | undefined,
+    counting: api.MapEntryCounting | null,
+    { signal }: CallOptions = {},
+  ): Promise<void> {
+    const change: api.RegistrySettingsChange =
+      counting === null
+        ? { subject, set: {}, clear: ["protobufMapEntries"] }
+        : { subject, set: { protobufMapEntries: counting } };
+    await this.#call("setting protobufMapEntries", (api, within) => api.changeSettings(change, within), signal);
+    // A broker of an earlier release ignores the field.
+    if (counting !== null && (await this.settings(subject, { signal })).own.protobufMapEntries === undefined)
+      throw new ClusterError("UNSUPPORTED_VERSION", "setting protobufMapEntries needs every node to be upgraded");
+  }
+
+  async #call<Result>(what: string, call: Call<Result>, signal: AbortSignal | undefined): Promise<Result> {
+    try {
+      return await this.#context.brokers.lookUp(what, ({ schemas }, within) => call(schemas, within), signal);
+    } catch (error) {
+      if (!(error instanceof ClusterError) || error.code !== "UNSUPPORTED_VERSION") throw error;
+      throw new ClusterError(error.code, `${what} needs every node to be upgraded: ${error.message}`, { cause: error });
+    }
+  }
+}
+
+function toDefinition({ format = "AVRO", text, references = [] }: SchemaInput): api.SchemaDefinition {
+  if (typeof text !== "string") throw new ClusterError("INVALID_REQUEST", "a schema needs its text, as a string");
+  return { format, text, references };
+}
+
+/** The wire would wrap a larger number around to another schema's. */
+function checkNumber(name: string, value: number): number {
+  if (Number.isInteger(value) && value >= 1 && value <= int32Max) return value;
+  throw new ClusterError("INVALID_REQUEST", `${name} must be a whole number from 1 to ${int32Max}`);
+}
+
+function checkVersion(version: number | "latest" | undefined): number | "latest" | undefined {
+  return version === undefined || version === "latest" ? version : checkNumber("version", version);
+}

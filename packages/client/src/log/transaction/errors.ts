@@ -1,0 +1,68 @@
+// The errors that end a transaction.
+
+import { ClusterError, type ErrorCode, toFailure } from "@varve/model";
+import { DeliveryError } from "../../base/errors/errors.ts";
+import { isTransient } from "../../connection/brokers/brokers.ts";
+import { isTooLarge } from "../producer/rejections.ts";
+
+/** Not retriable as a request, but the next transaction has a new epoch. */
+const repeatableCodes: ReadonlySet<ErrorCode> = new Set([
+  "TRANSACTION_ABORTABLE",
+  "PRODUCER_FENCED",
+  "INVALID_PRODUCER_ID_MAPPING",
+  "INVALID_TXN_STATE",
+  "OUT_OF_ORDER_SEQUENCE_NUMBER",
+  "UNKNOWN_PRODUCER_ID",
+]);
+
+/** The transaction has committed or will abort as a whole, but the client could not learn which. */
+export class CommitUnknownError extends Error {
+  override readonly name = "CommitUnknownError";
+  readonly transactionalId: string;
+
+  constructor(transactionalId: string, cause: unknown) {
+    super(
+      `transaction ${transactionalId} may have committed; check before you repeat it: ${toFailure(cause).message}`,
+      { cause },
+    );
+    this.transactionalId = transactionalId;
+  }
+}
+
+export class TransactionTimeoutError extends ClusterError {
+  constructor(transactionalId: string, timeoutMs: number) {
+    super("TRANSACTION_ABORTABLE", `transaction ${transactionalId} took longer than timeoutMs (${timeoutMs} ms)`);
+  }
+}
+
+export function hasCode(error: unknown, code: ErrorCode): boolean {
+  return error instanceof ClusterError && error.code === code;
+}
+
+const remediedErrors = new WeakSet<ClusterError>();
+
+/** Makes a transaction's failure repeatable, because the repetition will remove its cause. */
+export function markRepeatable(error: ClusterError): void {
+  remediedErrors.add(error);
+}
+
+/** Whether the same transaction may commit if it is run again, with a new id if this one is fenced. */
+export function isRepeatable(error: unknown): boolean {
+  if (error instanceof CommitUnknownError) return true;
+  if (!(error instanceof ClusterError)) return false;
+  if (remediedErrors.has(error)) return true;
+  if (error instanceof DeliveryError) {
+    // The output topic does not exist, or one handler call has sent more than the buffer can queue.
+    if (error.code === "UNKNOWN_TOPIC_OR_PARTITION") return false;
+    if (error.code === "THROTTLING_QUOTA_EXCEEDED" && error.partition === undefined) return false;
+    // A batch that may be in the log cannot be split to fit a lower limit, but its repetition can.
+    if (isTooLarge(error) && error.outcome === "unknown") return true;
+  }
+  return repeatableCodes.has(error.code) || isTransient(error);
+}
+
+/** Replaces INVALID_PRODUCER_EPOCH, whose help text would blame a newer producer. */
+export function abortedByCoordinatorError(transactionalId: string, cause: unknown): ClusterError {
+  const message = `the coordinator aborted transaction ${transactionalId}: it timed out, or an operator aborted it`;
+  return new ClusterError("TRANSACTION_ABORTABLE", message, { cause });
+}

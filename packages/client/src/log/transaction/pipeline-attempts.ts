@@ -1,0 +1,159 @@
+// Makes one attempt at a pipeline's record, and remembers failed attempts across transactions.
+
+import { isThenable, type MaybePromise } from "../../base/async/maybe-promise.ts";
+import { DeliveryError, HandlerError } from "../../base/errors/errors.ts";
+import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import type { Member } from "../group/member.ts";
+import type { OwnedPartition } from "../group/owned-partition.ts";
+import type { FailurePolicy } from "../run/failure-policy.ts";
+import { directView, StagedOutput } from "./handler-transaction.ts";
+import type { OpenTransaction } from "./open-transaction.ts";
+import type { PipelineHandler, PipelineTransaction } from "./options.ts";
+
+/**
+ * - finished: the record's output or its dead letter is in the transaction.
+ * - commit: the same, and the transaction must end here. The record has aborted an earlier one,
+ *   and would do so again after every later abort.
+ * - again: the record needs another call, from `retryAtMs` on.
+ */
+export type AttemptResult = "finished" | "commit" | "again";
+
+/** Identifies the work within its partition: an offset, or the name of a result that no input record stands for. */
+export type AttemptId = number | string;
+
+interface FailedRecord {
+  readonly attempts: number;
+  readonly error: unknown;
+  readonly next: "retry" | "dead-letter";
+  /** Monotonic. */
+  readonly retryAtMs: number;
+  readonly hasAborted: boolean;
+}
+
+export class PipelineAttempts {
+  /** Set if a failed attempt has aborted the current transaction: whether the pipeline ends or rewinds. */
+  afterAbort: "end" | "rewind" | undefined;
+  /** Names the record whose dead letter has failed the current transaction. */
+  deadLetterError: HandlerError | undefined;
+  /** Changes what a dead letter holds. */
+  letterOf = (record: ConsumerRecord): ConsumerRecord => record;
+  /** Whether the feed can take back what the failed attempt has done to the state. */
+  canUndo = (): boolean => true;
+  readonly #member: Member;
+  readonly #handler: PipelineHandler;
+  readonly #policy: FailurePolicy;
+  /** Unfinished records. A partition's next owner starts their attempts over. */
+  readonly #failed = new WeakMap<OwnedPartition, Map<AttemptId, FailedRecord>>();
+  #tx!: OpenTransaction;
+  #view!: PipelineTransaction;
+
+  constructor(member: Member, handler: PipelineHandler, policy: FailurePolicy) {
+    this.#member = member;
+    this.#handler = handler;
+    this.#policy = policy;
+  }
+
+  /** Sets the transaction of the following attempts. */
+  begin(tx: OpenTransaction): void {
+    this.#tx = tx;
+    this.#view = directView(tx);
+  }
+
+  /** Forgets why the previous transaction aborted. */
+  reset(): void {
+    this.afterAbort = undefined;
+    this.deadLetterError = undefined;
+  }
+
+  /** Aborts the transaction, after which the pipeline reads its records again. */
+  rewind(reason: string): never {
+    this.afterAbort = "rewind";
+    throw new DOMException(reason, "AbortError");
+  }
+
+  /** Monotonic. The record must not be attempted earlier. */
+  retryAtMs(partition: OwnedPartition, id: AttemptId): number {
+    return this.#failed.get(partition)?.get(id)?.retryAtMs ?? Number.NEGATIVE_INFINITY;
+  }
+
+  /** Calls the handler once, or dead-letters the record. @throws an error that must abort the transaction. */
+  attempt(
+    partition: OwnedPartition,
+    record: ConsumerRecord,
+    id: AttemptId = record.offset,
+  ): MaybePromise<AttemptResult> {
+    const tx = this.#tx;
+    const earlier = this.#failed.get(partition)?.get(id);
+    if (earlier?.next === "dead-letter") {
+      this.#deadLetter(record, earlier);
+      return this.#finish(partition, id, earlier);
+    }
+    const { context, options } = this.#member;
+    const output = this.#policy.isFailFast ? undefined : new StagedOutput(this.#view, context.tracing);
+    const attempt = (earlier?.attempts ?? 0) + 1;
+    let returned: unknown;
+    try {
+      returned = context.tracing.handle(this.#handler, record, options.group, attempt, output?.view ?? this.#view);
+    } catch (error) {
+      returned = Promise.reject(error);
+    }
+    if (output === undefined && !isThenable(returned)) return this.#finish(partition, id, earlier);
+    return Promise.resolve(returned).then(
+      () => {
+        output?.release();
+        return this.#finish(partition, id, earlier);
+      },
+      (error: unknown) => {
+        const isClean = output?.discard() === true && this.canUndo();
+        // The abort probably caused the error, so it costs no attempt.
+        if (tx.signal.aborted) throw error;
+        this.#countFailure(partition, record, id, error, isClean, earlier);
+        return "again";
+      },
+    );
+  }
+
+  #finish(partition: OwnedPartition, id: AttemptId, earlier: FailedRecord | undefined): AttemptResult {
+    if (earlier !== undefined) this.#failed.get(partition)!.delete(id);
+    return earlier?.hasAborted ? "commit" : "finished";
+  }
+
+  /** @param isClean whether the transaction holds none of the failed attempt's output. */
+  #countFailure(
+    partition: OwnedPartition,
+    record: ConsumerRecord,
+    id: AttemptId,
+    error: unknown,
+    isClean: boolean,
+    earlier: FailedRecord | undefined,
+  ): void {
+    const attempts = (earlier?.attempts ?? 0) + 1;
+    this.#policy.report(this.#member, error, record, attempts);
+    // In force if `nextStep` throws.
+    this.afterAbort = "end";
+    const next = this.#policy.nextStep(error, record, attempts);
+    this.afterAbort = isClean ? undefined : "rewind";
+    const retryAtMs =
+      this.#member.context.ports.clock.monotonicMs() + (next === "retry" ? this.#policy.backoff.delayMs(attempts) : 0);
+    const ofPartition = this.#failed.get(partition) ?? new Map<AttemptId, FailedRecord>();
+    ofPartition.set(id, {
+      attempts,
+      error,
+      next,
+      retryAtMs,
+      hasAborted: !isClean || earlier?.hasAborted === true,
+    });
+    this.#failed.set(partition, ofPartition);
+    if (!isClean)
+      throw new HandlerError(record, `attempt ${attempts} failed after part of its output or state was written`, error);
+  }
+
+  #deadLetter(record: ConsumerRecord, { error, attempts }: FailedRecord): void {
+    const tx = this.#tx;
+    const deadLetters = this.#policy.deadLetters!;
+    deadLetters.sendThrough(tx, this.letterOf(record), error, attempts).catch((cause: unknown) => {
+      if (cause instanceof DeliveryError && cause === tx.signal.reason && cause.topic === deadLetters.name)
+        this.deadLetterError ??= deadLetters.writeError(record, cause);
+    });
+  }
+}

@@ -1,0 +1,77 @@
+// Where `@varve/client/state` plugs into a pipeline, so that the SDK's root loads none of its code.
+
+import { ClusterError } from "@varve/model";
+import { describeValue } from "../../base/errors/describe-value.ts";
+import type { Values } from "../../base/options/options.ts";
+import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import type { Member, MemberExtension } from "../group/member.ts";
+import type { OpenTransaction } from "./open-transaction.ts";
+import type { PipelineHandler, PipelineOptions, pipelineBounds } from "./options.ts";
+import type { PipelineAttempts } from "./pipeline-attempts.ts";
+import type { PipelineInputs } from "./pipeline-inputs.ts";
+
+/** After "unknown", the transaction has ended, and the inputs are back at their committed offsets. */
+export type TransactionOutcome = "committed" | "aborted" | "unknown";
+
+/** Fills a pipeline's transactions. */
+export interface Feed {
+  /** The record of the handler call in progress. */
+  readonly inHand: ConsumerRecord | undefined;
+  /** The record that was in hand when the current transaction timed out. */
+  readonly timedOut: ConsumerRecord | undefined;
+  /** @returns false if the member is closing. */
+  waitForInput(): Promise<boolean>;
+  /** Adds the partition of the waiting input to a new transaction. @returns false if it was revoked meanwhile. */
+  begin(inputs: PipelineInputs): boolean;
+  fill(tx: OpenTransaction, inputs: PipelineInputs): Promise<void>;
+  /** Runs before the transaction's partitions may be released. */
+  end?(outcome: TransactionOutcome): Promise<void>;
+  /** Waits until a failed record is due again. No transaction is open meanwhile, so readers are not blocked. */
+  awaitBackoff(): Promise<void>;
+  /** Runs after the member has left. */
+  close?(): Promise<void>;
+}
+
+export interface PipelineExtension extends MemberExtension {
+  /** Runs before the member joins. */
+  prepare(signal: AbortSignal): Promise<void>;
+  createFeed(member: Member, attempts: PipelineAttempts, limits: Values<typeof pipelineBounds>): Feed;
+}
+
+/** The `state` option of a pipeline. `State` is the type of the handler's `tx.state`. */
+export interface StateDefinition<State = unknown> {
+  /** Exists only as a type. */
+  readonly "~state": State;
+}
+
+/** How a pipeline with state finds the key and the time of a record. */
+export interface StateInputOptions<Item> {
+  /** The key by which records meet. They then pass through a repartition topic. Default: the record's key. */
+  readonly groupBy?: ((record: Item) => string) | undefined;
+  /** A record's event time, in milliseconds since the Unix epoch. Default: its timestamp. */
+  readonly time?: ((record: Item) => number) | undefined;
+  /**
+   * Passes every input through a repartition topic, in the order of time. Equal keys then meet whichever
+   * partitioner wrote them, and the inputs may gain partitions. Default false.
+   */
+  readonly repartition?: boolean | undefined;
+  /** Whether the pipeline stops or warns if equal keys may be in different partitions. Default true. */
+  readonly checkKeys?: boolean | undefined;
+}
+
+export type ExtendedPipeline = readonly [PipelineOptions, PipelineHandler, PipelineExtension];
+
+/** What a `StateDefinition` is at run time. */
+export interface StateAttacher {
+  attach(context: ClientContext, options: object, handler: unknown): ExtendedPipeline;
+}
+
+/** @returns undefined for a pipeline without state. @throws {ClusterError} INVALID_CONFIG */
+export function attachState(context: ClientContext, given: object, handler: unknown): ExtendedPipeline | undefined {
+  const { state, ...options } = (given ?? {}) as { readonly state?: StateAttacher };
+  if (state === undefined) return undefined;
+  if (typeof state?.attach === "function") return state.attach(context, options, handler);
+  const expected = 'pass keyedState(), from "@varve/client/state"';
+  throw new ClusterError("INVALID_CONFIG", `state is ${describeValue(state)}; ${expected}`);
+}

@@ -1,0 +1,134 @@
+// `varve.transaction`: gives each call a transactional producer, of its own id or from a pool.
+
+import { ClusterError, codecs, validateTransactionalId } from "@varve/model";
+import { Semaphore } from "@varve/runtime";
+import { withDefaults } from "../../base/options/options.ts";
+import { abandonable } from "../../base/retries/deadline.ts";
+import { closedError } from "../../connection/brokers/brokers.ts";
+import { CoordinatorCalls, transactionCoordinators } from "../../connection/brokers/coordinator-calls.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { checkChoice } from "../group/group-options.ts";
+import type { Member } from "../group/member.ts";
+import type { WaitOptions } from "../producer/producer-options.ts";
+import {
+  type Pipeline,
+  type PipelineHandler,
+  type PipelineOptions,
+  type TransactionBody,
+  type TransactionOptions,
+  transactionBounds,
+} from "./options.ts";
+import { startPipeline } from "./pipeline.ts";
+import type { PipelineExtension } from "./pipeline-extension.ts";
+import type { TransactionContext } from "./transactional-id.ts";
+import { generatedId, TransactionalProducer, type TransactionPlan } from "./transactional-producer.ts";
+
+/** Transactions without an id that one client runs at once. Further calls wait. */
+export const pooledTransactionsMax = 16;
+/** Bounds memory: a client remembers the epoch of each id, so that it never fences a successor. */
+const transactionalIdsMax = 10_000;
+/** Idle producers that keep their streams and buffers. */
+const idleProducersMax = 16;
+
+export class Transactions {
+  readonly #context: TransactionContext;
+  readonly #members: Set<Member>;
+  readonly #named = new Map<string, { readonly producer: TransactionalProducer; readonly mutex: Semaphore }>();
+  readonly #poolPermits = new Semaphore(pooledTransactionsMax);
+  /** The pool's producers that are not in use. */
+  readonly #pool: TransactionalProducer[] = [];
+  /** Least recently used first. */
+  readonly #idle = new Set<TransactionalProducer>();
+  readonly #running = new Set<Promise<unknown>>();
+  readonly #abandoned = new AbortController();
+  #isClosed = false;
+
+  constructor(context: ClientContext, members: Set<Member>) {
+    this.#context = {
+      ...context,
+      transactionCoordinators: new CoordinatorCalls(context.ports.clock, context.brokers, transactionCoordinators),
+    };
+    this.#members = members;
+  }
+
+  async run<T>(body: TransactionBody<T>, options: TransactionOptions): Promise<T> {
+    if (this.#isClosed) throw closedError();
+    if (typeof body !== "function")
+      throw new ClusterError("INVALID_CONFIG", "transaction takes a function, and then its options");
+    const { id, compression = "none" } = options;
+    checkChoice("compression", compression, codecs);
+    const { timeoutMs } = withDefaults(transactionBounds, options);
+    // A derived signal keeps the listeners of many waiting calls off the shared ones.
+    const signal = AbortSignal.any(
+      options.signal === undefined ? [this.#abandoned.signal] : [this.#abandoned.signal, options.signal],
+    );
+    signal.throwIfAborted();
+    const plan = { timeoutMs, compression, signal, body };
+    const run = () => (id === undefined ? this.#runPooled(plan) : this.#runNamed(id, plan));
+    return this.#track(this.#context.tracing.transaction(run));
+  }
+
+  pipeline(options: PipelineOptions, handler: PipelineHandler, extension?: PipelineExtension): Pipeline {
+    return startPipeline(this.#context, options, handler, this.#members, extension);
+  }
+
+  /** Waits for the calls in progress. Aborting the signal aborts their transactions. */
+  async close({ signal }: WaitOptions): Promise<void> {
+    this.#isClosed = true;
+    try {
+      while (this.#running.size > 0) await abandonable(Promise.allSettled(this.#running), signal);
+    } catch (reason) {
+      this.#abandoned.abort(reason);
+    }
+    for (const producer of this.#idle) producer.release();
+  }
+
+  #runNamed<T>(id: string, plan: TransactionPlan<T>): Promise<T> {
+    if (typeof id !== "string") throw new ClusterError("INVALID_CONFIG", "a transaction's id must be a string");
+    validateTransactionalId(id);
+    if (!this.#named.has(id)) {
+      if (this.#named.size === transactionalIdsMax) {
+        const message = `one client uses at most ${transactionalIdsMax} transactional ids; an id names a producer, not one transaction`;
+        throw new ClusterError("POLICY_VIOLATION", message);
+      }
+      this.#named.set(id, { producer: new TransactionalProducer(this.#context, id), mutex: new Semaphore(1) });
+    }
+    const { producer, mutex } = this.#named.get(id)!;
+    return mutex.run(() => this.#runOn(producer, plan), plan.signal);
+  }
+
+  #runPooled<T>(plan: TransactionPlan<T>): Promise<T> {
+    return this.#poolPermits.run(async () => {
+      const producer =
+        this.#pool.pop() ?? new TransactionalProducer(this.#context, generatedId(this.#context, "varve"));
+      try {
+        return await this.#runOn(producer, plan);
+      } finally {
+        // Even a generated id can be fenced: by a delayed attempt of its own first request.
+        if (!producer.isFenced) this.#pool.push(producer);
+      }
+    }, plan.signal);
+  }
+
+  async #runOn<T>(producer: TransactionalProducer, plan: TransactionPlan<T>): Promise<T> {
+    this.#idle.delete(producer);
+    try {
+      return await producer.run(plan);
+    } finally {
+      void this.#track(producer.idle);
+      this.#idle.add(producer);
+      for (const oldest of this.#idle) {
+        if (this.#idle.size <= idleProducersMax && !this.#isClosed) break;
+        this.#idle.delete(oldest);
+        oldest.release();
+      }
+    }
+  }
+
+  #track<T>(work: Promise<T>): Promise<T> {
+    const forget = () => this.#running.delete(work);
+    this.#running.add(work);
+    work.then(forget, forget);
+    return work;
+  }
+}

@@ -1,0 +1,72 @@
+// The producers of one client: those that the application has created, and the shared ones behind `send`.
+
+import type { Acks } from "@varve/api";
+import type { Codec } from "@varve/model";
+import type { ProducerRecord } from "../../base/records/producer-record.ts";
+import type { Receipt } from "../../base/records/receipt.ts";
+import { closedError } from "../../connection/brokers/brokers.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import type { Producer as UntypedProducer } from "../producer/producer.ts";
+import {
+  type ProducerOptions,
+  type SendOptions,
+  sendOptionsOf,
+  type WaitOptions,
+} from "../producer/producer-options.ts";
+import { Producer } from "./producer.ts";
+
+export interface VarveSendOptions extends SendOptions {
+  /** See `ProducerOptions.acks`. Default "all". */
+  readonly acks?: Acks | undefined;
+  readonly compression?: Codec | undefined;
+}
+
+export class ClientProducers {
+  readonly #context: ClientContext;
+  /** The shared producers, keyed by acks and compression. */
+  readonly #senders = new Map<string, Producer>();
+  readonly #producers = new Set<UntypedProducer>();
+  #isClosed = false;
+
+  constructor(context: ClientContext) {
+    this.#context = context;
+  }
+
+  create(options: ProducerOptions): Producer {
+    if (this.#isClosed) throw closedError();
+    const producer = new Producer(this.#context, options, (closed) => this.#forget(closed));
+    this.#producers.add(producer);
+    return producer;
+  }
+
+  /** @param sends as in `Producer.sendAll`. */
+  async send(
+    topic: string,
+    records: ProducerRecord | readonly ProducerRecord[],
+    options: VarveSendOptions,
+    sends?: Promise<Receipt>[],
+  ): Promise<Receipt | readonly Receipt[]> {
+    this.#context.unknownOptions.check("send", options);
+    const { acks = "all", compression = "none" } = options;
+    const key = `${acks} ${compression}`;
+    const producer = this.#senders.get(key) ?? this.create({ acks, compression });
+    this.#senders.set(key, producer);
+    const own = sendOptionsOf(options);
+    return isSeveral(records) ? producer.sendAll(topic, records, own, sends) : producer.send(topic, records, own);
+  }
+
+  /** Flushes and closes each producer. */
+  close(options: WaitOptions): Promise<PromiseSettledResult<void>[]> {
+    this.#isClosed = true;
+    return Promise.allSettled([...this.#producers].map((producer) => producer.close(options)));
+  }
+
+  #forget(producer: UntypedProducer): void {
+    this.#producers.delete(producer);
+    for (const [key, sender] of this.#senders) if (sender === producer) this.#senders.delete(key);
+  }
+}
+
+function isSeveral(records: ProducerRecord | readonly ProducerRecord[]): records is readonly ProducerRecord[] {
+  return Array.isArray(records);
+}

@@ -1,0 +1,206 @@
+// The `tx` that applications get in `transaction` and `pipeline`, which also takes typed topics.
+
+import { ClusterError } from "@varve/model";
+import { isThenable, type MaybePromise } from "../../base/async/maybe-promise.ts";
+import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import type { ProducerRecord } from "../../base/records/producer-record.ts";
+import type { Receipt, Settled } from "../../base/records/receipt.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { OpenTransaction } from "../transaction/open-transaction.ts";
+import type { PipelineHandler, PipelineTransaction, Transaction, TransactionBody } from "../transaction/options.ts";
+import type { ProducerRecordOf } from "./inference.ts";
+import { deliveryErrorOf, latePostsMax } from "./producer.ts";
+import { type Records, SendOrder } from "./send-order.ts";
+import { isTopic, type TopicRef, topicName } from "./topic.ts";
+
+type SendOptions = Parameters<PipelineTransaction["send"]>[2];
+type OneOrMany<T> = ProducerRecordOf<T> | readonly ProducerRecordOf<T>[];
+
+/** A `Transaction` that also takes typed topics. An invalid value aborts it, like any record that fails. */
+export interface TypedTransaction extends Transaction {
+  send<T extends TopicRef>(topic: T, record: ProducerRecordOf<T>, options?: SendOptions): Promise<Receipt>;
+  send<T extends TopicRef>(
+    topic: T,
+    records: readonly ProducerRecordOf<T>[],
+    options?: SendOptions,
+  ): Promise<readonly Receipt[]>;
+  send<T extends TopicRef>(
+    topic: T,
+    records: OneOrMany<T>,
+    options?: SendOptions,
+  ): Promise<Receipt | readonly Receipt[]>;
+  post<T extends TopicRef>(topic: T, record: ProducerRecordOf<T>, settled?: Settled): boolean;
+}
+
+/** A `PipelineTransaction` that also takes typed topics. An invalid value fails the handler's attempt. */
+export interface TypedPipelineTransaction extends PipelineTransaction {
+  send<T extends TopicRef>(topic: T, records: OneOrMany<T>, options?: SendOptions): Promise<void>;
+}
+
+export function typedBody<T>(
+  context: ClientContext,
+  body: (tx: TypedTransaction) => T | Promise<T>,
+): TransactionBody<T> {
+  if (typeof body !== "function") return body;
+  return (tx) => {
+    const sends = new CallSends(context, tx);
+    const view = {
+      signal: tx.signal,
+      send: sendOf(sends),
+      post: (topic: TopicRef, record: unknown, settled?: Settled) => sends.post(tx, topic, record, settled),
+      ready: () => sends.ready(tx),
+    };
+    return sends.finish(body(view as TypedTransaction)) as T | Promise<T>;
+  };
+}
+
+export function typedPipelineHandler(
+  context: ClientContext,
+  handler: (record: ConsumerRecord, tx: TypedPipelineTransaction) => unknown,
+): PipelineHandler {
+  if (typeof handler !== "function") return handler;
+  return (record, tx) => {
+    const sends = new CallSends(context, tx);
+    return sends.finish(handler(record, { signal: tx.signal, send: sendOf(sends) } as TypedPipelineTransaction));
+  };
+}
+
+/** Links a `tx.send` to its call. It is on the function, because pipelines with state copy that into their own `tx`. */
+const callKey = Symbol("call");
+
+function sendOf(sends: CallSends): CallSends["send"] {
+  const send = (topic: TopicRef, records: unknown, options?: SendOptions) => sends.send(topic, records, options);
+  send[callKey] = sends;
+  return send;
+}
+
+function callOf(tx: unknown): CallSends | undefined {
+  return (tx as { send?: { [callKey]?: CallSends } } | null)?.send?.[callKey];
+}
+
+/** Whether a value is the `tx` of a transaction's body or of a pipeline's handler. */
+export function isTransaction(tx: unknown): boolean {
+  return callOf(tx) !== undefined;
+}
+
+/**
+ * Sends the records that `prepare` makes through an application's `tx`, in call order. The body or handler
+ * ends only after that, and fails if `prepare` does, so the caller may ignore the promise.
+ */
+export function sendPrepared(
+  client: ClientContext,
+  tx: unknown,
+  topic: string,
+  prepare: () => MaybePromise<Records>,
+  options?: SendOptions,
+): Promise<void> {
+  const sends = callOf(tx);
+  if (sends !== undefined) return sends.sendPrepared(client, topic, prepare, options);
+  const problem = "tx is not what varve.transaction or a pipeline has passed to its function";
+  return Promise.reject(new ClusterError("INVALID_CONFIG", problem));
+}
+
+/** The sends of one call of a body or handler. The call ends after them, and fails if one is invalid. */
+class CallSends {
+  readonly #context: ClientContext;
+  readonly #tx: Transaction | PipelineTransaction;
+  #order: SendOrder | undefined;
+  #failure: { readonly error: unknown } | undefined;
+  #hasEnded = false;
+
+  constructor(context: ClientContext, tx: Transaction | PipelineTransaction) {
+    this.#context = context;
+    this.#tx = tx;
+  }
+
+  send(topic: TopicRef, records: unknown, options: SendOptions): Promise<unknown> {
+    const order = this.#orderFor(topic);
+    if (order === undefined) return this.#tx.send(topic as string, records as Records, options);
+    const sent = order.send<unknown>(topic, records, {
+      pass: (name, encoded) => this.#tx.send(name, encoded, options),
+      failed: (_, error) => this.#fail(error),
+    });
+    // The call reports a failure, so the caller may ignore the promise.
+    if (!this.#hasEnded) sent.catch(() => {});
+    return sent;
+  }
+
+  sendPrepared(
+    client: ClientContext,
+    topic: string,
+    prepare: () => MaybePromise<Records>,
+    options: SendOptions,
+  ): Promise<void> {
+    if (this.#hasEnded) {
+      const problem = "the function that got this tx has returned; add every job before it returns";
+      return Promise.reject(new ClusterError("INVALID_TXN_STATE", problem));
+    }
+    let sent: Promise<unknown>;
+    try {
+      // The other client may be connected to another cluster.
+      if (client.metadata !== this.#context.metadata)
+        throw new ClusterError("INVALID_CONFIG", `tx belongs to another client; get queue ${topic} from that client`);
+      this.#order ??= new SendOrder(this.#context);
+      sent = this.#order.send<unknown>(topic, prepare(), {
+        pass: (name, records) => this.#tx.send(name, records, options),
+        failed: (_, error) => this.#fail(error),
+      });
+    } catch (error) {
+      this.#fail(error);
+      sent = Promise.reject(error);
+    }
+    const done = sent.then(() => {});
+    done.catch(() => {});
+    return done;
+  }
+
+  post(tx: Transaction, topic: TopicRef, record: unknown, settled: Settled | undefined): boolean {
+    const post = (name: string, encoded: unknown) => tx.post(name, encoded as ProducerRecord, settled);
+    const order = this.#orderFor(topic);
+    if (order === undefined) return post(topic as string, record);
+    try {
+      return order.submit(topic, record, post, (wait) => {
+        const sent = wait({
+          pass: (name, encoded) => tx.send(name, encoded as ProducerRecord),
+          failed: (_, error) => this.#fail(error),
+        });
+        const report = (error: unknown) => {
+          // After the end, nothing else would report the lost record.
+          if (settled === undefined && !tx.signal.aborted) throw error;
+          settled?.(deliveryErrorOf(topicName(topic), error), undefined);
+        };
+        void sent.then((receipt) => settled?.(undefined, receipt), report);
+        return order.waiting < latePostsMax;
+      });
+    } catch (error) {
+      this.#fail(error);
+      throw error;
+    }
+  }
+
+  ready(tx: Transaction): Promise<void> {
+    return this.#order?.waiting ? this.#order.passed().then(() => tx.ready()) : tx.ready();
+  }
+
+  /** @param returned by the body or handler. */
+  finish(returned: unknown): unknown {
+    return isThenable(returned) ? Promise.resolve(returned).then((result) => this.#end(result)) : this.#end(returned);
+  }
+
+  #end(result: unknown): unknown {
+    if (this.#order?.waiting) return this.#order.passed().then(() => this.#end(result));
+    this.#hasEnded = true;
+    if (this.#failure !== undefined) throw this.#failure.error;
+    return result;
+  }
+
+  #orderFor(topic: TopicRef): SendOrder | undefined {
+    if (isTopic(topic)) this.#order ??= new SendOrder(this.#context);
+    return this.#order?.isDirect(topic) === false ? this.#order : undefined;
+  }
+
+  #fail(error: unknown): void {
+    this.#failure ??= { error };
+    if (this.#tx instanceof OpenTransaction && this.#tx.isOpen) this.#tx.fail(error);
+  }
+}

@@ -1,0 +1,16 @@
+// Decides up to which time a task's entries close or expire now.
+
+import type { EventTimeSettings } from "../tasks/operator.ts";
+import type { Task } from "../tasks/task.ts";
+import { noTime } from "../time/event-clock.ts";
+
+/** @returns an event time if there are `settings`, and otherwise the wall time. */
+export function dueLimitMs(task: Task, settings: EventTimeSettings | undefined, wallMs: number): number {
+  if (settings === undefined) return wallMs;
+  const { closedMs, timeMs } = task.state!.header;
+  const { finalMs } = task;
+  if (finalMs !== undefined && settings.closeAtEnd) return Number.MAX_SAFE_INTEGER;
+  const isSettled = settings.marginMs > 0 && task.keepsTime && task.inputs.every(({ isDrained }) => isDrained);
+  const reachedMs = finalMs ?? (isSettled ? Math.min(timeMs, wallMs - settings.marginMs) : noTime);
+  return Math.max(closedMs, task.grantedMs, reachedMs - settings.graceMs);
+}

@@ -1,0 +1,43 @@
+// Chooses the input of a task whose first record is the earliest.
+
+import type { MaybePromise } from "../../base/async/maybe-promise.ts";
+import { never } from "../stores/entry.ts";
+import type { InputQueue, QueuedRecord } from "../tasks/input-queue.ts";
+import type { Processor } from "../tasks/processor.ts";
+import type { Task } from "../tasks/task.ts";
+import { noTime } from "../time/event-clock.ts";
+
+/** @returns undefined if there is no record, or an input that the task waits for may still have an earlier one. */
+export function earliestInput(task: Task, processor: Processor): MaybePromise<InputQueue | undefined> {
+  let earliest: InputQueue | undefined;
+  let earliestMs = never;
+  let mayGetRow = false;
+  for (const input of task.inputs) {
+    const first = input.peek();
+    if (first !== undefined && first.placeMs === undefined && !input.isAwaited) {
+      const placing = processor.times.place(input, first, task.clock);
+      if (placing !== undefined) return placing.then(() => earliestInput(task, processor));
+    }
+    if (first === undefined ? input.isAwaited : first.placeMs === undefined) return undefined;
+    if (first === undefined) {
+      mayGetRow ||= input.partition.topic === processor.topics.table && !input.isExhausted;
+      continue;
+    }
+    const timeMs = mergeTimeOf(first, processor);
+    if (earliest !== undefined && timeMs >= earliestMs) continue;
+    earliest = input;
+    earliestMs = timeMs;
+  }
+  const { operator, topics } = processor;
+  const isWaitingForRows = mayGetRow && operator.tableLeadMs && earliest?.partition.topic !== topics.table;
+  if (!isWaitingForRows || earliestMs === never || earliestMs <= processor.readWallClock()) return earliest;
+  // Live, a row that belongs before this record may still be on its way.
+  task.heldUntilMs = earliestMs;
+  return undefined;
+}
+
+/** A record without a usable time goes first, so that it holds up no other. */
+function mergeTimeOf({ record, placeMs }: QueuedRecord, processor: Processor): number {
+  const leadMs = record.topic === processor.topics.table ? 0 : (processor.operator.tableLeadMs ?? 0);
+  return (processor.isFuture(placeMs!) ? noTime : placeMs!) + leadMs;
+}

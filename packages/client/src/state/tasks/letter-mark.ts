@@ -1,0 +1,44 @@
+// Marks a pipeline's dead letters, so that a redriven one counts once, and at its own time.
+
+import { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import type { StateTopics } from "./topics.ts";
+
+const markHeader = "varve-state-letter";
+const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
+
+export interface Redriven {
+  /** Without the mark, and with its first timestamp. */
+  readonly record: ConsumerRecord;
+  /** It failed before a `rebuildState`, whose replay has attempted the original again. */
+  readonly isOutdated: boolean;
+}
+
+/** A redriven record that fails again keeps its mark. */
+export function withLetterMark(record: ConsumerRecord, topics: StateTopics): ConsumerRecord {
+  if (redrivenOf(record, topics) !== undefined) return record;
+  const value = encoder.encode(`${topics.changelog.topicId} ${record.timestamp} ${topics.id}`);
+  return changed(record, record.timestamp, [...record.headers, { key: markHeader, value }]);
+}
+
+/** @returns undefined unless the record has this pipeline's mark. */
+export function redrivenOf(record: ConsumerRecord, { id, changelog }: StateTopics): Redriven | undefined {
+  const at = record.headers.findLastIndex(({ key }) => key === markHeader);
+  if (at < 0) return undefined;
+  const text = decoder.decode(record.headers[at]!.value ?? new Uint8Array());
+  const [, changelogId, timestamp, owner] = /^(\S+) (-?\d{1,16}) (.*)$/s.exec(text) ?? [];
+  if (owner !== id) return undefined;
+  const isOutdated = changelogId !== changelog.topicId;
+  return { record: changed(record, Number(timestamp), record.headers.toSpliced(at, 1)), isOutdated };
+}
+
+function changed(record: ConsumerRecord, timestamp: number, headers: ConsumerRecord["headers"]): ConsumerRecord {
+  return new ConsumerRecord(
+    record.topic,
+    record.partition,
+    record.offset,
+    timestamp,
+    record.key,
+    record.value,
+    headers,
+  );
+}

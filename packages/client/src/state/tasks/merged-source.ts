@@ -1,0 +1,34 @@
+// What only a task that merges all source partitions needs: finding its inputs, and the end of a bounded run.
+
+import { listPositions } from "../../connection/routing/list-positions.ts";
+import type { Member } from "../../log/group/member.ts";
+import type { OwnedPartition } from "../../log/group/owned-partition.ts";
+import type { Task } from "./task.ts";
+import type { StateTopics } from "./topics.ts";
+
+/** @returns every partition of the sources, with `undefined` for each that the member does not own. */
+export function sourcePartitions(member: Member, topics: StateTopics): (OwnedPartition | undefined)[] {
+  const { partitions, ownership } = member;
+  return topics.sources.flatMap((topic, at) => {
+    const owned = partitions.filter((one) => one.topic === topic);
+    const length = Math.max(topics.sourceCounts[at] ?? 1, ...owned.map(({ partition }) => partition + 1));
+    return Array.from({ length }, (_, partition) => ownership?.get({ topic, partition }));
+  });
+}
+
+/**
+ * Whether this instance has read the sources up to `until`, and then its share of the repartition topic. Its tasks
+ * then get their final time. Any other instance takes over the sources next, and so ends in the same way.
+ */
+export async function hasMergedAll(member: Member, topics: StateTopics, all: Iterable<Task>): Promise<boolean> {
+  const tasks = [...all];
+  const source = tasks.find(({ isSource }) => isSource);
+  if (source === undefined || source.isChecking) return false;
+  if (!source.inputs.every(({ partition, isEmpty }) => partition.isAtEnd && isEmpty)) return false;
+  const owned = member.partitions.filter(({ topic }) => topic === topics.repartition);
+  const queries = owned.map(({ topic, partition }) => ({ topic, partition, position: "latest" as const }));
+  const ends = await topics.retry(member.closing, () => listPositions(member.context, queries, member.closing));
+  if (tasks.length <= owned.length || !owned.every(({ next }, at) => next! >= ends[at]!.offset!)) return false;
+  for (const task of tasks) task.sourceFinalMs = source.clock.timeMs;
+  return true;
+}

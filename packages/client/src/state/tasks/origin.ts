@@ -1,0 +1,79 @@
+// Copies a record to a repartition topic or a topic for late records, with its origin in headers.
+
+import { ClusterError, type Offset } from "@varve/model";
+import { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import type { ProducerRecord } from "../../base/records/producer-record.ts";
+
+const originHeader = "varve-origin";
+const originKeyHeader = "varve-origin-key";
+const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+
+/** @throws {ClusterError} INVALID_RECORD unless the record has a key, in UTF-8. */
+export function keyOf({ key }: ConsumerRecord): string {
+  try {
+    if (key !== null) return strictUtf8.decode(key);
+  } catch {}
+  const problem = key === null ? "has no key" : "has a key that is not UTF-8";
+  throw new ClusterError(
+    "INVALID_RECORD",
+    `the record ${problem}; state is kept by text keys, which groupBy can compute`,
+  );
+}
+
+/** @throws {ClusterError} INVALID_RECORD unless `key` is a string that UTF-8 can hold. */
+export function checkKey(what: string, key: unknown, advice = ""): asserts key is string {
+  if (typeof key === "string" && !/\p{Surrogate}/u.test(key)) return;
+  const problem = typeof key === "string" ? "has a lone surrogate" : `is ${key === null ? "null" : typeof key}`;
+  throw new ClusterError("INVALID_RECORD", `${what} ${problem}; expected a string of Unicode text${advice}`);
+}
+
+export function lateCopyOf(raw: ConsumerRecord): ProducerRecord {
+  return { key: raw.key, value: raw.value, headers: [...pairsOf(raw), [originHeader, originOf(raw)]] };
+}
+
+export function repartitionCopyOf(key: string, { raw, source, placeMs, streamMs }: Original): ProducerRecord {
+  const text = [originOf(raw), source, placeMs ?? [], streamMs ?? []].flat().join(" ");
+  const origin = [[originHeader, text] as const, [originKeyHeader, raw.key] as const];
+  return { key, value: raw.value, headers: [...pairsOf(raw), ...origin] };
+}
+
+export interface Original {
+  readonly raw: ConsumerRecord;
+  /** The `partitionKey` of its partition. */
+  readonly source: string;
+  /** The record's `QueuedRecord.placeMs`. An SDK up to 0.3.0 has not written it. */
+  readonly placeMs: number | undefined;
+  /** The stream time after the record, if one task has merged all sources. */
+  readonly streamMs: number | undefined;
+}
+
+/** The inverse of `repartitionCopyOf`. @throws {ClusterError} INVALID_RECORD for a record of another writer. */
+export function originalOf(copy: ConsumerRecord): Original {
+  // Tracing or a redrive may have added headers behind these two.
+  const at = copy.headers.findLastIndex(({ key }) => key === originKeyHeader);
+  const origin = copy.headers[at - 1];
+  if (origin?.key !== originHeader || origin.value === null)
+    throw new ClusterError("INVALID_RECORD", `only its pipeline may write to ${copy.topic}`);
+  const [topic, partition, offset, timestamp, source, ...times] = strictUtf8.decode(origin.value).split(" ");
+  const key = copy.headers[at]!.value;
+  const headers = copy.headers.toSpliced(at - 1, 2);
+  const raw = new ConsumerRecord(
+    topic!,
+    Number(partition),
+    Number(offset) as Offset,
+    Number(timestamp),
+    key,
+    copy.value,
+    headers,
+  );
+  const [placeMs, streamMs] = times.map(Number);
+  return { raw, source: source!, placeMs, streamMs };
+}
+
+function originOf({ topic, partition, offset, timestamp }: ConsumerRecord): string {
+  return `${topic} ${partition} ${offset} ${timestamp}`;
+}
+
+function pairsOf({ headers }: ConsumerRecord): (readonly [string, Uint8Array | null])[] {
+  return headers.map(({ key, value }) => [key, value] as const);
+}

@@ -1,0 +1,284 @@
+// The handler of a pipeline with state. It repartitions a record or passes it to the operator, and
+// moves stream time with it.
+
+import { ClusterError, type Offset, partitionKey } from "@varve/model";
+import { describeValue } from "../../base/errors/describe-value.ts";
+import { rebuildAdvice } from "../../base/errors/state-errors.ts";
+import { ConsumerRecord } from "../../base/records/consumer-record.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import type { OwnedPartition } from "../../log/group/owned-partition.ts";
+import type { PipelineHandler, PipelineOptions } from "../../log/transaction/options.ts";
+import { decodingHandler } from "../../log/typed/handlers.ts";
+import type { TopicReader } from "../../log/typed/topic-reader.ts";
+import { type TypedPipelineTransaction, typedPipelineHandler } from "../../log/typed/transactions.ts";
+import { dueOf, type Entry } from "../stores/entry.ts";
+import { latestOf, leapMsMax, noTime, observe } from "../time/event-clock.ts";
+import type { QueuedRecord } from "./input-queue.ts";
+import { type Redriven, redrivenOf } from "./letter-mark.ts";
+import type { Operator, OperatorHost } from "./operator.ts";
+import { checkKey, keyOf, lateCopyOf, type Original, originalOf, repartitionCopyOf } from "./origin.ts";
+import type { PartitionState, Result } from "./partition-state.ts";
+import { RecordTimes } from "./record-times.ts";
+import type { Task } from "./task.ts";
+import type { StateTopics } from "./topics.ts";
+
+/** A time in this range is early in 1970 if it is in milliseconds, and recent if it is in seconds. */
+const seconds = { min: 1e9, max: 1e10 };
+const utf8 = new TextEncoder();
+
+export class Processor {
+  readonly topics: StateTopics;
+  readonly operator: Operator;
+  /** As the untyped pipeline takes them. */
+  readonly options: PipelineOptions;
+  /** Whether a failed attempt can be followed by another step of the same transaction. */
+  readonly mayRetry: boolean;
+  /** Whether the records' times matter: for merging inputs, or for closing entries. */
+  readonly isTimed: boolean;
+  readonly times: RecordTimes;
+  readonly warnOnce: OperatorHost["warnOnce"];
+  readonly #context: ClientContext;
+  readonly #applyDecoded: PipelineHandler;
+  readonly #decodeAndApply: PipelineHandler;
+  readonly #emit: PipelineHandler;
+  /** What the current call of `handle` works on. */
+  #task!: Task;
+  #input!: OwnedPartition;
+  #result: Result | undefined;
+  #queued!: QueuedRecord;
+  #original: Original | undefined;
+  #raw!: ConsumerRecord;
+  #groupKey: string | undefined;
+  #wallMs = 0;
+  /** The late records of this instance, and their number at the last warning. */
+  #late = { count: 0, warnedAt: 0 };
+
+  constructor(
+    context: ClientContext,
+    options: PipelineOptions,
+    reader: TopicReader | undefined,
+    topics: StateTopics,
+    operator: Operator,
+    warnOnce: OperatorHost["warnOnce"],
+  ) {
+    const apply = typedPipelineHandler(context, (record, tx) => this.#apply(record, tx));
+    this.topics = topics;
+    this.operator = operator;
+    this.mayRetry = mayRetry(options);
+    this.#context = context;
+    this.isTimed = operator.eventTime !== undefined || topics.inputs.length > 1 || topics.lockTopic !== undefined;
+    this.times = new RecordTimes(topics, operator, reader);
+    this.warnOnce = warnOnce;
+    this.#applyDecoded = apply;
+    [this.options, this.#decodeAndApply] = decodingHandler(reader, options, apply, options.deadLetter !== undefined);
+    this.#emit = typedPipelineHandler(context, (_, tx) => this.#result!.emit(tx));
+  }
+
+  /** Prepares the next call of `handle` for a record of `input`. */
+  selectRecord(task: Task, input: OwnedPartition, queued: QueuedRecord): void {
+    this.#task = task;
+    this.#input = input;
+    this.#queued = queued;
+    this.#result = undefined;
+  }
+
+  /** Prepares the next call of `handle` for a result. */
+  selectResult(task: Task, result: Result): void {
+    this.#task = task;
+    this.#result = result;
+  }
+
+  /** Whether `PartitionState.undo` takes back all that the last call of `handle` has done. */
+  get canUndo(): boolean {
+    return this.#task.state?.deferred?.isChanged !== true;
+  }
+
+  readonly handle: PipelineHandler = (record, tx) => {
+    if (this.#result !== undefined) return this.#emit(record, tx);
+    const redriven = record.headers.length === 0 ? undefined : redrivenOf(record, this.topics);
+    this.#raw = redriven?.record ?? record;
+    this.#groupKey = this.#original = undefined;
+    if (record.topic === this.topics.repartition && !this.#unwrap(this.#raw, redriven !== undefined)) return undefined;
+    if (redriven !== undefined && !this.#takes(redriven)) return undefined;
+    const raw = this.#raw;
+    if (raw.topic === this.topics.table && (raw.value === null || this.#task.isSource))
+      return this.#applyDecoded(raw, tx);
+    const { decoded } = this.#queued;
+    // An attempt may change the value, so the next one decodes it again.
+    this.#queued.decoded = undefined;
+    return decoded === undefined ? this.#decodeAndApply(raw, tx) : this.#applyDecoded(decoded, tx);
+  };
+
+  /** The result as the record that `onError`, a `HandlerError` and a dead letter show. */
+  recordOf({ partition, state }: Task, result: Result): ConsumerRecord {
+    const isShown = this.mayRetry || this.options.onError !== undefined;
+    const [keyBytes, value] = isShown ? [utf8.encode(result.key), utf8.encode(result.json)] : [null, null];
+    const offset = state!.store.checkpoint!.offset as Offset;
+    return new ConsumerRecord(this.topics.changelogName, partition, offset, -1, keyBytes, value, []);
+  }
+
+  /** Closes or expires a due entry. */
+  close(state: PartitionState, key: string, entry: Entry): Result | undefined {
+    const { eventTime, onDue } = this.operator;
+    if (eventTime !== undefined) state.header.closedMs = Math.max(state.header.closedMs, dueOf(entry));
+    if (onDue !== undefined) return onDue(state, key, entry);
+    state.put(key, null);
+    return undefined;
+  }
+
+  /** Whether a time is too far ahead of the clock to count. */
+  isFuture(timeMs: number): boolean {
+    return timeMs > this.#wallMs + leapMsMax && timeMs > this.readWallClock() + leapMsMax;
+  }
+
+  /** Moves the task's stream time to a record's place, and closes what that leaves behind. */
+  advanceTime({ clock, state, keepsTime }: Task, placeMs: number, original: Original | undefined): void {
+    const { eventTime } = this.operator;
+    if (placeMs === noTime) return;
+    const isCounted = observe(clock, placeMs, placeMs > this.#wallMs ? this.readWallClock() : this.#wallMs);
+    if (isCounted && eventTime?.takesLeaps) clock.timeMs = latestOf(clock);
+    const streamMs = keepsTime ? clock.timeMs : original?.streamMs;
+    if (state !== undefined && eventTime !== undefined && streamMs !== undefined)
+      state.header.closedMs = Math.max(state.header.closedMs, streamMs - eventTime.graceMs - eventTime.marginMs);
+  }
+
+  /** Sets the time with which the following records are compared. */
+  readWallClock(): number {
+    this.#wallMs = Math.floor(this.#context.ports.clock.wallMs());
+    return this.#wallMs;
+  }
+
+  countLate(count: number): void {
+    if (count === 0) return;
+    this.operator.onLate?.(count);
+    this.#context.log.write("info", "late records", { event: "records.late", group: this.topics.id, count });
+    this.#late.count += count;
+    if (this.#late.count >= 10 * this.#late.warnedAt) this.warnOfLate();
+  }
+
+  /** Reports the number of late records, if it has risen since the last warning. */
+  warnOfLate(): void {
+    const { eventTime } = this.operator;
+    const late = this.#late;
+    if (late.count === late.warnedAt || eventTime!.lateTopic !== undefined) return;
+    late.warnedAt = late.count;
+    const counted = `${late.count} late record${late.count === 1 ? "" : "s"} so far`;
+    const fields = { event: "records.dropped", group: this.topics.id, count: late.count };
+    this.#context.warn(`pipeline ${this.topics.id}: ${counted}: ${eventTime!.lateWarning}`, fields);
+  }
+
+  #takes({ isOutdated }: Redriven): boolean {
+    const record = this.#raw;
+    const skipped = `a redriven record of ${record.topic} is skipped`;
+    if (isOutdated) this.warnOnce("letters.outdated", `${skipped}, since it failed before the state was rebuilt`);
+    else if (record.topic === this.topics.table)
+      this.warnOnce("letters.rows", `${skipped}, since it could replace a newer row; write the row again`);
+    else return true;
+    return false;
+  }
+
+  /** @param isRedriven puts it out of its source's order. @returns false if the state includes it already. */
+  #unwrap(copy: ConsumerRecord, isRedriven: boolean): boolean {
+    this.#original = this.#queued.original ?? originalOf(copy);
+    const { raw, source } = this.#original;
+    const state = this.#task.state!;
+    this.#raw = raw;
+    this.#groupKey = keyOf(copy);
+    if (isRedriven) return true;
+    if (raw.offset >= (state.header.offsets[source] ?? 0)) {
+      state.include(source, raw.offset + 1);
+      return true;
+    }
+    const problem = `${raw.topic}-${raw.partition} is read again at offset ${raw.offset}, as after a seek`;
+    const advice = `records that the state includes are skipped; to count them again, ${rebuildAdvice(this.topics.id)}`;
+    this.warnOnce("records.repeated", `${problem}; ${advice}`);
+    return false;
+  }
+
+  #apply(record: ConsumerRecord, tx: TypedPipelineTransaction): unknown {
+    const { operator, topics } = this;
+    const { eventTime } = operator;
+    const { state, clock } = this.#task;
+    const raw = this.#raw;
+    const queued = this.#queued;
+    const isKept = operator.filter === undefined || !this.#task.keepsTime || checkVerdict(operator.filter(record));
+    let timeMs = queued.timeMs ?? noTime;
+    // A join with a table takes a record without a time, and looks up the latest row.
+    const needsTime =
+      isKept && topics.table === undefined && (eventTime !== undefined || (topics.lockTopic && operator.time));
+    if (needsTime && (timeMs === noTime || this.#original !== undefined)) timeMs = this.times.eventTimeOf(record);
+    const placeMs = queued.timeMs === noTime ? timeMs : (queued.placeMs ?? noTime);
+    const { seenMs } = clock;
+    this.advanceTime(this.#task, placeMs, this.#original);
+    if (!isKept || this.#isBeforeRebuild(timeMs)) return undefined;
+    if (timeMs !== noTime) this.#checkTime(timeMs, placeMs);
+    if (operator.onMerged !== undefined) return operator.onMerged(record, tx);
+    if (state === undefined) {
+      // A table that is not repartitioned can run ahead to any time, so a lookup need not rely on the record's followers.
+      const hasOwnTable = topics.table !== undefined && topics.lockTopic === undefined;
+      return this.#copy(record, hasOwnTable ? Math.min(timeMs, Math.max(placeMs, raw.timestamp)) : placeMs, tx);
+    }
+    const late = () => {
+      state.lateCount += 1;
+      // Late records must not keep the open windows from closing.
+      clock.seenMs = seenMs;
+      return eventTime!.lateTopic === undefined ? undefined : tx.send(eventTime!.lateTopic, lateCopyOf(raw));
+    };
+    const firstInputOffset = this.#task.inputs[0]!.progress!.offset;
+    const groupKey = this.#groupKey;
+    return operator.onRecord!({ state, record, raw, groupKey, timeMs, placeMs, firstInputOffset, tx, late });
+  }
+
+  /**
+   * A seek to a time also reads the stragglers from just before it, which would emit the previous window again with
+   * a fraction of its value. Event times that are far from their timestamps have nothing to do with that seek.
+   */
+  #isBeforeRebuild(timeMs: number): boolean {
+    const { fromMs = 0 } = this.#task.inputs[0]!.note;
+    const { eventTime } = this.operator;
+    if (timeMs >= fromMs || !eventTime?.hasWindows) return false;
+    return this.#raw.timestamp < fromMs || timeMs >= fromMs - eventTime.graceMs - leapMsMax;
+  }
+
+  /** Sends the record to the repartition topic. */
+  #copy(record: ConsumerRecord, placeMs: number, tx: TypedPipelineTransaction): unknown {
+    const { operator, topics } = this;
+    const raw = this.#raw;
+    const isRow = raw.topic === topics.table;
+    // A join's record without a key finds no row, in whichever partition.
+    const ownKey = () => (raw.key === null && topics.table !== undefined && !isRow ? "" : keyOf(raw));
+    const key = operator.groupBy === undefined || isRow ? ownKey() : operator.groupBy(record);
+    checkKey("the result of groupBy", key, "; to leave records out of an aggregate, use filter");
+    const streamMs = topics.lockTopic === undefined ? undefined : this.#task.clock.timeMs;
+    const source = partitionKey(this.#input.id);
+    return tx.send(topics.repartition!, repartitionCopyOf(key, { raw, source, placeMs, streamMs }));
+  }
+
+  /** Warns of an event time that is probably wrong. */
+  #checkTime(timeMs: number, placeMs: number): void {
+    const isSeconds = timeMs >= seconds.min && timeMs < seconds.max;
+    const toleranceMs = this.times.toleranceMs;
+    const isAheadOfClock = timeMs > this.#wallMs + toleranceMs && timeMs > this.readWallClock() + toleranceMs;
+    if (!isSeconds && !isAheadOfClock && timeMs <= placeMs + toleranceMs) return;
+    const { topic, partition, offset } = this.#raw;
+    const record = `${topic}-${partition} offset ${offset}`;
+    if (isSeconds) {
+      const advice = "if it is in seconds, multiply it by 1000";
+      return this.warnOnce("records.seconds", `the time of ${record} is ${timeMs}, which is early in 1970; ${advice}`);
+    }
+    const [baseMs, base] = isAheadOfClock ? [this.#wallMs, "this machine's clock"] : [placeMs, "when it was written"];
+    const problem = `${record} is ${Math.round((timeMs - baseMs) / 1_000)} s ahead of ${base}`;
+    const advice = "check the clocks, or raise graceMs if records are this far out of order";
+    this.warnOnce("records.future", `${problem}; such records join their windows, but close none; ${advice}`);
+  }
+}
+
+/** A promise or a forgotten `return` would otherwise keep or drop every record. */
+function checkVerdict(verdict: unknown): boolean {
+  if (typeof verdict === "boolean") return verdict;
+  throw new ClusterError("INVALID_RECORD", `filter returned ${describeValue(verdict)}; expected true or false`);
+}
+
+export function mayRetry({ retry, deadLetter }: { readonly retry?: unknown; readonly deadLetter?: unknown }): boolean {
+  return retry !== undefined || deadLetter !== undefined;
+}

@@ -1,0 +1,185 @@
+// The topics of a pipeline with state: creates its own, and checks that they still fit its inputs.
+
+import { parseStagedEpochs, validateTopicName } from "@varve/model";
+import { Backoff } from "@varve/runtime";
+import { invalidConfig, rebuildAdvice, repartitionAdvice, StateError } from "../../base/errors/state-errors.ts";
+import { producerBounds } from "../../base/options/options.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { Admin } from "../../facade/admin.ts";
+import { retryIndefinitely } from "../../log/consumer/locator.ts";
+import { createTopicIfMissing } from "../../log/topic-setup/create-topic.ts";
+import type { TopicSpec } from "../../log/topic-setup/topic-spec.ts";
+import { hasCode } from "../../log/transaction/errors.ts";
+import { topicName } from "../../log/typed/topic.ts";
+import type { Operator } from "./operator.ts";
+
+/** No cluster default may delete or reject what the state depends on. */
+const ownConfig = {
+  "max.message.bytes": producerBounds.batchBytesMax.default,
+  "message.timestamp.type": "CreateTime",
+  "message.timestamp.after.max.ms": Number.MAX_SAFE_INTEGER,
+  "message.timestamp.before.max.ms": Number.MAX_SAFE_INTEGER,
+  "retention.ms": -1,
+  "retention.bytes": -1,
+  // The active segment is never compacted or deleted, so its size adds to every restore.
+  "segment.bytes": 33_554_432,
+};
+
+export const changelogOf = (id: string): string => `${id}.changelog`;
+export const repartitionOf = (id: string): string => `${id}.repartition`;
+
+export interface Changelog {
+  readonly topicId: string;
+  readonly partitionCount: number;
+  /** See `StoreCheckpoint.source`. */
+  readonly source: string;
+  /** The topic's `delete.retention.ms`. */
+  readonly tombstoneMs: number;
+  /** The topic's `mirror.promoted.epoch`, which rises with each promotion of a mirror. Undefined before the first. */
+  readonly promotedEpoch: number | undefined;
+  /** The earlier values of `promotedEpoch`, oldest first. A state from any of them was copied behind its output. */
+  readonly stagedEpochs: readonly number[];
+}
+
+export class StateTopics {
+  readonly id: string;
+  readonly admin: Admin;
+  readonly changelogName: string;
+  readonly table: string | undefined;
+  /** The topics that tasks without state read, usually to copy them to `repartition`. */
+  readonly sources: readonly string[];
+  readonly repartition: string | undefined;
+  /** Set if one task merges all partitions of the sources. See `MemberExtension.lockTopic`. */
+  readonly lockTopic: string | undefined;
+  /** The partition counts of merged sources, as last looked up. */
+  sourceCounts: readonly number[] = [];
+  /** A task with state has one partition of each. The table comes first, so that it wins a tie in time. */
+  readonly inputs: readonly string[];
+  /** Set by `prepare`. */
+  changelog!: Changelog;
+  readonly #context: ClientContext;
+  readonly #lateTopic: string | undefined;
+
+  /** @throws {ClusterError} INVALID_CONFIG, INVALID_TOPIC_EXCEPTION */
+  constructor(
+    context: ClientContext,
+    id: string,
+    { streams, table, groupBy, repartition, onMerged, eventTime }: Operator,
+  ) {
+    const names = streams.map(topicName<string>);
+    this.id = id;
+    this.admin = new Admin(context);
+    this.changelogName = changelogOf(id);
+    this.table = topicName(table);
+    const isMerged = repartition === true || onMerged !== undefined;
+    const tables = [this.table ?? []].flat();
+    this.repartition = groupBy !== undefined || repartition ? repartitionOf(id) : undefined;
+    this.lockTopic = isMerged ? (this.repartition ?? this.changelogName) : undefined;
+    this.sources = isMerged ? [...tables, ...names] : groupBy === undefined ? [] : names;
+    this.inputs = [tables, names, this.repartition ?? []].flat().filter((name) => !this.sources.includes(name));
+    this.#context = context;
+    this.#lateTopic = eventTime?.lateTopic;
+    const all = [...this.sources, ...this.inputs, this.changelogName, this.#lateTopic ?? []].flat();
+    for (const name of all) validateTopicName(name);
+    const twice = all.find((name, at) => all.indexOf(name) !== at);
+    if (twice !== undefined) throw invalidConfig(`pipeline ${id} uses the topic ${twice} in two roles`);
+  }
+
+  /** Creates what is missing. @throws {StateError} */
+  async prepare(signal: AbortSignal): Promise<void> {
+    const { admin, changelogName: name, id, repartition } = this;
+    const create = (spec: TopicSpec) =>
+      createTopicIfMissing(this.#context, spec, `pipeline ${id} needs the topic ${spec.name}`, signal);
+    const given = this.inputs.filter((input) => input !== repartition);
+    const counts = await this.#partitionCounts(given.length > 0 ? given : this.sources, signal);
+    if (given.length > 0) this.#checkEqual(given, counts);
+    await create({
+      name,
+      partitions: this.inputs.length === 0 ? 1 : Math.max(...counts),
+      config: { ...ownConfig, "cleanup.policy": "compact" },
+    });
+    const { topicId, partitions } = await this.#lookUp(name, signal);
+    const [{ clusterId }, entries] = await this.retry(signal, () =>
+      Promise.all([admin.describeCluster({ signal }), admin.describeConfigs(name, { signal })]),
+    );
+    const config = new Map(entries.map(({ key, value }) => [key, value]));
+    if (config.get("cleanup.policy") !== "compact") {
+      const problem = `${name} has cleanup.policy=${config.get("cleanup.policy")}, so retention would delete state`;
+      throw new StateError(
+        id,
+        "changelog",
+        `${problem}; set it to compact, or use another id if the topic is not its changelog`,
+      );
+    }
+    const tombstoneMs = Number(config.get("delete.retention.ms"));
+    const promotedEpoch = Number(config.get("mirror.promoted.epoch")) || undefined;
+    // Until its promotion, a copy has only its source's epochs.
+    const stagedEpochs = config.get("mirror.name") ? [] : parseStagedEpochs(config.get("mirror.staged.since"));
+    // A cluster that returns keeps both ids, although it discards the changes that its standby lacked.
+    const source = [clusterId, topicId, promotedEpoch ?? []].flat().join(" ");
+    this.changelog = { topicId, partitionCount: partitions.length, source, tombstoneMs, promotedEpoch, stagedEpochs };
+    if (repartition !== undefined)
+      await create({
+        name: repartition,
+        partitions: partitions.length,
+        config: { ...ownConfig, "cleanup.policy": "delete" },
+      });
+    if (this.#lateTopic !== undefined)
+      await create({ name: this.#lateTopic, config: { "max.message.bytes": ownConfig["max.message.bytes"] } });
+    await this.check(signal);
+  }
+
+  /** @throws {StateError} if keys no longer map to the partitions that hold their state. */
+  async check(signal: AbortSignal): Promise<void> {
+    const { changelog, changelogName, id, inputs } = this;
+    const found = await this.#lookUp(changelogName, signal).catch((error: unknown) => {
+      if (!hasCode(error, "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
+    });
+    if (found?.topicId !== changelog.topicId) throw this.lostChangelogError();
+    if (this.lockTopic !== undefined) await this.countSourcePartitions(signal);
+    const counts = await this.#partitionCounts(inputs, signal);
+    const at = counts.findIndex((count) => count !== changelog.partitionCount);
+    if (at < 0) return;
+    const problem = `${inputs[at]} has ${counts[at]} partitions, but the state was built for ${changelog.partitionCount}, so keys would miss their state`;
+    throw new StateError(id, "partition-count", `${problem}; ${repartitionAdvice(id)}`);
+  }
+
+  /** Updates `sourceCounts`. @returns their sum. */
+  async countSourcePartitions(signal: AbortSignal): Promise<number> {
+    const lookUp = (name: string) => this.retry(signal, () => this.#context.metadata.resolveAtOnce(name, signal));
+    this.sourceCounts = (await Promise.all(this.sources.map(lookUp))).map(({ partitions }) => partitions.length);
+    return this.sourceCounts.reduce((sum, count) => sum + count);
+  }
+
+  lostChangelogError(): StateError {
+    const problem = `${this.changelogName} was deleted or emptied, so the state for the committed offsets is lost`;
+    return new StateError(this.id, "changelog", `${problem}; ${rebuildAdvice(this.id)}`);
+  }
+
+  #checkEqual(names: readonly string[], counts: readonly number[]): void {
+    if (counts.every((count) => count === counts[0])) return;
+    const listed = names.map((name, at) => `${name} has ${counts[at]}`).join(", ");
+    const problem = `the inputs differ in their partition counts (${listed}), so equal keys would not meet`;
+    const advice = `pass repartition: true; if the pipeline has run before, first ${rebuildAdvice(this.id)}`;
+    throw new StateError(this.id, "partition-count", `${problem}; ${advice}`);
+  }
+
+  #partitionCounts(names: readonly string[], signal: AbortSignal): Promise<number[]> {
+    return Promise.all(names.map(async (name) => (await this.#lookUp(name, signal)).partitions.length));
+  }
+
+  #lookUp(name: string, signal: AbortSignal): ReturnType<ClientContext["metadata"]["resolveFresh"]> {
+    return this.retry(signal, () => this.#context.metadata.resolveFresh(name, signal));
+  }
+
+  /** Repeats `work` until it succeeds, or fails for good. */
+  retry<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+    const { ports, retryBackoffMs, retryBackoffMsMax } = this.#context;
+    return retryIndefinitely(
+      this.#context,
+      new Backoff(ports.entropy, retryBackoffMs, retryBackoffMsMax),
+      signal,
+      work,
+    );
+  }
+}
