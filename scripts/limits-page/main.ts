@@ -8,13 +8,13 @@ import * as values from "../../packages/base/schemas/src/values/value.ts";
 import * as jobs from "../../packages/broker/src/queues/limits.ts";
 import * as remoteFetches from "../../packages/broker/src/tiering/remote-fetches.ts";
 import { concurrentUploadsMax } from "../../packages/broker/src/tiering/tiering.ts";
-import { pendingRequestsMax } from "../../packages/client/src/queue/requester.ts";
-import { flowBytesMax } from "../../packages/client/src/queue-object/flow-sender.ts";
-import { schemaCacheLimits } from "../../packages/client/src/schemas/schema-cache.ts";
-import { passwordBytesMax } from "../../packages/client/src/security-admin/requests.ts";
-import { entryLengthMax } from "../../packages/client/src/state/engine/partition-state.ts";
-import { pipelineIdLengthMax } from "../../packages/client/src/transaction/pipeline.ts";
-import { pooledTransactionsMax } from "../../packages/client/src/transaction/transactions.ts";
+import { flowBytesMax } from "../../packages/client/src/jobs/queue-object/flow-sender.ts";
+import { pendingRequestsMax } from "../../packages/client/src/jobs/request-reply/requester.ts";
+import { schemaCacheLimits } from "../../packages/client/src/log/schemas/schema-cache.ts";
+import { passwordBytesMax } from "../../packages/client/src/log/security-admin/requests.ts";
+import { pipelineIdLengthMax } from "../../packages/client/src/log/transaction/pipeline.ts";
+import { pooledTransactionsMax } from "../../packages/client/src/log/transaction/transactions.ts";
+import { entryLengthMax } from "../../packages/client/src/state/tasks/partition-state.ts";
 import * as group from "../../packages/cluster/coordinators/src/groups/limits.ts";
 import { ledgerLimits } from "../../packages/cluster/coordinators/src/queues/ledger/limits.ts";
 import * as share from "../../packages/cluster/coordinators/src/queues/limits.ts";
@@ -310,7 +310,7 @@ ${header}
 | An SNS message with its attributes, or a batch; its attributes | ${size(sqs.snsMessageBytesMax)}; ${sqs.snsMessageAttributesMax} | \`InvalidParameter\`, \`BatchRequestTooLong\`; \`ParameterValueInvalid\` |
 | SNS topics per cluster; subscriptions per cluster | ${count(sqs.snsTopicsMax)}, each with a partition; ${count(sqs.snsClusterSubscriptionsMax)} | \`TopicLimitExceeded\` |
 | Subscriptions of an SNS topic | ${sqs.snsSubscriptionsMax} | \`SubscriptionLimitExceeded\` |
-| Delayed SNS copies per cluster | ${count(sqs.snsBacklogMax)} | The subscribers with the most lose their newest ones, and health reports that |
+| Delayed SNS copies per cluster | ${count(sqs.snsBacklogMax)} | The newest ones of the subscribers with the most are dead-lettered or dropped, and health reports that |
 | Delayed publishes of all subscriptions, and FIFO topics' groups of the last five minutes, per catalog shard | ${count(sqs.snsOutboxEntriesMax)}, or ${size(sqs.snsOutboxBytesMax)} | \`Throttled\` |
 | A node's concurrent publishes to FIFO topics | ${sqs.snsLockCallsMax} | Others wait, and after ${sqs.snsLockWaitMsMax / 1_000} s get \`ServiceUnavailable\` |
 | A filter policy's characters; keys; combinations of values | ${count(sqs.snsPolicyLengthMax)}; ${sqs.snsFilterKeysMax}; ${sqs.snsFilterCombinationsMax} | \`InvalidParameter\` |

@@ -5,6 +5,9 @@
 // died before its write, so unless the claim says that the record is stored, it writes under the same
 // message id again, and the queue skips whichever record comes second. After the five minutes a send gets
 // a new message id, so an old message that is still in the queue cannot swallow it. A purge voids the earlier claims.
+//
+// SNS copies that have waited arrive together, though they may have been published hours apart. So two messages
+// are duplicates only if they were also sent within five minutes of each other.
 
 import type { CatalogApi } from "@varve/api";
 import type { Gateway, RecordPosition } from "@varve/gateway";
@@ -24,6 +27,8 @@ interface Sent {
   readonly offset?: number;
   /** Absent for 0. */
   readonly partition?: number;
+  /** The Unix ms at which the message was sent, if that was before the claim. */
+  readonly sentAtMs?: number | undefined;
 }
 
 export type Claim = Expiring<Sent>;
@@ -57,15 +62,19 @@ export class Deduplication {
     messages: readonly NewMessage[],
     signal: AbortSignal,
   ): Promise<Claim[]> {
-    const claims = new Map<string, Promise<Claim>>();
+    const claims = new Map<string, { readonly sentMs: number; readonly claim: Promise<Claim> }>();
+    const nowMs = this.#ports.clock.wallMs();
     let purge: Promise<Purge | undefined> | undefined;
     // Only a duplicate needs it.
     const lastPurge = () => (purge ??= this.#storesPurges ? this.#purges.last(id, signal) : Promise.resolve(undefined));
     return Promise.all(
-      messages.map(({ groupId = "", deduplicationId = "", fixedId }) => {
+      messages.map((message) => {
+        const { groupId = "", deduplicationId = "", sentAtMs: sentMs = nowMs } = message;
         const key = this.#claims.keyOf(id, isPerGroup ? groupId : "", deduplicationId);
-        const claim = claims.get(key) ?? this.#claim(key, fixedId, lastPurge, signal).catch(throttleIfFull);
-        claims.set(key, claim);
+        const earlier = claims.get(key);
+        if (earlier !== undefined && Math.abs(sentMs - earlier.sentMs) < sqsDeduplicationMs) return earlier.claim;
+        const claim = this.#claim(key, message, lastPurge, signal).catch(throttleIfFull);
+        claims.set(key, { sentMs, claim });
         return claim;
       }),
     );
@@ -98,18 +107,23 @@ export class Deduplication {
 
   async #claim(
     key: string,
-    fixedId: string | undefined,
+    { fixedId, sentAtMs }: NewMessage,
     lastPurge: () => Promise<Purge | undefined>,
     signal: AbortSignal,
   ): Promise<Claim> {
     const { clock, entropy } = this.#ports;
-    const value = { messageId: fixedId ?? uuidOf(entropy.bytes(16)) };
+    const value = { messageId: fixedId ?? uuidOf(entropy.bytes(16)), sentAtMs };
     for (let version = 0; ; ) {
       const expiresAtMs = Math.ceil(clock.wallMs()) + sqsDeduplicationMs;
       const current = await this.#claims.put({ key, value, expiresAtMs, version }, signal);
       if (current?.value === value) return current;
-      if (current !== undefined && this.#claims.isLive(current) && !isPurged(current, await lastPurge()))
-        return current;
+      if (current !== undefined && this.#claims.isLive(current) && !isPurged(current, await lastPurge())) {
+        const claimedMs = current.value.sentAtMs ?? current.expiresAtMs - sqsDeduplicationMs;
+        // A late copy must not void the claim of a far newer message. Version 0 keeps its confirmation from doing so.
+        if (sentAtMs !== undefined && claimedMs - sentAtMs >= sqsDeduplicationMs)
+          return { key, value, expiresAtMs, version: 0 };
+        if ((sentAtMs ?? clock.wallMs()) - claimedMs < sqsDeduplicationMs) return current;
+      }
       version = current?.version ?? 0;
     }
   }

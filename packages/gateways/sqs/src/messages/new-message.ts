@@ -11,6 +11,8 @@ import { attributeBytes, type MessageAttribute, parseMessageAttributes } from ".
 export interface NewMessage {
   /** A MessageId that every attempt to write this message shares, so that the queue skips the repeats. */
   readonly fixedId?: string | undefined;
+  /** For an SNS copy that has waited, the Unix ms of its publish. Its deduplication interval starts then. */
+  readonly sentAtMs?: number | undefined;
   /** The SenderId, if it is not the user who writes the message. */
   readonly sender?: string | undefined;
   readonly body: Uint8Array;

@@ -9,7 +9,7 @@ import type { Call, SqsNode } from "../call.ts";
 import { SqsError, sqsErrorOf } from "../errors.ts";
 import { attributeBytes } from "../messages/message-attributes.ts";
 import type { NewMessage } from "../messages/new-message.ts";
-import { store, storeInQueue, type Writer } from "../messages/store.ts";
+import { storeInQueue, type Writer } from "../messages/store.ts";
 import type { Queue } from "../queues/definition.ts";
 import { isFifoName, nameOfArn } from "../queues/names.ts";
 import { utf8, uuidOf } from "../wire/bytes.ts";
@@ -37,6 +37,8 @@ export interface Delivery {
   readonly signal: AbortSignal;
   /** The session whose publish is in progress. Undefined for copies that have waited in the outbox. */
   readonly publisher: Call["caller"]["session"] | undefined;
+  /** Set for copies that can wait no longer for their queue, and so go straight to the dead-letter queue. */
+  readonly abandonedFor?: Reason;
 }
 
 interface Sender extends Writer {
@@ -56,7 +58,7 @@ const clockSkewMs = 60_000;
  */
 export async function deliver(delivery: Delivery, messages: readonly Published[]): Promise<void> {
   if (messages.length === 0) return;
-  const { node, topic, subscription, signal, publisher } = delivery;
+  const { node, topic, subscription, signal, publisher, abandonedFor } = delivery;
   const { endpoint, attributes, owner } = subscription.value;
   // The subscriber's ACLs outlast the user, so that replacing a login loses no message.
   const permissions = node.permissionsOf({ ...owner, userId: undefined });
@@ -78,15 +80,20 @@ export async function deliver(delivery: Delivery, messages: readonly Published[]
     caller,
     signal,
     requester,
-    waitsForOutcome: node.outbox.isUsable,
+    waitsForOutcome: node.outbox.isUsable && abandonedFor === undefined,
     hasWaited: publisher === undefined,
   };
   const copies = messages.map((message) => copyOf(delivery, message));
-  const rejections = await send(sender, nameOfArn(endpoint, "Endpoint"), copies);
+  const rejections =
+    abandonedFor === undefined
+      ? await send(sender, nameOfArn(endpoint, "Endpoint"), copies)
+      : copies.map((copy) => ({ copy, reason: abandonedFor }));
   if (rejections.length === 0) return;
   const deadLetterQueue = deadLetterQueueOf(attributes);
   const letters = rejections.map(({ copy }) => copy);
   const dropped = deadLetterQueue === undefined ? rejections : await send(sender, deadLetterQueue, letters);
+  if (abandonedFor !== undefined && dropped.length > 0)
+    throw new SqsError("ServiceUnavailable", `the dead-letter queue ${deadLetterQueue} has rejected copies`);
   for (const rejection of rejections)
     report(delivery, dropped.some(({ copy }) => copy === rejection.copy) ? "dropped" : "dead-lettered", rejection);
 }
@@ -112,7 +119,7 @@ function quotaOf({ subscription, publisher }: Delivery): RateQuota {
   return { bytesPerSecond: quota.bytesPerSecond, delayMs: () => 0, charge: (bytes) => quota.charge(bytes) };
 }
 
-function copyOf({ node, topic, subscription: { key, value } }: Delivery, message: Published): Copy {
+function copyOf({ node, topic, publisher, subscription: { key, value } }: Delivery, message: Published): Copy {
   const { messageId, sender, trace, groupId, deduplicationId } = message;
   const isRaw = value.attributes.RawMessageDelivery === "true";
   const body = isRaw ? message.body : utf8(envelopeOf(topic, key, message));
@@ -121,7 +128,8 @@ function copyOf({ node, topic, subscription: { key, value } }: Delivery, message
     ? uuidOf(node.ports.hashing.hash("sha256", utf8(`${key} ${messageId}`)))
     : undefined;
   const sizeBytes = body.length + attributeBytes(attributes);
-  return { fixedId, sender, body, attributes, trace, groupId, deduplicationId, sizeBytes };
+  const sentAtMs = publisher === undefined ? message.publishedMs : undefined;
+  return { fixedId, sentAtMs, sender, body, attributes, trace, groupId, deduplicationId, sizeBytes };
 }
 
 /** @returns the copies that a repeat would not deliver either, in order. */
@@ -158,11 +166,7 @@ function reasonAgainst({ node, caller, requester }: Sender, queue: Queue | undef
 /** @returns each copy's error, or undefined if it is stored. */
 async function write(sender: Sender, queue: Queue, copies: readonly Copy[]): Promise<(SqsError | undefined)[]> {
   const messages = copies.map((copy) => messageFor(queue, copy));
-  // Copies that have waited can share a deduplication id although they were published over five minutes apart.
-  const stored = sender.hasWaited
-    ? store(sender, { log: queue, scope: undefined }, messages)
-    : storeInQueue(sender, queue, messages);
-  const results = await stored.catch((thrown) => copies.map(() => sqsErrorOf(thrown)));
+  const results = await storeInQueue(sender, queue, messages).catch((thrown) => copies.map(() => sqsErrorOf(thrown)));
   return results.map((result) => (result instanceof SqsError ? result : undefined));
 }
 

@@ -4,9 +4,9 @@
 import { failureOf } from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
 import type { Call } from "../call.ts";
-import { snsParallelDeliveriesMax } from "../limits.ts";
 import { type Delivery, deliver } from "./delivery.ts";
 import { compileFilterPolicy } from "./filter-policy.ts";
+import { inParallel } from "./in-parallel.ts";
 import { subscriptionsOf } from "./lookup.ts";
 import { documentOf, type Logged } from "./notification.ts";
 import { type GroupHead, type Pending, pendingOf, waitedMs } from "./outbox.ts";
@@ -24,7 +24,7 @@ const sharedBacklogMsMax = 60_000;
 
 /** Below the outbox's feature level, an unavailable queue fails the publish, and the client repeats it. */
 export async function fanOutWithoutOutbox(call: Call, topic: Topic, logged: readonly Logged[]): Promise<void> {
-  await forEachShare(await sharesOf(call, topic, logged), ({ delivery, messages }) => deliver(delivery, messages));
+  await inParallel(await sharesOf(call, topic, logged), ({ delivery, messages }) => deliver(delivery, messages));
 }
 
 /** A standard topic uses the outbox only for the copies that are late. */
@@ -32,7 +32,7 @@ export async function fanOut(call: Call, topic: Topic, logged: readonly Logged[]
   const { outbox, stalls } = call.node;
   const shares = await sharesOf(call, topic, logged);
   const attempt = stalls.forPublish();
-  await forEachShare(shares, async ({ delivery, messages, pending }) => {
+  await inParallel(shares, async ({ delivery, messages, pending }) => {
     let delivered: Promise<void> | undefined;
     if (await attempt(pending.subscription, () => (delivered = deliver(delivery, messages)))) return;
     await outbox.add([pending], [], call.signal);
@@ -67,7 +67,7 @@ export async function fanOutInOrder(
     call.signal,
   );
   const attempt = stalls.forPublish();
-  await forEachShare(shares, (share) => attempt(share.pending.subscription, () => deliverInOrder(share)));
+  await inParallel(shares, (share) => attempt(share.pending.subscription, () => deliverInOrder(share)));
 }
 
 async function deliverInOrder({ delivery, messages, pending }: Share): Promise<void> {
@@ -104,16 +104,6 @@ async function sharesOf(call: Call, topic: Topic, logged: readonly Logged[]): Pr
     if (messages.length > 0) shares.push({ delivery, messages, pending: pendingOf(topic, subscription.key, messages) });
   }
   return shares;
-}
-
-async function forEachShare(shares: readonly Share[], serve: (share: Share) => Promise<unknown>): Promise<void> {
-  const left = [...shares];
-  const work = async () => {
-    for (let share = left.pop(); share !== undefined; share = left.pop()) await serve(share);
-  };
-  // All workers end before the response, so that a repeat cannot overtake one.
-  const results = await Promise.allSettled(shares.slice(0, snsParallelDeliveriesMax).map(work));
-  for (const result of results) if (result.status === "rejected") throw result.reason;
 }
 
 /** Parses each message at most once for each scope of filters. */

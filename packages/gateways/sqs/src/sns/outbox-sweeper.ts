@@ -6,9 +6,9 @@ import { ClusterError, InvariantError } from "@varve/model";
 import { sleep, ThrottledLogger } from "@varve/runtime";
 import type { SqsNode } from "../call.ts";
 import { sqsErrorOf } from "../errors.ts";
-import { snsBacklogMax, sqsFindingsMax } from "../limits.ts";
-import { backlogShares } from "./backlog-shares.ts";
-import { type Delivery, report } from "./delivery.ts";
+import { sqsFindingsMax } from "../limits.ts";
+import { BacklogLimits } from "./backlog-limits.ts";
+import type { Delivery } from "./delivery.ts";
 import { topicNameOfKey } from "./names.ts";
 import { type Pending, waitedMs } from "./outbox.ts";
 import { redeliver } from "./redelivery.ts";
@@ -21,8 +21,6 @@ const trimMs = 30_000;
 const delayedMs = 10_000;
 const backoffMsMax = 30_000;
 const workersMax = 64;
-
-const copiesIn = (entries: readonly Pending[]): number => entries.reduce((sum, one) => sum + one.originals.length, 0);
 
 export class OutboxSweeper {
   readonly #context: ProtocolContext;
@@ -49,11 +47,15 @@ export class OutboxSweeper {
     this.#serving = gateway.links.serve(service, () => new Uint8Array(0));
     broker.addHealthSource(() => this.#findings());
     void this.#repeat(sweepMs, () => this.#sweep());
-    void this.#repeat(trimMs, async () => {
-      if (!this.#isSweeper) return;
-      await holdRetention(context, this.#firsts, this.#closing.signal);
-      await this.#trim();
-    });
+    const { signal } = this.#closing;
+    const limits = new BacklogLimits(gateway, node.outbox, (entry) => this.#deliveryOf(entry), signal);
+    // Each task has its own loop, since an unavailable dead-letter queue must not delay the others.
+    for (const task of [
+      () => holdRetention(context, this.#firsts, signal),
+      () => limits.deadLetterExpiring(this.#firsts),
+      () => limits.trim(this.#firsts),
+    ])
+      void this.#repeat(trimMs, async () => (this.#isSweeper ? task() : undefined));
   }
 
   close(): void {
@@ -138,46 +140,6 @@ export class OutboxSweeper {
     this.#overdue.delete(subscription);
     this.#running.delete(subscription);
     this.#startWorkers();
-  }
-
-  /** Drops the newest entries of the subscriptions that exceed their share of a crowded outbox. */
-  async #trim(): Promise<void> {
-    const sizes = new Map<Pending, number>();
-    for (const first of this.#firsts)
-      for await (const page of this.#pagesOf(first)) sizes.set(first, (sizes.get(first) ?? 0) + copiesIn(page));
-    if ([...sizes.values()].reduce((sum, size) => sum + size, 0) <= snsBacklogMax) return;
-    const backlogs = [];
-    for (const [first, copies] of sizes) {
-      const delivery = await this.#deliveryOf(first);
-      if (delivery !== undefined)
-        backlogs.push({ first, copies, delivery, owner: delivery.subscription.value.owner.user });
-    }
-    for (const [at, share] of backlogShares(backlogs, snsBacklogMax).entries()) {
-      const { first, copies, delivery } = backlogs[at]!;
-      if (share < copies) await this.#dropBeyond(delivery, first, share);
-    }
-  }
-
-  async #dropBeyond(delivery: Delivery, first: Pending, copiesMax: number): Promise<void> {
-    let count = 0;
-    for await (const page of this.#pagesOf(first)) {
-      const excess = page.filter(({ originals }) => {
-        count += originals.length;
-        return count > copiesMax;
-      });
-      if (excess.length > 0) await this.#node.outbox.remove(excess, this.#closing.signal);
-      for (let left = copiesIn(excess); left > 0; left -= 1) report(delivery, "dropped", { reason: "backlog" });
-    }
-  }
-
-  /** Yields the whole backlog of the entry's subscription. */
-  async *#pagesOf(entry: Pending): AsyncGenerator<readonly Pending[]> {
-    for (let after: string | undefined; ; ) {
-      const { items, more } = await this.#node.outbox.backlogOf(entry, this.#closing.signal, after);
-      yield items;
-      if (!more) return;
-      after = items.at(-1)?.key;
-    }
   }
 
   /** @returns undefined if the subscription or its topic was deleted. */

@@ -36,7 +36,7 @@ const texts: Readonly<Record<Reason, readonly [cause: string, remedy: string]>> 
   policy: ["the queue's Policy denies them", "change the queue's Policy"],
   "too-large": ["they exceed the queue's MaximumMessageSize", "raise MaximumMessageSize, which includes the envelope"],
   rejected: ["the queue is full, or its topic's settings reject them", "fix the cause that the node has logged"],
-  expired: ["they waited for the queue beyond the topic's retention", "raise the topic's retention.ms"],
+  expired: ["they waited for the queue as long as the topic's retention allows", "raise the topic's retention.ms"],
   backlog: ["too many are waiting for the queue", "restore the queue"],
 };
 const logIntervalMs = 10_000;

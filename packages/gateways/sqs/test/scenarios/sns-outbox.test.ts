@@ -2,7 +2,9 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Outbox } from "../../src/sns/outbox.ts";
-import { dropped, startSnsScene, textOf } from "./sns-scene.ts";
+import { dropped, redriveTo, startSnsScene, textOf } from "./sns-scene.ts";
+
+vi.mock("../../src/limits.ts", async (load) => ({ ...(await load()), snsBacklogMax: 25 }));
 
 const { stage, security, root, userWith, newTopic, newQueue, subscribe, bodiesIn, findingsOn } = await startSnsScene();
 
@@ -141,4 +143,54 @@ test("a late copy of an ended subscription does not reach its queue's successor"
   for (const link of links) network.heal(...link);
   await stage.world.runFor(catchUpMs);
   expect(await bodiesIn(QueueName)).toEqual([]);
+});
+
+test("a FIFO queue deduplicates late copies by the times of their publishes", async () => {
+  const [one, other, queue] = [await newTopic(".fifo"), await newTopic(".fifo"), await newQueue(".fifo")];
+  for (const { TopicArn } of [one, other]) await subscribe(TopicArn, queue);
+  const publish = ({ TopicArn }: typeof one, text: string) => root.sns("Publish", inputOf(TopicArn, text));
+  await whileOffline(queue, async () => {
+    await publish(one, "first");
+    await publish(other, "second");
+    await publish(one, "reused");
+    await stage.world.runFor(310_000);
+    await publish(one, "reused");
+    for (const topic of [one, other]) await publish(topic, "shared");
+  });
+  const send = { QueueUrl: queue, MessageGroupId: "g", MessageBody: "direct" };
+  for (const id of ["shared", "reused"]) await root.sqs("SendMessage", { ...send, MessageDeduplicationId: id });
+  expect((await bodiesIn(queue)).sort()).toEqual(["first", "reused", "reused", "second", "shared"]);
+});
+
+test("a waiting copy is dead-lettered before its original expires", async () => {
+  const [{ TopicArn, log }, queue, letters] = [await newTopic(), await newQueue(), await newQueue()];
+  await subscribe(TopicArn, queue, redriveTo(letters));
+  await stage.run(admin.alterConfigs(log, { set: { "retention.ms": 160_000 } }));
+  await whileOffline(queue, async () => {
+    await root.sns("Publish", inputOf(TopicArn, "old"));
+    await stage.world.runFor(100_000);
+    await root.sns("Publish", inputOf(TopicArn, "new"));
+    await stage.world.runFor(55_000);
+    expect(await bodiesIn(letters)).toEqual(["old"]);
+  });
+  expect(await bodiesIn(queue)).toContain("new");
+});
+
+test("a crowded outbox dead-letters the newest copies, or reports them as dropped", async () => {
+  const { TopicArn, log } = await newTopic();
+  const [plain, redriven, letters] = [await newQueue(), await newQueue(), await newQueue()];
+  await subscribe(TopicArn, plain);
+  await subscribe(TopicArn, redriven, redriveTo(letters));
+  await whileOffline([plain, redriven], async () => {
+    await root.sns("Publish", inputOf(TopicArn, "0"));
+    await stage.world.runFor(10_000);
+    for (let count = 1; count < 14; count++) await root.sns("Publish", inputOf(TopicArn, String(count)));
+    await stage.world.runFor(35_000);
+  });
+  expect(await bodiesIn(letters)).toEqual(["12", "13"]);
+  for (const queue of [plain, redriven])
+    expect([...(await bodiesIn(queue)), ...(await bodiesIn(queue))]).toHaveLength(12);
+  const findings = (await findingsOn(log)).map(({ what }) => what);
+  for (const outcome of ["dropped 2", "dead-lettered 2"])
+    expect(findings).toContainEqual(expect.stringContaining(outcome));
 });

@@ -1,0 +1,106 @@
+// Ends the wait of copies that exceed the outbox's limits on age and number. They go to their subscription's
+// dead-letter queue, if it has one.
+
+import type { Gateway } from "@varve/gateway";
+import { sqsErrorOf } from "../errors.ts";
+import { snsBacklogMax } from "../limits.ts";
+import { deadLetterQueueOf } from "./attributes.ts";
+import { backlogShares } from "./backlog-shares.ts";
+import { type Delivery, report } from "./delivery.ts";
+import { inParallel } from "./in-parallel.ts";
+import { type Outbox, type Pending, waitedMs } from "./outbox.ts";
+import { redeliver } from "./redelivery.ts";
+
+/** Looks up an entry's subscription. Resolves with undefined if it was deleted. */
+type DeliveryOf = (entry: Pending) => Promise<Delivery | undefined>;
+
+/** A copy is dead-lettered after this share of its log's retention, while its original can still be read. */
+const retentionShare = 0.75;
+
+const copiesIn = (entries: readonly Pending[]): number => entries.reduce((sum, one) => sum + one.originals.length, 0);
+
+export class BacklogLimits {
+  readonly #gateway: Gateway;
+  readonly #outbox: Outbox;
+  readonly #deliveryOf: DeliveryOf;
+  readonly #signal: AbortSignal;
+
+  constructor(gateway: Gateway, outbox: Outbox, deliveryOf: DeliveryOf, signal: AbortSignal) {
+    this.#gateway = gateway;
+    this.#outbox = outbox;
+    this.#deliveryOf = deliveryOf;
+    this.#signal = signal;
+  }
+
+  /**
+   * Dead-letters the copies whose originals will soon be deleted. A copy that no dead-letter queue takes goes on waiting.
+   * @param firsts the first entry of every subscription that has any.
+   */
+  async deadLetterExpiring(firsts: readonly Pending[]): Promise<void> {
+    const isExpiring = (entry: Pending) => {
+      const retentionMs = this.#gateway.topicOf(entry.log)?.config["retention.ms"] ?? -1;
+      return retentionMs >= 0 && waitedMs(entry, this.#gateway.ports.clock) >= retentionShare * retentionMs;
+    };
+    await inParallel(firsts.filter(isExpiring), async (first) => {
+      const delivery = await this.#deliveryOf(first);
+      if (delivery === undefined) return;
+      for await (const page of this.#pagesOf(first)) {
+        const expiring = page.filter(isExpiring);
+        if (expiring.length === 0 || !(await deadLetter({ ...delivery, abandonedFor: "expired" }, expiring))) return;
+      }
+    });
+  }
+
+  /**
+   * Removes the newest entries of the subscriptions that exceed their share of a crowded outbox.
+   * @param firsts the first entry of every subscription that has any.
+   */
+  async trim(firsts: readonly Pending[]): Promise<void> {
+    const sizes = new Map<Pending, number>();
+    for (const first of firsts)
+      for await (const page of this.#pagesOf(first)) sizes.set(first, (sizes.get(first) ?? 0) + copiesIn(page));
+    if ([...sizes.values()].reduce((sum, size) => sum + size, 0) <= snsBacklogMax) return;
+    const backlogs = [];
+    for (const [first, copies] of sizes) {
+      const delivery = await this.#deliveryOf(first);
+      if (delivery !== undefined)
+        backlogs.push({ first, copies, delivery, owner: delivery.subscription.value.owner.user });
+    }
+    const shares = backlogShares(backlogs, snsBacklogMax);
+    await inParallel([...backlogs.entries()], async ([at, backlog]) => {
+      if (shares[at]! < backlog.copies) await this.#removeBeyond(backlog.delivery, backlog.first, shares[at]!);
+    });
+  }
+
+  async #removeBeyond(delivery: Delivery, first: Pending, copiesMax: number): Promise<void> {
+    let count = 0;
+    let takesDeadLetters = true;
+    for await (const page of this.#pagesOf(first)) {
+      const excess = page.filter(({ originals }) => {
+        count += originals.length;
+        return count > copiesMax;
+      });
+      if (excess.length === 0) continue;
+      takesDeadLetters &&= await deadLetter({ ...delivery, abandonedFor: "backlog" }, excess);
+      if (takesDeadLetters) continue;
+      await this.#outbox.remove(excess, this.#signal);
+      for (let left = copiesIn(excess); left > 0; left -= 1) report(delivery, "dropped", { reason: "backlog" });
+    }
+  }
+
+  /** Yields the whole backlog of the entry's subscription. */
+  async *#pagesOf(entry: Pending): AsyncGenerator<readonly Pending[]> {
+    for (let after: string | undefined; ; ) {
+      const { items, more } = await this.#outbox.backlogOf(entry, this.#signal, after);
+      yield items;
+      if (!more) return;
+      after = items.at(-1)?.key;
+    }
+  }
+}
+
+/** Moves entries to the dead-letter queue. @returns false if there is none, or it has not taken them all. */
+async function deadLetter(delivery: Delivery, entries: readonly Pending[]): Promise<boolean> {
+  if (deadLetterQueueOf(delivery.subscription.value.attributes) === undefined) return false;
+  return (await redeliver(delivery, entries).catch(sqsErrorOf)) === undefined;
+}
