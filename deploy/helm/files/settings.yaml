@@ -157,6 +157,7 @@ shutdown.grace.ms: {"pattern":"^(-?([0-9]+|(([0-9]+ *ms|[0-9]+([.][0-9]+)? *[smh
 sqs.listener: {}
 sqs.strict: {"pattern":"^(true|false|1|0)$","form":"true or false"}
 stomp.listener: {}
+stomp.server.names: {}
 super.user.password.file: {}
 super.users: {}
 tail.bytes: {"pattern":"^(-?([0-9]+( *[bB])?|[0-9]+([.][0-9]+)? *[kmgtKMGT][iI]?[bB]))$","form":"a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB","min":"0","max":"17179869184"}

@@ -13,6 +13,8 @@ export interface StompNode {
   readonly ignoredOptions: Gateway["ignoredOptions"];
   /** The `server` header. */
   readonly server: string;
+  /** The setting `stomp.server.names`. */
+  readonly serverNames: readonly string[];
   readonly transactionMemory: FairPool;
   readonly subscriptionMemory: FairPool;
 }

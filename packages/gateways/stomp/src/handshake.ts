@@ -48,12 +48,21 @@ export function parseConnect(headers: Headers): Handshake {
 }
 
 /**
- * Most clients send the server's host name, so a name that could be one counts only if it has declarations.
- * It then counts even if the user is denied it, or the user's messages would go to `/` without an error.
+ * The virtual host that a `host` header selects. Most clients send the server's name, which means `/`.
+ *
+ * Unless the operator has listed those names, a name counts as a virtual host's if it has declarations. It then counts
+ * even if the user is denied it, or the user's messages would go to `/` without an error.
  */
-export async function virtualHostOf(caller: BusCaller, host: string, exchanges: Exchanges): Promise<string> {
+export async function virtualHostOf(
+  caller: BusCaller,
+  host: string,
+  exchanges: Exchanges,
+  serverNames: readonly string[],
+): Promise<string> {
   if (host.startsWith(virtualHostPrefix)) return host.slice(virtualHostPrefix.length);
-  return host.startsWith("/") || (host !== "" && (await exchanges.hasVirtualHost(caller, host))) ? host : "/";
+  if (host.startsWith("/")) return host;
+  if (host === "" || serverNames.some((name) => name.toLowerCase() === host.toLowerCase())) return "/";
+  return serverNames.length > 0 || (await exchanges.hasVirtualHost(caller, host)) ? host : "/";
 }
 
 function credentialsOf(user: string, password: string): Credentials {

@@ -12,6 +12,7 @@ export const start: StartProtocol = (context) => {
     exchanges: exchangesOf(context),
     ignoredOptions: context.gateway.ignoredOptions,
     server: `Varve/${context.version}`,
+    serverNames: context.config["stomp.server.names"],
     transactionMemory: new FairPool("bytes of open transactions", stompNodeTransactionBytesMax),
     subscriptionMemory: context.gateway.subscriptionMemory,
   };

@@ -172,7 +172,8 @@ export class StompSession implements ConnectionHandler, StepOwner {
       throw isRejected ? new StompError("Bad CONNECT", error.message) : error;
     });
     const caller = { protocol: "stomp", session, clientId } as const;
-    const host = await node.exchanges.open(caller, await virtualHostOf(caller, hostName, node.exchanges), {
+    const virtualHost = await virtualHostOf(caller, hostName, node.exchanges, node.serverNames);
+    const host = await node.exchanges.open(caller, virtualHost, {
       hold: () => connection.hold(),
       lost: (error) => this.fail(error, undefined),
     });

@@ -25,5 +25,12 @@ export const amqpConfigTable = {
     restart: true,
     about: "Largest message body that an AMQP or STOMP client may send. In AMQP 1.0 it limits the whole message.",
   },
+  "stomp.server.names": {
+    type: "list",
+    default: [],
+    restart: true,
+    about:
+      "The values of STOMP's host header that mean the virtual host /, such as the cluster's DNS names. Any other value then names a virtual host. If empty, a value does so only if that host exists, which a user can then tell.",
+  },
 } as const;
 amqpConfigTable satisfies Table;
