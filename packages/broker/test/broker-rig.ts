@@ -81,7 +81,7 @@ export async function withBroker<T>(
     const topic = { partitionCount: 2, segmentBytes: 65_536, replicationFactor: 3 };
     const groups = { groupSizeMax: 10, offsetsRetentionMs: 60_000, expiryIntervalMs: 60_000, topic };
     const broker = createBroker(ports, logs, cluster, {
-      schedules: { parseCron: () => () => Number.POSITIVE_INFINITY, mayWrite: () => true },
+      schedules: { parseCron: () => () => Number.POSITIVE_INFINITY, mayWrite: () => true, mayTakeName: () => true },
       nodeId: brokerId,
       incarnation,
       rack: "",

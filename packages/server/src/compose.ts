@@ -224,7 +224,11 @@ async function start(
           checkpoint,
           onImage,
           startMirrors: (host) => startMirrors(host, ports, () => gateways!.protocolContext()),
-          schedules: { parseCron, mayWrite: (owner, topicName) => access.mayWrite(owner, topicName) },
+          schedules: {
+            parseCron,
+            mayWrite: (owner, topicName) => access.mayWrite(owner, topicName),
+            mayTakeName: (owner, name) => access.mayNameSchedule(owner, name),
+          },
         }),
         closeComponent,
       )

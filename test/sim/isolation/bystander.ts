@@ -51,10 +51,8 @@ export class Bystander {
       this.#view().then((after) => deepStrictEqual(after, this.#before)),
     );
     for (const set of ["bill-old", "bill-new"]) {
-      // No ACL covers a schedule's name: it belongs to the user who takes it first.
-      const usable = kinds.filter((kind) => kind !== "schedule");
-      for (const kind of usable) await ensureObject(owner, set, kind, this.#handles);
-      for (const kind of usable) {
+      for (const kind of kinds) await ensureObject(owner, set, kind, this.#handles);
+      for (const kind of kinds) {
         const name = `${set}-${kind}`;
         await must(`bill cannot use ${name}`, objectKinds[kind].use?.({ owner, name, set }, this.#handles.get(name)));
       }

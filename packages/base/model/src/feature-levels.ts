@@ -141,6 +141,8 @@ export const featureLevels = {
   inheritedWaits: 7,
   /** With ACLs enforced, a user needs a right in its AMQP virtual host, and a new host needs a prefix of its own. */
   virtualHostRights: 7,
+  /** With ACLs enforced, a new schedule cannot take a name that other users' grants reserve. */
+  reservedScheduleNames: 7,
   /** The pattern of an AMQP policy may start with a lookahead, which an older node cannot compile. */
   policyLookaheads: 7,
   /** With ACLs enforced, a Deny in the `Policy` of an SQS queue or an SNS topic is applied or rejected. */

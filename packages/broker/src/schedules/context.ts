@@ -10,6 +10,8 @@ export interface ScheduleOptions {
   readonly parseCron: ParseCron;
   /** Whether the ACLs now let a user write to a topic. */
   readonly mayWrite: (owner: ScheduleOwner, topicName: string) => boolean;
+  /** Whether the ACLs let a user give a new schedule this name. False for a name that other users' grants reserve. */
+  readonly mayTakeName: (owner: ScheduleOwner, name: string) => boolean;
 }
 
 export interface ScheduleContext extends ScheduleOptions {

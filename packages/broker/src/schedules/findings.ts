@@ -1,7 +1,7 @@
-// Reports the schedules that cannot write or have missed ticks. A finding names their topic and
-// not the schedules, since its readers may not be their owners.
+// Reports the schedules that cannot write, have missed ticks or have other users' names. A finding names their topic
+// and not the schedules, since its readers may not be their owners.
 
-import { catalogTopicName } from "@varve/model";
+import { catalogTopicName, featureLevels } from "@varve/model";
 import { forEachInSlices } from "@varve/runtime";
 import type { LocalFinding } from "../health/health-sources.ts";
 import type { ScheduleContext } from "./context.ts";
@@ -11,7 +11,7 @@ import type { Scheduler } from "./scheduler.ts";
 const missedReportMs = 86_400_000;
 
 export async function scheduleFindings(
-  { broker: { clock } }: ScheduleContext,
+  { broker: { clock }, mayTakeName, mayWrite }: ScheduleContext,
   scheduler: Scheduler,
   signal: AbortSignal,
 ): Promise<readonly LocalFinding[]> {
@@ -28,14 +28,18 @@ export async function scheduleFindings(
   }
   const nowMs = clock.wallMs();
   const groups = new Map<string, { readonly topic: string; readonly problem: string; count: number }>();
+  const topicsWithForeignNames = new Set<string>();
   await forEachInSlices(
     clock,
     scheduler.schedules(),
     ([schedule, progress]) => {
-      if (schedule.spec.isPaused) return;
+      const { name, spec } = schedule;
+      const { topic } = spec.definition;
+      // An owner who has lost all its rights is reported as blocked.
+      if (!mayTakeName(spec, name) && mayWrite(spec, topic)) topicsWithForeignNames.add(topic);
+      if (spec.isPaused) return;
       const problem = schedule.problem(progress, nowMs, (id) => scheduler.outbox.failureOf(id));
       if (problem === "" && progress.lastMissedTickMs < nowMs - missedReportMs) return;
-      const { topic } = schedule.spec.definition;
       const group = groups.get(`${topic} ${problem}`) ?? { topic, problem, count: 0 };
       group.count += 1;
       groups.set(`${topic} ${problem}`, group);
@@ -43,7 +47,7 @@ export async function scheduleFindings(
     () => signal.aborted,
   );
   const blockedFirst = [...groups.values()].sort((a, b) => Number(a.problem === "") - Number(b.problem === ""));
-  return blockedFirst.map(({ topic, problem, count }) => {
+  const problems = blockedFirst.map(({ topic, problem, count }): LocalFinding => {
     const subject = `${count} ${count === 1 ? "schedule" : "schedules"} of topic ${topic}`;
     return {
       kind: problem === "" ? "schedule-missed-ticks" : "schedule-blocked",
@@ -53,4 +57,15 @@ export async function scheduleFindings(
       resources: [{ type: "topic", name: topic }],
     };
   });
+  return [...problems, ...[...topicsWithForeignNames].map(foreignNameFinding)];
+}
+
+function foreignNameFinding(topic: string): LocalFinding {
+  return {
+    kind: "shared-name",
+    severity: "warning",
+    what: `a schedule of topic ${topic} has a name that other users' grants reserve; from feature level ${featureLevels.reservedScheduleNames} its owner cannot create such a name`,
+    next: `find it with \`varve schedule ls\`, and replace it with one whose name starts with \`${topic}:\``,
+    resources: [{ type: "topic", name: topic }],
+  };
 }

@@ -74,11 +74,14 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
     const { entries } = await catalog.list(scheduleTable, { prefix: prefixOf(name) }, signal);
     const stored = entries.find(({ key }) => key === progressKey(name));
     const entry = entries.find(({ key }) => key === specKey(name));
-    if (entry === undefined) return { stored };
-    const spec = specCodec.decode(entry.value);
-    if (!isVisible(spec)) {
-      throw new ClusterError("CLUSTER_AUTHORIZATION_FAILED", `schedule ${name} belongs to another user; ${remedy}`);
+    if (entry === undefined) {
+      // A reserved name gets the error of a taken one, so that the error does not show whether its schedule exists.
+      const reservesNames = metadata.image.featureLevel >= featureLevels.reservedScheduleNames;
+      if (reservesNames && !context.mayTakeName(caller, name)) throw ownedByOther(name, remedy);
+      return { stored };
     }
+    const spec = specCodec.decode(entry.value);
+    if (!isVisible(spec)) throw ownedByOther(name, remedy);
     return { found: { schedule: new Schedule(context, name, spec), entry, progress: progressOf(stored) }, stored };
   }
 
@@ -300,6 +303,10 @@ function hasSameTicks(one: ScheduleTiming, other: ScheduleTiming): boolean {
 
 function equalBytes(one: Uint8Array, other: Uint8Array): boolean {
   return one.length === other.length && one.every((byte, at) => byte === other[at]);
+}
+
+function ownedByOther(name: string, remedy: string): ClusterError {
+  return new ClusterError("CLUSTER_AUTHORIZATION_FAILED", `schedule ${name} belongs to another user; ${remedy}`);
 }
 
 function notFound(name: string): ClusterError {

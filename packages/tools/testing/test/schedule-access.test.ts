@@ -85,3 +85,35 @@ test("one user cannot use up the cluster's schedules", async () => {
   await ada.upsert("more", large);
   expect(await ada.describe("more")).toMatchObject({ owner: "ada", state: "active" });
 });
+
+test("grants on topics reserve schedule names, and an earlier schedule keeps its name", async () => {
+  const superUser = { username: "root", password: "root-password" };
+  await using cluster = await startCluster({ brokers: 1, clock: "virtual", superUser });
+  const admin = running(cluster, (await cluster.connect()).admin);
+  const grant = (user: string, resourceName: string, patternType: "literal" | "prefixed" = "literal") =>
+    admin.security.createAcls([
+      { principal: `User:${user}`, operation: "write", resourceType: "topic", resourceName, patternType },
+    ]);
+  await admin.createTopic({ name: "t", partitions: 1 });
+  await admin.security.createUser("ada", "a-long-password");
+  await grant("ada", "t");
+  const auth = { username: "ada", password: "a-long-password" };
+  const ada = running(cluster, (await cluster.connect({ auth })).admin.schedules);
+  const definition = { topic: "t", record: { value: "tick" }, everyMs: 60_000 };
+  await ada.upsert("bill-early", definition);
+  await grant("bill", "bill-", "prefixed");
+  await grant("mailer", "mail");
+  await grant("operator", "*");
+
+  for (const name of ["bill-nightly", "mail:digest"]) {
+    await expect(ada.upsert(name, definition)).rejects.toThrow("belongs to another user; choose another name");
+    await expect(ada.get(name)).rejects.toThrow("belongs to another user");
+  }
+  for (const name of ["nightly", "mail", "other:digest", "t:digest", "bill-early"])
+    await ada.upsert(name, { ...definition, everyMs: 90_000 });
+  expect((await admin.describeHealth()).findings).toMatchObject([{ kind: "shared-name", resources: [{ name: "t" }] }]);
+
+  await grant("ada", "bill-reports");
+  await ada.upsert("bill-nightly", definition);
+  expect((await ada.list()).schedules).toHaveLength(6);
+});

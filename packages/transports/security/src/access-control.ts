@@ -1,6 +1,6 @@
 // A node's access control: holds its users, ACLs and quotas, and watches over all client connections.
 
-import { type Acl, type QuotaValues, type ServerConfig, superUsersOf, type User } from "@varve/model";
+import { type Acl, clusterResource, type QuotaValues, type ServerConfig, superUsersOf, type User } from "@varve/model";
 import {
   type Clock,
   type Entropy,
@@ -112,6 +112,13 @@ export class AccessControl {
   mayWrite(requester: Requester, name: string): boolean {
     const { mode, authorizer } = this.#host.policy;
     return mode !== "enforce" || authorizer.decide(requester, "write", { type: "topic", name }).allowed;
+  }
+
+  /** Whether a user may give a new schedule this name. Grants to other users reserve some names. */
+  mayNameSchedule(requester: Requester, name: string): boolean {
+    const { mode, authorizer } = this.#host.policy;
+    if (mode !== "enforce" || authorizer.decide(requester, "alter", clusterResource).allowed) return true;
+    return !authorizer.reservesForOthers(requester, name);
   }
 
   /**

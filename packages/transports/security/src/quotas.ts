@@ -16,9 +16,9 @@ export type ConnectionKind =
   | "direct"
   /** A gateway's connection for the user. */
   | "relayed"
-  /** It carries other users too. */
+  /** A proxy's connection, which carries the calls of several users. */
   | "pooled"
-  /** Each pooled connection counts like this for one user. */
+  /** A pooled connection, as it counts for the one user whose quota pays for it. */
   | "sponsored";
 
 interface TrackedUsage extends Usage, Record<ConnectionKind, number> {}

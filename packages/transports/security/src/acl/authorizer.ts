@@ -78,7 +78,7 @@ export class Authorizer {
     const { byPrincipal, anyPrincipal } = this.#types.get(acl.resourceType)!;
     if (!byPrincipal.has(acl.principal)) byPrincipal.set(acl.principal, new PatternIndex());
     byPrincipal.get(acl.principal)!.add(acl);
-    if (this.#options.allowWithoutAcl) anyPrincipal.add(acl);
+    anyPrincipal.add(acl);
   }
 
   remove(acl: Acl): void {
@@ -87,7 +87,7 @@ export class Authorizer {
     const own = byPrincipal.get(acl.principal)!;
     own.remove(acl);
     if (own.isEmpty) byPrincipal.delete(acl.principal);
-    if (this.#options.allowWithoutAcl) anyPrincipal.remove(acl);
+    anyPrincipal.remove(acl);
   }
 
   isSuperUser(user: string): boolean {
@@ -184,6 +184,26 @@ export class Authorizer {
         if (entry.acl.resourceName.startsWith(prefix) && isEffective(entry, entry.acl.resourceName)) return true;
     }
     return false;
+  }
+
+  /**
+   * Whether a schedule's name belongs to other users. No ACL names a schedule, so the grants to write topics decide:
+   * one on a prefix reserves the names with that prefix, and one on the topic `T` reserves the names `T:…`, which
+   * queue objects use. A requester who may write any topic of such a grant shares its names.
+   */
+  reservesForOthers(requester: Requester, scheduleName: string): boolean {
+    const mayWrite = (name: string) => this.decide(requester, "write", { type: "topic", name }).allowed;
+    const topic = scheduleName.split(":", 1)[0]!;
+    if (mayWrite(topic)) return false;
+    const writesUnder = (prefix: string) =>
+      this.#indexesOf(requester.user, "topic").some((index) =>
+        [...index.all()].some(({ acl }) => acl.resourceName.startsWith(prefix) && mayWrite(acl.resourceName)),
+      );
+    return [...this.#types.get("topic")!.anyPrincipal.matching(topic)].some(({ acl }) => {
+      if (acl.permission === "deny" || (acl.operation !== "all" && acl.operation !== "write")) return false;
+      if (acl.patternType === "prefixed") return !writesUnder(acl.resourceName);
+      return isForOneName(acl) && topic !== scheduleName;
+    });
   }
 
   /** `User:*` excludes anonymous clients, who in permissive mode must not inherit the rights of users. */
