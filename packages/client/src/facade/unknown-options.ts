@@ -3,6 +3,7 @@
 
 import { describeValue } from "../base/errors/describe-value.ts";
 import type { CallOptions } from "../base/options/call-options.ts";
+import { unknownOptionNames } from "../base/options/option-names.ts";
 import {
   connectBounds,
   consumerBounds,
@@ -162,10 +163,9 @@ export class UnknownOptions implements OptionChecker {
   check(place: OptionPlace, given: object | undefined): void {
     if (typeof given === "string")
       return this.warnOnce(`${place}: ${describeValue(given)} is ignored; options are an object`);
-    for (const name in given) {
-      if (name in known[place] || (given as Record<string, unknown>)[name] === undefined) continue;
+    for (const name of unknownOptionNames(given, known[place], "set-or-inherited")) {
       // A consumed record may be sent on as it is.
-      if (place === "record" && "offset" in given) return;
+      if (place === "record" && "offset" in given!) return;
       const problem = `${place}: unknown ${place === "reply" ? "field" : "option"} ${JSON.stringify(name)} is ignored`;
       if (this.#isNew(problem)) this.#warn(`${problem}; ${advice(place, name)}`);
     }

@@ -5,16 +5,11 @@ import type { CallOptions } from "../base/options/call-options.ts";
 import type { ConsumerRecord } from "../base/records/consumer-record.ts";
 import type { ProducerRecord } from "../base/records/producer-record.ts";
 import type { Receipt } from "../base/records/receipt.ts";
-import { abandonable } from "../base/retries/deadline.ts";
-import { closedError } from "../connection/brokers/brokers.ts";
 import type { ClientContext } from "../connection/client-context.ts";
 import type { JobOf, ReplyOf, ServeReturn, TypedJobStream, WorkReturn } from "../jobs/client-calls/inference.ts";
-import { Queues } from "../jobs/client-calls/queues.ts";
 import { decodingServer, JobDecoder } from "../jobs/client-calls/typed-handlers.ts";
 import type { JobRef } from "../jobs/handles/index.ts";
 import { JobHandle } from "../jobs/handles/job-handle.ts";
-import { JobLookups } from "../jobs/handles/job-lookups.ts";
-import { resultFormatOf, TypedJobHandle } from "../jobs/handles/typed-job-handle.ts";
 import type {
   JobHandler,
   JobOptions,
@@ -26,16 +21,13 @@ import type {
   ServeOptions,
   WorkOptions,
 } from "../jobs/index.ts";
-import { QueueDefinition } from "../jobs/queue-object/define-queue.ts";
-import { PendingAdds } from "../jobs/queue-object/pending-adds.ts";
-import { Queue } from "../jobs/queue-object/queue.ts";
-import type { QueueHost } from "../jobs/queue-object/queue-host.ts";
+import type { QueueDefinition } from "../jobs/queue-object/define-queue.ts";
+import type { Queue } from "../jobs/queue-object/queue.ts";
 import type { AnyJobs, JobDefinitions, QueueOptions } from "../jobs/queue-object/queue-options.ts";
 import type { Consumer } from "../log/consumer/consumer.ts";
 import type { Assignment, ConsumerOptions } from "../log/consumer/consumer-options.ts";
 import type { GroupConsumer } from "../log/group/group-consumer.ts";
 import type { GroupConsumerOptions, Subscription } from "../log/group/group-options.ts";
-import type { Member } from "../log/group/member.ts";
 import { startConsumer } from "../log/group/start-consumer.ts";
 import type { ProducerOptions, WaitOptions } from "../log/producer/producer-options.ts";
 import { startRun } from "../log/run/dispatcher.ts";
@@ -43,8 +35,7 @@ import type { GroupRun, HandlerContext, RecordHandler, RunOptions } from "../log
 import type { RowOf, Table, TableOptions } from "../log/tables/open-table.ts";
 import type { Pipeline, PipelineOptions, TransactionOptions } from "../log/transaction/options.ts";
 import { attachState, type StateDefinition, type StateInputOptions } from "../log/transaction/pipeline-extension.ts";
-import { Transactions } from "../log/transaction/transactions.ts";
-import { ClientProducers, type VarveSendOptions } from "../log/typed/client-producers.ts";
+import type { VarveSendOptions } from "../log/typed/client-producers.ts";
 import { decodeConsumer } from "../log/typed/consumers.ts";
 import { decodingHandler, untypedPipeline } from "../log/typed/handlers.ts";
 import type {
@@ -59,13 +50,14 @@ import type {
   TypedOptions,
   TypedPipelineOptions,
 } from "../log/typed/inference.ts";
+import { resultFormatOf } from "../log/typed/job-results.ts";
 import type { Producer } from "../log/typed/producer.ts";
-import { SendOrder } from "../log/typed/send-order.ts";
 import { isTopic, type Topic, type TopicRef, type WithTopicRef, withTopicName } from "../log/typed/topic.ts";
 import { TopicReader, topicNames, untypedOptions } from "../log/typed/topic-reader.ts";
 import { type TypedPipelineTransaction, type TypedTransaction, typedBody } from "../log/typed/transactions.ts";
-import { Admin } from "./admin.ts";
-import { RawClient } from "./raw-client.ts";
+import type { Admin } from "./admin.ts";
+import { ClientResources } from "./client-resources.ts";
+import type { RawClient } from "./raw-client.ts";
 
 // The overloads for typed topics. Declared before the class, they are tried after its own, so a
 // compile error points at the wrong field of a value, while `Parameters` and `ReturnType` of a method
@@ -148,26 +140,14 @@ export class Varve implements AsyncDisposable {
   /** For tools that write encoded batches. Applications use `send` or `producer`. */
   readonly raw: RawClient;
   readonly #context: ClientContext;
-  readonly #producers: ClientProducers;
-  readonly #consumers = new Set<Consumer>();
-  readonly #members = new Set<Member>();
-  readonly #transactions: Transactions;
-  readonly #queues: Queues;
-  readonly #order: SendOrder;
-  #jobs: JobLookups | undefined;
-  #queueHost: QueueHost | undefined;
-  readonly #definedQueues = new WeakMap<QueueDefinition, Queue>();
-  #closing: Promise<void> | undefined;
+  readonly #resources: ClientResources;
 
   /** Made by `connect`. */
   constructor(context: ClientContext) {
     this.#context = context;
-    this.admin = new Admin(context);
-    this.#producers = new ClientProducers(context);
-    this.#order = new SendOrder(context);
-    this.raw = new RawClient(context);
-    this.#transactions = new Transactions(context, this.#members);
-    this.#queues = new Queues(context, (topic, record, signal) => this.send(topic, record, { signal }));
+    this.#resources = new ClientResources(context, (topic, record, signal) => this.send(topic, record, { signal }));
+    this.admin = this.#resources.admin;
+    this.raw = this.#resources.raw;
   }
 
   /**
@@ -185,9 +165,10 @@ export class Varve implements AsyncDisposable {
     options?: VarveSendOptions,
   ): Promise<Receipt | readonly Receipt[]>;
   send(topic: TopicRef, records: unknown, options: VarveSendOptions = {}): Promise<Receipt | readonly Receipt[]> {
-    if (this.#order.isDirect(topic)) return this.#producers.send(topic, records as ProducerRecord, options);
-    return this.#order.send(topic, records, {
-      pass: (name, encoded) => this.#producers.send(name, encoded, options),
+    if (this.#resources.order.isDirect(topic))
+      return this.#resources.producers.send(topic, records as ProducerRecord, options);
+    return this.#resources.order.send(topic, records, {
+      pass: (name, encoded) => this.#resources.producers.send(name, encoded, options),
       signal: options?.signal,
     });
   }
@@ -203,15 +184,15 @@ export class Varve implements AsyncDisposable {
   delayed(topic: string, record: ProducerRecord, options: JobOptions & CallOptions): Promise<ProducerRecord>;
   async delayed(topic: TopicRef, record: unknown, options: JobOptions & CallOptions): Promise<ProducerRecord> {
     this.#context.unknownOptions.check("delayed", options);
-    return this.#order.send(topic, record, {
-      pass: (name, encoded) => this.#queues.prepare(name, encoded as ProducerRecord, options ?? {}),
+    return this.#resources.order.send(topic, record, {
+      pass: (name, encoded) => this.#resources.queues.prepare(name, encoded as ProducerRecord, options ?? {}),
       signal: options?.signal,
     });
   }
 
   /** Creates a producer with its own settings, buffer and producer id. Closing the client closes it. */
   producer(options: ProducerOptions = {}): Producer {
-    return this.#producers.create(options);
+    return this.#resources.producers.create(options);
   }
 
   /**
@@ -234,9 +215,8 @@ export class Varve implements AsyncDisposable {
     const reader = TopicReader.of(what, options);
     const names = topicNames<Subscription | readonly Assignment[]>(what);
     const untyped = untypedOptions<typeof options>(options, reader);
-    if (this.#closing !== undefined) throw closedError();
-    const open = { consumers: this.#consumers, members: this.#members };
-    const consumer = startConsumer(this.#context, open, names, untyped);
+    this.#resources.assertOpen();
+    const consumer = startConsumer(this.#context, this.#resources, names, untyped);
     if (reader !== undefined) decodeConsumer(consumer, reader);
     return consumer;
   }
@@ -251,7 +231,7 @@ export class Varve implements AsyncDisposable {
    */
   run(topics: Subscription, options: RunOptions, handler: RecordHandler): GroupRun;
   run(topics: unknown, given: object, givenHandler: AnyHandler): GroupRun {
-    if (this.#closing !== undefined) throw closedError();
+    this.#resources.assertOpen();
     const reader = TopicReader.of(topics, given);
     const [options, handler] = decodingHandler(
       reader,
@@ -260,7 +240,7 @@ export class Varve implements AsyncDisposable {
       true,
     );
     this.#context.unknownOptions.check("run", options);
-    return startRun(this.#context, topicNames(topics), options, handler, this.#members);
+    return startRun(this.#context, topicNames(topics), options, handler, this.#resources.members);
   }
 
   /** The queue of a `defineQueue`. A client has one object per definition, so this call is cheap. */
@@ -276,23 +256,7 @@ export class Varve implements AsyncDisposable {
    */
   queue<const Jobs extends JobDefinitions = AnyJobs>(name: string, options?: QueueOptions<Jobs>): Queue<Jobs>;
   queue(name: string | QueueDefinition, options?: QueueOptions): Queue {
-    this.#jobs ??= new JobLookups(this.#context);
-    this.#queueHost ??= {
-      context: this.#context,
-      admin: this.admin,
-      raw: this.raw,
-      lookups: this.#jobs,
-      queues: this.#queues,
-      adds: new PendingAdds(),
-      isClosing: () => this.#closing !== undefined,
-      send: (topic, records, signal, sends) =>
-        this.#producers.send(topic, records, { signal }, sends) as Promise<readonly Receipt[]>,
-    };
-    if (!(name instanceof QueueDefinition))
-      return new Queue(this.#queueHost, new QueueDefinition(name, options === undefined ? {} : options));
-    if (options !== undefined) throw name.kinds.invalid("pass its options to defineQueue");
-    if (!this.#definedQueues.has(name)) this.#definedQueues.set(name, new Queue(this.#queueHost, name));
-    return this.#definedQueues.get(name)!;
+    return this.#resources.queue(name, options);
   }
 
   /**
@@ -312,14 +276,14 @@ export class Varve implements AsyncDisposable {
    */
   work(topics: string | readonly string[], options: WorkOptions): JobStream;
   work(topics: unknown, given: object, givenHandler?: AnyHandler): unknown {
-    if (this.#closing !== undefined) throw closedError();
+    this.#resources.assertOpen();
     const reader = TopicReader.of(topics, given);
     const options = untypedOptions<WorkOptions>(given, reader);
     this.#context.unknownOptions.check("work", options);
     this.#context.unknownOptions.check("work retry", options?.retry);
     const decoder = reader && new JobDecoder(reader, options, this.#context);
     const handler = givenHandler as JobHandler | undefined;
-    const started = this.#queues.work(topicNames(topics), options, decoder?.wrapHandler(handler) ?? handler);
+    const started = this.#resources.queues.work(topicNames(topics), options, decoder?.wrapHandler(handler) ?? handler);
     return decoder === undefined || started instanceof Promise ? started : decoder.wrapStream(started as JobStream);
   }
 
@@ -334,10 +298,9 @@ export class Varve implements AsyncDisposable {
   job<Result = unknown>(group: string, ref: WithTopicRef<JobRef>): JobHandle<Result>;
   job(group: string, given: WithTopicRef<JobRef>, topic?: Topic): JobHandle {
     const ref = withTopicName<JobRef>(given);
-    this.#jobs ??= new JobLookups(this.#context);
-    return topic === undefined
-      ? new JobHandle(this.#jobs, group, ref)
-      : new TypedJobHandle(this.#jobs, group, ref, resultFormatOf(topic));
+    return new JobHandle(this.#resources.lookups, group, ref, {
+      format: topic === undefined ? undefined : resultFormatOf(topic),
+    });
   }
 
   /**
@@ -348,8 +311,8 @@ export class Varve implements AsyncDisposable {
   request(topic: string, record: ProducerRecord, options?: RequestOptions): Promise<ConsumerRecord>;
   async request(topic: TopicRef, record: unknown, options: RequestOptions = {}): Promise<unknown> {
     this.#context.unknownOptions.check("request", options);
-    const reply = await this.#order.send(topic, record, {
-      pass: (name, encoded) => this.#queues.requester.request(name, encoded as ProducerRecord, options),
+    const reply = await this.#resources.order.send(topic, record, {
+      pass: (name, encoded) => this.#resources.queues.requester.request(name, encoded as ProducerRecord, options),
       signal: options?.signal,
     });
     return isTopic(topic) && topic.reply !== undefined ? topic.reply.decode(reply) : reply;
@@ -364,12 +327,12 @@ export class Varve implements AsyncDisposable {
    */
   serve(topic: string, handler: RequestHandler, options?: ServeOptions): QueueRun;
   serve(topic: TopicRef, handler: AnyHandler, given: object = {}): QueueRun {
-    if (this.#closing !== undefined) throw closedError();
+    this.#resources.assertOpen();
     const reader = TopicReader.of(topic, given);
     const options = untypedOptions<ServeOptions>(given, reader);
     this.#context.unknownOptions.check("serve", options);
     this.#context.unknownOptions.check("work retry", options.retry);
-    return this.#queues.serve(topicNames(topic), decodingServer(reader, handler as RequestHandler), options);
+    return this.#resources.queues.serve(topicNames(topic), decodingServer(reader, handler as RequestHandler), options);
   }
 
   /**
@@ -386,7 +349,7 @@ export class Varve implements AsyncDisposable {
    */
   async transaction<T>(body: (tx: TypedTransaction) => T | Promise<T>, options: TransactionOptions = {}): Promise<T> {
     this.#context.unknownOptions.check("transaction", options);
-    return this.#transactions.run(typedBody(this.#context, body), options);
+    return this.#resources.transactions.run(typedBody(this.#context, body), options);
   }
 
   /**
@@ -402,11 +365,11 @@ export class Varve implements AsyncDisposable {
     handler: (record: ConsumerRecord, tx: TypedPipelineTransaction) => unknown,
   ): Pipeline;
   pipeline(given: object, givenHandler: AnyHandler): Pipeline {
-    if (this.#closing !== undefined) throw closedError();
+    this.#resources.assertOpen();
     const [options, handler, extension] =
       attachState(this.#context, given, givenHandler) ?? untypedPipeline(this.#context, given, givenHandler);
     this.#context.unknownOptions.check("pipeline", options);
-    return this.#transactions.pipeline(options, handler, extension);
+    return this.#resources.transactions.pipeline(options, handler, extension);
   }
 
   /**
@@ -440,37 +403,11 @@ export class Varve implements AsyncDisposable {
    * records.
    */
   close(options: WaitOptions = {}): Promise<void> {
-    this.#closing ??= this.#close(options);
-    return this.#closing;
+    return this.#resources.close(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-
-  async #close(options: WaitOptions): Promise<void> {
-    for (const consumer of [...this.#consumers]) consumer.close();
-    // Handlers that are finishing may still send.
-    if (this.#members.size + this.#queues.workers.size > 0) await this.#closeMembers(options.signal);
-    if (this.#queueHost !== undefined) await abandonable(this.#queueHost.adds.drain(), options.signal).catch(() => {});
-    if (this.#order.waiting > 0)
-      await this.#order.passed(options.signal).catch(() => this.#order.abandon(closedError()));
-    this.#queues.requester.close();
-    await this.#transactions.close(options);
-    const ended = await this.#producers.close(options);
-    await this.#context.brokers.close();
-    for (const outcome of ended) if (outcome.status === "rejected") throw outcome.reason;
-  }
-
-  /** A member reports its own failure, through its loop or its run. */
-  async #closeMembers(signal: AbortSignal | undefined): Promise<void> {
-    const members = [...this.#members, ...this.#queues.workers];
-    for (const member of members) member.close();
-    try {
-      await abandonable(Promise.allSettled(members.map(({ closed }) => closed)), signal);
-    } catch (reason) {
-      for (const member of members) member.abandon(reason);
-    }
   }
 }
 

@@ -6,7 +6,7 @@ import type { CallOptions } from "../base/options/call-options.ts";
 import type { Varve } from "../facade/varve.ts";
 import { ignoreMissingGroup } from "../log/group-admin/queries.ts";
 import { hasCode } from "../log/transaction/errors.ts";
-import { checkNames } from "./operators/options.ts";
+import { checkStateOptions } from "./operators/options.ts";
 import { formatNote } from "./tasks/offset-note.ts";
 import { headerKey } from "./tasks/partition-state.ts";
 import { changelogOf, repartitionOf } from "./tasks/topics.ts";
@@ -25,7 +25,7 @@ export interface RebuildOptions extends CallOptions {
  * @throws {ClusterError} NON_EMPTY_GROUP while an instance runs; GROUP_ID_NOT_FOUND; INVALID_CONFIG.
  */
 export async function rebuildState(varve: Varve, id: string, options: RebuildOptions = {}): Promise<void> {
-  checkNames("rebuildState", options, ["from", "signal"]);
+  checkStateOptions("rebuildState", options, ["from", "signal"]);
   if (typeof varve?.admin !== "object" || typeof id !== "string")
     throw invalidConfig('rebuildState takes the client and the id of a pipeline, as in rebuildState(varve, "revenue")');
   const { from = "earliest", signal } = options;

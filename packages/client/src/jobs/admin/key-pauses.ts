@@ -3,8 +3,8 @@
 import { ClusterError, jobDelayMsMax, parsePausedKeys } from "@varve/model";
 import { describeValue } from "../../base/errors/describe-value.ts";
 import type { CallOptions } from "../../base/options/call-options.ts";
+import { checkNames } from "../../base/options/option-names.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
-import { checkNames } from "../schedules/definition.ts";
 import { explainOlderBroker } from "../settings/group-settings.ts";
 
 export interface PauseKeyOptions extends CallOptions {

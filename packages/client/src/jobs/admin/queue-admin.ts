@@ -1,9 +1,8 @@
 // `varve.admin.queues`: inspects, configures, pauses, redrives, purges and deletes queues.
 
-import type { JobState, QueueSummary } from "@varve/api";
+import type { QueueSummary } from "@varve/api";
 import { ClusterError, deadLetterTopicConfig, toFailure, validateGroupId } from "@varve/model";
 import { inParallel } from "../../base/async/in-parallel.ts";
-import { describeValue } from "../../base/errors/describe-value.ts";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { withDefaults } from "../../base/options/options.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -32,7 +31,6 @@ import { type DeadLetterErrors, groupByError } from "../listing/letter-errors.ts
 import { Overviews, type QueueOverview } from "../listing/overview.ts";
 import {
   type JobList,
-  jobStates,
   type ListDeadLettersOptions,
   type ListJobsOptions,
   listDeadLetters,
@@ -58,6 +56,7 @@ import { type EmptyOptions, empty } from "./empty.ts";
 import { describeFlow, type FlowStatus } from "./flow.ts";
 import { describeJob, type JobDetails } from "./job-details.ts";
 import { type PauseKeyOptions, pauseMsOf, setKeyPause } from "./key-pauses.ts";
+import { checkStates, pageOptions, peekBounds, pruneBounds, redriveBounds, rejectUnknown } from "./option-checks.ts";
 import { type PrunedQueue, type PruneOptions, prune } from "./prune.ts";
 import { type PurgedPartition, type PurgeOptions, purge } from "./purge.ts";
 
@@ -69,28 +68,6 @@ export interface ListQueuesOptions extends CallOptions {
 }
 
 export interface ListedQueue extends QueueSummary, Partial<QueueOverview> {}
-
-const pageOptions = ["limit", "maxBytes", "after", "topics", "partitions"] as const;
-const peekBounds = {
-  limit: { default: 10, min: 1, max: peekedJobsMax, about: "Jobs to return." },
-  maxBytes: {
-    default: Number.MAX_SAFE_INTEGER,
-    min: 1,
-    max: Number.MAX_SAFE_INTEGER,
-    about: "Bytes of jobs to return.",
-  },
-};
-const redriveBounds = {
-  limit: { default: Number.MAX_SAFE_INTEGER, min: 1, max: Number.MAX_SAFE_INTEGER, about: "Jobs to put back." },
-};
-const pruneBounds = {
-  idleMs: {
-    default: 86_400_000,
-    min: 0,
-    max: Number.MAX_SAFE_INTEGER,
-    about: "How long a queue must have been unused.",
-  },
-};
 
 /** What `Admin` provides for dead-letter topics. */
 interface TopicAdmin {
@@ -389,27 +366,4 @@ export class QueueAdmin {
       return offsets?.some(({ topic }) => topics.has(topic)) ? group.groupId : undefined;
     });
   }
-}
-
-/** An error rather than a warning: without its misspelt `topics` or `dryRun`, a call would do more than was meant. */
-function rejectUnknown<Options extends CallOptions>(
-  call: string,
-  options: Options,
-  known: readonly (keyof Options & string)[],
-): void {
-  const valid: readonly string[] = [...known, "signal"];
-  const unknown = Object.entries(options).find(([name, value]) => value !== undefined && !valid.includes(name));
-  if (unknown !== undefined)
-    throw new ClusterError("INVALID_CONFIG", `queues.${call} has no option ${unknown[0]}; it has ${valid.join(", ")}`);
-}
-
-function checkStates(states: readonly JobState[] | undefined): void {
-  if (states === undefined) return;
-  const isList = Array.isArray(states) && states.length > 0;
-  const at = isList ? states.findIndex((state) => !jobStates.includes(state)) : 0;
-  if (at < 0) return;
-  const problem = isList
-    ? `${describeValue(states[at])} is no state of an unfinished job`
-    : "states is empty or no list";
-  throw new ClusterError("INVALID_CONFIG", `${problem}; the states are ${jobStates.join(", ")}`);
 }

@@ -1,7 +1,7 @@
 // One job of a queue, as `varve.job` returns it.
 
 import type { AwaitedJob, JobDescription, JobLookup } from "@varve/api";
-import { ClusterError, jobIdBytesMax, type Offset, validateGroupId, validateTopicName } from "@varve/model";
+import { ClusterError, validateGroupId } from "@varve/model";
 import { sleep, type Timer } from "@varve/runtime";
 import { describeValue } from "../../base/errors/describe-value.ts";
 import type { CallOptions } from "../../base/options/call-options.ts";
@@ -9,6 +9,9 @@ import { isTransient } from "../../connection/brokers/brokers.ts";
 import { knownTopic } from "../../connection/routing/leader-calls.ts";
 import { ignoreMissingGroup } from "../../log/group-admin/queries.ts";
 import { decodeProgress } from "../../log/job-records/job-values.ts";
+import { InvalidValueError } from "../../log/typed/errors.ts";
+import { decodeStoredResult } from "../../log/typed/job-results.ts";
+import type { ValueFormat } from "../../log/typed/values.ts";
 import type { DeadLetterOptions } from "../dead-letters/dead-letter-owner.ts";
 import { inCurrentTopic } from "./current-topic.ts";
 import { survivesAsLetter } from "./deleted-record.ts";
@@ -22,6 +25,7 @@ import {
   retryJob,
 } from "./job-actions.ts";
 import type { JobLookups } from "./job-lookups.ts";
+import { invalidRef, parseRef } from "./job-ref.ts";
 import {
   isForgotten,
   isTopicGone,
@@ -51,10 +55,21 @@ const lookupBackoffMs = 500;
 const pauseCheckMs = 1_000;
 
 /** @throws {ClusterError} INVALID_CONFIG */
-export function checkResultOptions(options: unknown): void {
+function checkResultOptions(options: unknown): void {
   if (typeof options === "object" && options !== null) return;
   const problem = `result takes options such as { timeoutMs: 500 }, not ${describeValue(options)}`;
   throw new ClusterError("INVALID_CONFIG", problem);
+}
+
+/** How a `JobHandle` finds its job and decodes the result. */
+export interface JobHandleOptions {
+  /** The schema and codec of the job's result. Without them the result is parsed JSON, or bytes. */
+  readonly format?: ValueFormat | undefined;
+  /**
+   * Whether the queue tracks the job even without an id, as it does for a queue object. A change
+   * must then look the job up first, since its replacement or redrive is at another position.
+   */
+  readonly isTracked?: boolean;
 }
 
 /** Holds no resources, and sends nothing until a method is called. */
@@ -63,16 +78,20 @@ export class JobHandle<Result = unknown> {
   /** The same as `id`, under the name that `send` and its receipts use. */
   readonly jobId: string | undefined;
   readonly #lookups: JobLookups;
+  readonly #format: ValueFormat | undefined;
+  readonly #isTracked: boolean;
   readonly #position: JobPosition | undefined;
   readonly #timestamp: number | undefined;
   readonly #leaderEpoch: number | undefined;
 
   /** @throws {ClusterError} INVALID_GROUP_ID or INVALID_REQUEST */
-  constructor(lookups: JobLookups, group: string, ref: JobRef) {
+  constructor(lookups: JobLookups, group: string, ref: JobRef, { format, isTracked = false }: JobHandleOptions = {}) {
     if (typeof group !== "string") throw invalidRef("the first argument is not the name of a queue");
     validateGroupId(group);
     this.group = group;
     this.#lookups = lookups;
+    this.#format = format;
+    this.#isTracked = isTracked;
     [this.jobId, this.#position, this.#timestamp, this.#leaderEpoch] = parseRef(ref);
   }
 
@@ -108,7 +127,15 @@ export class JobHandle<Result = unknown> {
    * for an id if it reads none yet.
    */
   async status({ signal }: CallOptions = {}): Promise<JobStatus<Result>> {
-    return (await this.#orLetter(toStatus(await this.#describe(signal)), signal)) as JobStatus<Result>;
+    const job = await this.#describe(signal);
+    const status = (await this.#orLetter(toStatus(job), signal)) as JobStatus<Result>;
+    if (status.result === undefined || this.#format === undefined) return status;
+    try {
+      return { ...status, result: (await decodeStoredResult(this.#format, job.result)) as Result };
+    } catch (error) {
+      if (!(error instanceof InvalidValueError)) throw error;
+      return { ...status, result: undefined, resultError: error.message };
+    }
   }
 
   /**
@@ -138,7 +165,8 @@ export class JobHandle<Result = unknown> {
       const status = await this.#patiently(() => this.#orLetter(toStatus(job), signal), signal);
       if (job.state !== "accepted" || !job.keepsResult || status.resultError !== undefined)
         throw new JobError(this.#name, status);
-      return parse === undefined ? (status.result as Result) : await parse(status.result);
+      const result = this.#format === undefined ? status.result : await decodeStoredResult(this.#format, job.result);
+      return parse === undefined ? (result as Result) : await parse(result);
     } finally {
       for (const timer of timers) timer.cancel();
     }
@@ -159,14 +187,9 @@ export class JobHandle<Result = unknown> {
     return this.#change(discardJob, options);
   }
 
-  /** Whether a job without an id is tracked, so that its replacement or redrive may be at another position. */
-  protected get followsPosition(): boolean {
-    return false;
-  }
-
   async #change(action: typeof cancelJob, options: CancelOptions): Promise<JobChange> {
     const { context } = this.#lookups;
-    if (this.jobId === undefined && !this.followsPosition) {
+    if (this.jobId === undefined && !this.#isTracked) {
       const status = this.#timestamp === undefined ? undefined : await this.#describe(options.signal).catch(ifNoLookup);
       if (status !== undefined && this.#isLost(status)) return { changed: false, outcome: "unknown" };
       return action(context, this.group, { ...this.#position!, foundInEpoch: status?.leaderEpoch }, options);
@@ -327,38 +350,4 @@ function isSame(one: JobLookup["position"], other: JobLookup["position"]): boole
   return (
     one?.offset === other?.offset && one?.id.partition === other?.id.partition && one?.id.topicId === other?.id.topicId
   );
-}
-
-function parseRef(
-  ref: JobRef,
-): [
-  jobId: string | undefined,
-  position: JobPosition | undefined,
-  timestamp?: number | undefined,
-  leaderEpoch?: number | undefined,
-] {
-  if (typeof ref !== "string" && typeof ref !== "object")
-    throw invalidRef(`a job id is a string, not ${describeValue(ref)}`);
-  const given: Partial<Extract<JobRef, { topic: string }>> = typeof ref === "string" ? { jobId: ref } : (ref ?? {});
-  const { jobId, topic, partition, offset, timestamp } = given;
-  // A receipt has its epoch only in its JSON.
-  const leaderEpoch = given.leaderEpoch ?? (given as { toJSON?(): typeof given }).toJSON?.()?.leaderEpoch;
-  if (jobId !== undefined) {
-    const bytes = typeof jobId === "string" ? new TextEncoder().encode(jobId).length : 0;
-    if (bytes < 1 || bytes > jobIdBytesMax) throw invalidRef(`a job id is a string of 1 to ${jobIdBytesMax} bytes`);
-  }
-  if (offset === undefined) {
-    if (jobId === undefined) throw invalidRef("this has neither a jobId nor an offset");
-    return [jobId, undefined];
-  }
-  const isIndex = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
-  if (typeof topic !== "string" || !isIndex(partition) || !isIndex(offset))
-    throw invalidRef("a position is a topic name, and a partition and an offset of 0 or more");
-  validateTopicName(topic);
-  const position = { topic, partition, offset: offset as Offset };
-  return [jobId, position, isIndex(timestamp) ? timestamp : undefined, isIndex(leaderEpoch) ? leaderEpoch : undefined];
-}
-
-function invalidRef(problem: string): ClusterError {
-  return new ClusterError("INVALID_REQUEST", `job takes a queue, and a job id, a receipt or a position; ${problem}`);
 }

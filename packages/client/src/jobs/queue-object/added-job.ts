@@ -1,21 +1,15 @@
 // The handles of a queue object's jobs.
 
 import type { ValueFormat } from "../../log/typed/values.ts";
+import { JobHandle } from "../handles/job-handle.ts";
 import type { JobLookups } from "../handles/job-lookups.ts";
 import type { JobPosition, SavedJobRef } from "../handles/job-status.ts";
-import { TypedJobHandle } from "../handles/typed-job-handle.ts";
 import type { AddedFlow, AddedJob } from "./queue-options.ts";
-
-export class QueueJobHandle extends TypedJobHandle {
-  protected override get followsPosition(): boolean {
-    return true;
-  }
-}
 
 const leaderEpochMax = 2 ** 31 - 1;
 const noChildren: readonly AddedFlow[] = [];
 
-export class AddedJobHandle extends QueueJobHandle implements AddedFlow {
+export class AddedJobHandle extends JobHandle implements AddedFlow {
   readonly position: JobPosition;
   readonly outcome: AddedJob["outcome"];
   readonly children: readonly AddedFlow[];
@@ -33,7 +27,7 @@ export class AddedJobHandle extends QueueJobHandle implements AddedFlow {
     const topic = lookups.context.metadata.get(stored.topic);
     const partition = topic?.kind === "known" ? topic.partitions[stored.partition] : undefined;
     const leaderEpoch = partition?.leaderEpoch ?? leaderEpochMax;
-    super(lookups, stored.topic, { ...stored, leaderEpoch }, format);
+    super(lookups, stored.topic, { ...stored, leaderEpoch }, { format, isTracked: true });
     this.#leaderEpoch = leaderEpoch;
     this.position = { topic: stored.topic, partition: stored.partition, offset: stored.offset };
     this.outcome = outcome;

@@ -44,7 +44,7 @@ export async function childrenOf(lookups: JobLookups, kinds: JobKinds, parent: J
             name,
             position,
             state,
-            result: format ? await decodeStoredResult(format, status.result) : status.result,
+            result: format ? await decodeStoredResult(format, jobs[at]!.result) : status.result,
           };
         } catch (error) {
           if (error instanceof InvalidValueError) invalidResults.add(error);

@@ -8,6 +8,7 @@ import {
   requireFeature,
   type TopicId,
 } from "@varve/model";
+import { checkNames } from "../../base/options/option-names.ts";
 import { abandonable, withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { describeTopics, partitionsOf } from "../../connection/routing/partition-ranges.ts";
@@ -16,7 +17,6 @@ import { createTopicIfMissing } from "../../log/topic-setup/create-topic.ts";
 import { startQueue } from "../admin/create.ts";
 import type { QueueAdmin } from "../admin/queue-admin.ts";
 import { ownTopicKey } from "../queue-state/describe.ts";
-import { checkNames } from "../schedules/definition.ts";
 import { warnOfEarlierRecords } from "../settings/first-start.ts";
 import { GroupSettings, newWorkGroup, type Settings } from "../settings/group-settings.ts";
 import { deadLetterKey, rateLimitSettings, settingsOf, settingText } from "../settings/option-settings.ts";

@@ -1,9 +1,9 @@
 // A queue's name, jobs and policy, without a client.
 
 import { ClusterError, validateGroupId, validateTopicName } from "@varve/model";
+import { checkNames } from "../../base/options/option-names.ts";
 import type { Job } from "../../log/job-records/job.ts";
 import { nameOf } from "../../log/job-records/job-fields.ts";
-import { checkNames } from "../schedules/definition.ts";
 import { policyNames, policySettings } from "./declaration.ts";
 import { JobKinds } from "./job-kinds.ts";
 import { type JobRecord, jobRecordOf } from "./job-records.ts";

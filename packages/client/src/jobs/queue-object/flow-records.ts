@@ -2,8 +2,8 @@
 
 import { childFailureRules, flowJobsMax, printFlowNode, queueHeaders, workerHeaders } from "@varve/model";
 import { andThen, type MaybePromise } from "../../base/async/maybe-promise.ts";
+import { checkNames } from "../../base/options/option-names.ts";
 import { checkChoice } from "../../log/group/group-options.ts";
-import { checkNames } from "../schedules/definition.ts";
 import type { JobKind, JobKinds } from "./job-kinds.ts";
 import { flowJobOptionNames, type JobRecord, jobRecordOf, observed } from "./job-records.ts";
 import type { AnyJobs, Flow, FlowJob } from "./queue-options.ts";

@@ -1,6 +1,7 @@
 // Adds the jobs and flows of one queue object, in call order, and finds out what became of each.
 
 import { ClusterError, type Offset } from "@varve/model";
+import { CallOrder } from "../../base/async/call-order.ts";
 import type { MaybePromise } from "../../base/async/maybe-promise.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import type { Receipt } from "../../base/records/receipt.ts";
@@ -30,8 +31,7 @@ export class JobAdder {
   readonly #clashes: IdClashes;
   readonly #flows: FlowSender;
   readonly #checks: JobChecks;
-  /** Resolves when the last call that had to wait has passed its records on. */
-  #lastTurn: Promise<unknown> | undefined;
+  readonly #order = new CallOrder();
 
   constructor(host: QueueHost, name: string, declaration: Declaration, clashes: IdClashes) {
     this.#clashes = clashes;
@@ -114,7 +114,7 @@ export class JobAdder {
   }
 
   /**
-   * As `#inTurn`. If another client has deleted the queue, creates it and passes the records on once more.
+   * As `#passInOrder`. If another client has deleted the queue, creates it and passes the records on once more.
    * @param pass lists in `sends` the records that succeed or fail apart from the others.
    */
   async #store<T>(
@@ -124,7 +124,7 @@ export class JobAdder {
   ): Promise<T> {
     const sends: Promise<Receipt>[] = [];
     try {
-      return await this.#inTurn(records, signal, (ready) => pass(ready, sends));
+      return await this.#passInOrder(records, signal, (ready) => pass(ready, sends));
     } catch (error) {
       if (!(error instanceof ClusterError && isTopicGone(error))) throw error;
       this.#declaration.doubt();
@@ -133,31 +133,22 @@ export class JobAdder {
         if (results.some(({ status }) => status === "fulfilled")) throw error;
       });
       const again = records.map((record) => noneStored.then(() => record));
-      return await this.#inTurn(again, signal, (ready) => pass(ready, []));
+      return await this.#passInOrder(again, signal, (ready) => pass(ready, []));
     }
   }
 
   /** Passes the records on once they are encoded, the queue exists, and earlier calls have passed theirs on. */
-  #inTurn<T>(
+  #passInOrder<T>(
     records: readonly MaybePromise<JobRecord>[],
     signal: AbortSignal | undefined,
     pass: (records: readonly JobRecord[]) => Promise<T>,
   ): Promise<T> {
     const isReady = this.#declaration.isDone && !records.some((record) => record instanceof Promise);
-    if (isReady && this.#lastTurn === undefined) return pass(records as readonly JobRecord[]);
-    const earlier = this.#lastTurn;
-    const turn = Promise.all([Promise.all(records), this.#declaration.ensure(), earlier]).then(([ready]) => {
-      signal?.throwIfAborted();
-      return { passed: pass(ready) };
-    });
-    const over = Promise.allSettled([earlier, turn]).then(() => {
-      if (this.#lastTurn === over) this.#lastTurn = undefined;
-    });
-    this.#lastTurn = over;
-    return abandonable(
-      turn.then(({ passed }) => passed),
-      signal,
-    );
+    if (isReady && !this.#order.hasWaiting(this.#name)) return pass(records as readonly JobRecord[]);
+    const prepared = Promise.all([Promise.all(records), this.#declaration.ensure()]);
+    const sent = this.#order.enqueue(this.#name, prepared, { pass: (_, [ready]) => pass(ready), signal });
+    // An invalid job fails at once, without waiting for earlier calls.
+    return Promise.all([sent, prepared]).then(([result]) => result);
   }
 
   async #sendFlow(given: readonly JobRecord[], signal: AbortSignal | undefined): Promise<StoredFlow> {

@@ -2,11 +2,11 @@
 
 import { ClusterError, jobFilterLengthMax, queueHeaders, workerHeaders } from "@varve/model";
 import { describeValue } from "../../base/errors/describe-value.ts";
+import { checkNames } from "../../base/options/option-names.ts";
 import { withDefaults } from "../../base/options/options.ts";
 import { schemaProblem } from "../../log/typed/define-topic.ts";
 import type { StandardSchema } from "../../log/typed/standard-schema.ts";
 import type { ValueFormat } from "../../log/typed/values.ts";
-import { checkNames } from "../schedules/definition.ts";
 import { settingsOf } from "../settings/option-settings.ts";
 import { workBounds } from "../settings/work-options.ts";
 import type { AttemptOptions, JobDefinition, JobDefinitions } from "./queue-options.ts";

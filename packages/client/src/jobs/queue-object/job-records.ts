@@ -4,11 +4,11 @@ import { jobDelayMsMax, jobIdBytesMax, queueHeaders } from "@varve/model";
 import type { RecordField } from "@varve/record";
 import { andThen, type MaybePromise } from "../../base/async/maybe-promise.ts";
 import { describeValue } from "../../base/errors/describe-value.ts";
+import { checkNames } from "../../base/options/option-names.ts";
 import type { JobOptions } from "../../base/records/job-options.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import { InvalidValueError, Rejection } from "../../log/typed/errors.ts";
 import { encodeValue } from "../../log/typed/values.ts";
-import { checkNames } from "../schedules/definition.ts";
 import { headersOf, type JobKind, type JobKinds } from "./job-kinds.ts";
 import type { AddOptions, Deduplication } from "./queue-options.ts";
 

@@ -1,9 +1,9 @@
 // What the handler of a queue object gets.
 
+import { checkNames } from "../../base/options/option-names.ts";
 import { Job, type PostponeOptions, type ReleaseOptions } from "../../log/job-records/job.ts";
 import { checkDelayMs } from "../../log/job-records/prepare-jobs.ts";
 import type { JobPosition, SavedJobRef } from "../handles/job-status.ts";
-import { checkNames } from "../schedules/definition.ts";
 import type { AnyJobs, ChildJob, JobData, JobName, JobOutput } from "./queue-options.ts";
 import { pausableKeyOf } from "./worker-keys.ts";
 

@@ -2,6 +2,7 @@
 
 import type { JobState, ScheduleChange } from "@varve/api";
 import type { CallOptions } from "../../base/options/call-options.ts";
+import { checkNames } from "../../base/options/option-names.ts";
 import { abandonable } from "../../base/retries/deadline.ts";
 import { closedError } from "../../connection/brokers/brokers.ts";
 import { ignoreMissingGroup } from "../../log/group-admin/queries.ts";
@@ -11,13 +12,12 @@ import type { FlowStatus } from "../admin/flow.ts";
 import { type PausedKey, type PauseKeyOptions, pausedKeysOf } from "../admin/key-pauses.ts";
 import type { QueueAdmin, QueueDetails } from "../admin/queue-admin.ts";
 import type { DiscardResult, LetterPosition, RedriveResult } from "../dead-letters/redrive.ts";
-import type { JobHandle } from "../handles/job-handle.ts";
+import { JobHandle } from "../handles/job-handle.ts";
 import type { JobRef } from "../handles/job-status.ts";
 import type { FinishedJob } from "../listing/finished.ts";
 import type { JobList, PageOptions, PeekedJob } from "../listing/peek.ts";
-import { checkNames, type Schedule } from "../schedules/definition.ts";
+import type { Schedule } from "../schedules/definition.ts";
 import type { QueueRun } from "../settings/work-options.ts";
-import { QueueJobHandle } from "./added-job.ts";
 import { Declaration } from "./declaration.ts";
 import type { QueueDefinition } from "./define-queue.ts";
 import { flatten, flowRecordsOf } from "./flow-records.ts";
@@ -204,12 +204,8 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
   job(ref: JobRef): JobHandle;
   job<Name extends keyof Jobs & string>(ref: JobRef, name: Name): JobHandle<JobResultOf<Jobs[Name]>>;
   job(ref: JobRef, name?: string): JobHandle {
-    return new QueueJobHandle(
-      this.#host.lookups,
-      this.name,
-      ref,
-      name === undefined ? undefined : this.#kinds.get(name).result,
-    );
+    const format = name === undefined ? undefined : this.#kinds.get(name).result;
+    return new JobHandle(this.#host.lookups, this.name, ref, { format, isTracked: true });
   }
 
   /** The state of each job in the flow of this one. Undefined if it is in none. */

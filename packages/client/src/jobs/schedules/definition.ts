@@ -5,6 +5,7 @@ import type { MissedTickRule, ScheduleDefinition, ScheduleDescription, ScheduleT
 import { ClusterError, type DeduplicationMode, queueHeaders, scheduleLimits } from "@varve/model";
 import type { RecordField } from "@varve/record";
 import { type DateLike, describeValue, isDate } from "../../base/errors/describe-value.ts";
+import { checkNames } from "../../base/options/option-names.ts";
 import { checkFields, checkIsRecord, headerFields } from "../../base/records/producer-record.ts";
 import { InvalidValueError, Rejection } from "../../log/typed/errors.ts";
 import type { ProducerRecordOf } from "../../log/typed/inference.ts";
@@ -150,14 +151,6 @@ export function checkInteger(name: string, value: number | undefined, bound: num
   if (!Number.isInteger(value)) throw invalid(`${name} is ${describeValue(value)}; it must be a whole number`);
   if (Math.abs(value) >= bound) throw invalid(`${name} is ${value}, which is out of range`);
   return value;
-}
-
-/** An error rather than a warning: with a misspelt `timeZone`, a schedule would tick at other times. */
-export function checkNames(what: string, given: object, known: readonly string[]): void {
-  if (typeof given !== "object" || given === null) throw invalid(`${what} is an object, not ${describeValue(given)}`);
-  for (const name of Object.keys(given))
-    if (!known.includes(name) && given[name as keyof object] !== undefined)
-      throw invalid(`${what} has no option ${name}; it has ${known.join(", ")}`);
 }
 
 /** Copies, since a retry may come after the caller has reused its buffer. */

@@ -3,13 +3,13 @@
 import type { ScheduleChange, ScheduledRecord } from "@varve/api";
 import { ClusterError, scheduleLimits } from "@varve/model";
 import type { CallOptions } from "../../base/options/call-options.ts";
+import { checkNames } from "../../base/options/option-names.ts";
 import { withDefaults } from "../../base/options/options.ts";
 import { FinalError } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { requireJobRules } from "../../log/job-records/job-checks.ts";
 import type { TopicRef } from "../../log/typed/topic.ts";
 import {
-  checkNames,
   checkText,
   type Schedule,
   type ScheduleOptions,

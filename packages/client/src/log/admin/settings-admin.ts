@@ -3,6 +3,7 @@
 import type { SettingDescription } from "@varve/api";
 import { ClusterError, type NodeId, type SettingResource } from "@varve/model";
 import type { CallOptions } from "../../base/options/call-options.ts";
+import { unknownOptionNames } from "../../base/options/option-names.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { configMap } from "../topic-setup/topic-spec.ts";
 import type { ChangeOptions, ConfigChanges } from "./admin-options.ts";
@@ -52,7 +53,7 @@ export class SettingsAdmin {
 function resourceOf(options: SettingsScope): SettingResource {
   const { broker, group } = options;
   // Ignoring a misnamed option would address the whole cluster instead of one broker.
-  const unknown = Object.keys(options).find((name) => !optionNames.includes(name));
+  const [unknown] = unknownOptionNames(options, optionNames, "present");
   if (unknown !== undefined)
     throw new ClusterError("INVALID_REQUEST", `${unknown} is not an option; the options are ${optionNames.join(", ")}`);
   if (broker !== undefined && group !== undefined)

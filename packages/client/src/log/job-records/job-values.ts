@@ -14,12 +14,12 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 const problemLengthMax = 500;
 
-/** Stands for a return value that its schema has rejected. */
-export class InvalidResult {
-  readonly problem: string;
+/** A handler's return value that its result schema has already encoded or rejected. It is stored as it is. */
+export class EncodedResult {
+  readonly stored: JobResult;
 
-  constructor(problem: string) {
-    this.problem = problem;
+  constructor(stored: JobResult) {
+    this.stored = stored;
   }
 }
 
@@ -37,15 +37,9 @@ export function acceptWith(value: unknown): JobAction {
 /** Never throws, because the job has succeeded: a value that cannot be stored becomes an "error" result. */
 function encodeResult(value: unknown): JobResult | undefined {
   if (value === undefined) return undefined;
-  if (value instanceof InvalidResult)
-    return noResult(`the handler's return value fails its result schema: ${value.problem}`);
+  if (value instanceof EncodedResult) return value.stored;
   try {
-    const isBytes = value instanceof Uint8Array;
-    const bytes = isBytes ? value : toJson(value, rejectLossy);
-    // The copy lets the handler reuse its buffer while the ack is on its way.
-    if (bytes.length <= jobResultBytesMax)
-      return isBytes ? { format: "bytes", bytes: new Uint8Array(bytes) } : { format: "json", bytes };
-    return noResult(`the handler returned ${bytes.length} bytes, and the limit is ${jobResultBytesMax}`);
+    return value instanceof Uint8Array ? resultOf("bytes", value) : resultOf("json", toJson(value, rejectLossy));
   } catch (error) {
     return noResult(`the handler's return value cannot be written as JSON: ${toFailure(error).message}`);
   }
@@ -107,6 +101,15 @@ function toJson(value: unknown, replacer?: typeof rejectLossy): Uint8Array {
   return encoder.encode(text);
 }
 
-function noResult(problem: string): JobResult {
+/** The stored form of an encoded return value, or an "error" result if it exceeds `jobResultBytesMax`. */
+export function resultOf(format: "bytes" | "json", bytes: Uint8Array): JobResult {
+  if (bytes.length > jobResultBytesMax)
+    return noResult(`the handler returned ${bytes.length} bytes, and the limit is ${jobResultBytesMax}`);
+  // The copy lets the handler reuse its buffer while the ack is on its way.
+  return { format, bytes: format === "bytes" ? new Uint8Array(bytes) : bytes };
+}
+
+/** An "error" result, which tells the job's sender why the return value was not stored. */
+export function noResult(problem: string): JobResult {
   return { format: "error", bytes: encoder.encode(problem.slice(0, problemLengthMax)) };
 }

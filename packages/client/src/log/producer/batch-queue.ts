@@ -1,18 +1,17 @@
-// One partition's batches, from append to ack: decides what to send, retry, resequence or fail. It
-// does no I/O. The sequence rules are in idempotence.ts.
+// One partition's batches, from append to ack: decides what to send and when. It does no I/O.
+// Failed sends are handled in batch-retries.ts, and the sequence rules are in idempotence.ts.
 
 import type { ProduceResult, ProducerIdentity } from "@varve/api";
-import { errorTable, type Failure, type TopicId } from "@varve/model";
+import type { Failure, TopicId } from "@varve/model";
 import type { BatchBuilder, HeaderList, RecordField } from "@varve/record";
 import type { Settled } from "../../base/records/receipt.ts";
 import { silentMsMax } from "../../base/retries/retry-state.ts";
-import { isStaleMetadataError } from "../../connection/metadata/stale-metadata.ts";
 import { endsTooSoon, intakeEndMs } from "./batch-intake.ts";
+import { BatchRetries } from "./batch-retries.ts";
 import { BatchSplitter } from "./batch-splitter.ts";
-import { isNotAppended, isSequenceGap, SequenceRun } from "./idempotence.ts";
+import { SequenceRun } from "./idempotence.ts";
 import { type Attempt, PendingBatch } from "./pending-batch.ts";
 import type { QueueOptions, QueueOwner } from "./queue-owner.ts";
-import { blamesRecords, sizeLimitOf } from "./rejections.ts";
 import { noEpochFailure, timeoutFailure } from "./settlement.ts";
 import { UnsettledBatches } from "./unsettled-batches.ts";
 
@@ -26,6 +25,7 @@ export class BatchQueue {
   readonly #options: QueueOptions;
   readonly #owner: QueueOwner;
   readonly #batches: UnsettledBatches;
+  readonly #retries: BatchRetries;
   #ordinal = 0;
   /** The space that the next record needs in its batch for itself and its successors; 0 outside `keepWhole`. */
   #wholeBytes = 0;
@@ -40,6 +40,7 @@ export class BatchQueue {
     this.#owner = owner;
     this.splitter = new BatchSplitter(options);
     this.#batches = new UnsettledBatches(this, options, owner);
+    this.#retries = new BatchRetries(this, this.#batches, options, owner);
   }
 
   get lastFailure(): Failure | undefined {
@@ -197,14 +198,14 @@ export class BatchQueue {
   /** Since when the leader has been stale, unreachable or silent. Undefined if it is healthy. */
   suspectSinceMs(nowMs: number): number | undefined {
     const sentMs = this.inFlightSinceMs;
-    if (sentMs !== undefined && nowMs - sentMs >= silentMsMax) this.#suspectLeader(sentMs);
+    if (sentMs !== undefined && nowMs - sentMs >= silentMsMax) this.suspectLeader(sentMs);
     return this.#batches.retry.suspectSinceMs;
   }
 
   onResponse(nowMs: number, batch: PendingBatch, result: ProduceResult, attempt: Attempt): void {
     if (!this.#batches.endAttempt(batch, attempt)) return;
     if (result.kind === "failed" && result.failure.code !== "DUPLICATE_SEQUENCE_NUMBER") {
-      this.#onError(nowMs, batch, result.failure);
+      this.#retries.onError(nowMs, batch, result.failure);
       return;
     }
     this.#batches.confirmedOn = attempt.stream;
@@ -218,8 +219,8 @@ export class BatchQueue {
   lost(nowMs: number, batch: PendingBatch, failure: Failure, attempt: Attempt): void {
     if (!this.#batches.endAttempt(batch, attempt)) return;
     batch.isInDoubt = true;
-    this.#suspectLeader(nowMs);
-    this.#retryBatch(nowMs, batch, failure);
+    this.suspectLeader(nowMs);
+    this.#retries.retry(nowMs, batch, failure);
   }
 
   /** The broker rejected the stream, so it did not execute this attempt. */
@@ -256,7 +257,7 @@ export class BatchQueue {
       if (!this.#batches.endAttempt(batch, batch.attempt)) continue;
       batch.isInDoubt = true;
       batch.isBufferShared = true;
-      this.#retryBatch(nowMs, batch, failure);
+      this.#retries.retry(nowMs, batch, failure);
     }
   }
 
@@ -267,7 +268,7 @@ export class BatchQueue {
   unreachable(nowMs: number, failure: Failure): boolean {
     const isNew = !this.isLeaderSuspect;
     this.#batches.noteFailure(failure);
-    this.#suspectLeader(nowMs);
+    this.suspectLeader(nowMs);
     return isNew;
   }
 
@@ -319,7 +320,7 @@ export class BatchQueue {
   }
 
   /** Makes the sender refresh the partition's metadata. */
-  #suspectLeader(sinceMs: number): void {
+  suspectLeader(sinceMs: number): void {
     if (this.isLeaderSuspect) return;
     this.#batches.retry.suspectLeader(sinceMs);
     this.#owner.leaderSuspected(this);
@@ -363,67 +364,6 @@ export class BatchQueue {
     this.#batches.run = next;
     this.#batches.confirmedOn = undefined;
     return true;
-  }
-
-  #onError(nowMs: number, batch: PendingBatch, failure: Failure): void {
-    const { code } = failure;
-    const isDiskFull = failure.details?.reason === "disk-full";
-    if (!isNotAppended(code) && !isDiskFull) batch.isInDoubt = true;
-    if (isSequenceGap(code)) this.#onSequenceGap(nowMs, batch, failure);
-    else if (code === "INVALID_PRODUCER_EPOCH") this.#owner.failed(failure);
-    else if (isDiskFull && nowMs - batch.createdMs >= this.#options.fullDiskTimeoutMs)
-      this.#batches.fail(batch, failure);
-    else if (errorTable[code].retriable) {
-      this.#batches.retry.backOff(nowMs);
-      if (isStaleMetadataError(code)) this.#suspectLeader(nowMs);
-      this.#retryBatch(nowMs, batch, failure);
-    } else if (blamesRecords(failure)) this.#onRecordsRejected(batch, failure);
-    else this.#batches.fail(batch, failure);
-  }
-
-  #onRecordsRejected(batch: PendingBatch, failure: Failure): void {
-    this.splitter.setLimit(sizeLimitOf(failure), batch.sentMs);
-    // An attempt with an unknown outcome may have been stored under other topic settings.
-    const mayBeStored = batch.isInDoubt && this.#batches.run!.retryAction(batch) === "resend";
-    const isFinal = batch.isWhole || (batch.recordCount === 1 && !this.splitter.mayCompress(batch));
-    if (mayBeStored || isFinal) return this.#batches.fail(batch, this.splitter.explain(batch, failure));
-    batch.rejection = failure;
-    this.#batches.confirmedOn = undefined;
-    this.#batches.requeue(batch);
-    this.#batches.requeueAfterBreak();
-  }
-
-  /** The broker reports a sequence gap before this batch. */
-  #onSequenceGap(nowMs: number, batch: PendingBatch, failure: Failure): void {
-    const run = this.#batches.run!;
-    const isFirst = this.#batches.sent[0] === batch;
-    // A broker that evicted this producer's state has lost no records.
-    const showsLoss = this.#options.reportLoss && !run.followsDoubt && failure.code !== "UNKNOWN_PRODUCER_ID";
-    if (!isFirst || batch.isOvertaken || run.retryAction(batch) === "resequence") {
-      // An earlier batch explains the gap. Either it is being retried, or it failed and this one is
-      // resequenced.
-      this.#retryBatch(nowMs, batch, failure);
-    } else if (run.isAfterBreak(batch) || batch.isInDoubt || showsLoss) {
-      // Either this batch is in doubt, or the log lost acked records. Only the application may
-      // decide to resend.
-      run.requireEpochBump(batch);
-      this.#batches.fail(batch, failure);
-    } else {
-      // An abandoned batch never arrived, or the log lost its tail and the caller accepts that.
-      // Continue in a new epoch.
-      run.requireEpochBump(batch);
-      this.#batches.confirmedOn = undefined;
-      this.#batches.requeue(batch);
-      this.#batches.requeueAfterBreak();
-    }
-  }
-
-  #retryBatch(nowMs: number, batch: PendingBatch, failure: Failure): void {
-    this.#batches.noteFailure(failure);
-    this.#batches.confirmedOn = undefined;
-    for (const other of this.#batches.sent) other.isOvertaken ||= other.ordinal > batch.ordinal;
-    this.#batches.requeueAfterBreak();
-    if (batch.deadlineMs <= nowMs) this.expire(nowMs);
   }
 }
 

@@ -1,9 +1,9 @@
 // Passes a producer's records with job options on in call order, once their topic is checked.
 
 import { toFailure } from "@varve/model";
+import { CallOrder } from "../../base/async/call-order.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import type { Receipt } from "../../base/records/receipt.ts";
-import { abandonable } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { JobChecks } from "../job-records/job-checks.ts";
 import { type PreparedJob, prepareJobs } from "../job-records/prepare-jobs.ts";
@@ -15,8 +15,7 @@ export class JobSends {
   readonly #accumulator: Accumulator;
   readonly #ending: AbortSignal;
   readonly #jobChecks: JobChecks;
-  /** By topic, the check of the last call that waits for one. */
-  readonly #checks = new Map<string, Promise<void>>();
+  readonly #order = new CallOrder();
 
   /** @param ending aborts when the producer has closed or failed. */
   constructor(context: ClientContext, accumulator: Accumulator, ending: AbortSignal) {
@@ -43,27 +42,33 @@ export class JobSends {
     const checks = this.#jobChecks;
     this.#accumulator.register(topic);
     flushes.enter(generation);
-    let check: Promise<void> | undefined;
+    let receipts: Promise<Receipt[]> | undefined;
+    let hasStopped = false;
+    const stop = (error: unknown) => {
+      if (!hasStopped) this.#accumulator.stop(topic, toFailure(error));
+      hasStopped = true;
+    };
     try {
       const jobs = prepareJobs(this.#context, records, options);
-      const earlier = this.#checks.get(topic);
-      if (earlier !== undefined || !checks.passes(topic, jobs)) {
-        // Jobs keep their call order, although their checks take different times.
-        check = Promise.allSettled([earlier, checks.check(topic, jobs, signal)]).then(([, own]) => {
-          if (own.status === "rejected") throw own.reason;
+      const pass = () => {
+        if (this.#ending.aborted) throw this.#ending.reason;
+        receipts = Promise.all(jobs.map(send));
+      };
+      if (!this.#order.hasWaiting(topic) && checks.passes(topic, jobs)) pass();
+      else
+        await this.#order.enqueue(topic, checks.check(topic, jobs, signal), {
+          pass: () => Promise.resolve(pass()),
+          // With `stopOnError`, the topic must stop before the next call passes its records on.
+          failed: (_, error) => stop(error),
+          signal,
         });
-        this.#checks.set(topic, check);
-        await abandonable(check, signal);
-      }
-      if (this.#ending.aborted) throw this.#ending.reason;
-      return Promise.all(jobs.map(send));
+      return receipts!;
     } catch (error) {
-      this.#accumulator.stop(topic, toFailure(error));
+      // Records that the producer has accepted report an abort themselves.
+      if (receipts !== undefined) return receipts;
+      stop(error);
       throw error;
     } finally {
-      // After an abort, the check still stands for the earlier calls that it waits for.
-      const forget = () => this.#checks.get(topic) === check && this.#checks.delete(topic);
-      void check?.then(forget, forget);
       flushes.leave(generation);
     }
   }

@@ -1,22 +1,19 @@
 // The producer's public API. Records flow through accumulator.ts, batch-queue.ts and sender.ts.
 
 import { ClusterError, type Failure, type TopicId, toFailure } from "@varve/model";
-import { Backoff } from "@varve/runtime";
 import type { DeliveryError } from "../../base/errors/errors.ts";
 import { hasJobOptions, hasOwnJobOptions } from "../../base/records/job-options.ts";
 import { checkIsRecord, copyOf, type ProducerRecord } from "../../base/records/producer-record.ts";
 import type { Receipt, Settled } from "../../base/records/receipt.ts";
 import { abandonable } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
-import { Accumulator } from "./accumulator.ts";
-import type { BatchQueue } from "./batch-queue.ts";
+import type { Accumulator } from "./accumulator.ts";
 import { BufferWaiters, type WaitingSend } from "./buffer-waiters.ts";
-import { BuilderPool } from "./builder-pool.ts";
 import { JobSends } from "./job-sends.ts";
-import { ProducerId } from "./producer-id.ts";
 import type { ProducerOptions, SendOptions, WaitOptions } from "./producer-options.ts";
 import { type ProducerSettings, producerSettingsOf } from "./producer-settings.ts";
-import { Sender } from "./sender.ts";
+import { createSendPath } from "./send-path.ts";
+import type { Sender } from "./sender.ts";
 import { unplacedError } from "./settlement.ts";
 import type { TransactionLink } from "./transaction-link.ts";
 import { traceWhole, wholeBatchOf } from "./whole-batch.ts";
@@ -60,11 +57,6 @@ export class Producer implements AsyncDisposable {
   ) {
     context.unknownOptions.check("producer", options);
     const settings = producerSettingsOf(options);
-    const { acks, codec, idempotent, stopOnError, extendOnProgress } = settings;
-    const { brokers, metadata, retryBackoffMs, retryBackoffMsMax, unknownTopicMs } = context;
-    const { clock, compression, entropy } = context.ports;
-    // A codec that cannot be loaded throws here, rather than later in a timer.
-    if (codec !== "none") compression.compress(codec, new Uint8Array(1));
     this.#context = context;
     this.#settings = settings;
     this.#onClosed = onClosed;
@@ -73,73 +65,22 @@ export class Producer implements AsyncDisposable {
       transaction?.failed(error);
     };
     this.#waiters = new BufferWaiters(settings.waitingSendsMax);
-    const backoff = new Backoff(entropy, retryBackoffMs, retryBackoffMsMax);
-    const builders = new BuilderPool(
-      { bytesTarget: settings.batchBytes, bytesMax: recordBytesMax ?? settings.batchBytesMax },
-      compression,
-    );
-    const { lingerMs, deliveryTimeoutMs, inFlightMax, bufferBytes, batchBytes, requestTimeoutMs, requestBytes } =
-      settings;
-    const now = () => clock.monotonicMs();
-    const generation = () => this.#accumulator.flushes.generation;
-    const progressed = () => {
-      if (extendOnProgress) this.#progressMs = now();
-    };
-    const progressMs = () => this.#progressMs;
-    const queue = {
-      now,
-      progressMs,
-      stopOnError,
-      reportLoss: options.reportLoss ?? acks === "all",
-      isTransactional: transaction !== undefined,
-      generation,
-      acks,
-      codec,
-      lingerMs,
-      deliveryTimeoutMs,
-      fullDiskTimeoutMs: settings.fullDiskTimeoutMs,
-      inFlightMax,
-      compression,
-      backoff,
-      builders,
-      waits: context.waits,
-    };
-    this.#accumulator = new Accumulator(
-      { clock, entropy, brokers, metadata, bufferBytes, batchBytes, deliveryTimeoutMs, unknownTopicMs, queue },
-      {
-        ready: (ready: BatchQueue) => this.#sender.wake(ready),
-        leaderChanged: (moved: BatchQueue) => this.#sender.leaderChanged(moved),
-        isDisconnected: (address) => this.#sender.isDisconnected(address),
-        stored: progressed,
-        released: () => this.#released(),
-        unreported: this.#onUnreported,
-        failed: (failure) => this.#fail(failure),
-      },
-    );
-    const producerId =
-      acks === "none" || idempotent === false || transaction !== undefined
-        ? undefined
-        : new ProducerId(clock, brokers, backoff, this.#ending.signal, {
-            known: () => this.#sender.wakeAll(),
-            denied: (failure) => this.#sender.denyAll(failure),
-            rejected: (error) => this.#fail(error),
-          });
-    const accumulator = this.#accumulator;
-    const onTimer = (nowMs: number) => this.#onTimer(nowMs);
-    this.#sender = new Sender({
-      clock,
-      backoff,
-      brokers,
-      metadata,
-      accumulator,
-      acks,
-      requestTimeoutMs,
-      requestBytes,
-      producerId,
+    const path = createSendPath(context, settings, {
+      reportLoss: options.reportLoss,
       transaction,
-      onTimer,
-      onUploading: progressed,
+      recordBytesMax,
+      ending: this.#ending.signal,
+      progressMs: () => this.#progressMs,
+      progressed: () => {
+        if (settings.extendOnProgress) this.#progressMs = context.ports.clock.monotonicMs();
+      },
+      released: () => this.#released(),
+      unreported: this.#onUnreported,
+      failed: (failure) => this.#fail(failure),
+      onTimer: (nowMs) => this.#onTimer(nowMs),
     });
+    this.#accumulator = path.accumulator;
+    this.#sender = path.sender;
   }
 
   /** Buffer memory used by unacknowledged records. */

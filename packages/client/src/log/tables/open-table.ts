@@ -2,6 +2,7 @@
 
 import { describeValue } from "../../base/errors/describe-value.ts";
 import { invalidConfig } from "../../base/errors/state-errors.ts";
+import { unknownOptionNames } from "../../base/options/option-names.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { type TopicRef, topicName } from "../typed/topic.ts";
 import type { Table, TableOptions } from "./contract.ts";
@@ -29,8 +30,10 @@ export async function openTable<Value>(
 }
 
 function checkOptions(options: TableOptions): void {
-  const { signal, onInvalid, onMisplaced, partitioner, invalidRows, freeze, ...unknown } = options;
-  for (const name of Object.keys(unknown)) throw invalidConfig(`table has no option ${JSON.stringify(name)}`);
+  const { onInvalid, onMisplaced, partitioner, invalidRows, freeze } = options;
+  const known = ["signal", "onInvalid", "onMisplaced", "partitioner", "invalidRows", "freeze"];
+  for (const name of unknownOptionNames(options, known, "present"))
+    throw invalidConfig(`table has no option ${JSON.stringify(name)}`);
   for (const [name, value] of Object.entries({ onInvalid, onMisplaced, partitioner })) {
     if (value !== undefined && typeof value !== "function")
       throw invalidConfig(`${name} is ${describeValue(value)}; expected a function`);

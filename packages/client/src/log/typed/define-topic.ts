@@ -2,6 +2,7 @@
 
 import { ClusterError, validateTopicName } from "@varve/model";
 import { describeValue } from "../../base/errors/describe-value.ts";
+import { unknownOptionNames } from "../../base/options/option-names.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { InvalidRecordError, InvalidValueError, Rejection } from "./errors.ts";
 import type { StandardSchema } from "./standard-schema.ts";
@@ -66,7 +67,7 @@ export function topic(
   checked("schema", schema);
   if (typeof options !== "object" || options === null || "~standard" in options)
     throw invalid("the third argument holds options, such as { reply: schema } or { codec }");
-  const unknown = Object.keys(options).find((key) => !optionNames.includes(key));
+  const [unknown] = unknownOptionNames(options, optionNames, "present");
   if (unknown !== undefined)
     throw invalid(`unknown option ${JSON.stringify(unknown)}; the options are ${optionNames.join(", ")}`);
   const { codec, reply, result } = options;

@@ -1,11 +1,14 @@
 // Applies a topic's `result` schema to what a handler returns, and to what is stored of it.
 
-import { toFailure } from "@varve/model";
+import type { JobResult } from "@varve/api";
+import { ClusterError, toFailure } from "@varve/model";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
-import { InvalidResult, keepsResult } from "../job-records/job-values.ts";
+import { EncodedResult, keepsResult, noResult, resultOf } from "../job-records/job-values.ts";
 import { InvalidValueError, Rejection } from "./errors.ts";
+import { isTopic, type Topic } from "./topic.ts";
 import { decodeValue, encodeValue, type ValueFormat } from "./values.ts";
 
+const decoder = new TextDecoder();
 const encoder = new TextEncoder();
 
 export function hasTypedResult(format: ValueFormat | undefined, job: ConsumerRecord): format is ValueFormat {
@@ -14,26 +17,39 @@ export function hasTypedResult(format: ValueFormat | undefined, job: ConsumerRec
 
 /**
  * Never throws: the job has succeeded, and running it again would not correct its result.
- * @returns what to accept the job with. For an invalid result, a value that cannot be stored and says why.
+ * @returns what to accept the job with. For an invalid result, it holds the reason in place of the value.
  */
-export async function storableResult(format: ValueFormat, returned: unknown): Promise<unknown> {
+export async function storableResult(format: ValueFormat, returned: unknown): Promise<EncodedResult> {
   try {
     const encoded = await encodeValue(format, returned ?? null);
     if (encoded instanceof Rejection) throw new InvalidValueError(format.name, encoded, undefined, format.jobPart);
-    if (typeof encoded !== "string") return encoded;
-    return format.codec === undefined ? JSON.parse(encoded) : encoder.encode(encoded);
+    if (encoded === null) return new EncodedResult(resultOf("json", encoder.encode("null")));
+    if (typeof encoded !== "string") return new EncodedResult(resultOf("bytes", encoded));
+    return new EncodedResult(resultOf(format.codec === undefined ? "json" : "bytes", encoder.encode(encoded)));
   } catch (error) {
-    return new InvalidResult(toFailure(error).message);
+    return new EncodedResult(
+      noResult(`the handler's return value fails its result schema: ${toFailure(error).message}`),
+    );
   }
 }
 
 /**
- * @param stored bytes, or parsed JSON.
- * @throws {InvalidValueError}
+ * Decodes a job's stored result with its schema. A missing result and JSON's `null` both count as
+ * null, and never reach a codec.
+ * @param stored must not be an "error" result.
+ * @throws {InvalidValueError} if the schema or codec rejects the result.
  */
-export async function decodeStoredResult(format: ValueFormat, stored: unknown = null): Promise<unknown> {
-  const bytes = stored === null || stored instanceof Uint8Array ? stored : encoder.encode(JSON.stringify(stored));
+export async function decodeStoredResult(format: ValueFormat, stored: JobResult | undefined): Promise<unknown> {
+  const isNull = stored === undefined || (stored.format === "json" && decoder.decode(stored.bytes).trim() === "null");
+  // A codec may keep or change its input, and several callers may share one response.
+  const bytes = isNull ? null : new Uint8Array(stored.bytes);
   const decoded = await decodeValue(format, bytes);
   if (decoded instanceof Rejection) throw new InvalidValueError(format.name, decoded, undefined, format.jobPart);
   return decoded.value;
+}
+
+/** @throws {ClusterError} INVALID_CONFIG */
+export function resultFormatOf(topic: Topic): ValueFormat {
+  if (isTopic(topic) && topic.result !== undefined) return topic.result;
+  throw new ClusterError("INVALID_CONFIG", "the third argument of job is a topic(name, schema, { result: schema })");
 }

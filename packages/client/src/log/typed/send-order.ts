@@ -2,12 +2,11 @@
 // schema or codec may finish them in any order.
 
 import { ClusterError } from "@varve/model";
-import type { Clock, Timer } from "@varve/runtime";
+import { CallOrder, type Delivery } from "../../base/async/call-order.ts";
 import { andThen, type MaybePromise } from "../../base/async/maybe-promise.ts";
 import { describeValue } from "../../base/errors/describe-value.ts";
 import { producerBounds } from "../../base/options/options.ts";
 import { copyOf, type ProducerRecord } from "../../base/records/producer-record.ts";
-import { abandonable } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { InvalidValueError, Rejection } from "./errors.ts";
 import type { TypedProducerRecord } from "./inference.ts";
@@ -24,53 +23,27 @@ export interface SendLimits {
   readonly waitingSendsMax?: number | undefined;
 }
 
-export interface Delivery<Result> {
-  /** Hands encoded records to the producer. */
-  pass(name: string, records: Records): Result;
-  /** Called, in the same order, instead of `pass` for a send that fails before it. */
-  failed?(name: string, error: unknown): void;
-  readonly signal?: AbortSignal | undefined;
-}
-
-interface Turn {
-  /** Monotonic. */
-  readonly deadlineMs: number;
-  /** Ends the send once its outcome is known. */
-  finish: (() => void) | undefined;
-  readonly fail: (error: unknown) => void;
-  /** Has `finish` called. */
-  readonly start: () => void;
-  next: Turn | undefined;
-}
-
-/** The waiting sends of one topic. */
-interface Line {
-  first: Turn;
-  last: Turn;
-  timer: Timer | undefined;
-}
-
-export class SendOrder {
-  readonly #clock: Clock;
-  readonly #timeoutMs: number;
+/** A `CallOrder` that first encodes the records of typed topics, and limits how many sends wait and for how long. */
+export class SendOrder extends CallOrder {
   readonly #waitingMax: number;
-  readonly #lines = new Map<string, Line>();
-  #waiting = 0;
 
   constructor({ ports }: SendContext, { deliveryTimeoutMs, waitingSendsMax }: SendLimits = {}) {
-    this.#clock = ports.clock;
-    this.#timeoutMs = deliveryTimeoutMs ?? producerBounds.deliveryTimeoutMs.default;
+    const timeoutMs = deliveryTimeoutMs ?? producerBounds.deliveryTimeoutMs.default;
+    super({
+      clock: ports.clock,
+      timeoutMs,
+      errorFor: (name) =>
+        new ClusterError(
+          "REQUEST_TIMED_OUT",
+          `topic ${name}: the schema or codec did not finish within ${timeoutMs} ms; nothing was sent`,
+        ),
+    });
     this.#waitingMax = waitingSendsMax ?? producerBounds.waitingSendsMax.default;
-  }
-
-  /** Sends that have not been passed on yet. */
-  get waiting(): number {
-    return this.#waiting;
   }
 
   /** Whether a send may bypass this object. */
   isDirect(topic: TopicRef): topic is string {
-    return !isTopic(topic) && (this.#waiting === 0 || !this.#lines.has(topic));
+    return !isTopic(topic) && !this.hasWaiting(topic);
   }
 
   /**
@@ -82,14 +55,14 @@ export class SendOrder {
     topic: TopicRef,
     given: unknown,
     now: (name: string, records: Records) => Now,
-    later: (wait: <Result>(delivery: Delivery<Promise<Result>>) => Promise<Result>) => Later,
+    later: (wait: <Result>(delivery: Delivery<Records, Result>) => Promise<Result>) => Later,
   ): Now | Later {
     const name = topicName(topic);
     const encoded = isTopic(topic) ? encodeRecords(topic, given) : (given as Records);
-    if (!(encoded instanceof Promise) && (this.#waiting === 0 || !this.#lines.has(name))) return now(name, encoded);
-    if (this.#waiting >= Math.max(1, this.#waitingMax)) {
+    if (!(encoded instanceof Promise) && !this.hasWaiting(name)) return now(name, encoded);
+    if (this.waiting >= Math.max(1, this.#waitingMax)) {
       if (encoded instanceof Promise) encoded.catch(() => {});
-      const message = `topic ${name}: ${this.#waiting} sends are already waiting for validation; await some first`;
+      const message = `topic ${name}: ${this.waiting} sends are already waiting for validation; await some first`;
       throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", message);
     }
     // The caller may reuse its buffers.
@@ -99,11 +72,11 @@ export class SendOrder {
         : Array.isArray(encoded)
           ? encoded.map(copyOf)
           : copyOf(encoded as ProducerRecord);
-    return later((delivery) => this.#wait(name, own, delivery));
+    return later((delivery) => this.enqueue(name, own, delivery));
   }
 
   /** As `submit`, for a call that returns a promise. It never throws. */
-  send<Result>(topic: TopicRef, given: unknown, delivery: Delivery<Promise<Result>>): Promise<Result> {
+  send<Result>(topic: TopicRef, given: unknown, delivery: Delivery<Records, Result>): Promise<Result> {
     try {
       return this.submit(topic, given, delivery.pass, (wait) => wait(delivery));
     } catch (error) {
@@ -111,106 +84,6 @@ export class SendOrder {
       return Promise.reject(error);
     }
   }
-
-  /** Resolves when the sends that are waiting now have been passed on or have failed. */
-  async passed(signal?: AbortSignal): Promise<void> {
-    const markers = [...this.#lines.keys()].map((name) => this.#wait(name, [], { pass: async () => {} }));
-    await abandonable(Promise.all(markers), signal);
-  }
-
-  /** Fails the waiting sends. */
-  abandon(error: unknown): void {
-    for (const line of this.#lines.values()) {
-      for (let turn: Turn | undefined = line.first; turn !== undefined; turn = turn.next) turn.fail(error);
-      advance(line);
-    }
-  }
-
-  #wait<Result>(name: string, encoded: MaybePromise<Records>, delivery: Delivery<Promise<Result>>): Promise<Result> {
-    const { signal } = delivery;
-    const sent = new Promise<Result>((resolve, reject) => {
-      const fail = (error: unknown) => {
-        delivery.failed?.(name, error);
-        reject(error);
-      };
-      const pass = (records: Records) => () => {
-        try {
-          signal?.throwIfAborted();
-          resolve(delivery.pass(name, records));
-        } catch (error) {
-          fail(error);
-        }
-      };
-      const started = Promise.withResolvers<void>();
-      const turn: Turn = {
-        deadlineMs: this.#clock.monotonicMs() + this.#timeoutMs,
-        finish: encoded instanceof Promise ? undefined : pass(encoded),
-        fail: (error) => {
-          turn.finish = () => fail(error);
-        },
-        start: started.resolve,
-        next: undefined,
-      };
-      const line = this.#enqueue(name, turn);
-      // A continuation, so that the send runs in its caller's async context, and so joins the right trace.
-      void started.promise.then(() => {
-        this.#dequeue(name, line);
-        turn.finish!();
-      });
-      if (!(encoded instanceof Promise)) return;
-      const settle = (finish: () => void) => {
-        if (turn.finish !== undefined) return;
-        turn.finish = finish;
-        advance(line);
-      };
-      abandonable(encoded, signal).then(
-        (records) => settle(pass(records)),
-        (error: unknown) => settle(() => fail(error)),
-      );
-    });
-    return abandonable(sent, signal);
-  }
-
-  #enqueue(name: string, turn: Turn): Line {
-    this.#waiting += 1;
-    const known = this.#lines.get(name);
-    if (known !== undefined) {
-      known.last.next = turn;
-      known.last = turn;
-      return known;
-    }
-    const line: Line = { first: turn, last: turn, timer: undefined };
-    this.#lines.set(name, line);
-    this.#watch(name, line);
-    return line;
-  }
-
-  #dequeue(name: string, line: Line): void {
-    const { next } = line.first;
-    this.#waiting -= 1;
-    if (next === undefined) {
-      this.#lines.delete(name);
-      line.timer?.cancel();
-    } else {
-      line.first = next;
-      advance(line);
-    }
-  }
-
-  /** One timer per line suffices, since only its first send can hold it up. */
-  #watch(name: string, line: Line): void {
-    const { first } = line;
-    line.timer = this.#clock.setTimer(Math.max(0, first.deadlineMs - this.#clock.monotonicMs()), () => {
-      const message = `topic ${name}: the schema or codec did not finish within ${this.#timeoutMs} ms; nothing was sent`;
-      if (line.first === first) first.fail(new ClusterError("REQUEST_TIMED_OUT", message));
-      advance(line);
-      this.#watch(name, line);
-    });
-  }
-}
-
-function advance({ first }: Line): void {
-  if (first.finish !== undefined) first.start();
 }
 
 /** @throws {InvalidValueError} for the first invalid record. */

@@ -11,7 +11,7 @@ import { mayRetry } from "../tasks/processor.ts";
 import { type Aggregate, Folder, type WindowAggregate } from "./folder.ts";
 import {
   checkDuration,
-  checkNames,
+  checkStateOptions,
   type EventTimeOptions,
   eventTimeNames,
   eventTimeOf,
@@ -145,7 +145,7 @@ function windowing(
   }
   const eventTime = eventTimeOf(host, options, !folder.emitsUpdates);
   const isSession = typeof window === "object" && window !== null && "gapMs" in window;
-  checkNames(isSession ? "a session window" : "window", window, isSession ? ["gapMs"] : ["sizeMs", "advanceMs"]);
+  checkStateOptions(isSession ? "a session window" : "window", window, isSession ? ["gapMs"] : ["sizeMs", "advanceMs"]);
   if (isSession) {
     const gapMs = checkDuration("window.gapMs", window.gapMs, 1);
     if (typeof merge !== "function") throw invalidConfig("sessions need a function such as merge: (a, b) => a + b");

@@ -14,7 +14,7 @@ import { dueOf, type Entry, jsonOf, never } from "../stores/entry.ts";
 import type { EventTimeSettings, OperatorHost } from "../tasks/operator.ts";
 import { formatVersions, type PartitionState, type Result } from "../tasks/partition-state.ts";
 import { deleteMembers } from "./collections.ts";
-import { checkDuration, checkNames, durationsOf, type StoreOptions } from "./options.ts";
+import { checkDuration, checkStateOptions, durationsOf, type StoreOptions } from "./options.ts";
 import { type CallTime, type PipelineState, StateView, type ViewSettings } from "./state-view.ts";
 import { StateFormat } from "./value-format.ts";
 
@@ -68,7 +68,7 @@ const optionNames = ["schema", "ttlMs", "directory", "expireBy", "graceMs", "idl
 export function keyedState<Value = unknown>(
   options: KeyedStateOptions<Value> = {},
 ): StateDefinition<PipelineState<Value>> {
-  checkNames("keyedState", options, optionNames);
+  checkStateOptions("keyedState", options, optionNames);
   const { ttlMs, directory } = options;
   if (ttlMs !== undefined) checkDuration("ttlMs", ttlMs, 1);
   const hasTimers = options.onTimer !== undefined || options.onExpire !== undefined;

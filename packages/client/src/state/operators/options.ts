@@ -2,6 +2,7 @@
 
 import { describeValue } from "../../base/errors/describe-value.ts";
 import { checkBooleans, invalidConfig } from "../../base/errors/state-errors.ts";
+import { unknownOptionNames } from "../../base/options/option-names.ts";
 import { type BoundsTable, withDefaults } from "../../base/options/options.ts";
 import type { Varve } from "../../facade/varve.ts";
 import { type Pipeline, pipelineOptionNames } from "../../log/transaction/options.ts";
@@ -102,11 +103,11 @@ export function checkDuration(name: string, value: unknown, min: number, max: nu
 }
 
 /** @throws {ClusterError} INVALID_CONFIG unless `options` is an object with only these names. */
-export function checkNames(call: string, options: unknown, names: readonly string[]): void {
+export function checkStateOptions(call: string, options: unknown, names: readonly string[]): void {
   if (typeof options !== "object" || options === null)
     throw invalidConfig(`${call} takes an object of options, not ${describeValue(options)}`);
-  const unknown = Object.entries(options).find(([name, value]) => value !== undefined && !names.includes(name));
-  if (unknown !== undefined) throw invalidConfig(`${call} has no option ${JSON.stringify(unknown[0])}`);
+  const [unknown] = unknownOptionNames(options, names);
+  if (unknown !== undefined) throw invalidConfig(`${call} has no option ${JSON.stringify(unknown)}`);
 }
 
 const inputNames = ["groupBy", "time", "repartition", "checkKeys"];
@@ -130,7 +131,7 @@ export function startOperator(
 ): WindowedPipeline {
   if (typeof varve?.pipeline !== "function")
     throw invalidConfig(`${call} takes the client first, as in ${call}(varve, options, handler)`);
-  checkNames(call, options, [...pipelineNames, "directory", ...ownNames]);
+  checkStateOptions(call, options, [...pipelineNames, "directory", ...ownNames]);
   let lateRecords = 0;
   const onLate = (count: number) => {
     lateRecords += count;

@@ -7,7 +7,7 @@ import type { OperatorHost } from "../tasks/operator.ts";
 import { checkKey } from "../tasks/origin.ts";
 import type { PartitionState } from "../tasks/partition-state.ts";
 import { Collection, type StateList, type StateMap, type StateSet } from "./collections.ts";
-import { checkDuration, checkNames } from "./options.ts";
+import { checkDuration, checkStateOptions } from "./options.ts";
 import type { StateFormat } from "./value-format.ts";
 
 /** The state of the record's partition. Changes commit with the transaction, and a failed attempt leaves none. */
@@ -75,7 +75,7 @@ export class StateView<Value> implements PipelineState<Value> {
 
   set(key: string, value: Value, options?: { readonly ttlMs?: number | undefined }): void {
     const state = this.#stateFor(key);
-    if (options !== undefined) checkNames("state.set", options, ["ttlMs"]);
+    if (options !== undefined) checkStateOptions("state.set", options, ["ttlMs"]);
     const ttlMs = options?.ttlMs === undefined ? this.#settings.ttlMs : checkDuration("ttlMs", options.ttlMs, 1);
     state.put(`k${key}`, entryOf(this.#settings.format.encode(value), this.#dueAfter(ttlMs)));
   }
@@ -86,7 +86,7 @@ export class StateView<Value> implements PipelineState<Value> {
   }
 
   async keys(options: { readonly prefix?: string | undefined } = {}): Promise<string[]> {
-    checkNames("state.keys", options, ["prefix"]);
+    checkStateOptions("state.keys", options, ["prefix"]);
     const { prefix = "" } = options;
     const state = this.#stateFor(prefix);
     const ids = [await state.keys(`k${prefix}`), await state.keys(`c${prefix}`)].flat();

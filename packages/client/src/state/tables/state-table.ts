@@ -15,7 +15,7 @@ import { hasCode } from "../../log/transaction/errors.ts";
 import { schemaProblem } from "../../log/typed/define-topic.ts";
 import { describeRejection, Rejection } from "../../log/typed/errors.ts";
 import type { StandardSchema } from "../../log/typed/standard-schema.ts";
-import { checkNames } from "../operators/options.ts";
+import { checkStateOptions } from "../operators/options.ts";
 import { jsonOf, never } from "../stores/entry.ts";
 import { changelogOf } from "../tasks/topics.ts";
 import { ChangelogPartition, type TableHeader } from "./changelog-partition.ts";
@@ -42,7 +42,7 @@ export async function stateTable<Value = unknown>(
   id: string,
   options: StateTableOptions<Value> = {},
 ): Promise<Table<Value>> {
-  checkNames("stateTable", options, ["schema", "partition", "signal"]);
+  checkStateOptions("stateTable", options, ["schema", "partition", "signal"]);
   if (typeof varve?.table !== "function" || typeof id !== "string")
     throw invalidConfig('stateTable takes the client and the id of a pipeline, as in stateTable(varve, "visits")');
   const problem = options.schema === undefined ? undefined : schemaProblem(options.schema);

@@ -1,0 +1,114 @@
+// Creates what a client owns, and closes it in a safe order.
+
+import type { Receipt } from "../base/records/receipt.ts";
+import { abandonable } from "../base/retries/deadline.ts";
+import { closedError } from "../connection/brokers/brokers.ts";
+import type { ClientContext } from "../connection/client-context.ts";
+import { Queues } from "../jobs/client-calls/queues.ts";
+import { JobLookups } from "../jobs/handles/job-lookups.ts";
+import { QueueDefinition } from "../jobs/queue-object/define-queue.ts";
+import { PendingAdds } from "../jobs/queue-object/pending-adds.ts";
+import { Queue } from "../jobs/queue-object/queue.ts";
+import type { QueueHost } from "../jobs/queue-object/queue-host.ts";
+import type { QueueOptions } from "../jobs/queue-object/queue-options.ts";
+import type { Send } from "../jobs/request-reply/request-protocol.ts";
+import type { Consumer } from "../log/consumer/consumer.ts";
+import type { Member } from "../log/group/member.ts";
+import type { WaitOptions } from "../log/producer/producer-options.ts";
+import { Transactions } from "../log/transaction/transactions.ts";
+import { ClientProducers } from "../log/typed/client-producers.ts";
+import { SendOrder } from "../log/typed/send-order.ts";
+import { Admin } from "./admin.ts";
+import { RawClient } from "./raw-client.ts";
+
+/**
+ * The producers, consumers, workers and queue objects of one `Varve`. The client is open until the
+ * first `close`. A finishing handler may still send, so readers close first, then producers, and
+ * the connections last.
+ */
+export class ClientResources {
+  readonly admin: Admin;
+  readonly raw: RawClient;
+  readonly producers: ClientProducers;
+  readonly consumers: Set<Consumer> = new Set();
+  readonly members: Set<Member> = new Set();
+  readonly transactions: Transactions;
+  readonly queues: Queues;
+  readonly order: SendOrder;
+  #jobs: JobLookups | undefined;
+  #queueHost: QueueHost | undefined;
+  readonly #definedQueues = new WeakMap<QueueDefinition, Queue>();
+  readonly #context: ClientContext;
+  #closing: Promise<void> | undefined;
+
+  constructor(context: ClientContext, send: Send) {
+    this.#context = context;
+    this.admin = new Admin(context);
+    this.producers = new ClientProducers(context);
+    this.order = new SendOrder(context);
+    this.raw = new RawClient(context);
+    this.transactions = new Transactions(context, this.members);
+    this.queues = new Queues(context, send);
+  }
+
+  /** The job lookups that all of this client's job handles share. */
+  get lookups(): JobLookups {
+    this.#jobs ??= new JobLookups(this.#context);
+    return this.#jobs;
+  }
+
+  /** @throws {ClusterError} once the client has started to close. */
+  assertOpen(): void {
+    if (this.#closing !== undefined) throw closedError();
+  }
+
+  /** Returns a new queue object for a name, or this client's one object for a definition. */
+  queue(name: string | QueueDefinition, options: QueueOptions | undefined): Queue {
+    this.#queueHost ??= {
+      context: this.#context,
+      admin: this.admin,
+      raw: this.raw,
+      lookups: this.lookups,
+      queues: this.queues,
+      adds: new PendingAdds(),
+      isClosing: () => this.#closing !== undefined,
+      send: (topic, records, signal, sends) =>
+        this.producers.send(topic, records, { signal }, sends) as Promise<readonly Receipt[]>,
+    };
+    if (!(name instanceof QueueDefinition))
+      return new Queue(this.#queueHost, new QueueDefinition(name, options === undefined ? {} : options));
+    if (options !== undefined) throw name.kinds.invalid("pass its options to defineQueue");
+    if (!this.#definedQueues.has(name)) this.#definedQueues.set(name, new Queue(this.#queueHost, name));
+    return this.#definedQueues.get(name)!;
+  }
+
+  /** Closes everything that the client owns. Later calls return the first call's promise. */
+  close(options: WaitOptions): Promise<void> {
+    this.#closing ??= this.#close(options);
+    return this.#closing;
+  }
+
+  async #close(options: WaitOptions): Promise<void> {
+    for (const consumer of [...this.consumers]) consumer.close();
+    // Handlers that are finishing may still send.
+    if (this.members.size + this.queues.workers.size > 0) await this.#closeMembers(options.signal);
+    if (this.#queueHost !== undefined) await abandonable(this.#queueHost.adds.drain(), options.signal).catch(() => {});
+    if (this.order.waiting > 0) await this.order.passed(options.signal).catch(() => this.order.abandon(closedError()));
+    this.queues.requester.close();
+    await this.transactions.close(options);
+    const ended = await this.producers.close(options);
+    await this.#context.brokers.close();
+    for (const outcome of ended) if (outcome.status === "rejected") throw outcome.reason;
+  }
+
+  /** A member reports its own failure, through its loop or its run. */
+  async #closeMembers(signal: AbortSignal | undefined): Promise<void> {
+    const members = [...this.members, ...this.queues.workers];
+    for (const member of members) member.close();
+    try {
+      await abandonable(Promise.allSettled(members.map(({ closed }) => closed)), signal);
+    } catch (reason) {
+      for (const member of members) member.abandon(reason);
+    }
+  }
+}

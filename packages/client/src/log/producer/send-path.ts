@@ -1,0 +1,111 @@
+// Builds a producer's accumulator and sender, and connects them to each other.
+
+import type { Failure } from "@varve/model";
+import { Backoff } from "@varve/runtime";
+import type { DeliveryError } from "../../base/errors/errors.ts";
+import type { ClientContext } from "../../connection/client-context.ts";
+import { Accumulator } from "./accumulator.ts";
+import type { BatchQueue } from "./batch-queue.ts";
+import { BuilderPool } from "./builder-pool.ts";
+import { ProducerId } from "./producer-id.ts";
+import type { ProducerSettings } from "./producer-settings.ts";
+import { Sender } from "./sender.ts";
+import type { TransactionLink } from "./transaction-link.ts";
+
+/** What the accumulator and the sender need from their producer, besides its settings. */
+export interface SendPathOptions {
+  readonly reportLoss: boolean | undefined;
+  readonly transaction: TransactionLink | undefined;
+  /** A size limit that replaces the `batchBytesMax` setting. */
+  readonly recordBytesMax: number | undefined;
+  /** Aborts when the producer has closed or failed. */
+  readonly ending: AbortSignal;
+  /** The monotonic time of the last progress that extends delivery timeouts. */
+  readonly progressMs: () => number;
+  /** Called when a batch is stored or an upload advances. */
+  readonly progressed: () => void;
+  /** Called when buffer space becomes free. */
+  readonly released: () => void;
+  /** Gets the failure of a record that was posted without a callback. */
+  readonly unreported: (error: DeliveryError) => void;
+  /** Gets a failure that ends the whole producer. */
+  readonly failed: (failure: Failure) => void;
+  /** Expires records that are in no batch yet, and returns the monotonic time at which the next expires. */
+  readonly onTimer: (nowMs: number) => number | undefined;
+}
+
+/** Creates the accumulator, which batches a producer's records, and the sender, which delivers the batches. */
+export function createSendPath(
+  context: ClientContext,
+  settings: ProducerSettings,
+  options: SendPathOptions,
+): { readonly accumulator: Accumulator; readonly sender: Sender } {
+  const { transaction, recordBytesMax, progressMs, progressed, onTimer } = options;
+  const { acks, codec, idempotent, stopOnError } = settings;
+  const { brokers, metadata, retryBackoffMs, retryBackoffMsMax, unknownTopicMs } = context;
+  const { clock, compression, entropy } = context.ports;
+  // A codec that cannot be loaded throws here, rather than later in a timer.
+  if (codec !== "none") compression.compress(codec, new Uint8Array(1));
+  const backoff = new Backoff(entropy, retryBackoffMs, retryBackoffMsMax);
+  const builders = new BuilderPool(
+    { bytesTarget: settings.batchBytes, bytesMax: recordBytesMax ?? settings.batchBytesMax },
+    compression,
+  );
+  const { lingerMs, deliveryTimeoutMs, inFlightMax, bufferBytes, batchBytes, requestTimeoutMs, requestBytes } =
+    settings;
+  const now = () => clock.monotonicMs();
+  const generation = () => accumulator.flushes.generation;
+  const queue = {
+    now,
+    progressMs,
+    stopOnError,
+    reportLoss: options.reportLoss ?? acks === "all",
+    isTransactional: transaction !== undefined,
+    generation,
+    acks,
+    codec,
+    lingerMs,
+    deliveryTimeoutMs,
+    fullDiskTimeoutMs: settings.fullDiskTimeoutMs,
+    inFlightMax,
+    compression,
+    backoff,
+    builders,
+    waits: context.waits,
+  };
+  const accumulator: Accumulator = new Accumulator(
+    { clock, entropy, brokers, metadata, bufferBytes, batchBytes, deliveryTimeoutMs, unknownTopicMs, queue },
+    {
+      ready: (ready: BatchQueue) => sender.wake(ready),
+      leaderChanged: (moved: BatchQueue) => sender.leaderChanged(moved),
+      isDisconnected: (address) => sender.isDisconnected(address),
+      stored: progressed,
+      released: options.released,
+      unreported: options.unreported,
+      failed: options.failed,
+    },
+  );
+  const producerId =
+    acks === "none" || idempotent === false || transaction !== undefined
+      ? undefined
+      : new ProducerId(clock, brokers, backoff, options.ending, {
+          known: () => sender.wakeAll(),
+          denied: (failure) => sender.denyAll(failure),
+          rejected: options.failed,
+        });
+  const sender: Sender = new Sender({
+    clock,
+    backoff,
+    brokers,
+    metadata,
+    accumulator,
+    acks,
+    requestTimeoutMs,
+    requestBytes,
+    producerId,
+    transaction,
+    onTimer,
+    onUploading: progressed,
+  });
+  return { accumulator, sender };
+}
