@@ -8,26 +8,40 @@ const path = process.env.BENCH_COUNTS_FILE!;
 let promises = 0;
 let timers = 0;
 
-promiseHooks.onInit(() => {
-  promises += 1;
-});
 const timerHook = {
   init(_: number, type: string): void {
     if (type === "Timeout") timers += 1;
   },
   trackPromises: false,
 };
-createHook(timerHook).enable();
+// The hooks cost CPU time, which would lower the collector's share.
+if (process.env.BENCH_COUNTS_CALLBACKS === "true") {
+  promiseHooks.onInit(() => {
+    promises += 1;
+  });
+  createHook(timerHook).enable();
+}
 
 let bytes = 0;
 let usedBytes = 0;
+let freedBufferBytes = 0;
+let collectorMicros = 0;
 let collections = new GCProfiler();
 collections.start();
+
+// The broker also frees buffers without a collection, by detaching them.
+const { transfer } = ArrayBuffer.prototype;
+ArrayBuffer.prototype.transfer = function (this: ArrayBuffer, length?: number): ArrayBuffer {
+  if (length === 0) freedBufferBytes += this.byteLength;
+  return transfer.call(this, length);
+};
 
 /** Adds the growth of the heap between its collections. That agrees with V8's sampling profiler. */
 function countAllocations(): void {
   const endBytes = getHeapStatistics().used_heap_size;
-  for (const { beforeGC, afterGC } of collections.stop().statistics) {
+  for (const { beforeGC, afterGC, cost } of collections.stop().statistics) {
+    collectorMicros += cost;
+    freedBufferBytes += beforeGC.heapStatistics.externalMemory - afterGC.heapStatistics.externalMemory;
     bytes += beforeGC.heapStatistics.usedHeapSize - usedBytes;
     usedBytes = afterGC.heapStatistics.usedHeapSize;
   }
@@ -43,6 +57,8 @@ process.on("SIGUSR2", () => {
   globalThis.gc?.();
   countAllocations();
   const { heapUsed, external } = process.memoryUsage();
-  writeFileSync(`${path}.new`, JSON.stringify({ promises, timers, bytes, liveBytes: heapUsed + external }));
+  const { user, system } = process.cpuUsage();
+  const costs = { bufferBytes: freedBufferBytes + external, collectorMicros, cpuMicros: user + system };
+  writeFileSync(`${path}.new`, JSON.stringify({ promises, timers, bytes, ...costs, liveBytes: heapUsed + external }));
   renameSync(`${path}.new`, path);
 });

@@ -1,13 +1,20 @@
-// A broker that counts its fsyncs, promises, timers and allocations.
+// A broker that counts its fsyncs, promises, timers, allocations and garbage collection.
 
 import { readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { retry, spawnBroker } from "../broker-process.ts";
 
-export type Counts = Readonly<Record<"fsyncs" | "promises" | "timers" | "bytes", number>>;
+const countNames = ["fsyncs", "promises", "timers", "bytes", "bufferBytes", "collectorMicros", "cpuMicros"] as const;
+
+/**
+ * `bytes` are allocated on the heap, and `bufferBytes` outside it. `bufferBytes` and `collectorMicros` are complete only
+ * with Node's `--single-threaded-gc`.
+ */
+export type Counts = Readonly<Record<(typeof countNames)[number], number>>;
 
 export interface CountedBroker extends AsyncDisposable {
+  readonly pid: number;
   readonly address: string;
   /** What the broker counts while `work` runs, divided by `units`. */
   count(units: number, work: () => Promise<unknown>): Promise<Counts>;
@@ -19,10 +26,12 @@ export async function startCountedBroker(
   directory: string,
   flags: readonly string[] = [],
   extraNodeFlags: readonly string[] = [],
+  { countsCallbacks = true }: { readonly countsCallbacks?: boolean } = {},
 ): Promise<CountedBroker> {
   const file = join(directory || tmpdir(), `varve-counts-${process.pid}.json`);
   const nodeFlags = [...extraNodeFlags, "--import", new URL("count-probe.ts", import.meta.url).href];
-  const broker = await spawnBroker({ directory, flags, nodeFlags, environment: { BENCH_COUNTS_FILE: file } });
+  const environment = { BENCH_COUNTS_FILE: file, BENCH_COUNTS_CALLBACKS: String(countsCallbacks) };
+  const broker = await spawnBroker({ directory, flags, nodeFlags, environment });
   const fsyncs = async () => {
     const metrics = await (await fetch(`http://${broker.httpAddress}/metrics`)).text();
     return Number(/^varve_journal_syncs_total\S* (\d+)/m.exec(metrics)![1]);
@@ -34,14 +43,14 @@ export async function startCountedBroker(
     return JSON.parse(text);
   };
   return {
+    pid: broker.pid,
     address: broker.address,
     async count(units, work) {
       // The metrics are read outside the probes, which would count that request too.
       const before = { fsyncs: await fsyncs(), ...(await probe()) };
       await work();
       const after = { ...(await probe()), fsyncs: await fsyncs() };
-      const each = (name: keyof Counts) => (after[name] - before[name]) / units;
-      return { fsyncs: each("fsyncs"), promises: each("promises"), timers: each("timers"), bytes: each("bytes") };
+      return Object.fromEntries(countNames.map((name) => [name, (after[name] - before[name]) / units])) as Counts;
     },
     liveBytes: async () => (await probe()).liveBytes,
     [Symbol.asyncDispose]: () => broker.remove(),

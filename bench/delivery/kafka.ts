@@ -1,4 +1,4 @@
-// Starts Apache Kafka with an fsync for every write, and runs Delivery.java against it.
+// Starts Apache Kafka with an fsync for every write, and runs Delivery.java against it or against Varve.
 
 import { once } from "node:events";
 import { join } from "node:path";
@@ -23,10 +23,13 @@ export async function startKafka(directory: string, resources: AsyncDisposableSt
   const whyNot = whyNoKafka();
   if (whyNot !== undefined) throw new Error(whyNot);
   const cluster = resources.use(await Cluster.start("Kafka", 1, directory, { properties }));
+  return startJavaLoad(cluster.bootstrap("kafka"), resources);
+}
+
+/** Starts Delivery.java as a client of any broker that speaks Kafka's protocol. */
+export async function startJavaLoad(bootstrap: readonly string[], resources: AsyncDisposableStack): Promise<JavaLoad> {
   const source = join(import.meta.dirname, "Delivery.java");
-  const client = resources.use(
-    await startJava(source, cluster.bootstrap("kafka"), ["-Xms512m", "-Xmx512m", "-XX:+UseParallelGC"]),
-  );
+  const client = resources.use(await startJava(source, bootstrap, ["-Xms512m", "-Xmx512m", "-XX:+UseParallelGC"]));
   const lines = createInterface({ input: client.child.stdout });
   return async (...command) => {
     client.child.stdin.write(`${command.join(" ")}\n`);

@@ -2,7 +2,7 @@
 
 import { tmpdir } from "node:os";
 import { connect, type Varve } from "@varve/client";
-import { spawnBroker } from "../broker-process.ts";
+import { freePort, spawnBroker } from "../broker-process.ts";
 import type { Measure } from "../figures.ts";
 import { interleaved, type Row } from "../row.ts";
 
@@ -10,6 +10,8 @@ export interface Stage {
   /** A client of one Varve broker. */
   readonly varve: Varve;
   readonly bootstrap: readonly string[];
+  /** The Kafka listener of that broker. */
+  readonly kafkaAddress: string;
   readonly directory: string;
   readonly resources: AsyncDisposableStack;
   readonly isQuick: boolean;
@@ -35,8 +37,9 @@ export function pairedRow(
     measures: { [name]: measure },
     async open({ directory, isQuick }) {
       await using resources = new AsyncDisposableStack();
+      const kafkaAddress = `127.0.0.1:${await freePort()}`;
       const broker = resources.adopt(
-        await spawnBroker({ directory }),
+        await spawnBroker({ directory, flags: ["--kafka-listener", kafkaAddress] }),
         async (started) => void (await started.end("SIGTERM")),
       );
       const bootstrap = [broker.address];
@@ -45,6 +48,7 @@ export function pairedRow(
       const [ours, baseline] = await cells({
         varve,
         bootstrap,
+        kafkaAddress,
         directory: directory || tmpdir(),
         resources: kept,
         isQuick,

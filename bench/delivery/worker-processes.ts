@@ -25,8 +25,16 @@ export class WorkerProcesses implements Disposable {
     this.#exited.catch(() => {});
   }
 
-  /** Fills a new topic first. @returns jobs per second, from the first delivery to the last confirmed accept. */
-  async drain(topic: string, count: number): Promise<number> {
+  /**
+   * Fills a new topic, and drains it.
+   * @param around runs the drain itself, and may measure it.
+   * @returns jobs per second, from the first delivery to the last confirmed accept.
+   */
+  async drain(
+    topic: string,
+    count: number,
+    around = (work: () => Promise<void>): Promise<unknown> => work(),
+  ): Promise<number> {
     await fill(this.#varve, topic, count);
     await this.#call({ kind: "connect", bootstrap: this.#bootstrap, workers: workerCount / this.children.length });
     const drained = Promise.withResolvers<void>();
@@ -37,8 +45,10 @@ export class WorkerProcesses implements Disposable {
       left -= accepted;
       if (left <= 0) drained.resolve();
     };
-    for (const child of this.children) child.on("message", follow).send({ kind: "work", topic });
-    await Promise.race([drained.promise, this.#exited]);
+    await around(() => {
+      for (const child of this.children) child.on("message", follow).send({ kind: "work", topic });
+      return Promise.race([drained.promise, this.#exited]);
+    });
     for (const child of this.children) child.off("message", follow);
     await this.#call({ kind: "close" });
     await this.#varve.admin.deleteTopic(topic);

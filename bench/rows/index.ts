@@ -24,7 +24,8 @@ import { pubsubPull } from "./pubsub.ts";
 import { versusPulsar } from "./pulsar.ts";
 import { queueBacklog } from "./queue-backlog.ts";
 import { queueCounts } from "./queue-counts.ts";
-import { queueDelayed, queueVersusKafka, queueVersusRabbitMq } from "./queues.ts";
+import { queueDrainCounts } from "./queue-drain-counts.ts";
+import { queueDelayed, queueJavaVersusKafka, queueVersusKafka, queueVersusRabbitMq } from "./queues.ts";
 import { replay } from "./replay.ts";
 import { replicated, replicatedLatency } from "./replicated.ts";
 import { chartRestart } from "./rolling-update.ts";
@@ -82,8 +83,10 @@ export const rows: readonly Row[] = [
   ...stateRows,
   queueVersusRabbitMq,
   queueVersusKafka,
+  queueJavaVersusKafka,
   ...jobRows,
   queueCounts,
+  queueDrainCounts,
   queueBacklog,
   limitedKeys,
   manyQueues,

@@ -6,7 +6,7 @@ import { queueHeaders } from "@varve/model";
 import { startRabbitMq } from "../../test/peers/rabbitmq-server.ts";
 import { spawnBroker } from "../broker-process.ts";
 import { drainVarve, fill, jobValue, partitionCount, workerCount } from "../delivery/jobs.ts";
-import { startKafka } from "../delivery/kafka.ts";
+import { startJavaLoad, startKafka } from "../delivery/kafka.ts";
 import { pairedRow } from "../delivery/paired-row.ts";
 import { drainRabbitMq } from "../delivery/rabbitmq.ts";
 import { WorkerProcesses } from "../delivery/worker-processes.ts";
@@ -34,6 +34,18 @@ export const queueVersusKafka: Row = pairedRow(
     const java = await startKafka(directory, resources);
     const count = isQuick ? 2_000 : 200_000;
     return [(topic) => workers.drain(topic, count), (topic) => java("drain", topic, count)];
+  },
+);
+
+export const queueJavaVersusKafka: Row = pairedRow(
+  "queue-kafka-java",
+  `${workload}: Java's share consumer on Varve against the same on Kafka`,
+  { unit: "jobs/s", goal: { kind: "ratio at least", ratio: 1.2 } },
+  async ({ kafkaAddress, directory, resources, isQuick }) => {
+    const onKafka = await startKafka(directory, resources);
+    const onVarve = await startJavaLoad([kafkaAddress], resources);
+    const count = isQuick ? 2_000 : 200_000;
+    return [(topic) => onVarve("drain", topic, count), (topic) => onKafka("drain", topic, count)];
   },
 );
 
