@@ -420,6 +420,9 @@ importers:
       '@platformatic/kafka':
         specifier: 'catalog:'
         version: 2.12.1(supports-color@7.2.0)
+      '@varve/api':
+        specifier: workspace:*
+        version: link:../packages/base/api
       '@varve/cli':
         specifier: workspace:*
         version: link:../packages/cli

@@ -7,12 +7,12 @@ import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { cpuSeconds, ticksPerSecond } from "@varve/cli/load";
 import type { PartitionId } from "@varve/model";
 import type { MessageNetwork } from "@varve/runtime";
 import { nodeClock, nodeEntropy, nodeHashing } from "@varve/runtime/node";
 import { type GrpcCaller, grpcCaller, loadGrpcNetwork, secureNetwork } from "@varve/transport-grpc";
 import { freshProgramOf, type Program } from "../scripts/program.mjs";
+import { cpuSeconds, ticksPerSecond } from "./load/proc.ts";
 import type { LoadLogin } from "./load/protocol.ts";
 
 export interface BrokerOptions {

@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { availableParallelism, cpus, release, totalmem } from "node:os";
-import { kernelCpuSeconds, machineTicks, ownCpuSeconds, ticksPerSecond } from "@varve/cli/load";
+import { kernelCpuSeconds, machineTicks, ownCpuSeconds, ticksPerSecond } from "./load/proc.ts";
 
 export interface Machine {
   readonly processor: string;

@@ -3,8 +3,8 @@
 import { once } from "node:events";
 import { Agent, get, request } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
-import { cpuSeconds } from "@varve/cli/load";
 import type { RunContext } from "../row.ts";
+import { cpuSeconds } from "./proc.ts";
 
 /** Resolves after the whole response. @throws unless the status is 2xx. */
 export function post(url: string, body: string | Uint8Array, agent?: Agent): Promise<void> {

@@ -2,22 +2,16 @@
 // separate process so that its CPU time can be measured.
 // Usage: node bench/load/load-process.ts JOB_JSON
 
-import {
-  batchOfSize,
-  FetchLoad,
-  LoadCounts,
-  type LoadFigures,
-  type MeasureOptions,
-  measureLoad,
-  ProduceLoad,
-  SendLoad,
-} from "@varve/cli/load";
 import { connect } from "@varve/client";
 import { type PartitionId, toOffset } from "@varve/model";
 import { recordCountOf } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import type { GrpcCaller } from "@varve/transport-grpc";
 import { callerWhenListening, createTopic, settled } from "../broker-process.ts";
+import { batchOfSize } from "./batches.ts";
+import { FetchLoad } from "./fetch-load.ts";
+import { LoadCounts, type LoadFigures, type MeasureOptions, measureLoad } from "./measure-load.ts";
+import { ProduceLoad } from "./produce-load.ts";
 import {
   type FetchJob,
   type LoadJob,
@@ -27,6 +21,7 @@ import {
   type ProduceJob,
   type SendJob,
 } from "./protocol.ts";
+import { SendLoad } from "./send-load.ts";
 
 const timeoutMs = 30_000;
 const valueBytes = 1_000;

@@ -1,6 +1,6 @@
 // The jobs that run-load.ts passes to load-process.ts, and their results.
 
-import type { LoadFigures } from "@varve/cli/load";
+import type { LoadFigures } from "./measure-load.ts";
 
 /** One of the servers under load. */
 export interface ServerEndpoint {

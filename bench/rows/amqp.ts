@@ -1,10 +1,10 @@
 // The AMQP gateway against RabbitMQ and Artemis, and its memory for many queues and for a long one.
 
-import { residentBytes } from "@varve/cli/load";
 import { type ChannelModel, connect } from "amqplib";
 import { startArtemis } from "../../test/peers/artemis.ts";
 import { startRabbitMq } from "../../test/peers/rabbitmq-server.ts";
 import { settled } from "../broker-process.ts";
+import { residentBytes } from "../load/proc.ts";
 import { startGateway, thenSettled } from "../protocols/gateway-process.ts";
 import { artemisPerf, perfTest } from "../protocols/java-loads.ts";
 import { interleaved, type Row, rowOfPairs, shown } from "../row.ts";

@@ -3,10 +3,10 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { cpuSeconds } from "@varve/cli/load";
 import { connect } from "@varve/client";
 import { callerWhenListening, createTopic } from "../broker-process.ts";
 import { startProcesses } from "../cluster-processes.ts";
+import { cpuSeconds } from "../load/proc.ts";
 import { type Row, rowOfPairs, shown } from "../row.ts";
 
 const topic = "bench";

@@ -1,9 +1,9 @@
 // The log cleaner on one large partition: the broker's extra memory, speed and event loop delay.
 
 import { setTimeout as delay } from "node:timers/promises";
-import { residentBytes } from "@varve/cli/load";
 import { connect } from "@varve/client";
 import { type BrokerProcess, retry, settled, spawnBroker } from "../broker-process.ts";
+import { residentBytes } from "../load/proc.ts";
 import { type Row, rowOfPairs, type Samples, shown } from "../row.ts";
 
 const topic = "bench";

@@ -4,10 +4,10 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { cpuSeconds, residentBytes } from "@varve/cli/load";
 import { type ConsumedBatch, type ConsumerRecord, connect, type Varve } from "@varve/client";
 import { type BrokerProcess, spawnBroker } from "../broker-process.ts";
 import { startCluster } from "../cluster-processes.ts";
+import { cpuSeconds, residentBytes } from "../load/proc.ts";
 import { interleaved, type OpenRow, type Row, type RunContext, shown } from "../row.ts";
 
 /** Opens a row whose pairs share one broker and one client. */

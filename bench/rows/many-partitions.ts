@@ -4,10 +4,10 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { cpuSeconds, residentBytes } from "@varve/cli/load";
 import { connect, type Varve } from "@varve/client";
 import { settled } from "../broker-process.ts";
 import { type ClusterProcesses, startCluster, whenInSync } from "../cluster-processes.ts";
+import { cpuSeconds, residentBytes } from "../load/proc.ts";
 import { interleaved, type Row, type RunContext, rowOfPairs, type Samples, shown } from "../row.ts";
 import { warmClusterDirectory } from "../warm-directories.ts";
 

@@ -4,10 +4,10 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { cpuSeconds } from "@varve/cli/load";
 import { connect, type Varve } from "@varve/client";
 import { formatProperties, startJava, whyNoKafka } from "../../test/peers/kafka/jvm.ts";
 import { retry, settled, spawnBroker } from "../broker-process.ts";
+import { cpuSeconds } from "../load/proc.ts";
 import { interleaved, type Row, shown } from "../row.ts";
 import { Cluster, freeAddress } from "../versus/cluster.ts";
 

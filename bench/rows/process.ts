@@ -4,7 +4,6 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { batchOfSize, cpuSeconds, residentBytes } from "@varve/cli/load";
 import type { PartitionId } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
 import type { GrpcCaller } from "@varve/transport-grpc";
@@ -17,6 +16,8 @@ import {
   settled,
   spawnBroker,
 } from "../broker-process.ts";
+import { batchOfSize } from "../load/batches.ts";
+import { cpuSeconds, residentBytes } from "../load/proc.ts";
 import { runLoadOn } from "../load/run-load.ts";
 import { bareCell, type OpenRow, type Row, type Samples, shown } from "../row.ts";
 import { journalGrown } from "../warm-directories.ts";

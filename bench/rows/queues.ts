@@ -1,6 +1,5 @@
 // Queue throughput against RabbitMQ and Kafka's share groups, and the memory of delayed jobs.
 
-import { residentBytes } from "@varve/cli/load";
 import { connect } from "@varve/client";
 import { queueHeaders } from "@varve/model";
 import { startRabbitMq } from "../../test/peers/rabbitmq-server.ts";
@@ -10,6 +9,7 @@ import { startJavaLoad, startKafka } from "../delivery/kafka.ts";
 import { pairedRow } from "../delivery/paired-row.ts";
 import { drainRabbitMq } from "../delivery/rabbitmq.ts";
 import { WorkerProcesses } from "../delivery/worker-processes.ts";
+import { residentBytes } from "../load/proc.ts";
 import { type Row, rowOfPairs } from "../row.ts";
 
 const workload = `${workerCount} workers drain a backlog of 1 KiB jobs, one broker with fsync`;

@@ -3,11 +3,11 @@
 
 import { readdirSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import { cpuSeconds, residentBytes } from "@varve/cli/load";
 import { connect, type Varve } from "@varve/client";
 import { retry } from "../broker-process.ts";
 import { type ClusterProcesses, startCluster } from "../cluster-processes.ts";
 import type { Sample } from "../figures.ts";
+import { cpuSeconds, residentBytes } from "../load/proc.ts";
 import { type Row, type RunContext, rowOfPairs, type Samples, shown } from "../row.ts";
 import { whenSynced } from "./many-partitions.ts";
 

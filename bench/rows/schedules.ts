@@ -1,9 +1,9 @@
 // What 10,000 schedules cost the broker that fires them.
 
 import { setTimeout as delay } from "node:timers/promises";
-import { cpuSeconds, residentBytes } from "@varve/cli/load";
 import { connect } from "@varve/client";
 import { spawnBroker } from "../broker-process.ts";
+import { cpuSeconds, residentBytes } from "../load/proc.ts";
 import { type Row, rowOfPairs, shown } from "../row.ts";
 
 const zones = ["UTC", "Europe/Berlin", "America/New_York", "Asia/Kolkata"];

@@ -4,8 +4,8 @@
 import { Agent, request } from "node:http";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { cpuSeconds } from "@varve/cli/load";
 import { startElasticMq } from "../../test/peers/elasticmq.ts";
+import { cpuSeconds } from "../load/proc.ts";
 import { startGateway, thenSettled } from "../protocols/gateway-process.ts";
 import { interleaved, type Row, rowOfPairs } from "../row.ts";
 

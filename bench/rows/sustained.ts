@@ -5,10 +5,12 @@ import { randomBytes } from "node:crypto";
 import { globSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { LoadCounts, residentBytes, SendLoad } from "@varve/cli/load";
 import { connect, type Varve } from "@varve/client";
 import { type ClusterProcesses, startCluster, whenInSync } from "../cluster-processes.ts";
 import type { Measure, Sample } from "../figures.ts";
+import { LoadCounts } from "../load/measure-load.ts";
+import { residentBytes } from "../load/proc.ts";
+import { SendLoad } from "../load/send-load.ts";
 import { type Row, type RunContext, rowOfPairs, type Samples, shown } from "../row.ts";
 
 const topic = "sustained";

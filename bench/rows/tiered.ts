@@ -4,12 +4,12 @@
 import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
-import { residentBytes } from "@varve/cli/load";
 import { connect, type Varve } from "@varve/client";
 import { bucket, type SeaweedFs, s3Environment, startSeaweedFs } from "../../test/peers/s3/seaweedfs.ts";
 import { startStoreLink } from "../../test/peers/s3/store-link.ts";
 import { type BrokerProcess, callerWhenListening, retry, spawnBroker } from "../broker-process.ts";
 import { startCluster } from "../cluster-processes.ts";
+import { residentBytes } from "../load/proc.ts";
 import { retentionFlags, runLoadOn } from "../load/run-load.ts";
 import { interleaved, type Row, type RunContext, type Samples, shown } from "../row.ts";
 import { produceLoad } from "./produce.ts";

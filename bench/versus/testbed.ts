@@ -2,7 +2,7 @@
 
 import { execFileSync } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { cpuSeconds } from "@varve/cli/load";
+import { cpuSeconds } from "../load/proc.ts";
 import type { Client, ClientName } from "./clients/client.ts";
 import { startJavaClient } from "./clients/java.ts";
 import { startNodeClient } from "./clients/node.ts";

@@ -1,6 +1,6 @@
 // Repeats a load until it has stopped getting faster and the JIT compilers have stopped.
 
-import { threadCpuSeconds } from "@varve/cli/load";
+import { threadCpuSeconds } from "../load/proc.ts";
 
 const roundsMin = 3;
 const riseMax = 1.05;

@@ -1,6 +1,6 @@
 // Runs one job of a contender on a quiet machine, and measures the brokers meanwhile.
 
-import { residentBytes } from "@varve/cli/load";
+import { residentBytes } from "../../load/proc.ts";
 import { type Client, type Job, workload } from "../clients/client.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Contender } from "../contenders.ts";

@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ageSeconds, residentBytes } from "@varve/cli/load";
+import { ageSeconds, residentBytes } from "../../load/proc.ts";
 import type { System } from "../cluster.ts";
 import { withTimeout } from "../polling.ts";
 import type { RowContext, Sample } from "../row.ts";

@@ -1,7 +1,7 @@
 // Contract tests for leased bytes in writes, and for streams that borrow their messages.
 
 import { describe, expect, test } from "vitest";
-import { isLeased, lease, release, retain } from "../leases.ts";
+import { isLeased, lease, release, retain } from "../../src/leases.ts";
 import { methods, NetworkHarness, type NetworkStage } from "./network-harness.ts";
 import { pattern, quietly, type Rig, sameBytes } from "./rig.ts";
 

@@ -1,7 +1,7 @@
 // Contract tests for what a listener's owner sees of connections and credentials.
 
 import { expect, test } from "vitest";
-import type { IncomingConnection } from "../network.ts";
+import type { IncomingConnection } from "../../src/network.ts";
 import { methods, NetworkHarness, type NetworkStage } from "./network-harness.ts";
 import type { Rig } from "./rig.ts";
 

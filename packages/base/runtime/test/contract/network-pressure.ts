@@ -1,7 +1,7 @@
 // Contract tests for backpressure, pausing and stream limits.
 
 import { describe, expect, test } from "vitest";
-import type { IncomingStream, OutgoingStream, StreamStatus } from "../network.ts";
+import type { IncomingStream, OutgoingStream, StreamStatus } from "../../src/network.ts";
 import { echo, methods, NetworkHarness, type NetworkStage, ok, type StreamRecorder } from "./network-harness.ts";
 import { pattern, quietly, type Rig, sameBytes } from "./rig.ts";
 

@@ -2,7 +2,7 @@
 // rejection.
 
 import { describe, expect, test } from "vitest";
-import type { StreamStatus } from "../network.ts";
+import type { StreamStatus } from "../../src/network.ts";
 import { echo, methods, NetworkHarness, type NetworkStage, ok } from "./network-harness.ts";
 import { pattern, quietly, type Rig, sameBytes } from "./rig.ts";
 

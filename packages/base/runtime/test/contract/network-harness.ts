@@ -2,7 +2,7 @@
 // inside a call or after `closed`, and that no message follows `ended`.
 
 import { expect } from "vitest";
-import type { Clock } from "../clock.ts";
+import type { Clock } from "../../src/clock.ts";
 import type {
   IncomingStream,
   ListenOptions,
@@ -12,7 +12,7 @@ import type {
   OutgoingStream,
   StreamEvents,
   StreamStatus,
-} from "../network.ts";
+} from "../../src/network.ts";
 import { eventually } from "./rig.ts";
 
 /** Two processes and the network between them. */

@@ -1,7 +1,7 @@
 // Shared support for contract tests. A rig creates a port, runs a script against it in real or
 // virtual time, and always cleans up.
 
-import { type Clock, sleep } from "../clock.ts";
+import { type Clock, sleep } from "../../src/clock.ts";
 
 /** Runs `script` against a fresh port and settles with its outcome. */
 export type Rig<Port> = (script: (port: Port, clock: Clock) => Promise<void>) => Promise<void>;

@@ -2,9 +2,9 @@
 // rate).
 
 import type { Acks, ProduceRequest, ProduceResult } from "@varve/api";
+import { OpenLoop } from "@varve/cli/load";
 import type { ClusterError, PartitionId } from "@varve/model";
 import type { LoadCounts } from "./measure-load.ts";
-import { OpenLoop } from "./open-loop.ts";
 
 export interface ProduceStream {
   readonly isReady: boolean;

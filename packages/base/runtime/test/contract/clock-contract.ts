@@ -1,7 +1,7 @@
 // Contract tests for the clock port.
 
 import { describe, expect, test } from "vitest";
-import { type Clock, sleep, turn } from "../clock.ts";
+import { type Clock, sleep, turn } from "../../src/clock.ts";
 import { eventually, quietly, type Rig } from "./rig.ts";
 
 const year2020Ms = 1_577_836_800_000;

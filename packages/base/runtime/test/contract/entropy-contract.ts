@@ -1,7 +1,7 @@
 // Contract tests for the entropy port. They catch gross errors, not statistical weakness.
 
 import { describe, expect, test } from "vitest";
-import type { Entropy } from "../entropy.ts";
+import type { Entropy } from "../../src/entropy.ts";
 
 const draws = 2_000;
 

@@ -1,7 +1,7 @@
 // Contract tests for the key-value store port: atomic batches, key order and persistence.
 
 import { describe, expect, test } from "vitest";
-import type { KeyValueStore, OpenKeyValueStore } from "../key-value-store.ts";
+import type { KeyValueStore, OpenKeyValueStore } from "../../src/key-value-store.ts";
 import { pattern, type Rig } from "./rig.ts";
 
 /** @param run gives its script a data directory without a store. */

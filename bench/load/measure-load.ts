@@ -1,7 +1,7 @@
 // Measures a running load over an interval: throughput, latency, and client and server CPU time.
 
 import { setTimeout as delay } from "node:timers/promises";
-import { LatencyHistogram, type LatencySummary } from "./latency-histogram.ts";
+import { LatencyHistogram, type LatencySummary } from "@varve/cli/load";
 import { cpuSeconds } from "./proc.ts";
 
 /** Counters that a load generator updates. */

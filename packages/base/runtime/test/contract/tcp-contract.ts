@@ -1,10 +1,10 @@
 // Contract tests for the TCP port: ordering, backpressure, closing and connection errors.
 
 import { describe, expect, test } from "vitest";
-import type { Clock } from "../clock.ts";
-import { release } from "../leases.ts";
-import { slabs } from "../slab-pool.ts";
-import type { TcpEvents, TcpListener, TcpNetwork, TcpSocket } from "../tcp.ts";
+import type { Clock } from "../../src/clock.ts";
+import { release } from "../../src/leases.ts";
+import { slabs } from "../../src/slab-pool.ts";
+import type { TcpEvents, TcpListener, TcpNetwork, TcpSocket } from "../../src/tcp.ts";
 import { eventually, pattern, quietly, type Rig, sameBytes } from "./rig.ts";
 
 /** Two processes that can reach each other. */

@@ -1,7 +1,7 @@
 // Contract tests for the disk port without faults. The simulator's tests cover crashes.
 
 import { describe, expect, test } from "vitest";
-import { type Disk, DiskError, syncWriteBytesMax } from "../disk.ts";
+import { type Disk, DiskError, syncWriteBytesMax } from "../../src/disk.ts";
 import { pattern, type Rig, sameBytes } from "./rig.ts";
 
 /** @param run gives its script an empty data directory. */

@@ -1,7 +1,7 @@
 // Contract tests for connection loss, listener shutdown and reconnection.
 
 import { describe, expect, test } from "vitest";
-import type { MessageConnection } from "../network.ts";
+import type { MessageConnection } from "../../src/network.ts";
 import { type ClientEnd, echo, methods, NetworkHarness, type NetworkStage, ok } from "./network-harness.ts";
 import { pattern, quietly, type Rig } from "./rig.ts";
 
