@@ -3,8 +3,8 @@
 import type { ProtocolContext } from "@varve/gateway";
 import { Acknowledger } from "./delivery/acknowledger.ts";
 import { StreamDirectory } from "./delivery/stream-directory.ts";
-import { AllowedHosts } from "./push/allowed-hosts.ts";
 import { Pushes, type PushPorts } from "./push/pushes.ts";
+import { AllowedHosts } from "./resources/allowed-hosts.ts";
 import { serveRefreshes } from "./resources/copy-refresher.ts";
 import { openRegistries, type Registries } from "./resources/registries.ts";
 import { Schemas } from "./resources/schemas.ts";

@@ -4,7 +4,7 @@ import { formatTime } from "@varve/gateway";
 import { compileJobFilter } from "@varve/model";
 import { expect, test } from "vitest";
 import { parseFilter } from "../src/filter.ts";
-import { AllowedHosts } from "../src/push/allowed-hosts.ts";
+import { AllowedHosts } from "../src/resources/allowed-hosts.ts";
 import { decode } from "../src/wire/decode.ts";
 import { encode } from "../src/wire/encode.ts";
 import { pubsubMessage, streamingPullRequest } from "../src/wire/messages.ts";

@@ -7,8 +7,8 @@ import type { Gatekeeper } from "@varve/security";
 import { type Delivery, Receiver } from "../delivery/receiver.ts";
 import { StatusError, statusOf } from "../errors.ts";
 import { backoffMsMax, pushBackoffMsMax, pushBackoffMsMin, pushBytesMax, responseBytesMax } from "../limits.ts";
+import type { AllowedHosts } from "../resources/allowed-hosts.ts";
 import type { PushSettings, Registries, Subscription } from "../resources/registries.ts";
-import type { AllowedHosts } from "./allowed-hosts.ts";
 import { pushRequest } from "./payload.ts";
 
 /** What a node's workers share. */

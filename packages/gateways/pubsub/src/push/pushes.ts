@@ -3,8 +3,8 @@
 import type { Counter, HttpPost } from "@varve/runtime";
 import type { Gatekeeper } from "@varve/security";
 import { pushesMax, pushWindowMax } from "../limits.ts";
+import type { AllowedHosts } from "../resources/allowed-hosts.ts";
 import type { Registries, Subscription } from "../resources/registries.ts";
-import type { AllowedHosts } from "./allowed-hosts.ts";
 import { type PushHost, PushWorker } from "./push-worker.ts";
 
 export interface PushPorts {

@@ -4,9 +4,9 @@ import type { NamedAccess, ResetTarget } from "@varve/gateway";
 import type { Clock } from "@varve/runtime";
 import { alreadyExists, invalidArgument, notFound, StatusError, unimplemented } from "../errors.ts";
 import { applyMask, groupNameOf, parseName } from "../names.ts";
-import type { AllowedHosts } from "../push/allowed-hosts.ts";
 import type * as messages from "../wire/messages.ts";
 import type { Decoded } from "../wire/schema.ts";
+import type { AllowedHosts } from "./allowed-hosts.ts";
 import { warnOfInertFields } from "./inert-fields.ts";
 import {
   type Call,
