@@ -8,53 +8,64 @@ export type QueueStart = "earliest" | "latest";
 export interface AcquireRequest {
   readonly groupId: string;
   readonly memberId: string;
-  /** Partitions that the broker leads. It shares `maxRecords` and `maxBytes` fairly among them. */
+  /**
+   * The partitions to acquire jobs from, which the broker must lead. It shares `maxRecords` and `maxBytes`
+   * fairly among them.
+   */
   readonly partitions: readonly PartitionId[];
-  /** Where the group starts in a topic that is new to it, unless its settings say so. */
+  /** Where the group starts in a topic that is new to it, unless its settings specify a start. */
   readonly from: QueueStart;
-  /** 0 without partitions ends the wait of the member's other requests at this broker, unless it is a released one. */
+  /**
+   * The most jobs to acquire. A request with 0 and no partitions ends the wait of the member's other requests
+   * at this broker, unless the broker runs an older release.
+   */
   readonly maxRecords: number;
-  /** The first record may exceed it. */
+  /** The most bytes of records in the response. The first record may exceed the limit. */
   readonly maxBytes: number;
   /** Lowers `maxBytes` to what the transport has memory for when the jobs are chosen. */
   readonly bytesMaxNow?: () => number;
   /** How long to wait if no job is available. */
   readonly maxWaitMs: number;
   /**
-   * How many jobs the worker may run together with these. A suspect, which is a job whose lock has expired
-   * repeatedly, is withheld unless it may have that many neighbours. 1 if the worker has made way
-   * for suspects, and undefined if it cannot. In both cases a suspect limits the size of the response.
+   * How many jobs the worker may run at once, together with these. A job whose lock has expired repeatedly is
+   * suspected of crashing workers, and is withheld unless it may run beside that many. A worker sends 1 once
+   * it has drained to run suspects, and undefined if it cannot drain. In both cases a suspect limits the size
+   * of the response.
    */
   readonly concurrency?: number | undefined;
   /**
-   * The worker accepts batches as they are stored if they have one of these codecs. It then skips the
-   * records outside the acquired ranges. Default: it accepts no stored batch.
+   * The compression codecs in which the worker accepts whole stored batches. It must then skip the records
+   * outside the acquired ranges. By default the broker builds batches of just the acquired records.
    */
   readonly storedCodecs?: readonly Codec[] | undefined;
-  /** The duration of these locks, from 0 to `jobLockMsMax`. It is stored with them. Default: the group's. */
+  /**
+   * How long the acquired jobs stay locked, from 0 to `jobLockMsMax`. It is stored with the locks. Default:
+   * the group's lock duration.
+   */
   readonly lockMs?: number | undefined;
   /** A `JobFilter` as JSON. Jobs that it rejects stay for other workers. */
   readonly filter?: string | undefined;
   /**
-   * With order per key, up to this many consecutive jobs of a key. The worker must run them in order, and
-   * return the rest if one fails. Default 1.
+   * The most consecutive jobs of one key to acquire from a queue that is ordered by key. The worker must run
+   * them in order, and return the rest if one fails. Default 1.
    */
   readonly jobsPerKey?: number | undefined;
-  /** A key's first unfinished job is delivered again although later jobs of its run are still locked. */
+  /** Whether a key's first unfinished job may be redelivered while later jobs of that key are still locked. */
   readonly ignoresLaterLocks?: boolean | undefined;
   /**
-   * Takes only jobs that wait for the keys of these, which the member holds. The worker must run each key's jobs in
-   * order. A broker without `featureLevels.queueOwners` ignores it.
+   * Jobs that the member holds. If set, the request acquires only later jobs with the same keys. The worker
+   * must run each key's jobs in order. A broker without `featureLevels.queueOwners` ignores it.
    */
   readonly follows?: readonly FollowedJob[] | undefined;
   /**
-   * From 1 on, it numbers the repeats of a request that failed or got no response. The leader first returns every job
-   * that the member holds in these partitions, and ends its requests with a lower number. A released broker ignores it.
+   * The retry number, from 1, of a request that failed or got no response. The lost response may have locked
+   * jobs, so the leader first requeues all of the member's jobs in these partitions, and ends its requests
+   * with a lower number. A broker of an older release ignores the field.
    */
   readonly retry?: number | undefined;
   /**
-   * Fails with GROUP_ID_NOT_FOUND unless the group exists with this `share.owner`, so that the request cannot
-   * create it. A broker without `featureLevels.queueOwners` ignores it.
+   * Makes the request fail with GROUP_ID_NOT_FOUND unless the group exists with this `share.owner`, so that
+   * the request cannot create it. A broker without `featureLevels.queueOwners` ignores it.
    */
   readonly ifOwner?: string | undefined;
 }
@@ -64,36 +75,49 @@ export interface FollowedJob {
   readonly offset: Offset;
 }
 
-/** Both bounds are inclusive. */
+/** A range of offsets in one partition. Both bounds are inclusive. */
 export interface OffsetRange {
   readonly firstOffset: Offset;
   readonly lastOffset: Offset;
 }
 
 export interface AcquiredRange extends OffsetRange {
-  /** 1 for the first delivery. */
+  /** How often each job of the range has been delivered: 1 for the first delivery. */
   readonly deliveryCount: number;
 }
 
 export interface AcquiredJobs {
-  /** Ascending. Each offset in a range is a record in `chunks`. */
+  /** The offsets of the acquired jobs, ascending. Each offset in a range is a record in `chunks`. */
   readonly ranges: readonly AcquiredRange[];
   /**
-   * Each holds whole batches, and must not be modified. Without `storedCodecs` they are uncompressed, not
-   * transactional, and have exactly these records, with their original offsets.
+   * The record batches with the acquired jobs. Each chunk holds whole batches, and must not be modified.
+   * Unless the request had `storedCodecs`, the batches are uncompressed, not transactional, and hold just the
+   * acquired records at their original offsets.
    */
   readonly chunks: readonly Uint8Array[];
   /** How long the locks last, at least, counted from when the broker chose the jobs. */
   readonly lockMs: number;
-  /** From receiving the request to choosing the jobs. With it a client can bound the locks' end. */
+  /**
+   * How long the broker waited between receiving the request and choosing the jobs. A client uses it to bound
+   * when the locks end.
+   */
   readonly waitedMs: number;
-  /** A suspect was withheld, or is among the jobs of a worker that has made way. */
+  /**
+   * Whether a job suspected of crashing workers was withheld, or is in this response to a worker that has
+   * drained to run it.
+   */
   readonly hasSuspects: boolean;
-  /** The broker's Unix time when it had chosen the jobs. Absent from a broker that knows no expiry. */
+  /**
+   * When the broker chose the jobs, in Unix milliseconds on its clock. Absent from a broker whose release has
+   * no job expiry.
+   */
   readonly timeMs?: number | undefined;
-  /** The group's `share.delivery.count.limit`. Absent from a released broker. */
+  /** The group's `share.delivery.count.limit`. Absent from a broker of an older release. */
   readonly deliveryLimit?: number | undefined;
-  /** The chunks have not left the broker's process, whose log has verified their checksums. Never sent. */
+  /**
+   * Whether checksums can be skipped, because the log has verified these batches in this same process. Never
+   * sent over the network.
+   */
   readonly isVerified?: boolean | undefined;
 }
 
@@ -101,8 +125,8 @@ export type JobAction = JobVerb & JobReport;
 
 type JobVerb =
   /**
-   * The job is done. With `isInOrder`, which needs `featureLevels.jobHandovers`, it stays locked until the earlier
-   * jobs of its run are finished, and returns to the queue if one of them does.
+   * The job is done. With `isInOrder`, which needs `featureLevels.jobHandovers`, it stays locked until the
+   * earlier locked jobs of its key are finished, and returns to the queue if one of them does.
    */
   | { readonly kind: "accept"; readonly isInOrder?: boolean | undefined }
   /**
@@ -115,8 +139,9 @@ type JobVerb =
       readonly cause: string;
       readonly stack?: string | undefined;
       /**
-       * A gateway's shutdown has ended the delivery. It is no attempt, but unlike after "return", the next delivery's
-       * count is always above 1. An older server counts it, and so does a group that counts expired locks.
+       * Whether a gateway's shutdown has ended the delivery. That uses up no attempt, but unlike after
+       * "return", the next delivery's count is always above 1. An older server does count an attempt, and so
+       * does a group that counts expired locks.
        */
       readonly isInterrupted?: boolean | undefined;
     }
@@ -139,19 +164,23 @@ type JobVerb =
    */
   | { readonly kind: "return"; readonly isUnstarted?: boolean | undefined }
   /**
-   * The job cannot go on yet. It returns after `delayMs`, and the delivery is no attempt. With `isUnstarted`, no
-   * handler saw the job, so it does not count against the rate limit either. An older server counts it.
+   * The job cannot go on yet. It returns after `delayMs`, and the delivery uses up no attempt. With
+   * `isUnstarted`, no handler saw the job, so it does not count against the rate limit either. An older server
+   * counts it.
    */
   | { readonly kind: "postpone"; readonly delayMs: number; readonly isUnstarted?: boolean | undefined };
 
 export interface Acknowledgement extends OffsetRange {
   readonly id: PartitionId;
   readonly action: JobAction;
-  /** Identifies the lock together with the member id. Kafka clients do not send it. */
+  /**
+   * The delivery count with which the jobs were acquired. It identifies the lock together with the member id.
+   * Kafka clients do not send it.
+   */
   readonly deliveryCount: number | undefined;
   /**
-   * The leader epoch of the batch that delivered the jobs. With it, the acknowledgement fails if the log has lost
-   * them and other records have their offsets. A released broker ignores it.
+   * The leader epoch of the batch that delivered the jobs. With it, the acknowledgement fails if the log has
+   * lost them and other records have their offsets. A broker of an older release ignores it.
    */
   readonly leaderEpoch?: number | undefined;
 }
@@ -165,6 +194,9 @@ export interface AcknowledgeRequest {
 export interface RevocationWait {
   readonly groupId: string;
   readonly memberId: string;
-  /** The broker lowers it to `revocationWaitMsMax`. */
+  /**
+   * How long to wait for one of the member's jobs to be cancelled or purged. The broker caps it at
+   * `revocationWaitMsMax`.
+   */
   readonly maxWaitMs: number;
 }

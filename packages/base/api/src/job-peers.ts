@@ -6,24 +6,24 @@ import type { JobApi } from "./jobs.ts";
 import type { Outcome } from "./outcome.ts";
 import type { JobAdmission, JobEnding, JobSummary } from "./queues.ts";
 
-/** 96 bits that stand for a job id, as three int32. */
+/** A 96-bit hash of a job id, as three int32 values. */
 export interface JobIdHash {
   readonly high: number;
   readonly middle: number;
   readonly low: number;
 }
 
-/** A record with a job id, which its partition's leader has just read. */
+/** A leader's request to register a newly read record's job id with the coordinator, which detects duplicates. */
 export interface JobClaim extends JobIdHash {
   readonly offset: Offset;
-  /** The record's own. It may be anything. */
+  /** The record's timestamp in Unix milliseconds. Its producer may have set any value. */
   readonly timestamp: number;
   readonly keepsResult: boolean;
-  /** A redriven dead letter. It is never a duplicate. */
+  /** Whether the record is a dead letter that was sent back to its queue. Such a job never counts as a duplicate. */
   readonly isRedriven: boolean;
-  /** No worker will get the job, so it must not make others duplicates. */
+  /** Whether no worker will ever get this job. Later jobs with its id must then not be dropped as duplicates. */
   readonly isUndeliverable: boolean;
-  /** It is the root of a flow. */
+  /** Whether the job is the root of a flow, which is a tree of jobs in which parents wait for their children. */
   readonly isFlow?: boolean | undefined;
 }
 
@@ -31,32 +31,38 @@ export interface JobClaims {
   readonly groupId: string;
   readonly id: PartitionId;
   readonly stateEpoch: number;
-  /** Ascending. At most `jobClaimsMax`. */
+  /** The job ids to register, by ascending offset. At most `jobClaimsMax`. */
   readonly claims: readonly JobClaim[];
 }
 
-/** Starts the ledger's entry for a job without an id. Such a job needs no claim. */
+/**
+ * The data with which the coordinator starts to track a job that has no id, and so was never registered by
+ * `claimJobs`.
+ */
 export interface JobEntry {
   readonly admission: JobAdmission;
   readonly keepsResult: boolean;
-  /** The first offset of its flow's root. */
+  /** The original offset of the root job of this job's flow. Undefined outside a flow. */
   readonly rootOffset: Offset | undefined;
 }
 
-/** What has happened to a job since the last write. */
+/** What has happened to a job since its leader last wrote the queue's state to the coordinator. */
 export interface JobChange {
   readonly offset: Offset;
   readonly ending: JobEnding | undefined;
   readonly deliveryCount: number;
   readonly cause: string;
   readonly result: JobResult | undefined;
-  /** Empty if it is unchanged. */
+  /** The job's latest progress report, as JSON. Empty if it is unchanged. */
   readonly progress: Uint8Array;
-  /** This and the next two need `featureLevels.jobRules`. */
+  /** Makes the coordinator start to track a job without an id. Needs `featureLevels.jobRules`. */
   readonly entry?: JobEntry | undefined;
-  /** The job that runs in its place: its original, its replacement or its redrive. */
+  /**
+   * The offset of the job that runs in this job's place: the original of a duplicate, a replacement, or a
+   * redriven copy. Needs `featureLevels.jobRules`.
+   */
   readonly nextOffset?: Offset | undefined;
-  /** New lines. */
+  /** The lines to append to the job's log. Needs `featureLevels.jobRules`. */
   readonly log?: string | undefined;
 }
 
@@ -64,37 +70,59 @@ export interface JobInspection {
   readonly groupId: string;
   readonly partitions: readonly {
     readonly id: PartitionId;
-    /** The job to read ahead to. Undefined reads to the end of the log. */
+    /** The offset of the job up to which the leader must read. Undefined reads to the end of the log. */
     readonly offset: Offset | undefined;
-    /** Asks only whether the record at `offset` has another timestamp than this. */
+    /**
+     * The job's expected timestamp. If set, the leader only checks whether the record at `offset` has a
+     * different timestamp.
+     */
     readonly timestamp?: number | undefined;
-    /** Asks only whether that record is from a promotion or restore after this epoch. */
+    /**
+     * A leader epoch in which the log held the job. If set, the leader only checks whether the record at
+     * `offset` was written after a later mirror promotion or restore.
+     */
     readonly leaderEpoch?: number | undefined;
   }[];
-  /** If reading ahead stops early, the rest of the log is searched for this id. Empty for none. */
+  /**
+   * A job id to search the rest of the log for, if the leader cannot load jobs as far as requested. Empty for
+   * none.
+   */
   readonly jobId: string;
-  /** The leaders wait for a committed redrive of the job with this id that is behind an open transaction. */
+  /**
+   * The id of a dead-lettered job. If its redriven copy is committed but behind an open transaction, the
+   * leaders wait for it.
+   */
   readonly redrivenId?: string | undefined;
-  /** As `redrivenId`, for a job without an id: the offset of its first record. */
+  /**
+   * The original offset of a dead-lettered job without an id. If its redriven copy is committed but behind an
+   * open transaction, the leaders wait for it.
+   */
   readonly redrivenOffset?: Offset | undefined;
 }
 
 export interface InspectedJob {
-  /** Undefined unless the job is unfinished. */
+  /** The inspected job's current state. Undefined unless the job is unfinished. */
   readonly job: JobSummary | undefined;
   /** Whether the queue has read as far as it was asked to. If not, `job` comes from the record alone. */
   readonly isRead: boolean;
-  /** The record does not match the request's timestamp or epoch. */
+  /**
+   * Whether the offset now holds a different record, which does not match the request's timestamp or leader
+   * epoch.
+   */
   readonly isOtherRecord?: boolean | undefined;
 }
 
 export interface JobPeerApi extends Pick<JobApi, "describeJob"> {
   /**
-   * Stores the claims at the coordinator. Repeating a claim returns the same verdict.
+   * Registers job ids at the coordinator, to detect duplicates. A retry gets the same result.
    * @returns the offsets of the duplicates.
-   * @throws {ClusterError} FENCED_STATE_EPOCH; POLICY_VIOLATION if it is full, and stored nothing.
+   * @throws {ClusterError} FENCED_STATE_EPOCH; POLICY_VIOLATION if the coordinator has no capacity for the
+   *   ids, and stored none.
    */
   claimJobs(claims: JobClaims, signal: AbortSignal): Promise<readonly Offset[]>;
-  /** Goes to the partitions' leader. One outcome per partition, once what was read is stored. */
+  /**
+   * Asks the partitions' leader to read up to a job and report its state. Returns one outcome per partition,
+   * once the resulting queue state is stored.
+   */
   inspectJobs(inspection: JobInspection, signal: AbortSignal): Promise<readonly Outcome<InspectedJob>[]>;
 }

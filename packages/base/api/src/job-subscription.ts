@@ -5,43 +5,69 @@ import type { AcknowledgeRequest, AcquiredJobs, AcquireRequest } from "./job-del
 import type { Outcome } from "./outcome.ts";
 
 export interface HoldRequest extends Pick<AcquireRequest, "groupId" | "memberId" | "from" | "ifOwner"> {
-  /** Rises with each subscription of the member. A hold ends the subscriptions with a lower one. */
+  /**
+   * A number that rises with each subscription of the member. The broker ends the member's subscriptions with
+   * a lower number.
+   */
   readonly generation: number;
   readonly partitions: readonly PartitionId[];
-  /** By partition, the unfinished jobs that the member has got, ascending: first offset, last offset, delivery count, … */
+  /**
+   * For each of `partitions`, the unfinished jobs that the member has received, as ascending triples of first
+   * offset, last offset and delivery count.
+   */
   readonly received: readonly (readonly number[])[];
-  /** Only returns the other jobs, and holds none. Any worker may send it, repeatedly, with a rising `generation`. */
+  /**
+   * If true, the broker only requeues the member's jobs that are not in `received`, and does not tie locks to
+   * the subscription. Any worker may send this repeatedly, with a rising `generation`.
+   */
   readonly onlyReturns?: boolean | undefined;
-  /** A response with jobs may have been lost. Not sent: it decides whether a released broker's locks are searched. */
+  /**
+   * Whether a response with jobs may have been lost. It is not sent: it makes the client search for such jobs'
+   * locks at a broker of an older release.
+   */
   readonly isInDoubt?: boolean | undefined;
 }
 
-/** Requests take effect in the order of the calls. Once it has ended, all of them reject. */
+/**
+ * A consumer's long-lived channel to one broker, for acquiring and acknowledging jobs. Requests take effect in
+ * call order, and all reject once the subscription has ended.
+ */
 export interface JobSubscription {
   /**
-   * Grants credit for one response. As `QueueApi.acquire`, but `maxWaitMs` is 0 or Infinity, and there is no `retry`.
-   * The response may be empty in either case.
+   * Locks jobs, and returns them in one response. As `QueueApi.acquire`, but `maxWaitMs` is 0 or Infinity, and
+   * there is no `retry`. The response may be empty in either case.
    */
   acquire(request: AcquireRequest): Promise<readonly Outcome<AcquiredJobs>[]>;
-  /** Withdraws the credit so far. Each `acquire` still gets its response, which may have jobs. */
+  /** Ends the wait of all pending `acquire` calls. Each still gets its response, which may have jobs. */
   interrupt(): void;
-  /** As `QueueApi.acknowledge`. */
+  /**
+   * Acknowledges jobs, as `QueueApi.acknowledge` does. Returns one outcome per acknowledgement, once it is
+   * durable.
+   */
   acknowledge(request: AcknowledgeRequest): Promise<readonly Outcome<void>[]>;
   /**
    * Makes the member's locks last as long as the subscription, and one lock duration more. Its jobs that are
-   * not in `received` return to the queue. The subscription ends when the broker stops serving one of the partitions.
-   * Call it at most once. A member that still has locks in a partition may hold it whatever the group's `share.owner`.
-   * @returns one outcome per partition; undefined from a released broker, whose locks must be renewed.
+   * not in `received` return to the queue. The subscription ends when the broker stops serving one of the
+   * partitions. Call it at most once. A member that still has locks in a partition may hold it whatever the
+   * group's `share.owner`.
+   * @returns one outcome per partition; undefined from a broker of an older release, whose locks must be
+   *   renewed.
    */
   hold(request: HoldRequest): Promise<readonly Outcome<void>[] | undefined>;
-  /** Jobs that are on their way stay locked. */
+  /** Ends the subscription. Jobs in responses that are still in flight stay locked. */
   close(): void;
 }
 
-/** Called once, unless `close` comes first, and never from inside a call to the subscription. */
+/**
+ * Reports why a job subscription has ended. Called once, unless `close` comes first, and never from inside a
+ * call to the subscription.
+ */
 export type SubscriptionEnded = (error: ClusterError) => void;
 
-/** The member id with which a node's gateways hold jobs. Its holds end when the node is fenced. */
+/**
+ * The member id under which a node's gateways lock jobs. Leaders stop extending these locks when the node is
+ * fenced.
+ */
 export function nodeMemberId({ id, incarnation }: { readonly id: NodeId; readonly incarnation: string }): string {
   return `node-${id}-${incarnation}`;
 }
@@ -50,7 +76,10 @@ export function isNodeMemberId(memberId: string): boolean {
   return /^node-\d+-/.test(memberId);
 }
 
-/** As `HoldRequest.received`, for the jobs of one partition. Only the last delivery of each counts. */
+/**
+ * Encodes one partition's jobs for `HoldRequest.received`, as triples of first offset, last offset and
+ * delivery count. Only a job's last delivery counts.
+ */
 export function receivedOf(jobs: readonly { readonly offset: number; readonly deliveryCount: number }[]): number[] {
   const last = new Map(jobs.map(({ offset, deliveryCount }) => [offset, deliveryCount]));
   const received: number[] = [];
@@ -61,7 +90,10 @@ export function receivedOf(jobs: readonly { readonly offset: number; readonly de
   return received;
 }
 
-/** @param ranges one partition's entry in `HoldRequest.received`. */
+/**
+ * Whether a member has listed this delivery of a job as received.
+ * @param ranges one partition's entry in `HoldRequest.received`.
+ */
 export function isReceived(ranges: readonly number[], offset: number, deliveryCount: number): boolean {
   let low = 0;
   for (let high = ranges.length / 3; low < high; ) {

@@ -8,103 +8,139 @@ import type { JobAdmission, JobEnding, JobState } from "./queues.ts";
 export interface JobPosition {
   readonly id: PartitionId;
   readonly offset: Offset;
-  /** Set by the broker, and ignored in requests. */
+  /** The name of the job's topic. Set by the broker, and ignored in requests. */
   readonly topicName: string;
 }
 
-/** With both fields, the id applies once the job has been redriven or its position has been forgotten. */
+/**
+ * Names a job by its id, its position or both. With both, the id is used once the job has been redriven or its
+ * position has been forgotten.
+ */
 export interface JobLookup {
   readonly groupId: string;
-  /** Empty for none. */
+  /** The id of the job to look up, or empty to look it up by position only. */
   readonly jobId: string;
   readonly position: JobPosition | undefined;
-  /** Of the record at `position`. With it, the id never leads to an unrelated job that has the same id. */
+  /**
+   * The timestamp of the record at `position`. It keeps the lookup from finding an unrelated job that has the
+   * same id.
+   */
   readonly timestamp?: number | undefined;
   /**
-   * If the log has lost its tail and the record at `position` has another timestamp, the job is "unknown" and has no
-   * position. Released clients also send `timestamp` with the position of a job's successor, so they get no check.
+   * Whether to verify `timestamp`. A log that has lost its tail may hold another record at `position`, and the
+   * job is then "unknown", without a position. The check is opt-in, because older clients also send
+   * `timestamp` with the position of a job's successor.
    */
   readonly checksTimestamp?: boolean | undefined;
-  /** A leader epoch in which the log held the job. With `checksTimestamp`, the record of a later promotion is another job's. */
+  /**
+   * A leader epoch in which the log held the job. With `checksTimestamp`, a record written after a later
+   * mirror promotion or restore counts as a different job.
+   */
   readonly leaderEpoch?: number | undefined;
 }
 
 export interface JobDescription {
   /**
-   * "finished": the job has left the queue, and its ending was not kept. "unknown": there is no such job.
-   * "unfinished": only from `awaitJobs`.
+   * The job's current state, or how it ended. "finished": the job has left the queue, and its ending was not
+   * kept. "unknown": there is no such job. "unfinished": only from `awaitJobs`.
    */
   readonly state: JobState | JobEnding | "unfinished" | "finished" | "unknown";
-  /** Undefined for an unknown id, and for a lost job whose offset holds another record. */
+  /**
+   * The job's partition and offset. Undefined for an unknown id, and for a lost job whose offset holds another
+   * record.
+   */
   readonly position: JobPosition | undefined;
   readonly deliveryCount: number;
-  /** This and the next two are known while the job is unfinished. */
+  /** When a delayed job becomes ready, in Unix milliseconds. Known only while the job is unfinished. */
   readonly dueTimeMs: number | undefined;
+  /** When the job expires, in Unix milliseconds. Known only while the job is unfinished. */
   readonly expiryTimeMs: number | undefined;
+  /** The job's priority; higher is delivered first. Known only while the job is unfinished. */
   readonly priority: number | undefined;
-  /** JSON, or empty. */
+  /** The job's latest progress report as JSON, or empty if there is none. */
   readonly progress: Uint8Array;
-  /** Rises with each report of progress. 0 before the first. */
+  /**
+   * The time of the job's latest progress report, in Unix milliseconds. It rises with each report, and is 0
+   * before the first.
+   */
   readonly progressTimeMs: number;
   readonly endTimeMs: number | undefined;
   /** Why the last delivery of a dead-lettered or dropped job failed. */
   readonly cause: string;
   readonly keepsResult: boolean;
-  /** Undefined if the handler returned nothing. */
+  /** The stored return value of the job's handler. Undefined if the handler returned nothing. */
   readonly result: JobResult | undefined;
   /** The job that ran in place of a deduplicated one, while it is known. */
   readonly original: JobPosition | undefined;
-  /** Only in response to `untilRead`. */
+  /** What the queue did with the job when it read the record. Set only in response to a request with `untilRead`. */
   readonly admission?: JobAdmission | undefined;
-  /** Only from `describeJob`, and only if the job has one. */
+  /** The lines that the job's handler has logged, if any. Only `describeJob` returns them. */
   readonly log?: string | undefined;
-  /** The partition's leader epoch before a lookup with `checksTimestamp`. */
+  /** The leader epoch that the job's partition had before the lookup. Set for a lookup with `checksTimestamp`. */
   readonly leaderEpoch?: number | undefined;
 }
 
 export interface AwaitedJob {
   readonly position: JobPosition;
-  /** Unless it is empty, a job with another id is "unknown". */
+  /**
+   * The id that the job is expected to have, or empty for no check. A job with another id is reported as
+   * "unknown".
+   */
   readonly jobId: string;
-  /** The `progressTimeMs` that the caller has seen. Undefined if it wants no progress. */
+  /** The time of the latest progress report that the caller has seen. Undefined if it wants no progress updates. */
   readonly seenProgressMs: number | undefined;
-  /** The timestamp of the job's record, which is checked as with `JobLookup.checksTimestamp`. */
+  /**
+   * The timestamp of the job's record. If the log has lost its tail and the record there has another
+   * timestamp, the job is "unknown".
+   */
   readonly timestamp?: number | undefined;
-  /** The epoch is checked as `JobLookup.leaderEpoch` is. */
+  /**
+   * A leader epoch in which the log held the job. A record written after a later mirror promotion or restore
+   * counts as a different job.
+   */
   readonly leaderEpoch?: number | undefined;
 }
 
 export interface AwaitJobsRequest {
   readonly groupId: string;
-  /** At most `awaitedJobsMax`. */
+  /** The jobs to wait for; at most `awaitedJobsMax`. */
   readonly jobs: readonly AwaitedJob[];
   readonly maxWaitMs: number;
-  /** Waits only until the queue has read the jobs. Needs `featureLevels.jobRules`. */
+  /**
+   * Whether to wait only until the queue has read the jobs' records, and not until they end. Needs
+   * `featureLevels.jobRules`.
+   */
   readonly untilRead?: boolean | undefined;
 }
 
 export interface JobUpdate {
-  /** In the request's `jobs`. */
+  /** The index of the updated job in the request's `jobs`. */
   readonly index: number;
   readonly job: JobDescription;
 }
 
 export interface AwaitJobsResponse {
-  /** Where to send the next request. Any other broker responds at once, without updates. */
+  /**
+   * The queue's coordinator, to which the next request should go. Any other broker responds at once, without
+   * updates.
+   */
   readonly coordinatorId: NodeId;
-  /** Bounded in size, so more may be ready. */
+  /** The awaited jobs that have changed. The response's size is bounded, so more updates may be ready. */
   readonly updates: readonly JobUpdate[];
-  /** The group does not exist, or has not started on the topic of some job. */
+  /** Whether the group does not exist, or has not started on the topic of some job. */
   readonly isUnstarted: boolean;
 }
 
-/** Calls reject with UNSUPPORTED_VERSION below `featureLevels.jobs`, and may fail with COORDINATOR_NOT_AVAILABLE. */
+/**
+ * Looks up and awaits single jobs. Calls reject with UNSUPPORTED_VERSION below `featureLevels.jobs`, and may
+ * fail with COORDINATOR_NOT_AVAILABLE.
+ */
 export interface JobApi {
   /**
-   * Covers every record that was committed before the call, so the leaders first read ahead. Any
-   * broker forwards it.
-   * @throws {ClusterError} GROUP_ID_NOT_FOUND if the group does not exist or reads only other topics, and
-   * for a lookup by id alone if it reads none yet.
+   * Returns a job's state, progress and result. The leaders first read ahead, so the call sees every record
+   * that was committed before it. Any broker forwards the call to the coordinator.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND if the group does not exist or reads only other topics, and for
+   *   a lookup by id alone if it reads none yet.
    */
   describeJob(lookup: JobLookup, signal: AbortSignal): Promise<JobDescription>;
   /**

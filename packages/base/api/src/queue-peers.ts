@@ -14,31 +14,40 @@ import type {
 import type { TickBatch, TickPage, TickQuery } from "./schedules.ts";
 
 export interface QueueStateBlock {
-  /** A non-negative safe integer. */
+  /** The block's number within its partition's queue state: a non-negative safe integer. */
   readonly index: number;
-  /** Empty deletes the block. */
+  /** The block's content, which only the partition's leader interprets. Writing empty bytes deletes the block. */
   readonly bytes: Uint8Array;
 }
 
 export interface QueueStateQuery {
   readonly groupId: string;
   readonly id: PartitionId;
-  /** An epoch below the last one seen is rejected with FENCED_LEADER_EPOCH. */
+  /**
+   * The epoch of the leader that loads the state. An epoch below the last one seen is rejected with
+   * FENCED_LEADER_EPOCH.
+   */
   readonly leaderEpoch: number;
-  /** If false, a partition without state is rejected with GROUP_ID_NOT_FOUND. */
+  /**
+   * Whether to create the partition's queue state if it is missing. If false, that case fails with
+   * GROUP_ID_NOT_FOUND.
+   */
   readonly create: boolean;
-  /** As in `AcquireRequest`. */
+  /** Makes the load fail with GROUP_ID_NOT_FOUND unless the group exists with this `share.owner`. */
   readonly ifOwner?: string | undefined;
-  /** Undefined starts a load, which begins a new state epoch and so fences all earlier writes. */
+  /**
+   * Where to continue a paged load of the queue's state. Undefined starts a load, which begins a new state
+   * epoch and so fences all earlier writes.
+   */
   readonly resume: { readonly stateEpoch: number; readonly afterIndex: number } | undefined;
 }
 
 export interface QueueStatePage {
   readonly stateEpoch: number;
   readonly config: QueueConfig;
-  /** The topic gained this partition after the group began to read it. */
+  /** Whether the topic gained this partition after the group began to read it. */
   readonly isAddedPartition: boolean;
-  /** Ascending. */
+  /** This page's blocks of queue state, by ascending index. */
   readonly blocks: readonly QueueStateBlock[];
   readonly more: boolean;
 }
@@ -47,72 +56,106 @@ export interface QueueStateWrite {
   readonly groupId: string;
   readonly id: PartitionId;
   readonly stateEpoch: number;
-  /** Stored atomically. A write without blocks still proves that the state epoch is current. */
+  /**
+   * The changed blocks of queue state, stored atomically. A write without blocks still proves that the state
+   * epoch is current.
+   */
   readonly blocks: readonly QueueStateBlock[];
-  /** Stored with the blocks. At most one per job. From `featureLevels.jobs`. */
+  /**
+   * Changes of single jobs, such as results, to store with the blocks. At most one per job. Needs
+   * `featureLevels.jobs`.
+   */
   readonly changes?: readonly JobChange[];
 }
 
-/** A group that reads a partition. */
+/** A share group that reads a partition. */
 export interface QueueReader {
   readonly groupId: string;
-  /** Every record below it is finished. */
+  /** The offset below which the group has finished every record. */
   readonly startOffset: Offset;
-  /** Only a gateway's default size limit waits for it. */
+  /**
+   * Whether the group is a gateway's temporary queue. Of all retention limits, only a gateway's default size
+   * limit waits for its jobs.
+   */
   readonly isTemporary?: boolean | undefined;
 }
 
 /** Deliveries that the group's rate limit allows now. */
 export interface QueuePermits {
   readonly granted: number;
-  /** Until there are more; 0 if some are left. */
+  /** How long until the rate limit allows more deliveries; 0 if some permits are left. */
   readonly waitMs: number;
-  /** The time of the grant, on the coordinator's wall clock. */
+  /** When the permits were granted, in Unix milliseconds on the coordinator's clock. */
   readonly atMs: number;
 }
 
-/** Permits of jobs that workers have returned. A retry must leave them out. */
+/**
+ * Rate-limit permits to refund, because workers have returned their jobs. A retry must omit them, or they are
+ * refunded twice.
+ */
 export interface UnusedPermits {
   readonly jobs: number;
-  /** The earliest `atMs` among their grants. */
+  /** When the earliest of these permits was granted, in Unix milliseconds on the coordinator's clock. */
   readonly atMs: number;
 }
 
 export interface LetterBatch {
   readonly id: PartitionId;
-  /** The dead letters of one queue partition. Empty to ask for `searchedTo`, and whether letters can be stored. */
+  /**
+   * A record batch with the dead letters of one queue partition. An empty batch only asks for `searchedTo`,
+   * and whether letters can be stored.
+   */
   readonly batch: Uint8Array;
-  /** None of them is in the partition below this offset. */
+  /**
+   * The offset from which to search the dead-letter partition for copies that an earlier attempt wrote. None
+   * is below it.
+   */
   readonly searchFrom: number;
 }
 
 export interface StoredLetters {
-  /** The offsets of the jobs whose letters are committed now. The other letters were not appended. */
+  /** The offsets of the jobs whose dead letters are committed now. The other letters were not appended. */
   readonly jobOffsets: readonly number[];
-  /** No other letter of the batch is, or will be, below this offset. */
+  /**
+   * The offset from which a retry must search for copies. No dead letter of the batch outside `jobOffsets` is,
+   * or will be, below it.
+   */
   readonly searchedTo: number;
 }
 
-/** Calls go to the group's coordinator, unless they say otherwise. */
+/** The calls between brokers that queues need. Calls go to the group's coordinator, unless they say otherwise. */
 export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
   loadQueueState(query: QueueStateQuery, signal: AbortSignal): Promise<QueueStatePage>;
-  /** One outcome per write, once it is committed: the group's settings, or FENCED_STATE_EPOCH. */
+  /**
+   * Stores partitions' queue state at the coordinator. Returns one outcome per write, once it is committed:
+   * the group's settings, or FENCED_STATE_EPOCH.
+   */
   writeQueueState(writes: readonly QueueStateWrite[], signal: AbortSignal): Promise<readonly Outcome<QueueConfig>[]>;
-  /** Lists the members of the groups that the broker coordinates, and skips others. From `featureLevels.queueOwners`. */
+  /**
+   * Sends many members' heartbeats at once. The broker skips groups that it does not coordinate. Needs
+   * `featureLevels.queueOwners`.
+   */
   queueHeartbeats(heartbeats: readonly QueueHeartbeatRequest[], signal: AbortSignal): Promise<void>;
-  /** Responds once the permits are stored as used. From `featureLevels.jobs`. */
+  /**
+   * Asks the group's rate limit for up to `wanted` deliveries. Responds once the permits are stored as used.
+   * From `featureLevels.jobs`.
+   */
   takeQueuePermits(
     groupId: string,
     wanted: number,
     unused: UnusedPermits | undefined,
     signal: AbortSignal,
   ): Promise<QueuePermits>;
-  /** The groups in one partition of the queue topic. Goes to its leader. */
+  /**
+   * Lists the share groups that one partition of the internal queue topic stores. The call goes to that
+   * partition's leader.
+   */
   listShardQueues(partition: number, after: string, signal: AbortSignal): Promise<QueuePage>;
   /**
-   * The groups in one partition of the queue topic that read the topic of `id`. Goes to its leader,
-   * from feature level 5.
-   * @param includesStrict also those that retention ignores. A broker without `featureLevels.queueOwners` omits them.
+   * Lists the share groups that read the topic of `id`, among those stored in partition `shard` of the
+   * internal queue topic. The call goes to that partition's leader, and needs feature level 5.
+   * @param includesStrict also lists groups that retention ignores. A broker without
+   *   `featureLevels.queueOwners` omits them.
    */
   queueReaders(
     shard: number,
@@ -120,25 +163,26 @@ export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
     includesStrict: boolean | undefined,
     signal: AbortSignal,
   ): Promise<readonly QueueReader[]>;
-  /** Goes to the partitions' leader. One outcome per partition. */
+  /** Asks the partitions' leader for a queue's job counts and problems. Returns one outcome per partition. */
   queueStatus(
     groupId: string,
     partitions: readonly PartitionId[],
     signal: AbortSignal,
   ): Promise<readonly Outcome<QueuePartitionStatus>[]>;
   /**
-   * Appends one batch without a producer id, with acks=all. Goes to the partition's leader.
+   * Appends one batch of dead letters without a producer id, with acks=all. Goes to the partition's leader.
    * @throws {ClusterError} the errors of a produce request
    */
   appendDeadLetters(id: PartitionId, batch: Uint8Array, signal: AbortSignal): Promise<void>;
   /**
-   * As `appendDeadLetters`, unless the partition has one of the letters already. So it may be repeated, also
-   * by the queue's next leader. It needs `featureLevels.jobHandovers`.
+   * Appends a batch of dead letters with acks=all, unless the partition already has one of them. So the call
+   * may be repeated, also by the queue's next leader. It needs `featureLevels.jobHandovers`.
    */
   storeDeadLetters(letters: LetterBatch, signal: AbortSignal): Promise<StoredLetters>;
   /**
-   * Frees the reserved jobs from `fromOffset` on, which the leader of `leaderEpoch` and its predecessors never delivered.
-   * Goes to the partition's leader, which ignores it unless it leads the next epoch.
+   * A new leader treats the offsets that its predecessor had reserved for delivery as locked. This call frees
+   * the reserved jobs from `fromOffset` on, which the leader of `leaderEpoch` and its predecessors never
+   * delivered. Goes to the partition's leader, which ignores it unless it leads the next epoch.
    */
   releaseReservation(
     groupId: string,
@@ -148,13 +192,15 @@ export interface QueuePeerApi extends ForwardedQueueApi, JobPeerApi {
     signal: AbortSignal,
   ): Promise<void>;
   /**
-   * Appends the records of schedules with acks=all, unless the partition has them, and returns their
-   * offset. A failed outcome means that it lacks and rejects them. Goes to the partition's leader.
+   * Appends the records of schedules with acks=all, unless the partition has them, and returns their offset. A
+   * failed outcome means that the partition does not have the records and rejects them. Goes to the
+   * partition's leader.
    * @throws {ClusterError} if the outcome is unknown.
    */
   appendTicks(ticks: TickBatch, signal: AbortSignal): Promise<Outcome<Offset>>;
   /**
-   * Lists the ticks that a partition holds. Goes to its leader. An older release rejects the call.
+   * Lists the records of schedule runs (ticks) that a partition holds. Goes to its leader. An older release
+   * rejects the call.
    * @throws {ClusterError} while the partition is being copied, or a tick of the page is not committed.
    */
   findTicks(query: TickQuery, signal: AbortSignal): Promise<TickPage>;

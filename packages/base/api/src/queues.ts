@@ -9,7 +9,7 @@ import type { TopicPartitions } from "./groups.ts";
 import type { AcknowledgeRequest, AcquiredJobs, AcquireRequest, QueueStart, RevocationWait } from "./job-delivery.ts";
 import type { Outcome } from "./outcome.ts";
 
-/** A share group's settings, by the keys of `queueConfigTable`. Only those that were set. */
+/** A share group's settings, by the keys of `queueConfigTable`. It holds only the settings that were set. */
 export type QueueConfig = ReadonlyMap<string, string>;
 
 export interface QueueConfigChange {
@@ -17,16 +17,17 @@ export interface QueueConfigChange {
   readonly set: QueueConfig;
   readonly unset: readonly string[];
   readonly validateOnly: boolean;
-  /** Fails with GROUP_ID_NOT_FOUND unless the group exists with this `share.owner`. */
+  /** Makes the change fail with GROUP_ID_NOT_FOUND unless the group exists with this `share.owner`. */
   readonly ifOwner?: string | undefined;
   /**
-   * The member whose start causes the change, or "" for a declaration. Neither changes a declared policy, and a
-   * member's change yields to live workers that disagree.
+   * The id of the worker whose start causes this change, or "" if a queue's policy is being declared. Neither
+   * overwrites a policy that is already declared, and a worker's change yields to live workers with other
+   * settings.
    */
   readonly workerId?: string | undefined;
   /**
-   * A key whose entry in `share.paused.keys` changes, while the others stay. `set` must hold just that setting,
-   * with an empty value, so that an older node or a lower feature level rejects the change.
+   * A record key to pause or resume, without changing the other keys in `share.paused.keys`. `set` must hold
+   * just that setting, with an empty value, so that an older node or a lower feature level rejects the change.
    */
   readonly pauseKey?: string | undefined;
   /** How long `pauseKey` pauses at least. 0 resumes the key, and undefined pauses it until it is resumed. */
@@ -34,8 +35,8 @@ export interface QueueConfigChange {
 }
 
 /**
- * "blocked" waits for its key, its children, or an earlier job with its deduplication id.
- * "dead" waits for its dead letter to be stored.
+ * The state of an unfinished job. "blocked" waits for its key, its children, or an earlier job with its
+ * deduplication id. "dead" waits for its dead letter to be stored.
  */
 export type JobState = "ready" | "locked" | "delayed" | "blocked" | "dead";
 
@@ -43,7 +44,7 @@ export interface JobSummary {
   readonly offset: Offset;
   readonly state: JobState;
   readonly deliveryCount: number;
-  /** When a delayed job is due. */
+  /** When a delayed job becomes ready, in Unix milliseconds. */
   readonly dueTimeMs: number | undefined;
   readonly priority: number;
   readonly expiryTimeMs: number | undefined;
@@ -53,19 +54,22 @@ export interface JobSummary {
 export type JobEnding =
   | "accepted"
   | "deadLettered"
-  /** It failed, and there was no dead-letter topic to go to. */
+  /** The job failed, and there was no dead-letter topic to go to. */
   | "dropped"
   | "cancelled"
   | "purged"
   | "expired"
-  /** Another job has its id, or has replaced it. */
+  /** Another job has this job's id, or has replaced this job. */
   | "deduplicated"
-  /** The group's filter rejected it. */
+  /** The group's filter rejected the record. */
   | "filtered"
-  /** Its record was deleted, compacted or lost. */
+  /** The job's record was deleted, compacted or lost. */
   | "removed";
 
-/** What a queue did with a new record. "replaced" took a waiting job's place, and "held" waits for a running one. */
+/**
+ * What deduplication did with a new job. "replaced" took a waiting job's place, and "held" waits for a running
+ * job.
+ */
 export type JobAdmission = "added" | "dropped" | "replaced" | "held";
 
 export interface FinishedJob {
@@ -73,7 +77,7 @@ export interface FinishedJob {
   readonly ending: JobEnding;
   readonly deliveryCount: number;
   readonly endTimeMs: number;
-  /** Of its last attempt, if the worker reported it. */
+  /** How long the job's last attempt ran, if the worker reported that. */
   readonly durationMs: number | undefined;
 }
 
@@ -86,34 +90,44 @@ export interface QueuePartitionRef {
 export interface JobQuery extends QueuePartitionRef {
   readonly fromOffset: Offset;
   readonly limit: number;
-  /** Empty for all. */
+  /** The states of the jobs to list. Empty lists all states. */
   readonly states: readonly JobState[];
-  /** First turns unread records into jobs, so that later listings read no record and a status counts exactly. */
+  /**
+   * Whether the leader first turns unread records into jobs, so that later listings read no record and a
+   * status counts exactly.
+   */
   readonly readsAhead?: boolean | undefined;
-  /** Leaves out the jobs that a gateway's node holds for a connection. Needs `featureLevels.unheldJobs`. */
+  /** Whether to leave out the jobs that a gateway's node holds for a connection. Needs `featureLevels.unheldJobs`. */
   readonly skipsHeld?: boolean | undefined;
-  /** Lists the latest finished jobs instead, up to `limit`. Needs `featureLevels.jobRules`. */
+  /**
+   * Whether to list the latest finished jobs instead of unfinished jobs, up to `limit`. Needs
+   * `featureLevels.jobRules`.
+   */
   readonly finished?: boolean | undefined;
 }
 
 export interface JobPage {
-  /** Ascending. There may be fewer than the limit, even none, although more follow. */
+  /** This page's jobs, by ascending offset. There may be fewer than the limit, even none, although more follow. */
   readonly jobs: readonly JobSummary[];
   /** Where the next page starts; undefined after the last. */
   readonly nextOffset: Offset | undefined;
-  /** Newest first. */
+  /** The latest finished jobs, newest first, if the query asked for them. */
   readonly finished?: readonly FinishedJob[] | undefined;
 }
 
 export interface JobChangeRequest extends QueuePartitionRef {
-  /** At most `changedJobsMax`. */
+  /** The offsets of the jobs to change; at most `changedJobsMax`. */
   readonly offsets: readonly Offset[];
   /**
-   * "abort" also cancels a running job. Its worker's acknowledgements then fail, but its key stays held until
-   * one other than a renewal arrives, or the lock expires. "promote" ends a delay or a backoff.
+   * What to do with the jobs. "cancel" removes a waiting job, and "promote" ends a delay or backoff. "abort"
+   * also cancels a running job: its worker's acks then fail, but its key stays blocked until an ack other than
+   * a renewal arrives or the lock expires.
    */
   readonly action: "cancel" | "abort" | "promote";
-  /** The epoch of a `JobDescription`. The call fails with INVALID_RECORD_STATE if other jobs have got the offsets since. */
+  /**
+   * The leader epoch in which the jobs were looked up. The call fails with INVALID_RECORD_STATE if other jobs
+   * have got the offsets since.
+   */
   readonly leaderEpoch?: number | undefined;
 }
 
@@ -121,7 +135,7 @@ export type JobChangeResult =
   | "changed"
   /** The action does not apply to a job in this state. */
   | JobState
-  /** It has ended, or the record is no job of this queue. */
+  /** The job has ended, or the record is not a job of this queue. */
   | "finished"
   /** The offset is at or beyond the end of the committed records. */
   | "absent"
@@ -129,17 +143,20 @@ export type JobChangeResult =
   | "unread";
 
 export interface PurgeRequest extends QueuePartitionRef {
-  /** Not empty. "ready" includes the blocked jobs. */
+  /** The states of the jobs to purge, at least one. "ready" includes the blocked jobs. */
   readonly states: readonly JobState[];
-  /** Undefined in the first call, and then as the previous one returned it. */
+  /**
+   * The offset below which jobs are purged. Pass undefined in the first call, and then the value that the
+   * previous call returned.
+   */
   readonly beforeOffset: Offset | undefined;
 }
 
 export interface PurgeProgress {
   readonly purged: number;
-  /** The end of the log at the first call. Later jobs stay. */
+  /** The log's end offset when the purge began. Jobs from this offset on are kept. */
   readonly beforeOffset: Offset;
-  /** Call again to continue. */
+  /** Whether the purge is incomplete. Call again to continue. */
   readonly more: boolean;
 }
 
@@ -168,38 +185,57 @@ export interface QueueProblem {
 }
 
 export interface QueuePartitionStatus {
-  /** Every record below it is finished. */
+  /** The offset below which the queue has finished every record. */
   readonly startOffset: Offset;
-  /** Unfinished jobs. Offsets that the leader has not read yet count as one each. */
+  /** The number of unfinished jobs. Offsets that the leader has not read yet count as one each. */
   readonly depth: number;
   readonly locked: number;
-  /** Of the records read so far, and including retries in backoff. */
+  /** The number of jobs that wait for a delay or a retry's backoff, among the records that the leader has read. */
   readonly delayed: number;
-  /** A job that waits for its key counts once it has reached the front. Absent for none. */
+  /**
+   * The number of jobs that wait for other jobs; absent if 0. A job that waits for its key counts only once it
+   * has reached the queue's front.
+   */
   readonly blocked?: number | undefined;
   /** How long the oldest unfinished job has been due; 0 if none is. */
   readonly oldestAgeMs: number;
-  /** The part of `depth` that is in or behind an open transaction. */
+  /** How many of the unfinished jobs (`depth`) are in or behind an open transaction. */
   readonly heldBack: number;
-  /** This and the next two count from the group's start in the partition. */
+  /** The number of jobs that were dead-lettered since the group started in this partition. */
   readonly deadLettered: number;
-  /** Failed jobs that had no dead-letter topic to go to. */
+  /** The number of failed jobs that had no dead-letter topic to go to, since the group started in this partition. */
   readonly dropped: number;
-  /** Unfinished jobs whose records were deleted, compacted or lost. */
+  /**
+   * The number of unfinished jobs whose records were deleted, compacted or lost, since the group started in
+   * this partition.
+   */
   readonly removed: number;
-  /** When a job was last removed, other than by compaction; 0 if never. It rises with each removal. */
+  /**
+   * When an unfinished job last lost its record, other than by compaction, in Unix milliseconds; 0 if never.
+   * It rises with each removal.
+   */
   readonly removedAtMs: number;
-  /** This and the next six count from the group's start, or from `featureLevels.jobs`. See `JobEnding`. */
+  /** The total of jobs that workers have completed. Counted from `featureLevels.jobs` on. */
   readonly accepted: number;
+  /** The total of jobs that were cancelled. Counted from `featureLevels.jobs` on. */
   readonly cancelled: number;
+  /** The total of jobs that were purged. Counted from `featureLevels.jobs` on. */
   readonly purged: number;
-  /** Also those that were then dead-lettered. */
+  /**
+   * The total of jobs that expired, whether or not they were then dead-lettered. Counted from
+   * `featureLevels.jobs` on.
+   */
   readonly expired: number;
+  /** The total of jobs that were skipped as duplicates, or replaced. Counted from `featureLevels.jobs` on. */
   readonly deduplicated: number;
+  /** The total of records that the group's filter has rejected. Counted from `featureLevels.jobs` on. */
   readonly filtered: number;
-  /** Deliveries that were released or rejected, or whose lock expired. */
+  /**
+   * The total of deliveries that were released or rejected, or whose lock expired. Counted from
+   * `featureLevels.jobs` on.
+   */
   readonly failedDeliveries: number;
-  /** Since a worker last asked for jobs. */
+  /** The milliseconds since a worker last asked for jobs. */
   readonly idleMs: number;
   readonly problems: readonly QueueProblem[];
   /** The cause of the last failure, if no job was accepted since. Empty for a caller who may not read the jobs. */
@@ -209,9 +245,12 @@ export interface QueuePartitionStatus {
 /** What a sender of jobs needs to know of a topic and its cluster. */
 export interface JobTopic {
   readonly featureLevel: number;
-  /** This and the next are undefined if age does not limit the topic's retention. */
+  /** How long the topic keeps records. Undefined if age does not limit its retention. */
   readonly retentionMs: number | undefined;
-  /** A job that is due later is dead-lettered. */
+  /**
+   * The longest delay that a job may have without being dead-lettered. Undefined if age does not limit the
+   * topic's retention.
+   */
   readonly delayMsMax: number | undefined;
 }
 
@@ -233,7 +272,10 @@ export interface QueueMember extends ClientIdentity {
 export interface QueueDescription {
   readonly groupId: string;
   readonly config: QueueConfig;
-  /** Those with a recent heartbeat. Not stored, so briefly incomplete after a change of coordinator. */
+  /**
+   * The members with a recent heartbeat. The list is not stored, so it is briefly incomplete after a change of
+   * coordinator.
+   */
   readonly members: readonly QueueMember[];
   /** Every partition of the topics that the group has read. */
   readonly partitions: readonly {
@@ -252,9 +294,9 @@ export interface QueueHeartbeatRequest extends QueueMember {
 
 export interface QueueHeartbeatResponse {
   readonly heartbeatIntervalMs: number;
-  /** Every member may read every partition of its topics. Unknown topics are left out. */
+  /** The partitions that the member may read, which are all partitions of its topics. Unknown topics are left out. */
   readonly assignment: readonly TopicPartitions[];
-  /** Those that keep jobs of the member's topics waiting. */
+  /** The problems that keep jobs of the member's topics waiting. */
   readonly problems: readonly QueueProblem[];
   /** The name of the group's dead-letter topic if it does not exist, else empty. */
   readonly missingTopic: string;
@@ -262,17 +304,24 @@ export interface QueueHeartbeatResponse {
 
 /** Any broker forwards these calls to the group's queue coordinator, unless they say otherwise. */
 export interface ForwardedQueueApi {
-  /** Only lists the member; jobs do not depend on it. */
+  /** Keeps a member listed in its group. Acquiring jobs and keeping their locks do not depend on heartbeats. */
   queueHeartbeat(request: QueueHeartbeatRequest, signal: AbortSignal): Promise<QueueHeartbeatResponse>;
-  /** Empty for an unknown group. */
+  /** Returns the settings of a share group. Empty for an unknown group. */
   describeQueueConfig(groupId: string, signal: AbortSignal): Promise<QueueConfig>;
-  /** Creates the group if needed. Applies from each leader's next write. @throws {ClusterError} INVALID_CONFIG */
+  /**
+   * Changes a share group's settings, and creates the group if needed. Each leader applies them by its next
+   * state write.
+   * @throws {ClusterError} INVALID_CONFIG
+   */
   alterQueueConfig(change: QueueConfigChange, signal: AbortSignal): Promise<void>;
-  /** @throws {ClusterError} GROUP_ID_NOT_FOUND */
+  /**
+   * Returns a share group's settings, its members and the status of each partition.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND
+   */
   describeQueue(groupId: string, signal: AbortSignal): Promise<QueueDescription>;
   /**
    * Forgets the group's state in `topicIds`, or the whole group.
-   * @param ifOwner as in `QueueConfigChange`.
+   * @param ifOwner the `share.owner` that the group must have.
    * @throws {ClusterError} GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP
    */
   deleteQueue(
@@ -282,9 +331,9 @@ export interface ForwardedQueueApi {
     signal: AbortSignal,
   ): Promise<void>;
   /**
-   * Drops all state of the partition, including locks, and continues at `to`. "latest" is a purge.
-   * Goes to the partition's leader.
-   * @param ifOwner as in `AcquireRequest`.
+   * Drops a queue's state in the partition, including locks, and continues at `to`. "latest" thus purges the
+   * queue. The call goes to the partition's leader.
+   * @param ifOwner the `share.owner` that the group must have.
    * @returns the new start offset.
    */
   resetQueue(
@@ -297,9 +346,10 @@ export interface ForwardedQueueApi {
 }
 
 /**
- * Calls that name partitions go to their leader. They fail per partition with the errors of a fetch,
- * or with COORDINATOR_NOT_AVAILABLE, which is retriable. Calls reject with UNSUPPORTED_VERSION until
- * every node supports queues. The first call that writes creates the queue topic.
+ * The calls with which clients consume and manage queues. Calls that name partitions go to their leader. They
+ * fail per partition with the errors of a fetch, or with COORDINATOR_NOT_AVAILABLE, which is retriable. Calls
+ * reject with UNSUPPORTED_VERSION until every node supports queues. The first call that writes creates the
+ * queue topic.
  */
 export interface QueueApi extends ForwardedQueueApi {
   /**
@@ -308,19 +358,23 @@ export interface QueueApi extends ForwardedQueueApi {
    */
   acquire(request: AcquireRequest, signal: AbortSignal): Promise<readonly Outcome<AcquiredJobs>[]>;
   /**
-   * One outcome per acknowledgement, once it is durable. Each is all or nothing. INVALID_RECORD_STATE:
-   * the member does not hold the lock, and nothing changed. An accept also succeeds when repeated, and
-   * after the lock has expired unless another member has the job. INVALID_REQUEST: the delay exceeds the
-   * topic's retention. After a retriable failure the outcome is unknown.
+   * Accepts, releases, rejects or renews locked jobs. Returns one outcome per acknowledgement, once it is
+   * durable. Each is all or nothing. INVALID_RECORD_STATE: the member does not hold the lock, and nothing
+   * changed. An accept also succeeds when repeated, and after the lock has expired unless another member has
+   * the job. INVALID_REQUEST: the delay exceeds the topic's retention. After a retriable failure the outcome
+   * is unknown.
    */
   acknowledge(request: AcknowledgeRequest, signal: AbortSignal): Promise<readonly Outcome<void>[]>;
   /**
-   * Waits until a job that the member holds at this broker is cancelled or purged. A renewal then tells
-   * which. Each job is reported once, and a released broker lacks the call.
-   * @returns false if the wait is over.
+   * Waits until a job that the member holds at this broker is cancelled or purged. A renewal then tells which.
+   * Each job is reported once, and a broker of an older release lacks the call.
+   * @returns false if the wait timed out.
    */
   awaitRevocation(request: RevocationWait, signal: AbortSignal): Promise<boolean>;
-  /** The first unfinished jobs at or above `from`. Changes nothing. @throws {ClusterError} GROUP_ID_NOT_FOUND */
+  /**
+   * Lists the first unfinished jobs at or above `from`. Changes nothing.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND
+   */
   peekQueue(
     groupId: string,
     id: PartitionId,
@@ -328,18 +382,21 @@ export interface QueueApi extends ForwardedQueueApi {
     limit: number,
     signal: AbortSignal,
   ): Promise<readonly JobSummary[]>;
-  /** As `peekQueue`, by state and in pages. */
+  /** Lists one page of a partition's jobs, optionally by state, without locking them. */
   listJobs(query: JobQuery, signal: AbortSignal): Promise<JobPage>;
   /**
-   * One result per offset, once it is durable. A job that an earlier attempt cancelled is "finished".
-   * @throws {ClusterError} GROUP_ID_NOT_FOUND; POLICY_VIOLATION if a job is too far behind the backlog to be reached.
+   * Cancels, aborts or promotes jobs. Returns one result per offset, once it is durable. A job that an earlier
+   * attempt cancelled is "finished".
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND; POLICY_VIOLATION if a job is too far behind the backlog to be
+   *   reached.
    */
   changeJobs(request: JobChangeRequest, signal: AbortSignal): Promise<readonly JobChangeResult[]>;
   /** Removes the jobs in some states, a bounded number per call. @throws as `changeJobs` */
   purgeJobs(request: PurgeRequest, signal: AbortSignal): Promise<PurgeProgress>;
   /**
-   * Fixes the group's start in the partition now, unless it has one. From then on retention keeps its jobs.
-   * @param ifOwner as in `AcquireRequest`.
+   * Stores the group's start offset in the partition, unless it has one. From then on retention keeps the
+   * group's unfinished jobs.
+   * @param ifOwner the `share.owner` that the group must have.
    */
   startQueue(
     groupId: string,
@@ -349,11 +406,12 @@ export interface QueueApi extends ForwardedQueueApi {
     signal: AbortSignal,
   ): Promise<void>;
   /**
-   * Any broker responds, and creates no queue topic.
+   * Returns what a sender of jobs must know of a topic. Any broker responds, without creating the internal
+   * queue topic.
    * @param holdMs unless a queue reads the topic, retention keeps its records for at least this long.
    * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION
    */
   prepareJobTopic(topicName: string, holdMs: number, signal: AbortSignal): Promise<JobTopic>;
-  /** The groups of all coordinators with ids after `after`, in order. Any broker responds. */
+  /** Lists one page of the cluster's share groups with ids after `after`, in order. Any broker responds. */
   listQueues(after: string, signal: AbortSignal): Promise<QueuePage>;
 }

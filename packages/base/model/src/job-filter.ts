@@ -4,20 +4,27 @@
 import { ClusterError } from "./errors.ts";
 import { compileSelector } from "./selector/selector.ts";
 
-/** Tests the last header of that name, or without `header` the key. Every given test must hold. */
+/**
+ * A job filter on one field of a record: the last header named `header`, or by default the key. Every given
+ * test must pass.
+ */
 export interface FieldFilter {
   readonly header?: string;
-  /** Whether the field is present and not null. All other tests fail if it is not. */
+  /** Tests whether the header or key is present and not null. All other tests fail on a missing field. */
   readonly exists?: boolean;
   readonly equals?: string;
   readonly oneOf?: readonly string[];
   readonly prefix?: string;
-  /** The field is a list separated by commas, and this is one of its first 32 items. */
+  /** Matches if the header or key is a comma-separated list that has this text among its first 32 items. */
   readonly lists?: string;
-  /** An MQTT topic filter: levels are separated by `/`, `+` matches one, and a final `#` any number. */
+  /**
+   * Matches the header or key against an MQTT topic filter: levels are separated by `/`, `+` matches one, and
+   * a final `#` any number.
+   */
   readonly subject?: string;
-  /** Inclusive bounds on a decimal number. */
+  /** Matches if the header or key is a decimal number of at least this value. */
   readonly min?: number;
+  /** Matches if the header or key is a decimal number of at most this value. */
   readonly max?: number;
 }
 
@@ -38,16 +45,17 @@ export type JobPredicate = (record: FilteredRecord) => boolean;
 
 export const jobFilterLengthMax = 4_096;
 export const jobFilterDepthMax = 16;
-/** The items of a field that `lists` tests. */
+/** How many leading items of a comma-separated header or key a `lists` filter looks at. */
 export const listedItemsMax = 32;
 
-/** Only this much of a field is tested. It exceeds any operand. */
+/** How many leading bytes of a header or key a filter tests. It is more than any text in a filter can have. */
 const comparedBytesMax = 65_536;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 type FieldTest = (text: string) => boolean;
 
 /**
+ * Compiles a job filter into a function that tests records.
  * @param text a `JobFilter` as JSON.
  * @throws {ClusterError} INVALID_CONFIG
  */
@@ -69,7 +77,11 @@ export interface JobTag {
   readonly isListed: boolean;
 }
 
-/** @param text a valid filter. @returns undefined if it is any other kind. */
+/**
+ * Returns the header and value of a filter that is a single `equals` or `lists` test on a header, and
+ * otherwise undefined.
+ * @param text a valid filter as JSON.
+ */
 export function tagOfJobFilter(text: string): JobTag | undefined {
   const { header, ...tests } = JSON.parse(text) as FieldFilter;
   const value = tests.equals ?? tests.lists;
@@ -77,14 +89,17 @@ export function tagOfJobFilter(text: string): JobTag | undefined {
   return isTag ? { header, value, isListed: tests.lists !== undefined } : undefined;
 }
 
-/** Whether a node below `featureLevels.listFilters` would reject it. @param text a valid filter, or "". */
+/**
+ * Whether a job filter uses `lists` or `oneOf`, which a node below `featureLevels.listFilters` rejects.
+ * @param text a valid filter as JSON, or "".
+ */
 export function usesLists(text: string): boolean {
   return text !== "" && /"(lists|oneOf)":/.test(JSON.stringify(JSON.parse(text)));
 }
 
 /**
- * A filter that accepts what either accepts. It is "", which accepts all, if no other is within the limits.
- * @param one valid or "", as is the other.
+ * Combines two valid job filters, as JSON, into a filter that accepts what either accepts. "" accepts every
+ * record, and is also the result if the combination would exceed the limits on filters.
  */
 export function unionOfJobFilters(one: string, other: string): string {
   if (one === "" || other === "") return "";
@@ -100,12 +115,12 @@ export function unionOfJobFilters(one: string, other: string): string {
   }
 }
 
-/** The items that `lists` tests. */
+/** Splits a comma-separated header or key into the leading items that a `lists` filter looks at. */
 export function listedItemsOf(text: string): string[] {
   return text.split(",", listedItemsMax);
 }
 
-/** A key or a header's value as filters see it. */
+/** Decodes a key or header value to the text that filters test: its first `comparedBytesMax` bytes, as UTF-8. */
 export function comparedTextOf(bytes: Uint8Array): string {
   return decoder.decode(bytes.subarray(0, comparedBytesMax));
 }

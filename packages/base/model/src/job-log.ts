@@ -1,11 +1,11 @@
 // A job's log: lines of text, of which the newest are kept.
 
-/** Characters of one job's log. */
+/** The most characters that are kept of one job's log. */
 export const jobLogLengthMax = 16_384;
 
 /**
- * Appends whole lines, and drops the oldest ones beyond `jobLogLengthMax`. A worker resends lines until they are
- * confirmed, so those that `log` already ends with are skipped.
+ * Appends whole lines to a job's log, and drops the oldest ones beyond `jobLogLengthMax`. A worker resends
+ * lines until they are confirmed, so those that `log` already ends with are skipped.
  */
 export function appendJobLog(log: string, lines: string): string {
   const overlapAt = log.lastIndexOf(lines.slice(0, lines.indexOf("\n") + 1));
@@ -22,7 +22,7 @@ export function newestLines(log: string): string {
 
 const dayMs = 86_400_000;
 
-/** A line's time in ISO 8601. `sequence` fills three digits below the millisecond. */
+/** Formats the time of a job's log line in ISO 8601. `sequence` fills three digits below the millisecond. */
 export function logTimeOf(timeMs: number, sequence: number): string {
   const pad = (value: number, digits = 2) => String(Math.floor(value)).padStart(digits, "0");
   let [year, month, days] = [1970, 1, Math.floor(timeMs / dayMs)];

@@ -1,12 +1,12 @@
 // The limits on single jobs that clients and brokers share.
 
-/** The encoded return value of a handler. */
+/** The most bytes in the encoded return value of a job's handler. */
 export const jobResultBytesMax = 262_144;
-/** A job's progress, as JSON. */
+/** The most bytes in a job's progress report, as JSON. */
 export const jobProgressBytesMax = 4_096;
-/** Jobs in one request that waits for their endings. */
+/** The most jobs that one `awaitJobs` request may wait for. */
 export const awaitedJobsMax = 1_000;
-/** How long a broker holds such a request. */
+/** The longest that a broker lets an `awaitJobs` request wait. */
 export const awaitJobsMsMax = 10_000;
-/** Job ids that a partition's leader sends to the coordinator in one call. */
+/** The most job ids that a partition's leader sends to the coordinator in one call. */
 export const jobClaimsMax = 2_000;

@@ -3,46 +3,72 @@
 import { topicConfigTable } from "./config/topic-config.ts";
 
 export const queueHeaders = {
-  /** Unix time in decimal milliseconds. No queue delivers the record earlier. */
+  /** The header with a job's earliest delivery time, in decimal Unix milliseconds. */
   deliverAt: "varve.deliver.at",
-  /** Unix time in decimal milliseconds. No queue delivers the record from then on. */
+  /** The header with the time from which a job is no longer delivered, in decimal Unix milliseconds. */
   expiresAt: "varve.expires.at",
-  /** A decimal integer within `jobPriorityMax` of 0, which is the default. Higher ones are delivered first. */
+  /**
+   * The header with a job's priority: a decimal integer within ±`jobPriorityMax`, by default 0. Higher is
+   * delivered first.
+   */
   priority: "varve.priority",
-  /** 1 to `jobIdBytesMax` bytes. A queue skips a job whose id it has seen within its window. */
+  /**
+   * The header with a job's id, of 1 to `jobIdBytesMax` bytes. A queue skips a job whose id it has seen within
+   * its deduplication window.
+   */
   jobId: "varve.job.id",
-  /** "1" if the job's result is to be kept. */
+  /** The header that is "1" if the job's result is to be kept. */
   keepResult: "varve.job.result",
-  /** Only this share group gets the record; the others skip it. Set by a redrive. */
+  /**
+   * The header that names the only share group to get the record. A redrive sets it, so that other groups do
+   * not run the job again.
+   */
   onlyGroup: "varve.queue.group",
-  /** The topic and the content to which `onlyGroup` applies. */
+  /**
+   * The header that ties `onlyGroup` to one topic and record content, so that it has no effect if it is copied
+   * to another record.
+   */
   onlyGroupScope: "varve.queue.scope",
-  /** This and the next two are decimal, and replace the queue's settings for one job. -1 attempts is no limit. */
+  /** The header that overrides the queue's delivery limit for one job, in decimal. -1 is no limit. */
   attempts: "varve.job.attempts",
+  /** The header that overrides the queue's first retry backoff for one job, in decimal milliseconds. */
   backoffMs: "varve.job.backoff.ms",
+  /** The header that overrides the queue's longest retry backoff for one job, in decimal milliseconds. */
   backoffMsMax: "varve.job.backoff.max.ms",
-  /** 1 to `jobIdBytesMax` bytes. It applies within one partition. */
+  /**
+   * The header with the id by which unfinished jobs of one partition are deduplicated, of 1 to `jobIdBytesMax`
+   * bytes.
+   */
   deduplicationId: "varve.dedup.id",
-  /** One of `deduplicationModes`; by default "drop". */
+  /** The header that says how a duplicate job is treated: one of `deduplicationModes`; by default "drop". */
   deduplicationMode: "varve.dedup.mode",
-  /** Decimal milliseconds from the record's timestamp. The job, or one that replaces it, is due by then. */
+  /**
+   * The header that limits how long replacements can put a job off, in decimal milliseconds from the record's
+   * timestamp. The job, or one that replaces it, is due by then.
+   */
   deduplicationWaitMsMax: "varve.dedup.wait.max.ms",
-  /** The deduplication id that a dead letter or its redrive once had. It lets a redrive warn, and has no other effect. */
+  /**
+   * The header with the deduplication id that a dead letter or its redrive once had. It lets a redrive warn,
+   * and has no other effect.
+   */
   formerDeduplicationId: "varve.dedup.former.id",
-  /** The job's place in its flow. See `FlowNode`. */
+  /** The header with a job's place in its flow, which is a tree of dependent jobs. See `FlowNode`. */
   flow: "varve.flow",
-  /** The topic id, partition and offset of the first record of a job that has been dead-lettered. */
+  /** The header with the topic id, partition and offset of a dead-lettered job's original record. */
   origin: "varve.job.origin",
 } as const;
 
 /** Headers of jobs on which only workers act. */
 export const workerHeaders = {
   name: "varve.job.name",
-  /** "1" if the sender's schema has accepted the data, so that a worker whose schema rejects it may be outdated. */
+  /**
+   * The header that is "1" if the sender's schema has accepted the data, so that a worker whose schema rejects
+   * it may be outdated.
+   */
   isValid: "varve.job.valid",
-  /** Decimal. It replaces the worker's `processingTimeoutMs`. */
+  /** The header that overrides the worker's `processingTimeoutMs` for one job, in decimal milliseconds. */
   timeoutMs: "varve.job.timeout.ms",
-  /** The names of a parent's children, separated by commas. */
+  /** The header with the names of a parent job's children, separated by commas. */
   childNames: "varve.flow.names",
 } as const;
 
@@ -53,7 +79,10 @@ export const workerHeaders = {
 export const deduplicationModes = ["drop", "replace", "keepLast"] as const;
 export type DeduplicationMode = (typeof deduplicationModes)[number];
 
-/** Followed by topic, partition, offset, timestamp, group, attempts, error or stack. */
+/**
+ * The prefix of the headers that describe a dead letter's origin and failure. It is followed by topic,
+ * partition, offset, timestamp, group, attempts, error or stack.
+ */
 export const deadLetterHeaderPrefix = "varve.dlq.";
 /** How often a record can be dead-lettered from one topic to the next without a redrive. */
 export const deadLetterHopsMax = 8;
@@ -76,17 +105,20 @@ export function isQueueHeader(name: string): boolean {
 
 export const jobPriorityMax = 255;
 export const jobIdBytesMax = 255;
-/** 366 days. A job with a longer delay is dead-lettered, unless its topic's retention is longer. */
+/**
+ * The longest delay of a job: 366 days. A job with a longer delay is dead-lettered, unless its topic's
+ * retention is longer.
+ */
 export const jobDelayMsMax = 31_622_400_000;
-/** 12 hours, for a lock whose duration the worker chooses. */
+/** The longest lock duration that a worker may ask for: 12 hours. */
 export const jobLockMsMax = 43_200_000;
-/** Offsets in one request to cancel or promote jobs. */
+/** The most offsets in one request to cancel or promote jobs. */
 export const changedJobsMax = 10_000;
 
-/** The endings by which an operator takes a job from its worker. */
+/** The ways in which an operator can end a job while a worker is running it. */
 export type Revocation = "cancelled" | "purged";
 
-/** Ends the message of the INVALID_RECORD_STATE that the job's worker gets. */
+/** The end of the INVALID_RECORD_STATE message by which a worker recognizes that its job was cancelled or purged. */
 export function revocationText(ending: Revocation): string {
   return `the job was ${ending}`;
 }
@@ -99,29 +131,32 @@ export function isRevocation({ code, message }: { readonly code: string; readonl
   );
 }
 
-/** The longest wait of `awaitRevocation`. */
+/** The longest that a broker lets a worker's `awaitRevocation` call wait for a job to be cancelled or purged. */
 export const revocationWaitMsMax = 30_000;
 
 /** The cause in the dead letter of a job that has expired. */
 export const expiredJobCause = "the job expired";
-/** Characters of a failure's cause that are kept. */
+/** The most characters of a failure's cause that a dead letter keeps. */
 export const deadLetterCauseLengthMax = 1_000;
-/** Characters of a failure's stack, with its causes, that are kept. */
+/** The most characters of a failure's stack trace, with its causes, that a dead letter keeps. */
 export const deadLetterStackLengthMax = 4_000;
 /**
- * For a dead-letter topic that a client creates. A job that just fitted its topic must still fit with the
- * added headers, and it waits for a person, so it does not expire unless that person says so.
+ * The settings of a dead-letter topic that a client creates. A job that just fitted its topic must still fit
+ * with the added headers. Dead letters wait for an operator, so they do not expire.
  */
 export const deadLetterTopicConfig: Readonly<Record<string, number>> = {
   "max.message.bytes": topicConfigTable["max.message.bytes"].max,
   "retention.ms": -1,
 };
-/** Follows a queue's id in the name of the consumer group that holds the progress of its redrives. */
+/**
+ * The suffix that, after a queue's id, names the consumer group which stores the progress of the queue's
+ * redrives.
+ */
 export const redriveProgressSuffix = ".redrive";
 
-/** Jobs in one acquire response. */
+/** The most jobs in one acquire response. */
 export const acquireRecordsMax = 10_000;
-/** Ranges in one acknowledge request. */
+/** The most offset ranges in one acknowledge request. */
 export const acknowledgementsMax = 10_000;
-/** Jobs whose keys one acquire follows. */
+/** The most held jobs for whose keys one acquire request may ask for further jobs (`AcquireRequest.follows`). */
 export const followedJobsMax = 1_000;

@@ -58,7 +58,7 @@ export interface QueueCounts {
   readonly consumers: number;
 }
 
-/** A message that awaits its verdict. It stays valid after its consumer is cancelled, and does not pin the body. */
+/** A message that awaits its ack. It stays valid after its consumer is cancelled, and does not pin the body. */
 export interface Delivery {
   /** 1 for the first delivery. A "return" is not counted. */
   readonly count: number;
@@ -69,10 +69,10 @@ export interface Delivery {
   /**
    * "release" and "return" put it back ahead of later messages. So does "abandon", for a consumer that has closed,
    * which counts as a last delivery only if the consumer held nothing else. A second call is ignored.
-   * @param stored called once the verdict is durable, or has failed.
-   * @param isFinal the client will not hear of a failure, so the verdict may be repeated. By default, without `stored`.
+   * @param stored called once the ack is durable, or has failed.
+   * @param isFinal the client will not hear of a failure, so the ack may be repeated. By default, without `stored`.
    */
-  settle(verdict: DeliveryEnd, stored?: (failure: ExchangeError | undefined) => void, isFinal?: boolean): void;
+  settle(ackType: DeliveryEnd, stored?: (failure: ExchangeError | undefined) => void, isFinal?: boolean): void;
 }
 
 export interface Subscriber {
@@ -206,9 +206,9 @@ export interface HostSession {
    * @returns its name, which starts with `amq.rabbitmq.reply-to.` and cannot be guessed.
    */
   consumeReplies(subscriber: Subscriber): Promise<{ readonly address: string; readonly consumer: Consumer }>;
-  /** Whether a delivery awaits its verdict. */
+  /** Whether a delivery awaits its ack. */
   readonly hasUnsettled: boolean;
-  /** Resolves once every verdict so far is durable or has failed. Never rejects. */
+  /** Resolves once every ack so far is durable or has failed. Never rejects. */
   settled(): Promise<void>;
   /** Cancels its consumers, releases its unsettled deliveries and deletes its exclusive queues. Never rejects. */
   close(): Promise<void>;

@@ -72,11 +72,11 @@ export class Commands {
   /** @throws {StompError} */
   #settlementOf(frame: Frame): () => Promise<ExchangeError | undefined> {
     const { subscription, number } = this.subscriptions.messageOf(frame);
-    const verdict =
+    const ackType =
       frame.command === "ACK" ? "accept" : flag(frame.headers, "requeue") === false ? "reject" : "release";
-    if (subscription !== undefined) return () => subscription.settle(number, verdict);
+    if (subscription !== undefined) return () => subscription.settle(number, ackType);
     const cause = "the message went back to its queue when its subscription ended";
-    return async () => (verdict === "release" ? undefined : new ExchangeError("precondition", cause));
+    return async () => (ackType === "release" ? undefined : new ExchangeError("precondition", cause));
   }
 
   /** The acks follow the messages, so that a failure between them repeats work and loses none. */

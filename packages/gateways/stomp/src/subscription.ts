@@ -1,6 +1,6 @@
 // One subscription: sends its MESSAGE frames within its prefetch, and keeps those that await an ack.
 
-import type { Verdict } from "@varve/gateway";
+import type { AcknowledgeType } from "@varve/gateway";
 import type { Consumer, Delivery, ExchangeError, Message, Subscriber } from "@varve/gateway-exchanges";
 import type { Client } from "./client.ts";
 import { encodeFrame, expressible, type Headers } from "./codec.ts";
@@ -118,7 +118,7 @@ export class Subscription implements Subscriber {
   }
 
   /** Also settles the earlier messages in `client` mode. Resolves with the first failure to store that. */
-  settle(number: number, verdict: Verdict): Promise<ExchangeError | undefined> {
+  settle(number: number, ackType: AcknowledgeType): Promise<ExchangeError | undefined> {
     const unsettled = this.#unsettled;
     if (!unsettled?.has(number)) return Promise.resolve(undefined);
     return new Promise((resolve) => {
@@ -131,7 +131,7 @@ export class Subscription implements Subscriber {
       for (const at of this.#ackMode === "client" ? unsettled.keys() : [number]) {
         if (at > number) break;
         pending += 1;
-        unsettled.get(at)!.settle(verdict, stored);
+        unsettled.get(at)!.settle(ackType, stored);
         unsettled.delete(at);
       }
       this.wake();

@@ -8,7 +8,7 @@ import type { InputBacklog } from "./input-backlog.ts";
 /** What the ZeroMQ connections of one node share. */
 export interface ZeromqNode {
   readonly gateway: Gateway;
-  /** Messages, also of closed connections, and closed workers' verdicts that are not stored yet. */
+  /** Messages, also of closed connections, and closed workers' acks that are not stored yet. */
   unsettled: number;
   /** Senders whose input is read ahead. */
   readingAhead: number;

@@ -29,7 +29,7 @@ test("a message that fails after the close is logged once, also if later ones ar
   expect([causes, peer.node.unsettled]).toEqual([["a message was not stored: too large"], 0]);
 });
 
-test("a shutdown waits for the verdicts of a closed worker", async () => {
+test("a shutdown waits for the acks of a closed worker", async () => {
   const stored = Promise.withResolvers<void>();
   const peer = peerOf({ queues: { consume: async () => ({ close: () => stored.promise }) } });
   const worker = new Worker(peer);

@@ -39,7 +39,11 @@ export function isQueueKeyGated(key: string, clusterLevel: number): boolean {
   return Object.hasOwn(levels, key) && levels[key as QueueConfigKey] > clusterLevel;
 }
 
-/** @throws {ClusterError} UNSUPPORTED_VERSION for a key or value that needs a higher level; as `parseQueueConfig`. */
+/**
+ * Checks that every node of the cluster supports these queue settings.
+ * @throws {ClusterError} UNSUPPORTED_VERSION for a key or value that needs a higher feature level;
+ *   INVALID_CONFIG for an invalid setting.
+ */
 export function requireQueueConfigLevel(texts: ReadonlyMap<string, string>, clusterLevel: number): void {
   const settings = parseQueueConfig(texts);
   if (settings["share.delivery.count.limit"] < 0)

@@ -208,12 +208,19 @@ export const queueConfigTable = {
 } as const;
 queueConfigTable satisfies Table;
 
-/** The `share.owner` of a gateway's temporary queue. The gateway, and not its user, has made it strict. */
+/**
+ * The `share.owner` of a gateway's temporary queue. It shows that the gateway, and not a user, has set
+ * `share.retention.strict`.
+ */
 export const temporaryQueueOwner = "temporary";
-/** Starts the `share.owner` of a group that only keeps the position of a deleted AMQP queue. */
+/** The prefix of the `share.owner` of a group that only keeps the position of a deleted AMQP queue. */
 export const deletedQueueOwnerPrefix = "deleted ";
 
-/** @param keys of a group's described settings. Even a missing group may inherit `share.lock.expiry`. */
+/**
+ * Whether a share group has settings of its own. Even a missing group may inherit `share.lock.expiry`, so that
+ * key is ignored.
+ * @param keys the keys of the group's described settings.
+ */
 export function hasOwnQueueSettings(keys: Iterable<string>): boolean {
   return [...keys].some((key) => key !== "share.lock.expiry");
 }
@@ -230,7 +237,10 @@ const limitKeys = [
 export type QueueConfigKey = keyof typeof queueConfigTable;
 export type QueueSettings = Values<typeof queueConfigTable>;
 
-/** Fills in the defaults. @throws {ClusterError} INVALID_CONFIG for an unknown key or a bad value. */
+/**
+ * Parses a share group's settings, and fills in the defaults.
+ * @throws {ClusterError} INVALID_CONFIG for an unknown key or a bad value.
+ */
 export function parseQueueConfig(texts: ReadonlyMap<string, string>): QueueSettings {
   const values: Record<string, unknown> = defaults(queueConfigTable);
   for (const [key, text] of texts) {

@@ -8,7 +8,7 @@ import { messageJson, messageOfJson } from "../message-json.ts";
 import { defaultExchangeName } from "./exchanges.ts";
 
 /** A requeue is not counted, so that looking at a message cannot use up its delivery limit. */
-const verdictOfMode = new Map<string, Parameters<Delivery["settle"]>[0]>([
+const ackTypeOfMode = new Map<string, Parameters<Delivery["settle"]>[0]>([
   ["ack_requeue_true", "return"],
   ["reject_requeue_true", "return"],
   ["ack_requeue_false", "accept"],
@@ -36,8 +36,8 @@ export function publish(session: HostSession, message: Message): Promise<boolean
 async function getMessages({ body, signal }: Call, session: HostSession, queue: string): Promise<object[]> {
   // `rabbitmqadmin` also sends the last two, which it applies itself.
   body.only("count", "ackmode", "encoding", "truncate", "queue", "payload_file");
-  const verdict = verdictOfMode.get(body.required("ackmode"));
-  if (verdict === undefined) throw new RestError(400, `ackmode must be one of ${[...verdictOfMode.keys()].join(", ")}`);
+  const ackType = ackTypeOfMode.get(body.required("ackmode"));
+  if (ackType === undefined) throw new RestError(400, `ackmode must be one of ${[...ackTypeOfMode.keys()].join(", ")}`);
   const encoding = body.text("encoding") ?? "auto";
   if (encoding !== "auto" && encoding !== "base64") throw new RestError(400, "encoding must be auto or base64");
   const [count = 1, truncate] = [body.count("count", messagesPerGetMax), body.count("truncate")];
@@ -58,6 +58,6 @@ async function getMessages({ body, signal }: Call, session: HostSession, queue: 
     for (const delivery of deliveries) delivery.settle("return");
     throw error;
   }
-  for (const delivery of deliveries) delivery.settle(verdict);
+  for (const delivery of deliveries) delivery.settle(ackType);
   return messages;
 }

@@ -1,7 +1,7 @@
 // One channel: runs its commands in order, and closes it. Commands that arrive while a slow one
 // runs wait in the channel's backlog, so the connection's other channels go on.
 
-import type { Verdict } from "@varve/gateway";
+import type { AcknowledgeType } from "@varve/gateway";
 import { TimeSlicer } from "@varve/runtime";
 import { Assembly, bufferedBytesOf, detached } from "./assembly.ts";
 import { Consuming } from "./consuming.ts";
@@ -261,8 +261,8 @@ export class Channel {
     }
   }
 
-  #settle(tag: number, multiple: boolean, verdict: Verdict): void {
-    this.#deliveries.settle(tag, multiple, verdict, this.#publishing.isTransactional);
+  #settle(tag: number, multiple: boolean, ackType: AcknowledgeType): void {
+    this.#deliveries.settle(tag, multiple, ackType, this.#publishing.isTransactional);
     this.#consuming.wake();
   }
 

@@ -15,7 +15,7 @@ interface Unacked {
   /** Undefined for `basic.get`, which no prefetch limits. */
   readonly window: Window | undefined;
   /** The client has acked or rejected it. */
-  hasVerdict: boolean;
+  isAcknowledged: boolean;
 }
 
 export class Deliveries {
@@ -28,7 +28,7 @@ export class Deliveries {
   #unacked = 0;
   #uncommitted: (readonly [Unacked, DeliveryEnd])[] = [];
   #lastTag = 0;
-  #hasUnstoredVerdicts = false;
+  #hasUnstoredAcks = false;
 
   constructor(host: HostSession) {
     this.#host = host;
@@ -41,7 +41,7 @@ export class Deliveries {
   /** @returns its delivery tag. */
   add(delivery: Delivery, window: Window | undefined): number {
     const tag = ++this.#lastTag;
-    this.#entries.push({ tag, delivery, window, hasVerdict: false });
+    this.#entries.push({ tag, delivery, window, isAcknowledged: false });
     this.#unacked += 1;
     if (window !== undefined) {
       window.unacked += 1;
@@ -52,17 +52,17 @@ export class Deliveries {
 
   /** For a message that needs no ack. @returns its delivery tag. */
   accept(delivery: Delivery): number {
-    this.#hasUnstoredVerdicts = true;
+    this.#hasUnstoredAcks = true;
     delivery.settle("accept");
     return ++this.#lastTag;
   }
 
   /** With `multiple`, the tag 0 means all. @throws {AmqpError} */
-  settle(tag: number, multiple: boolean, verdict: DeliveryEnd, isTransactional: boolean): void {
+  settle(tag: number, multiple: boolean, ackType: DeliveryEnd, isTransactional: boolean): void {
     const entries = this.#entries;
     const last = multiple && tag === 0 ? entries.length - 1 : this.#indexOf(tag);
     for (let at = multiple ? this.#head : last; at <= last; at += 1)
-      if (!entries[at]!.hasVerdict) this.#take(entries[at]!, verdict, isTransactional);
+      if (!entries[at]!.isAcknowledged) this.#take(entries[at]!, ackType, isTransactional);
     if (multiple) this.#head = last + 1;
     if (entries.length > 2 * this.#unacked) this.#keep(entries.filter(isUnacked));
   }
@@ -73,7 +73,7 @@ export class Deliveries {
     const stored = (error: ExchangeError | undefined) => {
       failure ??= error;
     };
-    for (const [entry, verdict] of this.#uncommitted.splice(0)) this.#apply(entry, verdict, stored);
+    for (const [entry, ackType] of this.#uncommitted.splice(0)) this.#apply(entry, ackType, stored);
     await this.whenStored();
     if (failure !== undefined) throw failure;
   }
@@ -82,7 +82,7 @@ export class Deliveries {
   rollback(): void {
     if (this.#uncommitted.length === 0) return;
     const entries = this.#entries.filter(isUnacked);
-    for (const [entry] of this.#uncommitted.splice(0)) entries.push({ ...entry, hasVerdict: false });
+    for (const [entry] of this.#uncommitted.splice(0)) entries.push({ ...entry, isAcknowledged: false });
     this.#keep(entries.sort((one, other) => one.tag - other.tag));
   }
 
@@ -91,10 +91,10 @@ export class Deliveries {
     this.settle(0, true, "abandon", false);
   }
 
-  /** Resolves once the verdicts so far are durable or have failed. Undefined if there were none since the last call. */
+  /** Resolves once the acks so far are durable or have failed. Undefined if there were none since the last call. */
   whenStored(): Promise<void> | undefined {
-    if (!this.#hasUnstoredVerdicts) return undefined;
-    this.#hasUnstoredVerdicts = false;
+    if (!this.#hasUnstoredAcks) return undefined;
+    this.#hasUnstoredAcks = false;
     return this.#host.settled();
   }
 
@@ -107,7 +107,8 @@ export class Deliveries {
       if (entries[middle]!.tag < tag) low = middle + 1;
       else high = middle;
     }
-    if (entries[low]?.tag !== tag || entries[low]!.hasVerdict) throw preconditionFailed(`unknown delivery tag ${tag}`);
+    if (entries[low]?.tag !== tag || entries[low]!.isAcknowledged)
+      throw preconditionFailed(`unknown delivery tag ${tag}`);
     return low;
   }
 
@@ -117,22 +118,22 @@ export class Deliveries {
     this.#unacked = unacked.length;
   }
 
-  #take(entry: Unacked, verdict: DeliveryEnd, isTransactional: boolean): void {
-    entry.hasVerdict = true;
+  #take(entry: Unacked, ackType: DeliveryEnd, isTransactional: boolean): void {
+    entry.isAcknowledged = true;
     this.#unacked -= 1;
-    if (isTransactional) this.#uncommitted.push([entry, verdict]);
-    else this.#apply(entry, verdict);
+    if (isTransactional) this.#uncommitted.push([entry, ackType]);
+    else this.#apply(entry, ackType);
   }
 
-  #apply({ delivery, window }: Unacked, verdict: DeliveryEnd, stored?: Parameters<Delivery["settle"]>[1]): void {
-    this.#hasUnstoredVerdicts = true;
-    delivery.settle(verdict, stored);
+  #apply({ delivery, window }: Unacked, ackType: DeliveryEnd, stored?: Parameters<Delivery["settle"]>[1]): void {
+    this.#hasUnstoredAcks = true;
+    delivery.settle(ackType, stored);
     if (window === undefined) return;
     window.unacked -= 1;
     this.consumed -= 1;
   }
 }
 
-function isUnacked({ hasVerdict }: Unacked): boolean {
-  return !hasVerdict;
+function isUnacked({ isAcknowledged }: Unacked): boolean {
+  return !isAcknowledged;
 }

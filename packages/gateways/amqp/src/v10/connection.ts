@@ -267,7 +267,7 @@ export class Amqp10Session implements ConnectionHandler {
     } else session.handle(frame);
   }
 
-  /** Closes in order: outcomes and verdicts are stored, and temporary queues are gone, before close is sent. */
+  /** Closes in order: outcomes and acks are stored, and temporary queues are gone, before close is sent. */
   #end(error?: AmqpError, cause: "closed" | "lost" = "lost"): void {
     if (this.#isEnding) return;
     this.#isEnding = true;

@@ -1,6 +1,6 @@
 // A session's deliveries to the client: splits them into frames within its window, and applies their outcomes.
 
-import type { Verdict } from "@varve/gateway";
+import type { AcknowledgeType } from "@varve/gateway";
 import type { Delivery } from "@varve/gateway-exchanges";
 import { codes } from "./codec/descriptors.ts";
 import { composite, type Field, writeUint32 } from "./codec/encoder.ts";
@@ -12,7 +12,7 @@ import type { Peer, StopCause } from "./peer.ts";
 export interface DeliveringLink {
   readonly handle: number;
   /** For a delivery that the client settles without an outcome. */
-  readonly defaultVerdict: Verdict;
+  readonly defaultAckType: AcknowledgeType;
   /** The session can send again, after `capacityFor` or `isSending` made the link wait. */
   resume(): void;
 }
@@ -33,7 +33,7 @@ interface PartialDelivery {
 
 /** The frame header and the largest transfer that the node writes. */
 const transferBytesMax = 64;
-const states: Readonly<Record<Verdict, Field>> = {
+const states: Readonly<Record<AcknowledgeType, Field>> = {
   accept: accepted,
   return: released,
   release: composite(codes.modified, [true]),
@@ -41,7 +41,7 @@ const states: Readonly<Record<Verdict, Field>> = {
 };
 
 /** @returns undefined unless the state is an outcome. */
-export function verdictOf(state: Fields | undefined): Verdict | undefined {
+export function ackTypeOf(state: Fields | undefined): AcknowledgeType | undefined {
   switch (state?.code) {
     case codes.accepted:
       return "accept";
@@ -133,7 +133,7 @@ export class OutgoingDeliveries {
     const isTransactional = state?.code === codes.transactionalState;
     const transaction = isTransactional ? this.#peer.transactions.find(state.binary(0)) : undefined;
     const given = isTransactional ? state.composite(1) : state;
-    const outcome = verdictOf(given);
+    const outcome = ackTypeOf(given);
     if (given?.code === codes.modified && given.any(2) !== null)
       this.#peer.warnIgnored("field of modified", "message-annotations");
     if (outcome === undefined && !isSettled) return true;
@@ -143,12 +143,12 @@ export class OutgoingDeliveries {
     for (const id of ids) {
       const { link, delivery } = this.#unsettled.get(id)!;
       this.#unsettled.delete(id);
-      const verdict = outcome ?? link.defaultVerdict;
+      const ackType = outcome ?? link.defaultAckType;
       const confirm = isSettled
         ? undefined
-        : (applied: Verdict) => this.#sendDisposition([false, id, null, true, states[applied]]);
-      if (transaction !== undefined) transaction.retire({ delivery, verdict, confirm });
-      else delivery.settle(verdict, confirm && ((failure) => confirm(failure === undefined ? verdict : "release")));
+        : (applied: AcknowledgeType) => this.#sendDisposition([false, id, null, true, states[applied]]);
+      if (transaction !== undefined) transaction.retire({ delivery, ackType, confirm });
+      else delivery.settle(ackType, confirm && ((failure) => confirm(failure === undefined ? ackType : "release")));
     }
     if (wasFull) this.resume();
     return true;
@@ -159,11 +159,11 @@ export class OutgoingDeliveries {
    * what it tried, so the rest was only prefetched and does not count as a failed delivery.
    */
   abandon(link: DeliveringLink | undefined, cause: StopCause): void {
-    const verdict = cause === "lost" || cause === "failed" ? "abandon" : "return";
+    const ackType = cause === "lost" || cause === "failed" ? "abandon" : "return";
     for (const [id, unsettled] of this.#unsettled) {
       if (link !== undefined && unsettled.link !== link) continue;
       this.#unsettled.delete(id);
-      unsettled.delivery.settle(verdict);
+      unsettled.delivery.settle(ackType);
     }
     if (link === undefined || this.#partial?.link === link) this.#endPartial();
     if (link === undefined) this.#waiting.clear();

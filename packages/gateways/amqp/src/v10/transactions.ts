@@ -1,6 +1,6 @@
 // Local transactions (AMQP 1.0, part 4). Messages and outcomes wait in memory until the commit.
 
-import type { Verdict } from "@varve/gateway";
+import type { AcknowledgeType } from "@varve/gateway";
 import type { Delivery, HeaderValue, Message, Sender } from "@varve/gateway-exchanges";
 import { transactionBytesMax } from "../limits.ts";
 import { readUint32, writeUint32 } from "./codec/encoder.ts";
@@ -17,9 +17,9 @@ export interface BufferMemory {
 /** An outcome that takes effect with the commit. */
 export interface Retirement {
   readonly delivery: Delivery;
-  readonly verdict: Verdict;
+  readonly ackType: AcknowledgeType;
   /** Settles a delivery that the client has left unsettled. */
-  readonly confirm: ((applied: Verdict) => void) | undefined;
+  readonly confirm: ((applied: AcknowledgeType) => void) | undefined;
 }
 
 const messageOverheadBytes = 512;
@@ -112,16 +112,16 @@ function countValues(value: HeaderValue): number {
   return items.reduce((count: number, item) => count + countValues(item), 1);
 }
 
-/** @returns the first failure, once every verdict is durable or has failed. */
+/** @returns the first failure, once every ack is durable or has failed. */
 function apply(retirements: readonly Retirement[], override?: "release" | "abandon"): Promise<Error | undefined> {
   return new Promise((resolve) => {
     let left = retirements.length;
     let firstFailure: Error | undefined;
     if (left === 0) resolve(undefined);
-    for (const { delivery, verdict, confirm } of retirements) {
-      delivery.settle(override ?? verdict, (failure) => {
+    for (const { delivery, ackType, confirm } of retirements) {
+      delivery.settle(override ?? ackType, (failure) => {
         firstFailure ??= failure;
-        confirm?.(failure === undefined && override === undefined ? verdict : "release");
+        confirm?.(failure === undefined && override === undefined ? ackType : "release");
         if (--left === 0) resolve(firstFailure);
       });
     }

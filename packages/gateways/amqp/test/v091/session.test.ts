@@ -172,13 +172,13 @@ test("headers above the consumer's frame_max close its channel, and the message 
   slow.resolve();
   await call(1, "basic.consume", consume);
   await replies();
-  const verdicts = [4_000, 4_100].map((length) => {
+  const ackTypes = [4_000, 4_100].map((length) => {
     const settle = vi.fn();
     const delivery = { count: 1, isRedelivered: false, settle };
     subscribers[0]!.deliver({ ...message, headers: [["h", "x".repeat(length)]] }, delivery);
     return settle.mock.calls[0]?.[0];
   });
-  expect([verdicts, subscribers[0]!.credit()]).toEqual([[undefined, "return"], 0]);
+  expect([ackTypes, subscribers[0]!.credit()]).toEqual([[undefined, "return"], 0]);
   expect(await replies()).toMatchObject([
     { name: "basic.deliver" },
     { name: "channel.close", replyCode: 406, replyText: expect.stringContaining("frame_max is 4096") },

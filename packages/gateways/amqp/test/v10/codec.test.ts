@@ -283,11 +283,11 @@ describe("a session with 10,000 bytes of memory", () => {
     [50_000, false],
   ])("whether it keeps a delivery of %i bytes while the window is closed", async (size, isKept) => {
     const { pool, state, session } = await open(true);
-    const verdicts: string[] = [];
+    const ackTypes: string[] = [];
     session.handle(frameOf(codes.flow, [0, 1, 0, 1, 0, 0, 1]));
-    const delivery = { count: 1, isRedelivered: false, settle: (verdict: string) => void verdicts.push(verdict) };
+    const delivery = { count: 1, isRedelivered: false, settle: (ackType: string) => void ackTypes.push(ackType) };
     state.subscriber!.deliver({ ...plain, body: new Uint8Array(size) }, delivery);
-    expect([pool.total > size, verdicts[0]]).toEqual(isKept ? [true, undefined] : [false, "return"]);
+    expect([pool.total > size, ackTypes[0]]).toEqual(isKept ? [true, undefined] : [false, "return"]);
     await session.stop("lost");
     expect(pool.total).toBe(0);
   });

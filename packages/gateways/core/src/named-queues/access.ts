@@ -5,7 +5,10 @@ import type { BusCaller } from "../bus/contract.ts";
 import type { NamedAccess } from "./contract.ts";
 import { deadLetterTopicOf, type StoredEntry } from "./stored-entry.ts";
 
-/** What ACLs know of an entry. A subscription that does not exist has no topic. */
+/**
+ * The topic and share group on which a named queue's ACLs are checked. A subscription that does not exist has
+ * no topic.
+ */
 export interface Place {
   readonly topic: string | undefined;
   readonly origin: StoredEntry["origin"];
@@ -14,17 +17,20 @@ export interface Place {
 
 type Need = readonly [AclOperation, AclResource];
 
-/** Not audited. */
+/** Whether the caller's ACLs allow this access to a named queue or topic. A denial is not audited. */
 export function hasAccess({ session }: BusCaller, access: NamedAccess, place: Place): boolean {
   return needsOf(access, place).every((need) => session.permissions.allows(...need));
 }
 
-/** A denial is audited, as below. */
+/** Throws, and audits the denial, unless the caller's ACLs allow this access to a named queue or topic. */
 export function requireAccess(caller: BusCaller, access: NamedAccess, place: Place): void {
   requireAll(caller, needsOf(access, place));
 }
 
-/** Checks what a new entry needs besides the claim of its topic. */
+/**
+ * Checks the ACLs for creating a named queue or topic, other than the right to create the underlying topic.
+ * Throws a denial.
+ */
 export function requireCreation(caller: BusCaller, place: StoredEntry): void {
   const { topic, origin, group } = place;
   const resource = { type: "topic", name: topic } as const;
@@ -35,7 +41,10 @@ export function requireCreation(caller: BusCaller, place: StoredEntry): void {
   if (target !== undefined) requireCopy(caller, [place], target);
 }
 
-/** Brokers copy jobs to a dead-letter topic with their own authority, so choosing one needs the same access. */
+/**
+ * Throws unless the caller may read the source topics and write the target. Brokers copy dead letters with
+ * their own authority, so choosing a dead-letter topic would otherwise bypass these ACLs.
+ */
 export function requireCopy(caller: BusCaller, sources: readonly Pick<StoredEntry, "topic">[], target: string): void {
   const reads = sources.map(({ topic }): Need => ["read", { type: "topic", name: topic }]);
   requireAll(caller, [...reads, ["write", { type: "topic", name: target }]]);

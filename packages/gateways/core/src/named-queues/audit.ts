@@ -11,7 +11,7 @@ export interface AuditedChange {
   readonly entry: StoredEntry;
 }
 
-/** Writes one record with the outcome of `work`. */
+/** Awaits a change of a named queue or topic, and writes one audit record with its outcome. */
 export async function audited<Result>(
   { gateway }: NamedHost,
   { session }: BusCaller,

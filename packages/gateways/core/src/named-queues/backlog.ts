@@ -5,7 +5,7 @@ import type { Varve } from "@varve/client";
 import { ClusterError, type Offset, offsetZero, toOffset } from "@varve/model";
 import type { JobCounts, Named, ResetTarget } from "./contract.ts";
 
-/** Has no ACLs: check the caller's first. */
+/** Counts, purges and rewinds the jobs of one named queue. It checks no ACL, so authorize the caller first. */
 export class Backlog {
   readonly #varve: Varve;
   readonly #queue: Named<unknown>;
@@ -61,7 +61,7 @@ export class Backlog {
     return this.#partitions.map((partition) => statuses.get(partition)?.startOffset ?? 0);
   }
 
-  /** By partition. One that the group has not read is missing. */
+  /** Fetches the queue's status in each partition. A partition that the group has not read is missing. */
   async #statuses(): Promise<ReadonlyMap<number, QueuePartitionStatus>> {
     const { partitions } = await this.#varve.raw.jobs.describe(this.#groupId, this.#signal);
     const statuses = new Map<number, QueuePartitionStatus>();
@@ -73,7 +73,10 @@ export class Backlog {
     return statuses;
   }
 
-  /** Undefined where no record is at or after the time. */
+  /**
+   * Looks up an offset in each partition. For a timestamp, the offset is undefined if no record is at or after
+   * it.
+   */
   async #offsetsAt(place: "earliest" | "latest" | { readonly timestamp: number }): Promise<(Offset | undefined)[]> {
     const options = { partitions: this.#partitions, signal: this.#signal };
     return (await this.#varve.admin.listOffsets(this.#queue.topic, place, options)).map(({ offset }) => offset);

@@ -10,14 +10,18 @@ import type { ClusterError, QueueConfigKey } from "@varve/model";
 import type { BusCaller, RecordPosition } from "../bus/contract.ts";
 import type { Published, PublishFailure } from "../publishing/contract.ts";
 
-/** `gateway.named(catalog)`. Call each method once per table, in the protocol's `start`. Neither waits or does I/O. */
+/**
+ * Opens a protocol's catalog tables and registries of named queues. Get it from `gateway.named(catalog)`, and
+ * open each table once, in the protocol's `start`. Neither method waits or does I/O.
+ */
 export interface NamedResources {
-  /** For values without storage of their own, such as snapshots and schemas. */
+  /** Opens a table of JSON values that need no topic or group, such as snapshots and schemas. */
   table<Value>(table: CatalogTable): JsonTable<Value>;
   /**
+   * Opens a registry of named queues or topics.
    * @param table sharded by "table". Only the registry may write to it. An entry takes up to three keys.
-   * @param wantedNames lets the registry deny calls on missing entries. Omit it only if the protocol authorizes
-   * each call before it looks an entry up.
+   * @param wantedNames lets the registry deny calls on missing entries. Omit it only if the protocol
+   *   authorizes each call before it looks an entry up.
    */
   registry<Attributes>(
     protocol: NamingProtocol,
@@ -26,7 +30,7 @@ export interface NamedResources {
   ): NamedRegistry<Attributes>;
 }
 
-/** Gives the `NewTopic.name` and `NewGroup.name` with which the protocol creates the entry of this name. */
+/** Maps the name that a client uses to the topic and group names that the protocol would ask for when creating it. */
 export type WantedNames = (name: string) => {
   readonly topic?: string | undefined;
   readonly group?: string | undefined;
@@ -36,32 +40,40 @@ export type NamingProtocol = "sqs" | "pubsub" | "pulsar";
 
 export interface Row<Value> {
   readonly key: string;
-  /** Shared: do not modify it. */
+  /** The row's parsed JSON. All readers share this object, so do not modify it. */
   readonly value: Value;
   readonly version: number;
 }
 
 export interface Listing<Item> {
-  /** Ascending by key or name. Not empty if `more` is set. */
+  /** One page of results, ascending by key or name. Not empty if `more` is set. */
   readonly items: readonly Item[];
   readonly more: boolean;
 }
 
 /** A catalog table whose values are JSON. It checks no ACL. */
 export interface JsonTable<Value> {
-  /** Linearizable, as are `list`, `put` and `delete`. */
+  /** Reads a row, or undefined if the key is absent. The read is linearizable. */
   get(key: string, signal: AbortSignal): Promise<Row<Value> | undefined>;
-  /** From this node's copy, which the first call starts and which lags by about a round trip. A miss is a `get`. */
+  /**
+   * Reads a row from this node's cache of the table, which lags by about a round trip. A miss falls back to
+   * `get`.
+   */
   cached(key: string, signal: AbortSignal): Promise<Row<Value> | undefined>;
+  /** Lists one page of rows in key order. The read is linearizable. */
   list(query: CatalogQuery, signal: AbortSignal): Promise<Listing<Row<Value>>>;
   /**
+   * Writes a row if its version matches. The write is linearizable.
    * @param ifVersion 0 if the key must be absent, undefined for any version.
    * @returns undefined after a conflict.
    */
   put(key: string, value: Value, ifVersion: number | undefined, signal: AbortSignal): Promise<Row<Value> | undefined>;
-  /** @returns false after a conflict. */
+  /**
+   * Deletes a row, linearizably.
+   * @returns false if `ifVersion` is set and the row has another version.
+   */
   delete(key: string, ifVersion: number | undefined, signal: AbortSignal): Promise<boolean>;
-  /** Reports each existing row, then each change of this node's copy. The listener must not throw. */
+  /** Reports each existing row, then each change of this node's cache of the table. The listener must not throw. */
   watch(listener: (key: string, row: Row<Value> | undefined) => void): Disposable;
 }
 
@@ -73,43 +85,66 @@ export interface TopicRef {
   readonly topicId: TopicId;
 }
 
-/** A topic (Pub/Sub, Pulsar), a share group on another's topic (a subscription), or both (an SQS queue). */
+/**
+ * A resource that a client has created by name: a topic (Pub/Sub, Pulsar), a share group on such a topic (a
+ * subscription), or a topic with its own group (an SQS queue).
+ */
 export interface Named<Attributes> extends TopicRef {
   readonly name: string;
-  /** 16 hexadecimal digits, new for each creation. */
+  /** An id of 16 hexadecimal digits, which tells this queue or topic from a deleted one of the same name. */
   readonly id: string;
-  /** Unix ms, as is `updatedAtMs`. */
+  /** When the queue or topic was created, in Unix milliseconds. */
   readonly createdAtMs: number;
+  /** When the queue or topic was last changed, in Unix milliseconds. */
   readonly updatedAtMs: number;
-  /** Undefined if it is only a topic. */
+  /** The id of the resource's share group. Undefined if the resource is only a topic. */
   readonly groupId: string | undefined;
-  /** The protocol's own, as JSON. Shared: do not modify them. */
+  /**
+   * The protocol's own data about the queue or topic, stored as JSON. All readers share this object, so do not
+   * modify it.
+   */
   readonly attributes: Attributes;
 }
 
 export interface NewTopic {
   /**
-   * Any text. It is kept if it is a legal topic name that is neither reserved nor used by another entry of the
-   * registry; an existing topic is then adopted as it is, unless it is compacted. Otherwise it is cleaned and gets a hash.
+   * The wanted topic name, which may be any text. A legal name is kept, and an existing topic of that name is
+   * adopted. A name that is illegal, reserved, a compacted topic's, or used by another entry of the registry
+   * is sanitized and gets a hash.
    */
   readonly name: string;
-  /** 1 by default. */
+  /** The new topic's number of partitions; 1 by default. */
   readonly partitions?: number | undefined;
-  /** Such as `max.message.bytes` and `retention.ms`. The default `cleanup.policy` is `delete`. */
+  /**
+   * The new topic's settings, such as `max.message.bytes` and `retention.ms`. The default `cleanup.policy` is
+   * `delete`.
+   */
   readonly config: NonNullable<TopicSpec["config"]>;
 }
 
 export interface NewGroup {
-  /** Any text. The group id is the protocol's name, a dot and this, cleaned and hashed like a topic's name. */
+  /**
+   * The wanted group name, which may be any text. The group id is `<protocol>.<name>`, sanitized and with a
+   * hash if necessary.
+   */
   readonly name: string;
-  /** Fixed before `create` resolves. Partitions that are added later are read from their start. */
+  /**
+   * Where the new group starts in its topic. The offsets are fixed before `create` resolves. Partitions that
+   * are added later are read from their start.
+   */
   readonly from: "earliest" | "latest";
-  /** By default it has no delivery limit, backoff or dead-letter topic, and 120,000 locks per partition. */
+  /**
+   * The new share group's settings. By default a group has no delivery limit, backoff or dead-letter topic,
+   * and 120,000 locks per partition.
+   */
   readonly settings: GroupSettings;
 }
 
 export interface NamedSpec<Attributes> {
-  /** A `TopicRef`, such as another registry's entry, is only read, and never deleted. */
+  /**
+   * The topic to create, or a reference to an existing topic. A referenced topic is only read, and is not
+   * deleted with this entry.
+   */
   readonly topic: NewTopic | TopicRef;
   readonly group?: NewGroup | undefined;
   readonly attributes: Attributes;
@@ -117,52 +152,73 @@ export interface NamedSpec<Attributes> {
 
 export interface NamedChange<Attributes> {
   readonly attributes: Attributes;
-  /** Replace those that were given before. */
+  /** The share group's new settings, which replace all that were given before. */
   readonly settings?: GroupSettings | undefined;
-  /** Merged into the topic's config, unless the topic was adopted or is another's. */
+  /** Settings to merge into the topic's config. Ignored unless this entry has created the topic. */
   readonly config?: NewTopic["config"] | undefined;
 }
 
 /**
- * | Access | Topic | Group |
+ * A kind of access to a named queue or topic. The table shows the ACL operations that each needs. A borrowed
+ * topic belongs to another entry, as a subscription's does.
+ *
+ * | Access | On the topic | On the group |
  * |---|---|---|
- * | describe | describe | describe, if the topic is another's |
+ * | describe | describe | describe, if the topic is borrowed |
  * | write | write | |
  * | read | read | read |
- * | alter | alter-configs, unless it is another's | alter-configs |
- * | delete | delete, unless it is another's | delete |
+ * | alter | alter-configs, unless it is borrowed | alter-configs |
+ * | delete | delete, unless it is borrowed | delete |
  */
 export type NamedAccess = "describe" | "write" | "read" | "alter" | "delete";
 
-/** The entries of one kind. A name has 1 to 1,000 characters and no NUL; any other is never found. */
+/** The named resources (entries) of one kind, such as all SQS queues. A name has 1 to 1,000 characters and no NUL. */
 export interface NamedRegistry<Attributes> extends NamedPulls, NamedWrites {
-  /** Linearizable. It checks no ACL, nor do `cached` and `watch`: call `authorize` before showing the result. */
+  /**
+   * Looks up a queue or topic with a linearizable read. It checks no ACL: call `authorize` before showing the
+   * result.
+   */
   get(name: string, signal: AbortSignal): Promise<Named<Attributes> | undefined>;
-  /** For the data path; see `JsonTable.cached`. */
+  /**
+   * Looks up a queue or topic in this node's cache, which lags by about a round trip. A miss falls back to
+   * `get`. It checks no ACL.
+   */
   cached(name: string, signal: AbortSignal): Promise<Named<Attributes> | undefined>;
-  /** As `JsonTable.watch`. */
+  /**
+   * Reports each existing queue or topic, and then each change; undefined means that it does not exist. It
+   * checks no ACL, and the listener must not throw.
+   */
   watch(listener: (name: string, entry: Named<Attributes> | undefined) => void): Disposable;
-  /** Those that the caller may describe. `prefix` and `after` are of names. */
+  /**
+   * Lists the queues or topics that the caller may describe. The query's `prefix` and `after` apply to their
+   * names.
+   */
   list(caller: BusCaller, query: CatalogQuery, signal: AbortSignal): Promise<Listing<Named<Attributes>>>;
-  /** Throws an audited denial. The methods that take a caller check their access, and audit their changes. */
+  /**
+   * Throws, and audits the denial, unless the caller has this access to the entry. The registry's other
+   * methods that take a caller do this themselves.
+   */
   require(caller: BusCaller, access: NamedAccess, entry: Named<Attributes>): void;
   /**
-   * As `require`, for the result of a lookup. A caller that may not describe the name gets the same denial whether
-   * or not it has an entry.
+   * Throws unless the caller has this access to a name that was just looked up. So that names cannot be
+   * probed, a caller that may not describe the name gets the same denial whether or not the entry exists.
    */
   authorize(caller: BusCaller, access: NamedAccess, name: string, entry: Named<Attributes> | undefined): void;
-  /** As `require`, without an audit or an error. */
+  /** Whether the caller has this access to the entry. A denial is not audited. */
   allows(caller: BusCaller, access: NamedAccess, entry: Named<Attributes>): boolean;
-  /** The `share.owner` of the entry's group. A protocol that takes jobs itself passes it as `ifOwner`. */
+  /** The `share.owner` of the entry's group. A protocol that acquires jobs itself passes it as `ifOwner`. */
   ownerOf(entry: Named<Attributes>): string;
-  /** False once the entry's topic was deleted, as far as this node knows. */
+  /** Whether the entry's topic still exists, according to this node's metadata. */
   hasTopic(entry: TopicRef): boolean;
   /**
-   * Returns the existing entry unchanged, if the caller may describe it. One whose own topic was deleted is replaced.
-   * A topic needs `create`, as in `claimTopic`, and an adopted one also `describe`. A group needs `read` on it and
-   * on the topic, and `write` on its dead-letter topic. If the call fails halfway, a repeat completes it.
+   * Creates a named queue or topic. An existing entry is returned unchanged if the caller may describe it, or
+   * replaced if its own topic was deleted.
+   *
+   * A topic needs the ACL operation `create`, as in `claimTopic`, and an adopted one also `describe`. A group
+   * needs `read` on it and on the topic, and `write` on its dead-letter topic. If the call fails halfway, a
+   * repeat completes it.
    * @throws {ClusterError} INVALID_CONFIG; INVALID_REQUEST for a bad name; POLICY_VIOLATION if the table is
-   * full, or if an application's own group has the id; UNKNOWN_TOPIC_OR_PARTITION for a deleted `TopicRef`.
+   *   full, or if an application's own group has the id; UNKNOWN_TOPIC_OR_PARTITION for a deleted `TopicRef`.
    */
   create(
     caller: BusCaller,
@@ -171,8 +227,9 @@ export interface NamedRegistry<Attributes> extends NamedPulls, NamedWrites {
     signal: AbortSignal,
   ): Promise<{ readonly entry: Named<Attributes>; readonly isNew: boolean }>;
   /**
-   * Needs "alter", and for a new dead-letter topic what `create` needs.
-   * @param change called again after a conflict. It may throw.
+   * Changes a named queue or topic. It needs "alter" access. A new dead-letter topic also needs `write` on
+   * that topic, and `read` on the group's topics.
+   * @param change computes the change, and is called again after a conflicting write. It may throw.
    * @returns undefined if there is no such entry.
    */
   update(
@@ -182,58 +239,76 @@ export interface NamedRegistry<Attributes> extends NamedPulls, NamedWrites {
     signal: AbortSignal,
   ): Promise<Named<Attributes> | undefined>;
   /**
-   * Deletes the entry, its group, and its topic if a queue created that and no other uses it. Close the node's own consumers of the
-   * group first. If the call fails halfway, a repeat or a later `create` completes it.
-   * @param ifId spares a namesake with another id.
+   * Deletes the entry, its group, and its topic if a queue created that and no other uses it. Close the node's
+   * own consumers of the group first. If the call fails halfway, a repeat or a later `create` completes it.
+   * @param ifId deletes the entry only if it has this id.
    * @returns false if there is no such entry.
    */
   delete(caller: BusCaller, name: string, signal: AbortSignal, ifId?: string): Promise<boolean>;
   /**
-   * For a protocol that takes jobs itself. Brings back a group that an operator has deleted, and deletes an entry
-   * whose topic is gone. It checks no ACL.
-   * @returns whether the entry exists then.
+   * Recreates an entry's group if an operator has deleted it, or deletes the entry if its topic is gone. It is
+   * meant for a protocol that acquires jobs itself, and checks no ACL.
+   * @returns whether the entry still exists.
    */
   repair(name: string, signal: AbortSignal): Promise<boolean>;
 }
 
 export interface PullOptions {
-  /** At least 1. */
+  /** The most jobs to receive; at least 1. */
   readonly limit: number;
-  /** Up to `jobLockMsMax`. With 0 the jobs are ready again at once, and the delivery counts. */
+  /**
+   * How long the jobs stay locked, up to `jobLockMsMax`. With 0 the jobs are ready again at once, and the
+   * delivery counts.
+   */
   readonly lockMs: number;
-  /** With `share.order=key`, up to this many consecutive jobs of a key; 1 by default. They go to one caller. */
+  /**
+   * The most consecutive jobs of one key to receive with `share.order=key`; 1 by default. They all go to one
+   * caller.
+   */
   readonly jobsPerKey?: number | undefined;
-  /** A key's first unfinished job is delivered again although later jobs of its run are still locked. */
+  /** Whether a key's first unfinished job may be redelivered while later jobs of that key are still locked. */
   readonly ignoresLaterLocks?: boolean | undefined;
   /** How long to wait if no job is ready. With Infinity, only the signal ends the wait. */
   readonly waitMs: number;
-  /** Abort it when the client leaves. The call then resolves with no jobs, and any that it took go back. */
+  /**
+   * Abort this signal when the client leaves. The call then resolves with no jobs, and requeues any that it
+   * has locked.
+   */
   readonly signal: AbortSignal;
 }
 
 export interface PulledJob {
-  /** Has the partition, offset and timestamp. */
+  /** The job's record, with its partition, offset and timestamp. */
   readonly record: ConsumerRecord;
-  /** 1 for the first delivery. */
+  /** How often the job has been delivered: 1 for the first delivery. */
   readonly deliveryCount: number;
-  /** About 50 characters of base64url. It names this delivery on any node, and grants nothing. */
+  /**
+   * The token with which any node can acknowledge this delivery: about 50 characters of base64url. It grants
+   * no permission.
+   */
   readonly receipt: string;
 }
 
 export type Settlement =
-  /** With `isInOrder`, as in `JobAction`: the job returns to the queue if an earlier one of its run does. */
+  /** Finishes the job. With `isInOrder`, the job is requeued after all if an earlier locked job of its key is. */
   | { readonly kind: "accept"; readonly isInOrder?: boolean | undefined }
-  /** Counts as a failed delivery. Without `delayMs`, the group's backoff applies. */
+  /** Requeues the job, and counts as a failed delivery. Without `delayMs`, the group's backoff applies. */
   | { readonly kind: "release"; readonly delayMs?: number | undefined }
-  /** The lock ends `lockMs` from now. With `mayRelock` it may have expired, unless the job was delivered since. */
+  /**
+   * Makes the lock end `lockMs` from now. `mayRelock` also restores an expired lock, unless the job was
+   * delivered since.
+   */
   | { readonly kind: "renew"; readonly lockMs: number; readonly mayRelock?: boolean | undefined }
-  /** The client never saw the job, so the delivery does not count. */
+  /** Requeues a job that the client never saw, without counting the delivery. */
   | { readonly kind: "return" };
 
 /**
- * "done" is durable. An accept is also done if it is repeated, or late while no other caller has the job.
- * "stale": the delivery is over, or the receipt is another queue's. "malformed": it is no receipt.
- * After an error the settlement may or may not be stored, and can be repeated.
+ * The outcome of acknowledging one receipt.
+ * - "done": the ack is durable. That includes a repeated accept, and a late accept while no other caller has
+ *   the job.
+ * - "stale": the delivery is over, or the receipt is another queue's.
+ * - "malformed": the text is not a receipt.
+ * - An error: the ack may or may not be stored, and can be retried.
  */
 export type SettleResult = "done" | "stale" | "malformed" | ClusterError;
 
@@ -243,17 +318,23 @@ export interface JobCounts {
   readonly delayed: number;
 }
 
-/** A time selects the first record at or after it. `offsets` has one per partition; missing ones are the earliest. */
+/**
+ * Where a queue restarts after a reset. `timeMs` (Unix) selects the first record at or after it. `offsets` is
+ * indexed by partition, and a missing partition restarts at its earliest record.
+ */
 export type ResetTarget = "earliest" | "latest" | { readonly timeMs: number } | { readonly offsets: readonly number[] };
 
-/** For entries with a group. All need "read", but `counts` only "describe". */
+/** The operations on the jobs of a named queue. `counts` needs "describe" access, and all others "read". */
 export interface NamedPulls {
   /**
    * Locks jobs, in order for each key, and charges the caller's fetch quota. The node renews no lock.
    * Resolves as soon as it has any job, or with none after the wait. Waiting callers are served in turn.
    */
   receive(caller: BusCaller, queue: Named<unknown>, options: PullOptions): Promise<readonly PulledJob[]>;
-  /** @returns one result per receipt. It throws only a denial. */
+  /**
+   * Acknowledges deliveries by their receipts. It throws only if access is denied.
+   * @returns one result per receipt.
+   */
   settle(
     caller: BusCaller,
     queue: Named<unknown>,
@@ -261,36 +342,55 @@ export interface NamedPulls {
     settlement: Settlement,
   ): Promise<readonly SettleResult[]>;
   counts(caller: BusCaller, queue: Named<unknown>, signal: AbortSignal): Promise<JobCounts>;
-  /** Drops every unfinished job, also locked and delayed ones. Job ids stay known. @returns each partition's end. */
+  /**
+   * Drops every unfinished job, also locked and delayed ones. Their ids still deduplicate later jobs.
+   * @returns each partition's end offset.
+   */
   purge(caller: BusCaller, queue: Named<unknown>, signal: AbortSignal): Promise<readonly number[]>;
-  /** Drops all locks and delivery counts. Every record from the target on is a job again. */
+  /**
+   * Moves the queue to a position, and drops all locks and delivery counts. Every record from the target on is
+   * a job again.
+   */
   reset(caller: BusCaller, queue: Named<unknown>, target: ResetTarget, signal: AbortSignal): Promise<void>;
-  /** For each partition, the offset below which every job is finished. `reset` takes them. */
+  /**
+   * For each partition, the offset below which every job is finished. Pass the offsets to `reset` to return to
+   * this position.
+   */
   startOffsets(caller: BusCaller, queue: Named<unknown>, signal: AbortSignal): Promise<readonly number[]>;
 }
 
 export type RecordHeader = readonly [name: string, value: RecordField];
 
 export interface NamedRecord {
-  /** By default its key chooses one. */
+  /** The partition to write to. By default the record's key decides. */
   readonly partition?: number | undefined;
   readonly key: RecordField;
-  /** Must not change until the record settles. */
+  /** The record's value. Do not modify the bytes until the write has succeeded or failed. */
   readonly value: Uint8Array;
-  /** The client's. A name that starts with `varve.` fails the record with INVALID_RECORD. */
+  /** The headers that the client has sent. A name that starts with `varve.` fails the record with INVALID_RECORD. */
   readonly headers: readonly RecordHeader[];
-  /** The gateway's, such as `queueHeaders.deliverAt` and `jobId`. Their names must not come from the client. */
+  /**
+   * The headers that the gateway adds, such as `queueHeaders.deliverAt` and `jobId`. Their names must not come
+   * from the client.
+   */
   readonly controlHeaders?: readonly RecordHeader[] | undefined;
 }
 
-/** One connection's writes. It needs no closing. */
+/** Writes one connection's records to named topics. It needs no closing. */
 export interface NamedWriter {
-  /** Checks ACL, headers and quota, and writes with acks=all. @param published as in `PublishChannel.publish`. */
+  /**
+   * Checks a record's ACL, headers and quota, and writes it with acks=all.
+   * @param published called with the failure, or with the record's position.
+   */
   write(topic: TopicRef, record: NamedRecord, published: Published): void;
 }
 
 export interface NamedWrites {
-  /** @param hold pauses the connection while it is over its quota or has too much in flight. */
+  /**
+   * Creates a writer for one connection.
+   * @param hold pauses the connection while it is over its quota or has too much in flight, and returns a
+   *   function that resumes it.
+   */
   writer(caller: BusCaller, hold: () => () => void): NamedWriter;
   /**
    * Writes the records of one request, in order for each partition. A record that is unacceptable fails alone.

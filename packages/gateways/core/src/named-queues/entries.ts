@@ -34,7 +34,10 @@ type Entry<Attributes> = Named<Attributes> | undefined;
 const idBytes = 8;
 const noValue = new Uint8Array(0);
 
-/** The administrative part of `NamedRegistry`. */
+/**
+ * Looks up, creates, changes and deletes the named queues or topics of one registry. A change is validated and
+ * stored as an intent before any topic or group is touched, so that another node can finish it after a crash.
+ */
 export class Entries<Attributes> {
   readonly topics: QueueTopics;
   readonly #host: NamedHost;
@@ -174,7 +177,10 @@ export class Entries<Attributes> {
     return false;
   }
 
-  /** Gives the entry its group again, if an operator has deleted that. @returns false if the entry is gone. */
+  /**
+   * Recreates a named queue's share group if an operator has deleted it.
+   * @returns false if the queue itself is gone.
+   */
   restoreGroup(name: string, entry: StoredEntry, signal: AbortSignal): Promise<boolean> {
     const exists = async () => {
       const current = (await this.#table.get(entryPrefix + name, signal))?.value;
@@ -196,7 +202,10 @@ export class Entries<Attributes> {
     this.#reconciler.start();
   }
 
-  /** Stores the intent to create an entry. @returns undefined after a conflict. */
+  /**
+   * Chooses a new entry's topic and group, and stores the entry as "creating".
+   * @returns undefined after a conflicting write.
+   */
   async #begin(
     caller: BusCaller,
     name: string,
@@ -232,7 +241,10 @@ export class Entries<Attributes> {
     return this.#table.put(entryPrefix + name, entry, 0, signal, claims);
   }
 
-  /** A group that already has the id loses its state, or keeps it if it has workers. */
+  /**
+   * Checks that a new queue may take over an existing share group with its group id. Throws if the group seems
+   * to be a Kafka application's, or if the caller may not copy its topics to the dead-letter topic.
+   */
   async #checkTakeover(caller: BusCaller, { id, settings }: StoredGroup, signal: AbortSignal): Promise<void> {
     const { hasSettings, topics } = await this.#useOf(id, signal);
     // Kafka's share consumers store no settings either. A tombstone shows that the group is a deleted entry's.
@@ -276,7 +288,10 @@ export class Entries<Attributes> {
     return undefined;
   }
 
-  /** Validates the change, since one that is stored must be possible to finish. */
+  /**
+   * Returns the entry with the change applied. An invalid change could never be finished once stored, so it is
+   * rejected here.
+   */
   async #changed(
     caller: BusCaller,
     before: StoredEntry<Attributes>,

@@ -19,12 +19,15 @@ export class EntryNames {
     return entryNameOf(this.#protocol, name, wanted);
   }
 
-  /** The ids that the entry's group can get, best first. */
+  /** The candidate ids for a named queue's share group, in order of preference. */
   groupIds(name: string, wanted: string): readonly [string, ...string[]] {
     return legalNamesOf(`${this.#protocol}.${wanted}`, [name]);
   }
 
-  /** See `NamedRegistry.authorize`. */
+  /**
+   * Throws unless the caller has this access to the name. A caller that may not describe the name gets the
+   * same denial whether or not the entry exists.
+   */
   authorize(caller: BusCaller, access: NamedAccess, name: string, entry: Place | undefined): void {
     const mayKnow = (place: Place) => hasAccess(caller, access, place) || hasAccess(caller, "describe", place);
     if (this.#wantedNames !== undefined && (entry === undefined || !mayKnow(entry))) {
@@ -34,7 +37,10 @@ export class EntryNames {
     if (entry !== undefined) requireAccess(caller, access, entry);
   }
 
-  /** Denies a creation that the caller may not make whatever exists. */
+  /**
+   * Throws if the caller may not create a queue or topic of this name. The check reads no state, so a denial
+   * does not reveal what exists.
+   */
   authorizeCreation(caller: BusCaller, name: string, { topic, group }: NamedSpec<unknown>): void {
     if (!("topicId" in topic)) {
       const clientName = this.clientName(name, topic.name);

@@ -17,7 +17,7 @@ const baseSettings: GroupSettings = {
   "share.retry.backoff.ms": "0",
   "errors.deadletterqueue.topic.name": "",
 };
-/** Set by operators, and kept through a change of the entry. */
+/** The share group settings that operators control, and that a client's change of its queue must not reset. */
 const operatorKeys = ["share.paused", "share.paused.keys", "share.rate.limit.jobs", "share.rate.limit.interval.ms"];
 const claimAttemptsMax = 5;
 
@@ -25,7 +25,10 @@ export function groupSettingsOf(host: NamedHost, entry: StoredEntry): ReadonlyMa
   return new Map(Object.entries({ ...baseSettings, ...entry.group!.settings, "share.owner": ownerOf(host, entry) }));
 }
 
-/** Replaces whatever an earlier entry left. @returns false if the entry is gone, as do the next two. */
+/**
+ * Creates a named queue's share group, in place of any that an earlier queue has left.
+ * @returns false if the queue's entry is gone.
+ */
 export async function createGroup(
   host: NamedHost,
   entry: StoredEntry,
@@ -49,8 +52,9 @@ export async function createGroup(
 }
 
 /**
- * Creates the group again if an operator has deleted it, or an SDK worker has since created it with other settings.
- * Its position is lost, so it starts at the topic's first record, and skips no message.
+ * Creates the group again if an operator has deleted it, or an SDK worker has since created it with other
+ * settings. Its position is lost, so it starts at the topic's first record, and skips no message.
+ * @returns false if the queue's entry is gone.
  */
 export async function restoreGroup(
   host: NamedHost,
@@ -69,7 +73,10 @@ export async function restoreGroup(
   return true;
 }
 
-/** Applies the entry's settings. A group that an operator has deleted comes back. */
+/**
+ * Applies a named queue's settings to its share group, which is recreated if it was deleted.
+ * @returns false if the queue's entry is gone.
+ */
 export async function alterGroup(
   host: NamedHost,
   entry: StoredEntry,

@@ -26,7 +26,10 @@ export function ownerOf({ protocol }: NamedHost, { id }: { readonly id: string }
   return `${protocol}:${id}`;
 }
 
-/** Call it only once this node has known the topic. */
+/**
+ * Ties client requests to one topic id. Call it only once this node's metadata has had the topic, or a new
+ * topic would look deleted.
+ */
 export function pinOf({ gateway }: NamedHost, { topic, topicId }: TopicRef): TopicPin {
   return { topicId, exists: () => gateway.topicOf(topic)?.topicId === topicId };
 }

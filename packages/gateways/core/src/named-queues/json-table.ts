@@ -9,7 +9,7 @@ export interface JsonTableOptions {
   readonly clock: Clock;
   readonly catalog: CatalogApi;
   readonly table: CatalogTable;
-  /** The copy has only the keys that start with it. */
+  /** The prefix of the keys that this node caches and watches. */
   readonly prefix: string;
   readonly closing: AbortSignal;
 }
@@ -20,10 +20,17 @@ const watchRetryMs = 1_000;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
+/**
+ * A catalog table of JSON values, with a cache on this node. The cache is unstarted until its first use, and
+ * then either current or catching up. Only a current cache serves reads.
+ */
 export class CatalogJsonTable<Value> implements JsonTable<Value> {
   readonly #options: JsonTableOptions;
   readonly #copy = new Map<string, Row<Value>>();
-  /** Rows of the copy that this node has since seen replaced or deleted. */
+  /**
+   * Cached rows that this node knows to be replaced or deleted. They are not served, or a client could miss
+   * its own write.
+   */
   readonly #outdated = new WeakSet<Row<Value>>();
   readonly #listeners = new Set<Listener<Value>>();
   readonly #follower: TableFollower;
@@ -47,7 +54,7 @@ export class CatalogJsonTable<Value> implements JsonTable<Value> {
     return this.copied(key) ?? this.get(key, signal);
   }
 
-  /** Undefined if the copy lacks the row, or may be far behind. */
+  /** Reads a row from this node's cache only. Undefined if the cache lacks the row, or is known to be out of date. */
   copied(key: string): Row<Value> | undefined {
     this.#follow();
     const row = this.#follower.isCurrent ? this.#copy.get(key) : undefined;
@@ -59,7 +66,10 @@ export class CatalogJsonTable<Value> implements JsonTable<Value> {
     return { items: entries.map(rowOf<Value>), more };
   }
 
-  /** @param also changes of other keys, which are applied atomically with this one. */
+  /**
+   * Writes a row, or returns undefined if `ifVersion` does not match.
+   * @param also changes of other keys, which are applied atomically with this one.
+   */
   async put(
     key: string,
     value: Value,
@@ -100,7 +110,10 @@ export class CatalogJsonTable<Value> implements JsonTable<Value> {
     return result.version;
   }
 
-  /** A failure needs no log line: callers learn the cause from their own reads. */
+  /**
+   * Starts to keep the cache up to date, if that has not begun. A failure needs no log line: callers learn the
+   * cause from their own reads.
+   */
   #follow(): void {
     void this.#follower.follow(this.#target, watchRetryMs);
   }

@@ -1,9 +1,12 @@
 // The limits of the topics and queues of SQS, Pub/Sub and Pulsar.
 // docs/reference/limits.md lists those that a user can reach.
 
-/** Characters of an entry's name. */
+/** The most characters in the name of an SQS, Pub/Sub or Pulsar queue or topic. */
 export const namedLengthMax = 1_000;
-/** Jobs of one partition that can be locked at once, unless the protocol sets another limit. */
+/** The most jobs of one partition that can be locked at once, unless the protocol sets another limit. */
 export const namedLocksMax = 120_000;
-/** A creation, change or deletion that is unfinished after this long is completed by any node with its protocol. */
+/**
+ * How long a named queue's creation, change or deletion may stay unfinished before any node with its protocol
+ * completes it.
+ */
 export const unfinishedChangeMs = 30_000;

@@ -20,14 +20,22 @@ interface OpenQueue {
   restoring: Promise<void> | undefined;
 }
 
-/** A lock that ended while its acquire ran could put a job into one response twice. */
+/**
+ * The shortest lock with which jobs are acquired. A lock that expired during the request could put a job into
+ * one response twice, so shorter locks are set afterwards.
+ */
 const acquireLockMsMin = 1_000;
 const releaseCause = "the consumer released the message";
 
+/**
+ * Receives and acknowledges the jobs of named queues. A queue is opened by its first poll, and closed when it
+ * is deleted or the node stops. Polls and receipts are matched by queue id, so they never reach a new queue of
+ * the same name.
+ */
 export class Pulls {
   readonly #host: NamedHost;
   readonly #entries: Entries<unknown>;
-  /** By name. */
+  /** The queues that this node has opened for polling, by name. */
   readonly #queues = new Map<string, OpenQueue>();
   #watch: Disposable | undefined;
 
@@ -105,7 +113,10 @@ export class Pulls {
     }
   }
 
-  /** Gives the queue its group again if an operator has deleted that. @throws if the queue itself is gone. */
+  /**
+   * Recreates the queue's share group if an operator has deleted it.
+   * @throws if the queue itself is gone.
+   */
   async restoreGroup(queue: Named<unknown>, signal: AbortSignal): Promise<void> {
     if (!(await this.#entries.restoreGroup(queue.name, storedOf(queue), signal))) throw deletedError(queue);
   }
@@ -138,7 +149,7 @@ export class Pulls {
     return open;
   }
 
-  /** Restores the group if a take does not find it. */
+  /** Polls a queue for jobs. If its share group is missing, this recreates the group and polls once more. */
   async #poll(open: OpenQueue, poll: Poll): Promise<readonly TakenJob[]> {
     try {
       return await open.polls.poll(poll);
@@ -149,7 +160,10 @@ export class Pulls {
     }
   }
 
-  /** @returns one result per location, once they are durable. */
+  /**
+   * Sends acks to the queue's leaders.
+   * @returns one result per job, once each ack is durable or has failed.
+   */
   async #acknowledge(
     queue: Named<unknown>,
     locations: readonly JobLocation[],
@@ -179,7 +193,10 @@ export class Pulls {
     else void this.#closeIfDeleted(open);
   }
 
-  /** This node's copy may still be catching up with the queue's creation. */
+  /**
+   * Fails a queue's polls if a linearizable read confirms its deletion. The cache alone may just be behind the
+   * queue's creation.
+   */
   async #closeIfDeleted(open: OpenQueue): Promise<void> {
     // If the read fails, its next take fails too.
     const current = await this.#entries.get(open.entry.name, this.#host.gateway.node.signal).catch(() => open.entry);

@@ -9,17 +9,24 @@ export interface Receipt extends Omit<JobLocation, "topic" | "topicId"> {
 }
 
 /**
- * The queue's id and the member's. The partition, the offset and the delivery count follow in base 36, and from
- * `featureLevels.receiptEpochs` an underscore and the leader epoch.
+ * Matches the start of a receipt: the queue id and the member id. The partition, the offset and the delivery
+ * count follow in base 36, and from `featureLevels.receiptEpochs` an underscore and the leader epoch.
  */
 const headLayout = /^([0-9a-f]{16})([\w-]{22})/;
 const headLength = 38;
 const int32Max = 2_147_483_647;
 
-/** Receipts come in long runs with one head. */
+/**
+ * The most recently parsed start of a receipt. Consecutive receipts usually share it, which saves parsing it
+ * again.
+ */
 let last = { head: "0".repeat(headLength), queueId: "0".repeat(16), memberId: "0".repeat(22) };
 
-/** Neighbours share all of a receipt but the offset. */
+/**
+ * Builds one receipt per job. Consecutive jobs usually differ only in their offsets, so the other parts are
+ * reused.
+ * @param hasEpochs whether to include leader epochs, which older nodes cannot parse.
+ */
 export function encodeReceipts(
   queueId: string,
   jobs: readonly { readonly location: JobLocation }[],
@@ -37,7 +44,7 @@ export function encodeReceipts(
   });
 }
 
-/** Undefined if the text is no receipt. */
+/** Parses a receipt into the delivery that it names. Undefined if the text is malformed. */
 export function decodeReceipt(text: string): Receipt | undefined {
   if (text.slice(0, headLength) !== last.head) {
     const [head, queueId, memberId] = headLayout.exec(text) ?? [];
@@ -64,7 +71,10 @@ export function decodeReceipt(text: string): Receipt | undefined {
   };
 }
 
-/** -1 unless the range has 1 to `lengthMax` digits and lower-case letters. */
+/**
+ * Parses `text` from `from` up to `end` in base 36. Returns -1 unless the range has 1 to `lengthMax` digits
+ * and lower-case letters.
+ */
 function base36(text: string, from: number, end: number, lengthMax: number): number {
   if (end <= from || end - from > lengthMax) return -1;
   let value = 0;

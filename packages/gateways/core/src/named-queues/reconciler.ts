@@ -25,9 +25,14 @@ import {
 } from "./stored-entry.ts";
 import { reap, type Tombstone, tombstonePrefix, tombstonesOf } from "./tombstones.ts";
 
-/** The entry has changed since it was read. */
+/** Thrown to stop work on a registry entry that another caller has changed since it was read. */
 class Superseded extends Error {}
 
+/**
+ * Brings topics and groups in line with a registry's entries. "creating" and "altering" lead to "ready", and
+ * "deleting" to the entry's removal. Each transition is conditional on the entry's version, so a stalled node
+ * cannot bring a deleted entry back.
+ */
 export class Reconciler<Attributes> {
   readonly table: CatalogJsonTable<StoredEntry<Attributes>>;
   readonly tombstones: CatalogJsonTable<Tombstone>;
@@ -42,7 +47,10 @@ export class Reconciler<Attributes> {
     this.#tableName = table.name;
   }
 
-  /** Finishes the entries that stall, and acts on the tombstones. Call it once. */
+  /**
+   * Starts the background work that finishes stalled changes, and deletes the groups that deleted queues have
+   * left. Call it once.
+   */
   start(): void {
     const { signal } = this.#host.gateway.node;
     this.#watch(
@@ -56,7 +64,10 @@ export class Reconciler<Attributes> {
     });
   }
 
-  /** @returns the ready entry; undefined once it is deleted, or if another node has changed it. */
+  /**
+   * Carries out an entry's pending creation, change or deletion.
+   * @returns the ready entry; undefined once it is deleted, or if another node has changed it.
+   */
   async finish(row: EntryRow<Attributes>, signal: AbortSignal): Promise<EntryRow<Attributes> | undefined> {
     try {
       switch (row.value.state) {
@@ -81,18 +92,24 @@ export class Reconciler<Attributes> {
     return this.table.put(row.key, { ...row.value, state: "deleting" }, row.version, signal);
   }
 
-  /** @returns false if another node changed the entry before it was marked. */
+  /**
+   * Deletes an entry with its storage.
+   * @returns false if another node has changed the entry first, and nothing was deleted.
+   */
   async remove(row: EntryRow<Attributes>, signal: AbortSignal): Promise<boolean> {
     const marked = await this.markDeleted(row, signal);
     if (marked !== undefined) await this.finish(marked, signal);
     return marked !== undefined;
   }
 
-  /** Runs a row's chore, if it has one, once the row has stalled. The jitter lets one node act before the others. */
+  /**
+   * Runs a row's background task, if it has one, once the row is unchanged for about `delayMs`. Jitter lets
+   * one node act first.
+   */
   #watch<Value>(
     table: CatalogJsonTable<Value>,
     delayMs: number,
-    choreOf: (row: Row<Value>) => false | (() => Promise<unknown>),
+    taskOf: (row: Row<Value>) => false | (() => Promise<unknown>),
   ): void {
     const { protocol, gateway } = this.#host;
     const { clock, entropy, logger } = gateway.ports;
@@ -104,9 +121,9 @@ export class Reconciler<Attributes> {
     };
     const cleaner = new Cleaner({ clock, signal, failed });
     table.watch((key, row) => {
-      const chore = row && choreOf(row);
-      if (!chore) return cleaner.cancel(key);
-      const run = async () => (await table.get(key, signal))?.version === row.version && chore();
+      const task = row && taskOf(row);
+      if (!task) return cleaner.cancel(key);
+      const run = async () => (await table.get(key, signal))?.version === row.version && task();
       cleaner.schedule(key, run, withJitter(entropy, delayMs));
     });
   }
@@ -129,7 +146,10 @@ export class Reconciler<Attributes> {
     return this.table.put(row.key, { ...entry, state: "ready" }, row.version, signal);
   }
 
-  /** @returns the entry with its topic's id, and with the origin that turned out to be true. */
+  /**
+   * Creates, adopts or checks a new entry's topic.
+   * @returns the entry with the topic's id and actual origin; undefined if the topic to adopt was deleted.
+   */
   async #joinTopic(entry: StoredEntry<Attributes>, signal: AbortSignal) {
     const { topics } = this.#host;
     const { topic, topicId, origin } = entry;
@@ -196,7 +216,7 @@ export class Reconciler<Attributes> {
   }
 }
 
-/** Whether a repeat of the creation would fail alike. */
+/** Whether an error in creating a queue or topic is permanent, so that a retry would fail in the same way. */
 function isFinal(error: unknown): boolean {
   return hasCode(
     error,

@@ -13,16 +13,22 @@ export interface StoredGroup {
 
 export interface StoredEntry<Attributes = unknown> {
   readonly id: string;
-  /** Callers see an entry while it is "ready" or "altering". Any node may finish the other states. */
+  /**
+   * The entry's lifecycle state. Clients see it only while it is "ready" or "altering". Any node may finish a
+   * pending change.
+   */
   readonly state: "creating" | "ready" | "altering" | "deleting";
   readonly createdAtMs: number;
   readonly updatedAtMs: number;
   readonly topic: string;
-  /** Unknown until a topic that it creates exists. */
+  /** The id of the entry's topic. Undefined while the entry has yet to create the topic. */
   readonly topicId?: TopicId | undefined;
-  /** While the topic's id is unknown, "created" means that the topic was missing. Only such a topic is changed. */
+  /**
+   * How the entry got its topic: it "created" the topic (or is about to), "adopted" an existing topic, or
+   * "borrowed" another entry's. An entry changes the settings only of a topic that it created.
+   */
   readonly origin: "created" | "adopted" | "borrowed";
-  /** Absent for a borrowed topic. */
+  /** The partitions and settings with which to create the topic. Absent if the topic belongs to another entry. */
   readonly newTopic?: Omit<NewTopic, "name"> | undefined;
   /** The topic settings that an "altering" entry is yet to apply. */
   readonly pendingConfig?: NewTopic["config"] | undefined;
@@ -42,7 +48,10 @@ export function nameOf({ key }: EntryRow): string {
   return key.slice(entryPrefix.length);
 }
 
-/** Whatever the cluster's defaults are, a new topic takes records without a key. */
+/**
+ * The settings of an entry's new topic. Compaction is off by default, since it would reject records without a
+ * key.
+ */
 export function newTopicConfigOf({ newTopic }: StoredEntry): NewTopic["config"] {
   return { "cleanup.policy": "delete", ...newTopic!.config };
 }
@@ -55,7 +64,7 @@ export function groupClaimKey(groupId: string): string {
   return `group\0${groupId}`;
 }
 
-/** The keys that exist exactly as long as the entry, so that no other entry gets its topic or its group. */
+/** The catalog keys that exist exactly as long as the entry, so that no other entry gets its topic or its group. */
 export function claimKeysOf({ origin, topic, group }: StoredEntry): string[] {
   return [...(origin === "borrowed" ? [] : [topicClaimKey(topic)]), ...(group ? [groupClaimKey(group.id)] : [])];
 }
@@ -64,14 +73,17 @@ export function isVisible({ state }: StoredEntry): boolean {
   return state === "ready" || state === "altering";
 }
 
-/** What the core adds to the entries that it hands to a protocol. */
+/** A named queue or topic as it is handed to a protocol, together with its stored form for the registry's own use. */
 export interface LiveEntry<Attributes = unknown> extends Named<Attributes> {
   readonly stored: StoredEntry<Attributes>;
 }
 
 const liveEntries = new WeakMap<EntryRow, LiveEntry>();
 
-/** The same object for the same row. Undefined unless it is visible. */
+/**
+ * Converts a stored row to the entry that protocols see, always the same object per row. Undefined while the
+ * entry is being created or deleted.
+ */
 export function liveEntryOf<Attributes>(row: EntryRow<Attributes> | undefined): LiveEntry<Attributes> | undefined {
   if (row === undefined || !isVisible(row.value)) return undefined;
   return (liveEntries.get(row) as LiveEntry<Attributes> | undefined) ?? addLiveEntry(row);

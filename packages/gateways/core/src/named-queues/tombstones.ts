@@ -7,7 +7,10 @@ import { type FoundGroup, ignoreInUse } from "../queues/storage/queue-groups.ts"
 import { type NamedHost, ownerOf } from "./host.ts";
 import { type EntryRow, nameOf, type StoredEntry } from "./stored-entry.ts";
 
-/** A stored format: docs/formats/named-queues.md. */
+/**
+ * The record of a deleted queue whose share group may still have to be deleted. A stored format:
+ * docs/formats/named-queues.md.
+ */
 export interface Tombstone {
   readonly name: string;
   readonly id: string;
@@ -21,7 +24,10 @@ export function tombstoneKey(groupId: string, topicId: TopicId): string {
   return `${tombstonePrefix}${groupId}\0${topicId}`;
 }
 
-/** The changes to apply with an entry's deletion. */
+/**
+ * The catalog write that marks a deleted entry's share group for later cleanup. Empty if the entry has no
+ * group or topic id.
+ */
 export function tombstonesOf(row: EntryRow): CatalogChange[] {
   const { id, group, topicId } = row.value;
   if (group === undefined || topicId === undefined) return [];
@@ -30,7 +36,11 @@ export function tombstonesOf(row: EntryRow): CatalogChange[] {
   return [{ kind: "put", key: tombstoneKey(group.id, topicId), value }];
 }
 
-/** @param successor the visible entry that has the name now. */
+/**
+ * Deletes the share group that a deleted queue has left. If a new queue uses the group id, it deletes only the
+ * state in the old topic.
+ * @param successor the entry that has the deleted queue's name now.
+ */
 export async function reap(host: NamedHost, deleted: Tombstone, successor: StoredEntry | undefined): Promise<void> {
   const { queueGroups, node } = host.gateway;
   const { groupId, topicId } = deleted;

@@ -11,7 +11,10 @@ import type { NamedRecord, NamedWriter, NamedWrites, TopicRef } from "./contract
 import type { NamedHost } from "./host.ts";
 
 const sweepSizeMin = 64;
-/** A request has no connection to pause. The publisher's pool bounds its memory. */
+/**
+ * A backpressure callback that does nothing. A request has no connection to pause. The publisher's pool bounds
+ * its memory.
+ */
 const noHold = () => () => {};
 
 export class Writes implements NamedWrites {

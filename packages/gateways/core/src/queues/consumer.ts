@@ -7,26 +7,40 @@ import type { BusCaller } from "../bus/contract.ts";
 import { RecordMessage } from "../bus/message.ts";
 import { quotaRecheckMs } from "../fairness/quota-wait.ts";
 import { consumedBytes } from "../records/record-size.ts";
-import type { QueueConsumer, QueueSubscriber, Verdict } from "./contract.ts";
+import type { AcknowledgeType, QueueConsumer, QueueSubscriber } from "./contract.ts";
 import type { HeldJob, ReceivedJob, Stored } from "./held-job.ts";
 import type { IsolatedConsumer, Isolation } from "./isolation.ts";
 import type { LoopConsumer, QueueLoop } from "./queue-loop.ts";
 
-/** Most consumers close for another reason than a job, so one redelivery slows nothing down. */
+/**
+ * The delivery count from which a job is suspected of crashing its consumers, and is delivered alone. Most
+ * consumers close for unrelated reasons, so a single redelivery raises no suspicion.
+ */
 const suspectDeliveryCount = 3;
 
+/**
+ * One connection's consumer of a queue. It is open, throttled while its fetch quota is used up, or closed for
+ * good. Closing releases every unacknowledged job, which would otherwise stay locked as long as the node
+ * lives.
+ */
 export class Consumer implements QueueConsumer, LoopConsumer, IsolatedConsumer {
-  /** @internal */
+  /**
+   * The loop that distributes the queue's jobs among this node's consumers.
+   * @internal
+   */
   readonly loop: QueueLoop;
   readonly #caller: BusCaller;
   readonly #subscriber: QueueSubscriber;
   readonly #quota: RateQuota;
   readonly #isolation: Isolation;
-  readonly #endClaim: ((keepMs: number | undefined) => Promise<void>) | undefined;
-  /** By tag. Undefined while there are none. */
+  readonly #unregister: ((keepMs: number | undefined) => Promise<void>) | undefined;
+  /**
+   * The delivered, unacknowledged jobs by tag, or undefined while there are none. Invariant: a job is removed
+   * when it is acknowledged, so a client that repeats an ack cannot have it counted twice.
+   */
   #jobs: Map<number, HeldJob> | undefined;
   #lastTag = 0;
-  /** Runs while the quota is used up. */
+  /** The timer that wakes this consumer to check its fetch quota again. Set only while the quota is used up. */
   #delay: Timer | undefined;
   #closed: Promise<void> | undefined;
   #isClosedByOwner = false;
@@ -36,14 +50,14 @@ export class Consumer implements QueueConsumer, LoopConsumer, IsolatedConsumer {
     isolation: Isolation,
     caller: BusCaller,
     subscriber: QueueSubscriber,
-    endClaim: ((keepMs: number | undefined) => Promise<void>) | undefined,
+    unregister: ((keepMs: number | undefined) => Promise<void>) | undefined,
   ) {
     this.loop = loop;
     this.#isolation = isolation;
     this.#caller = caller;
     this.#subscriber = subscriber;
     this.#quota = caller.session.quotasOf(caller.clientId).fetchQuota;
-    this.#endClaim = endClaim;
+    this.#unregister = unregister;
   }
 
   get groupId(): string {
@@ -54,13 +68,19 @@ export class Consumer implements QueueConsumer, LoopConsumer, IsolatedConsumer {
     return this.#jobs?.size ?? 0;
   }
 
-  /** @internal */
+  /**
+   * How many deliveries the queue allows a job, or Infinity.
+   * @internal
+   */
   get deliveryLimit(): number {
     const { deliveryLimit } = this.loop.held;
     return deliveryLimit > 0 ? deliveryLimit : Number.POSITIVE_INFINITY;
   }
 
-  /** @internal */
+  /**
+   * The delivery count from which a job whose consumer closed is delivered alone.
+   * @internal
+   */
   get suspectFrom(): number {
     return Math.min(this.deliveryLimit, suspectDeliveryCount);
   }
@@ -69,12 +89,12 @@ export class Consumer implements QueueConsumer, LoopConsumer, IsolatedConsumer {
     if (this.#closed === undefined) this.loop.wake(this);
   }
 
-  settle(tag: number, verdict: Verdict, stored?: Stored): void {
+  settle(tag: number, ackType: AcknowledgeType, stored?: Stored): void {
     const location = this.#jobs?.get(tag);
     if (location === undefined) return;
     this.#jobs!.delete(tag);
     if (this.#jobs!.size === 0) this.#jobs = undefined;
-    this.loop.held.settle(location, this.#isolation.settle(this, location, verdict), stored);
+    this.loop.held.settle(location, this.#isolation.settle(this, location, ackType), stored);
   }
 
   close(keepMs?: number): Promise<void> {
@@ -82,7 +102,10 @@ export class Consumer implements QueueConsumer, LoopConsumer, IsolatedConsumer {
     return this.#close(keepMs);
   }
 
-  /** @internal */
+  /**
+   * How many more jobs this consumer can receive now. 0 while it is closed or over its fetch quota.
+   * @internal
+   */
   credit(): number {
     if (this.#closed !== undefined || this.#delay !== undefined) return 0;
     const delayMs = this.#quota.delayMs();
@@ -95,8 +118,9 @@ export class Consumer implements QueueConsumer, LoopConsumer, IsolatedConsumer {
   }
 
   /**
-   * @returns false for a job that must wait, or if the caller has lost the permission, which
-   * closes the consumer.
+   * Passes a job to the subscriber, or sets it aside if it is suspected of crashing consumers.
+   * @returns false if the job stays with the loop: it must wait, or the client may no longer read it, which
+   *   also closes this consumer.
    * @internal
    */
   deliver(job: ReceivedJob): boolean {
@@ -124,10 +148,13 @@ export class Consumer implements QueueConsumer, LoopConsumer, IsolatedConsumer {
     return true;
   }
 
-  /** @internal */
+  /**
+   * Closes this consumer, and then reports the error to its subscriber.
+   * @internal
+   */
   fail(error: ClusterError): void {
     if (this.#closed !== undefined) return;
-    // A keeper keeps the queue even without the permission, which may return.
+    // A session keeps its temporary queue even without the permission, which may be granted again.
     void this.#close(undefined);
     this.loop.ports.clock.defer(() => {
       if (!this.#isClosedByOwner) this.#subscriber.failed(error);
@@ -143,7 +170,7 @@ export class Consumer implements QueueConsumer, LoopConsumer, IsolatedConsumer {
       held.settle(location, this.#isolation.settle(this, location, "abandon"));
     this.loop.remove(this);
     this.#jobs = undefined;
-    this.#closed = held.stored().then(() => this.#endClaim?.(keepMs));
+    this.#closed = held.stored().then(() => this.#unregister?.(keepMs));
     return this.#closed;
   }
 }

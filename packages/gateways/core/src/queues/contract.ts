@@ -4,68 +4,97 @@ import type { Catalog, CatalogService, HostedTable } from "@varve/api";
 import type { ClusterError, QueueConfigKey, Subject } from "@varve/model";
 import type { BusCaller, BusMessage } from "../bus/contract.ts";
 
-/** A share group on one default or routed topic. Its name comes from the protocol, so no group ACL applies. */
+/**
+ * The queue that a gateway's client consumes: a share group on one topic. The protocol chooses the group's
+ * name, so no group ACL applies.
+ */
 export interface QueueSpec {
   readonly topic: string;
-  /** Any text for a temporary queue. For a lasting one it is the group id, and must not come from a client. */
+  /**
+   * The queue's name. For a temporary queue it may be any text. For a durable queue it is the group id, and
+   * must not come from a client.
+   */
   readonly name: string;
-  /** In MQTT's syntax, on subjects with the separator `/`. Queues with different filters are different queues. */
+  /**
+   * An MQTT topic filter, with the separator `/`, that selects the queue's records. Queues with different
+   * filters are different queues.
+   */
   readonly filter?: Subject | undefined;
-  /** Where a new queue starts. */
+  /** Where a new queue starts to read its topic. */
   readonly from: "earliest" | "latest";
-  /** For a new queue. By default it has no delivery limit, no backoff and no dead-letter topic. */
+  /**
+   * The share group settings of a new queue. By default a queue has no delivery limit, no backoff and no
+   * dead-letter topic.
+   */
   readonly settings?: { readonly [Key in QueueConfigKey]?: string } | undefined;
-  /** A temporary queue is deleted, with its jobs, once it has no consumer and no keeper. Retention ignores it. */
+  /**
+   * Whether the queue is deleted, with its jobs, once no consumer or offline session (`QueueKeeper`) uses it.
+   * A temporary queue does not hold back its topic's retention.
+   */
   readonly isTemporary: boolean;
 }
 
-/** Something that outlives its connection, such as a session, and keeps a temporary queue meanwhile. */
+/**
+ * A session, or a similar owner, that keeps a temporary queue from being deleted while its client is
+ * disconnected.
+ */
 export interface QueueKeeper {
-  /** The same on every node. */
+  /** The id of the session that keeps the queue. It must be the same on every node. */
   readonly id: string;
-  /** Counted from `close`, or from the node's failure. May be Infinity. */
+  /** How many milliseconds the queue is kept after the consumer closes or its node fails. May be Infinity. */
   readonly keepMs: number;
 }
 
 export interface QueueJob {
-  /** Unique for its consumer, and ascending from 1. */
+  /** The number with which the consumer acknowledges this delivery. Each consumer's tags ascend from 1. */
   readonly tag: number;
-  /** 1 for the first delivery. */
+  /** How often the job has been delivered: 1 for the first delivery. */
   readonly deliveryCount: number;
   readonly message: BusMessage;
 }
 
-/** No method is called before `consume` has resolved, after `close`, or from inside a call to the consumer. */
+/**
+ * The callbacks through which a protocol receives a queue's jobs. No method is called before `consume` has
+ * resolved, after `close`, or from inside a call to the consumer.
+ */
 export interface QueueSubscriber {
-  /** How many more jobs it takes now. It is asked before each one. After returning 0, call `wake`. */
+  /**
+   * How many more jobs the subscriber can receive now. Called before each delivery. After returning 0, the
+   * subscriber must call `QueueConsumer.wake` to get more jobs.
+   */
   credit(): number;
-  /** The node holds the job until it is settled. */
+  /** Receives a job, which stays locked until it is acknowledged with `QueueConsumer.settle`. */
   deliver(job: QueueJob): void;
-  /** The consumer has closed itself: its caller lost the permission, or the queue cannot be used any more. */
+  /** Reports that the consumer has closed itself, because the client lost its permission or the queue is unusable. */
   failed(error: ClusterError): void;
 }
 
 /**
- * "accept" finishes the job. "release" hands it out again, and "return" does so without counting this
- * delivery. "reject" ends it, in the dead-letter topic if the queue has one.
+ * How a consumer acknowledges a job.
+ * - "accept" finishes the job.
+ * - "release" requeues the job, and counts the delivery as failed.
+ * - "return" requeues the job without counting the delivery.
+ * - "reject" ends the job, and sends it to the dead-letter topic if the queue has one.
  */
-export type Verdict = "accept" | "release" | "return" | "reject";
+export type AcknowledgeType = "accept" | "release" | "return" | "reject";
 
 export interface QueueConsumer {
   readonly groupId: string;
-  /** Jobs that were delivered and not settled. */
+  /** The number of jobs that this consumer has received and not yet acknowledged. */
   readonly unsettled: number;
-  /** The subscriber's credit may have risen. Cheap. */
+  /** Tells the consumer that its subscriber may have credit for more jobs. Cheap enough to call often. */
   wake(): void;
   /**
-   * Ignores a tag that is not unsettled.
-   * @param stored called once the verdict is durable, or has failed. The job may then be delivered again.
+   * Acknowledges the job with this tag. An unknown or already acknowledged tag is ignored.
+   * @param stored called once the ack is durable or has failed. After a failure the job may be delivered
+   *   again.
    */
-  settle(tag: number, verdict: Verdict, stored?: (failure: ClusterError | undefined) => void): void;
+  settle(tag: number, ackType: AcknowledgeType, stored?: (failure: ClusterError | undefined) => void): void;
   /**
-   * Releases the unsettled jobs. A last delivery counts only if the connection held no other job. Idempotent.
-   * @param keepMs replaces the keeper's; 0 when it unsubscribes.
-   * @returns a promise for when that is stored or has failed. It never rejects.
+   * Closes the consumer and releases its unacknowledged jobs. Idempotent. Any of these jobs may have crashed
+   * the client, so a job normally uses up its last allowed delivery only if the connection held no other job.
+   * @param keepMs replaces `QueueKeeper.keepMs`. Pass 0 when the client unsubscribes.
+   * @returns a promise that resolves once the releases are stored or have failed. It never rejects.
    */
   close(keepMs?: number): Promise<void>;
 }
@@ -76,14 +105,21 @@ export interface ConsumeOptions {
 }
 
 export interface GatewayQueues {
-  /** A protocol with temporary queues calls it in its `start`. Idempotent. */
+  /**
+   * Supplies the catalog in which temporary queues are registered. A protocol that has such queues calls this
+   * in its `start`. Idempotent.
+   */
   attach(catalog: Catalog): void;
-  /** The service of `temporaryQueuesTable`, which the server runs. */
+  /**
+   * Creates the service that deletes unused temporary queues. The server runs it where `temporaryQueuesTable`
+   * is hosted.
+   */
   reap(table: HostedTable): CatalogService;
   /**
-   * Creates the topic and the queue if needed. Once it resolves, every later record is a job of the queue.
+   * Starts a consumer, and creates the topic and the queue if needed. Once the call resolves, every later
+   * record is a job of the queue.
    * @throws {ClusterError} TOPIC_AUTHORIZATION_FAILED unless the caller may read every key that the filter
-   * matches; POLICY_VIOLATION if it has created too many queues; INVALID_CONFIG for a bad filter.
+   *   matches; POLICY_VIOLATION if it has created too many queues; INVALID_CONFIG for a bad filter.
    */
   consume(
     caller: BusCaller,
@@ -91,6 +127,6 @@ export interface GatewayQueues {
     subscriber: QueueSubscriber,
     options: ConsumeOptions,
   ): Promise<QueueConsumer>;
-  /** Ends the claim of a keeper that has no open consumer, before its `keepMs` is over. */
+  /** Stops a disconnected session from keeping a temporary queue, without waiting for its `keepMs` to pass. */
   forget(protocol: BusCaller["protocol"], queue: QueueSpec, keeperId: string, signal: AbortSignal): Promise<void>;
 }

@@ -1,35 +1,54 @@
-// A job that a node holds, the list of them, and how their verdicts are sent as ranges.
+// A job that a node holds, the list of them, and how their acks are sent as ranges.
 
 import type { Acknowledgement, JobAction, JobSubscription } from "@varve/api";
 import type { ConsumerRecord } from "@varve/client";
-import type { ClusterError, Failure, Offset, PartitionId } from "@varve/model";
-import type { Verdict } from "./contract.ts";
+import { type ClusterError, type Failure, invariant, type Offset, type PartitionId } from "@varve/model";
+import type { AcknowledgeType } from "./contract.ts";
 
-/** What a dead letter gives as its cause. */
+/** The cause that is recorded in the dead letter of a job that a gateway's client has rejected. */
 export const rejectedJobCause = "rejected by a gateway's client";
 
+/** A callback for when an ack is durable, or has failed with the given error. */
 export type Stored = (failure: ClusterError | undefined) => void;
 
-/** A number releases the job for that many milliseconds. "interrupt" releases it without using up a delivery. */
-export type Ending = Verdict | "interrupt" | number;
+/**
+ * How a node acknowledges a job that it holds. Besides a consumer's ack types, a number releases the job with
+ * a delay of that many milliseconds, and "interrupt" releases it without using up a delivery.
+ */
+export type NodeAckType = AcknowledgeType | "interrupt" | number;
 
-/** One delivery of a job. */
+/**
+ * One delivery of a job that is locked for this node. It passes through three states:
+ * - unacknowledged: in the node's `HeldList`, without `ackType`;
+ * - ack pending: still in the list, with `ackType`;
+ * - ended: out of the list for good, because the ack is stored or has failed, or the lock is lost.
+ */
 export class HeldJob {
   readonly id: PartitionId;
   readonly offset: Offset;
   readonly deliveryCount: number;
   /** The leader epoch of the batch that delivered the job. See `Acknowledgement.leaderEpoch`. */
   readonly leaderEpoch: number | undefined;
-  /** Is closed if the job goes to another node. */
+  /**
+   * The consumer that received the job. It is closed if the node loses the lock, since another may then run
+   * the job.
+   */
   consumer: { fail(error: ClusterError): void } | undefined = undefined;
-  /** Set once it is settled. */
-  verdict: Ending | undefined = undefined;
-  /** Set until the settler is told the outcome. */
+  /** How the job was acknowledged. Undefined while it is unacknowledged. */
+  ackType: NodeAckType | undefined = undefined;
+  /**
+   * The callback that waits for this job's ack to be stored. A timeout calls and clears it, so that it runs
+   * only once.
+   */
   stored: Stored | undefined = undefined;
-  /** No client expects the job again if its verdict is late. */
+  /**
+   * Whether the ack stands even if storing it times out. If false, the client is told of the timeout and
+   * expects a redelivery, so a late accept or reject becomes a release.
+   */
   isFinal = true;
-  /** Its neighbours in the `HeldList`, or both undefined. */
+  /** The previous job in the `HeldList`. Invariant: set exactly when `next` is. */
   previous: HeldJob | undefined = undefined;
+  /** The next job in the `HeldList`, or undefined if this job is not in the list. */
   next: HeldJob | undefined = undefined;
 
   constructor(id: PartitionId, offset: Offset, deliveryCount: number, leaderEpoch?: number) {
@@ -49,7 +68,11 @@ export interface ReceivedJob {
   readonly location: HeldJob;
 }
 
-/** A ring through the jobs themselves, so that holding one allocates nothing more. */
+/**
+ * The jobs that a node holds in one queue, as a circular linked list. The links are fields of the jobs, so
+ * adding a job allocates nothing. Linking a job twice would cut other jobs out of the list, so that is
+ * asserted.
+ */
 export class HeldList {
   size = 0;
   readonly #ring = new HeldJob(undefined as never, 0 as Offset, 0);
@@ -60,6 +83,7 @@ export class HeldList {
   }
 
   add(job: HeldJob): void {
+    invariant(!job.isHeld, "a job is added to the held jobs only once");
     job.previous = this.#ring.previous;
     job.next = this.#ring;
     job.previous!.next = job;
@@ -68,6 +92,7 @@ export class HeldList {
   }
 
   delete(job: HeldJob): void {
+    invariant(job.isHeld, "only a held job is removed from the held jobs");
     job.previous!.next = job.next;
     job.next!.previous = job.previous;
     job.previous = undefined;
@@ -82,11 +107,11 @@ export class HeldList {
   }
 }
 
-function byPlace(one: HeldJob, other: HeldJob): number {
+function byPartitionAndOffset(one: HeldJob, other: HeldJob): number {
   return one.id.partition - other.id.partition || one.offset - other.offset;
 }
 
-const actions: Readonly<Record<Exclude<Ending, number>, JobAction>> = {
+const actions: Readonly<Record<Exclude<NodeAckType, number>, JobAction>> = {
   accept: { kind: "accept" },
   release: { kind: "release", delayMs: undefined, cause: "released by a gateway's client" },
   interrupt: { kind: "release", delayMs: undefined, cause: "the gateway's node shut down", isInterrupted: true },
@@ -94,17 +119,20 @@ const actions: Readonly<Record<Exclude<Ending, number>, JobAction>> = {
   reject: { kind: "reject", cause: rejectedJobCause },
 };
 
-/** Whether the job goes straight back to its place in the queue. */
-export function isRequeued({ verdict }: HeldJob): boolean {
-  return verdict === "release" || verdict === "return" || verdict === "interrupt";
+/** Whether the job's ack puts it straight back at its place in the queue. */
+export function isRequeued({ ackType }: HeldJob): boolean {
+  return ackType === "release" || ackType === "return" || ackType === "interrupt";
 }
 
-export function verdictOf({ verdict }: HeldJob): JobAction {
-  if (typeof verdict !== "number") return actions[verdict!];
-  return { kind: "release", delayMs: verdict, cause: "the job's target cannot store it yet; see the node's log" };
+export function ackActionOf({ ackType }: HeldJob): JobAction {
+  if (typeof ackType !== "number") return actions[ackType!];
+  return { kind: "release", delayMs: ackType, cause: "the job's target cannot store it yet; see the node's log" };
 }
 
-/** Within the broker's limits on ranges and offsets. */
+/**
+ * The most jobs in one acknowledge request. It keeps the request within the broker's limits on ranges and
+ * offsets.
+ */
 const jobsPerRequestMax = 10_000;
 
 export interface RangeSender {
@@ -115,11 +143,15 @@ export interface RangeSender {
   done(job: HeldJob, failure: Failure | undefined): void;
 }
 
-/** Sends neighbours as one range. @throws {ClusterError} if a request fails as a whole. */
+/**
+ * Acknowledges jobs at their leader, and reports each outcome to `sender.done`. Sorts `all` in place.
+ * @param mayJoin whether consecutive offsets with the same action are sent as one range.
+ * @throws {ClusterError} if a request fails as a whole.
+ */
 export async function acknowledgeAll(sender: RangeSender, all: HeldJob[], mayJoin = true): Promise<void> {
   const { subscription, groupId, memberId } = sender;
   const again: HeldJob[] = [];
-  if (all.some((job, at) => at > 0 && byPlace(all[at - 1]!, job) > 0)) all.sort(byPlace);
+  if (all.some((job, at) => at > 0 && byPartitionAndOffset(all[at - 1]!, job) > 0)) all.sort(byPartitionAndOffset);
   for (let start = 0; start < all.length; ) {
     const acknowledgements: (Acknowledgement & { lastOffset: Offset })[] = [];
     for (let at = start; at < Math.min(all.length, start + jobsPerRequestMax); at += 1) {

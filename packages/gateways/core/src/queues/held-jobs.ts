@@ -7,73 +7,112 @@ import type { Clock, Timer } from "@varve/runtime";
 import type { ClusterView } from "../cluster-view.ts";
 import { shuttingDown } from "../node-client.ts";
 import type { GatewayPorts } from "../options.ts";
+import { AckSender } from "./ack-sender.ts";
 import {
   acknowledgeAll,
-  type Ending,
   HeldJob,
   HeldList,
   isRequeued,
+  type NodeAckType,
   type ReceivedJob,
   type Stored,
 } from "./held-job.ts";
 import { errorOf, isOutage, LeaderLink, type LinkOwner } from "./leader-link.ts";
-import { Verdicts } from "./verdicts.ts";
 
 export interface HoldingNode {
   readonly ports: GatewayPorts;
   readonly cluster: ClusterView;
-  /** Aborts at shutdown. */
+  /** Aborts when the node shuts down. */
   readonly signal: AbortSignal;
-  /** The node is closing its clients' connections, before it shuts down. */
+  /** Whether the node is closing its clients' connections, before it shuts down. */
   readonly isDraining: boolean;
-  /** The node's client must be connected. */
+  /** Returns the functions that decode acquired jobs. The node's internal client must be connected. */
   decoding(): RawJobs["decoding"];
-  /** See `HoldRequest.generation`. */
+  /**
+   * Returns a rising number for a new subscription, by which a leader recognizes and ends this node's older
+   * subscriptions.
+   */
   nextGeneration(): number;
-  /** The node's client must be connected. @throws {ClusterError} */
+  /**
+   * Opens a job subscription at a leader of the topic. The node's internal client must be connected.
+   * @throws {ClusterError}
+   */
   subscribe(topic: string, leader: NodeId, ended: (error: ClusterError) => void): JobSubscription;
-  /** Calls `watcher` after the metadata, or only that of the topic, has changed, and at shutdown. @returns its removal. */
+  /**
+   * Calls `watcher` after each metadata change, and at shutdown.
+   * @param topic limits the calls to changes of this topic.
+   * @returns a function that removes the watcher.
+   */
   watch(watcher: () => void, topic?: string): () => void;
 }
 
-/** Takes jobs over the links. */
-export interface JobTaker {
-  /** A link, or the verdicts on their way, have changed. */
+/** A reader that acquires jobs over the node's subscriptions to a queue's leaders. */
+export interface AttachedReader {
+  /** Lets the reader request more jobs. Called after a leader's subscription or the pending acks have changed. */
   pump(): void;
-  /** @param link undefined at shutdown. */
+  /**
+   * Reports that the subscription at a leader has failed.
+   * @param link undefined if the cause is the node's shutdown.
+   */
   failed(link: LeaderLink | undefined, error: ClusterError): void;
 }
 
-/** The subscriptions outlast their last use by this long, for a client that asks for one message at a time. */
+/**
+ * How long idle subscriptions stay open, so that a client that polls for single messages does not reopen them
+ * each time.
+ */
 const lingerMs = 5_000;
-/** The limit of a request. */
+/** The most partitions in one subscription, which is as many as a request may name. */
 const linkPartitionsMax = 1_000;
 const renewal: JobAction = { kind: "renew", mayRelock: true };
 
+/**
+ * All jobs that this node has locked in one queue, and the subscriptions that keep them locked.
+ *
+ * The object is in use while it is retained or has readers or jobs. Otherwise it lingers for `lingerMs`, and
+ * then closes. When the node subscribes, the leader requeues every job that the node does not list. So a node
+ * must have only one open instance per queue, or each would give away the other's jobs.
+ */
 export class HeldJobs {
   readonly groupId: string;
   readonly memberId: string;
   readonly topic: string;
   readonly decoding: RawJobs["decoding"];
-  /** The group's `share.owner`, as its last taker has found it. */
+  /**
+   * The `share.owner` that requests expect the group to have, so that they cannot reach a recreated queue.
+   * Each reader sets it when it starts.
+   */
   ifOwner = "";
-  /** Usually one per leader. They open when a taker needs them. */
+  /**
+   * The subscriptions at the queue's leaders, usually one per leader, which open on demand. Invariant: no
+   * partition is in two links, because the later subscription would end the earlier one.
+   */
   links: readonly LeaderLink[] = [];
-  /** The group's `share.delivery.count.limit` as of the last jobs; -1 for none. */
+  /** The group's `share.delivery.count.limit`, from the latest response with jobs. -1 means no limit. */
   deliveryLimit = -1;
-  /** Accepts so far. */
+  /** How many jobs this node's consumers have accepted so far. Read-ahead derives their speed from it. */
   accepted = 0;
-  /** Releases and returns so far. */
+  /**
+   * How many jobs this node has released or returned so far. If it rises during a request, the response may
+   * overtake a requeued job.
+   */
   requeues = 0;
-  /** The last `LeaderLink.turn`. */
-  turn = 0;
+  /**
+   * The sequence number of the latest grant of credit, which is a request for jobs, to any of the queue's
+   * leaders.
+   */
+  grantNumber = 0;
   readonly #node: HoldingNode;
   readonly #clock: Clock;
   readonly #owner: LinkOwner;
   readonly #onClosed: () => void;
-  readonly #takers = new Set<JobTaker>();
+  readonly #readers = new Set<AttachedReader>();
+  /**
+   * The jobs that are locked for this node. Invariant: a job stays here while its ack is pending. Otherwise a
+   * new subscription would omit the job, and the leader would deliver it again.
+   */
   readonly #jobs = new HeldList();
-  readonly #verdicts: Verdicts;
+  readonly #acks: AckSender;
   #users = 0;
   #leaders: unknown;
   readonly #unwatch: () => void;
@@ -81,7 +120,7 @@ export class HeldJobs {
   #renewal: Timer | undefined;
   #linger: Timer | undefined;
 
-  /** @param onClosed told once it has no user and no job, and has lingered. */
+  /** @param onClosed called at shutdown, or once this object has had no user and no job for `lingerMs`. */
   constructor(node: HoldingNode, groupId: string, topic: string, onClosed: () => void) {
     this.#node = node;
     this.#clock = node.ports.clock;
@@ -91,7 +130,7 @@ export class HeldJobs {
     this.#onClosed = onClosed;
     this.#unwatch = node.watch(() => this.#followLeaders(), topic);
     this.memberId = node.cluster.memberId;
-    this.#verdicts = new Verdicts({
+    this.#acks = new AckSender({
       clock: this.#clock,
       groupId,
       memberId: this.memberId,
@@ -115,46 +154,55 @@ export class HeldJobs {
     };
   }
 
-  /** How a job ends that its consumer held when it closed. A draining node has closed the consumer itself. */
+  /**
+   * The ack type for a job whose consumer closed without acknowledging it. A node that is shutting down has
+   * closed the consumer itself, so the delivery then does not count as failed.
+   */
   get abandonment(): "release" | "interrupt" {
     return this.#node.isDraining ? "interrupt" : "release";
   }
 
   get isRequeueing(): boolean {
-    return this.#verdicts.requeueing.size > 0;
+    return this.#acks.requeueing.size > 0;
   }
 
-  /** Whether jobs from this link could now overtake one that was released or returned. */
+  /**
+   * Whether a release or return is pending at this link's leader. Jobs acquired there now could overtake the
+   * requeued job.
+   */
   isRequeueingAt(link: LeaderLink): boolean {
-    if (this.isRequeueing) for (const { id } of this.#verdicts.requeueing) if (link.serves(id)) return true;
+    if (this.isRequeueing) for (const { id } of this.#acks.requeueing) if (link.serves(id)) return true;
     return false;
   }
 
-  /** Keeps it open. Its takers need that. */
+  /** Keeps this object and its subscriptions open until the result is disposed. Call it before starting a reader. */
   retain(): Disposable {
     this.#users += 1;
-    this.#review();
+    this.#updateLinger();
     return {
       [Symbol.dispose]: () => {
         this.#users -= 1;
-        this.#review();
+        this.#updateLinger();
       },
     };
   }
 
-  attach(taker: JobTaker): void {
-    this.#takers.add(taker);
+  attach(reader: AttachedReader): void {
+    this.#readers.add(reader);
     this.#followLeaders();
     this.#changed();
   }
 
-  /** Call once it expects no more jobs. */
-  detach(taker: JobTaker): void {
-    this.#takers.delete(taker);
-    this.#review();
+  /** Removes a reader. Call it only once the reader has no request in flight. */
+  detach(reader: AttachedReader): void {
+    this.#readers.delete(reader);
+    this.#updateLinger();
   }
 
-  /** Holds the jobs of a response. @throws {ClusterError} CORRUPT_MESSAGE, and then holds none of them. */
+  /**
+   * Decodes one partition's acquired jobs, and tracks them as held.
+   * @throws {ClusterError} CORRUPT_MESSAGE, in which case no job is tracked.
+   */
   receive(link: LeaderLink, id: PartitionId, acquired: AcquiredJobs): ReceivedJob[] {
     const jobs: ReceivedJob[] = [];
     this.decoding.forEachJob(
@@ -166,11 +214,11 @@ export class HeldJobs {
       },
       true,
     );
-    // A job that has come again was requeued. Repeating that verdict would now hit its new lock.
+    // A job that has come again was requeued. Repeating that ack would now hit its new lock.
     const isAgain = ({ offset }: HeldJob) =>
       acquired.ranges.some((range) => range.firstOffset <= offset && offset <= range.lastOffset);
-    for (const job of this.#verdicts.requeueing)
-      if (job.id.partition === id.partition && isAgain(job)) this.#verdicts.end(job, undefined);
+    for (const job of this.#acks.requeueing)
+      if (job.id.partition === id.partition && isAgain(job)) this.#acks.end(job, undefined);
     for (const { location } of jobs) this.#jobs.add(location);
     this.#lockMs = acquired.lockMs;
     this.deliveryLimit = acquired.deliveryLimit ?? this.deliveryLimit;
@@ -179,26 +227,27 @@ export class HeldJobs {
   }
 
   /**
-   * @param stored called once the verdict is durable, or has failed or timed out.
-   * @param isFinal no client is told if the verdict fails, so none expects the job again.
+   * Acknowledges a held job. The ack is sent with the next batch. Call it at most once per job.
+   * @param stored called once the ack is durable, or has failed or timed out.
+   * @param isFinal true if the client is not told of a failed ack, and so expects no redelivery.
    */
-  settle(job: HeldJob, verdict: Ending, stored?: Stored, isFinal: boolean = stored === undefined): void {
+  settle(job: HeldJob, ackType: NodeAckType, stored?: Stored, isFinal: boolean = stored === undefined): void {
     if (!job.isHeld) {
       if (stored !== undefined)
         this.#clock.defer(() => stored(this.#node.signal.aborted ? shuttingDown() : lostError()));
       return;
     }
-    job.verdict = verdict;
+    job.ackType = ackType;
     job.stored = stored;
     job.isFinal = isFinal;
-    if (verdict === "accept") this.accepted += 1;
+    if (ackType === "accept") this.accepted += 1;
     else if (isRequeued(job)) this.requeues += 1;
-    this.#verdicts.add(job);
+    this.#acks.add(job);
   }
 
-  /** As `Verdicts.stored`. */
+  /** Resolves once all acks so far are stored, or have failed or timed out. */
   stored(): Promise<void> {
-    return this.#verdicts.stored();
+    return this.#acks.stored();
   }
 
   #followLeaders(): void {
@@ -221,7 +270,7 @@ export class HeldJobs {
     );
     // A client that polls rarely gets new links each time, and must not always ask the same leader first.
     if (before.length === 0 && this.links.length > 1)
-      this.links[this.#node.ports.entropy.u32() % this.links.length]!.turn = -1;
+      this.links[this.#node.ports.entropy.u32() % this.links.length]!.grantNumber = -1;
     const gone = before.filter((link) => !this.links.includes(link));
     if (gone.length === 0 && before.length === this.links.length) return;
     for (const link of gone) link.close();
@@ -257,15 +306,19 @@ export class HeldJobs {
     });
   }
 
-  /** @param hasHold a lock that is gone has then ended with the node's absence, and not for lack of a renewal. */
+  /**
+   * Renews the locks of the unacknowledged jobs in these partitions.
+   * @param hasHold whether the leader keeps locks for as long as the subscription lasts. A missing lock then
+   *   means that the job was taken from this node, so its consumer is closed.
+   */
   async #renew(subscription: JobSubscription, partitions: readonly PartitionId[], hasHold: boolean): Promise<void> {
     const indexes = new Set(partitions.map(({ partition }) => partition));
-    const jobs = this.#jobs.filter(({ id, verdict }) => verdict === undefined && indexes.has(id.partition));
+    const jobs = this.#jobs.filter(({ id, ackType }) => ackType === undefined && indexes.has(id.partition));
     const done = (job: HeldJob, failure: Failure | undefined) => {
-      if (failure === undefined || job.verdict !== undefined || !job.isHeld) return;
+      if (failure === undefined || job.ackType !== undefined || !job.isHeld) return;
       if (failure.code !== "INVALID_RECORD_STATE") throw errorOf(failure);
       if (!hasHold) return;
-      this.#verdicts.end(job, undefined);
+      this.#acks.end(job, undefined);
       job.consumer?.fail(lostError());
     };
     const { groupId, memberId } = this;
@@ -289,32 +342,35 @@ export class HeldJobs {
       link.isInDoubt = false;
       this.#drop((job) => job.id.partition === id.partition, lostError());
     }
-    for (const taker of [...this.#takers]) taker.failed(link, error);
+    for (const reader of [...this.#readers]) reader.failed(link, error);
   }
 
   #drop(matches: (job: HeldJob) => boolean, error: ClusterError): void {
-    for (const job of this.#jobs.filter(matches)) this.#verdicts.end(job, error);
+    for (const job of this.#jobs.filter(matches)) this.#acks.end(job, error);
     this.#changed();
   }
 
   #shutDown(): void {
     this.#close();
-    for (const taker of [...this.#takers]) taker.failed(undefined, shuttingDown());
+    for (const reader of [...this.#readers]) reader.failed(undefined, shuttingDown());
     this.#drop(() => true, shuttingDown());
   }
 
-  /** Verdicts go first, so that no job is taken while it is finished here. */
+  /**
+   * Opens the subscriptions that are needed, sends pending acks, and then lets the readers request jobs. Acks
+   * go first, so that the node does not acquire a job that it has already finished.
+   */
   #changed(): void {
-    const isNeeded = this.#takers.size + this.#jobs.size > 0;
+    const isNeeded = this.#readers.size + this.#jobs.size > 0;
     for (const link of this.links) if (isNeeded || link.isInDoubt) link.open();
     if (this.#jobs.size > 0 && this.links.some(({ needsRenewals }) => needsRenewals)) this.#scheduleRenewal();
-    this.#verdicts.flush();
-    for (const taker of this.#takers) taker.pump();
-    this.#review();
+    this.#acks.flush();
+    for (const reader of this.#readers) reader.pump();
+    this.#updateLinger();
   }
 
-  #review(): void {
-    const isIdle = this.#users + this.#takers.size + this.#jobs.size === 0;
+  #updateLinger(): void {
+    const isIdle = this.#users + this.#readers.size + this.#jobs.size === 0;
     if (isIdle && !this.#node.signal.aborted) this.#linger ??= this.#clock.setTimer(lingerMs, () => this.#close());
     else this.#stopLingering();
   }
@@ -324,13 +380,13 @@ export class HeldJobs {
     this.#linger = undefined;
   }
 
-  /** Locks that are still in doubt expire. */
+  /** Closes all subscriptions and timers. Any job that a lost response has locked returns when its lock expires. */
   #close(): void {
     for (const link of this.links) link.close();
     this.links = [];
     this.#unwatch();
     this.#stopLingering();
-    this.#verdicts.close();
+    this.#acks.close();
     this.#renewal?.cancel();
     this.#renewal = undefined;
     this.#onClosed();

@@ -1,81 +1,127 @@
-// Keeps a job that kills its consumer from using up its neighbours' last deliveries.
+// Keeps a poison job, which crashes its consumer, from getting healthy jobs dead-lettered with it.
 //
-// The node cannot tell which of a closed consumer's jobs was the cause, so it counts a last delivery only if the
-// consumer held nothing else. To get there, it delivers a suspect alone. That lasts a bounded time, because a
-// consumer may need more jobs before it acknowledges any. If it crashes only on such a batch, separation.ts looks
-// for the cause. Where that cannot tell the jobs apart either, in the end the limit applies to each.
+// The node cannot tell which of a closed consumer's jobs was the cause, so all become suspects, and a last
+// allowed delivery counts only if the consumer held no other job. To get there, the node delivers each suspect
+// alone. That isolation has a time limit, because a consumer may need more jobs before it acknowledges any. If
+// it crashes only on such a batch, separation.ts looks for the cause. If that fails too, the delivery limit
+// finally applies to each job.
 
+import { invariant } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
-import type { Verdict } from "./contract.ts";
-import type { Ending, HeldJob, ReceivedJob } from "./held-job.ts";
+import type { AcknowledgeType } from "./contract.ts";
+import type { HeldJob, NodeAckType, ReceivedJob } from "./held-job.ts";
 import { batchCrashesMax, isolationMsMin, rotationMs } from "./limits.ts";
 import type { QueueLoop } from "./queue-loop.ts";
 import { Separation } from "./separation.ts";
 import { type Crash, Suspect, type Suspects } from "./suspects.ts";
 
-/** "abandon" is for a job that its consumer still held when it closed. */
-export type DeliveryEnd = Verdict | "abandon";
+/**
+ * How a delivery ends: with the consumer's ack, or with "abandon" if the consumer closed without acknowledging
+ * the job.
+ */
+export type DeliveryEnd = AcknowledgeType | "abandon";
 
 export interface IsolatedConsumer {
   readonly loop: Pick<QueueLoop, "groupId" | "held">;
-  /** The deliveries that its queue allows a job. May be Infinity. */
+  /** How many deliveries the consumer's queue allows a job. May be Infinity. */
   readonly deliveryLimit: number;
-  /** The delivery count from which an abandoned job is a suspect. At most `deliveryLimit`. */
+  /**
+   * The delivery count from which a job whose consumer closed is suspected of crashing it, and is delivered
+   * alone. At most `deliveryLimit`.
+   */
   readonly suspectFrom: number;
-  /** The consumer relies on the queue's order, so later jobs overtake suspects only once these take turns. */
+  /**
+   * Whether the consumer relies on the queue's order. If so, later jobs may overtake suspected poison jobs
+   * only after an isolation of at least `rotationMs` has timed out.
+   */
   readonly keepsOrder?: boolean;
-  /** The consumer gets several jobs of one key, so setting one of them aside would reorder the key. */
+  /**
+   * Whether the consumer receives several jobs of one key at once. Setting such a job aside would break the
+   * key's order.
+   */
   readonly followsKeys?: boolean;
   wake(): void;
 }
 
-/** The time in which a consumer waits for a suspect, or runs it, and no other job is delivered. */
-interface Turn {
+/**
+ * A period in which no other job is delivered, because a consumer waits for a suspected poison job or runs it
+ * alone.
+ */
+interface IsolationPeriod {
   readonly consumer: IsolatedConsumer;
   readonly timer: Timer;
-  /** Undefined until it is delivered. */
+  /** The suspected poison job that is running alone. Undefined while the consumer still waits for it. */
   readonly running: { readonly suspect: Suspect; readonly location: HeldJob } | undefined;
 }
 
-/** Covers consumers that crash together. */
+/**
+ * Delivers suspected poison jobs (suspects) alone, so that a crash can be blamed on one job. An instance
+ * covers consumers that crash together, such as those of one connection. Its states are:
+ * - normal: there is no `#period`, and jobs flow freely;
+ * - waiting: `#period` has no running job, and deliveries pause so that a suspect finds the consumers idle;
+ * - isolating: one suspect runs, and nothing else is delivered;
+ * - off: a period timed out with unacknowledged jobs, so further isolation would only stall the client.
+ */
 export class Isolation {
   readonly #clock: Clock;
   readonly #suspects: Suspects;
+  /**
+   * The number of delivered, unacknowledged jobs. Invariant: each admitted job is subtracted exactly once.
+   * With too low a count, a healthy job would seem to have run alone and be blamed for a crash.
+   */
   #unsettled = 0;
-  #turn: Turn | undefined;
-  /** Suspects that the node keeps locked during the turn, so that it can take those behind them. */
+  #period: IsolationPeriod | undefined;
+  /**
+   * Suspected poison jobs that have already run alone, and stay locked so that the node can acquire the jobs
+   * behind them. Invariant: empty outside an isolation period, whose end is all that requeues them.
+   */
   readonly #setAside = new Map<HeldJob, Suspect>();
-  /** The consumers that must be woken when the turn ends. */
+  /** The consumers whose credit is withheld during the isolation period, and which must be woken when it ends. */
   readonly #withheld = new Set<IsolatedConsumer>();
-  /** Its last job was a suspect. More may follow, so the loop locks one job at a time for it. */
-  #cautious: IsolatedConsumer | undefined;
-  /** A turn has timed out, so the client runs long jobs or acknowledges in batches. It gets no further turn. */
-  #isLifted = false;
-  /** The suspect whose long turn timed out, when, and for how long a crash is due to the jobs that followed. */
-  #outlasted: { readonly suspect: Suspect; readonly atMs: number; readonly forMs: number } | undefined;
-  /** Takes over when a turn times out. */
+  /** The consumer whose last job was a suspected poison job. More may follow, so its credit is limited to one job. */
+  #limitedToOneJob: IsolatedConsumer | undefined;
+  /**
+   * Whether isolation has stopped for good, because a period timed out with unacknowledged jobs. Such a client
+   * runs long jobs or acknowledges in batches.
+   */
+  #isDisabled = false;
+  /**
+   * The suspected poison job that last ran alone for at least `rotationMs` with neither an ack nor a crash. A
+   * crash within `forMs` of that timeout (`atMs`, monotonic) suggests that the consumer was waiting for a full
+   * batch.
+   */
+  #lastTimeout: { readonly suspect: Suspect; readonly atMs: number; readonly forMs: number } | undefined;
+  /** The fallback search for a poison job among batches of jobs. It starts when an isolation period times out. */
   #separation: Separation | undefined;
-  /** The crash whose jobs are being abandoned. */
-  #closing: { readonly crash: Crash; readonly wasAlone: boolean; readonly blamed: Suspect | undefined } | undefined;
+  /**
+   * The consumer crash that is being processed. It is assessed at the first abandoned job, so that the last
+   * job does not seem to have run alone.
+   */
+  #currentCrash:
+    | { readonly crash: Crash; readonly wasAlone: boolean; readonly blamed: Suspect | undefined }
+    | undefined;
 
   constructor(clock: Clock, suspects: Suspects) {
     this.#clock = clock;
     this.#suspects = suspects;
   }
 
-  /** The part of the consumer's credit that it may use now. */
+  /**
+   * Returns how much of its credit the consumer may use now: at most one job while a suspected poison job is
+   * isolated.
+   */
   limit(consumer: IsolatedConsumer, credit: number): number {
     this.#separation?.noteCredit(consumer.loop.held, credit);
-    const turn = this.#turn;
-    if (turn === undefined) return this.#cautious === consumer ? Math.min(credit, 1) : credit;
+    const period = this.#period;
+    if (period === undefined) return this.#limitedToOneJob === consumer ? Math.min(credit, 1) : credit;
     this.#withheld.add(consumer);
-    return turn.consumer === consumer && this.#unsettled === 0 ? Math.min(credit, 1) : 0;
+    return period.consumer === consumer && this.#unsettled === 0 ? Math.min(credit, 1) : 0;
   }
 
   /**
-   * Decides on a job for which `limit` has left credit.
-   * @returns "deliver", after which `settle` must follow; "decline" if the job stays with the loop; or "set-aside" if
-   * this call has taken it over.
+   * Decides whether a job may be delivered now. Call it only if `limit` has left the consumer credit.
+   * @returns "deliver", after which `settle` must follow; "decline" if the caller keeps the job; or
+   *   "set-aside" if this object keeps the job and requeues it later.
    */
   admit(consumer: IsolatedConsumer, job: ReceivedJob): "deliver" | "decline" | "set-aside" {
     if (this.#separation !== undefined && job.location.deliveryCount > 1) {
@@ -84,47 +130,57 @@ export class Isolation {
       if (mayWait && this.#separation.setAside(consumer.loop.held, job.location, known)) return "set-aside";
       this.#separation.deliver(job.location, known);
     }
-    const suspect = this.#isLifted ? undefined : this.#suspectOf(consumer, job.location);
-    this.#cautious = suspect && consumer;
+    const suspect = this.#isDisabled ? undefined : this.#suspectOf(consumer, job.location);
+    this.#limitedToOneJob = suspect && consumer;
     if (suspect === undefined) {
-      // Every suspect has had its turn. They start again when the timer fires, and must find the consumer idle.
+      // Every suspect has run alone. They start again when the timer fires, and must find the consumer idle.
       if (this.#setAside.size > 0) return "decline";
-      this.#endTurn();
+      this.#endPeriod();
     } else if (this.#unsettled > 0) {
-      this.#startTurn(consumer, Math.min(suspect.isolationMs, rotationMs), undefined);
+      this.#startPeriod(consumer, Math.min(suspect.isolationMs, rotationMs), undefined);
       return "decline";
-    } else if (suspect.hasHadTurn) {
+    } else if (suspect.hasRunAlone) {
       this.#setAside.set(job.location, suspect);
-      this.#startTurn(consumer, isolationMsMin, undefined);
+      this.#startPeriod(consumer, isolationMsMin, undefined);
       return "set-aside";
     } else {
       const isCleared = suspect.crashes[0]?.isExplained;
-      this.#startTurn(consumer, isCleared ? isolationMsMin : suspect.isolationMs, { suspect, location: job.location });
+      this.#startPeriod(consumer, isCleared ? isolationMsMin : suspect.isolationMs, {
+        suspect,
+        location: job.location,
+      });
     }
     this.#unsettled += 1;
-    this.#closing = undefined;
+    this.#currentCrash = undefined;
     return "deliver";
   }
 
-  /** Call once for each delivered job. @returns the verdict to store. */
-  settle(consumer: IsolatedConsumer, location: HeldJob, end: DeliveryEnd): Ending {
-    const verdict = end === "abandon" ? this.#abandon(consumer, location) : end;
+  /**
+   * Records the end of a delivery. Call it exactly once per delivered job.
+   * @returns the ack type to send to the leader.
+   */
+  settle(consumer: IsolatedConsumer, location: HeldJob, end: DeliveryEnd): NodeAckType {
+    const ackType = end === "abandon" ? this.#abandon(consumer, location) : end;
     if (end !== "abandon" && end !== "return" && location.deliveryCount >= Math.min(2, consumer.suspectFrom))
       this.#suspects.delete(consumer.loop.groupId, location);
     this.#separation?.settle(location);
+    invariant(this.#unsettled > 0, "each admitted delivery ends only once");
     this.#unsettled -= 1;
-    if (this.#unsettled > 0) return verdict;
-    if (this.#turn?.running !== undefined) this.#endTurn();
-    else this.#turn?.consumer.wake();
-    return verdict;
+    if (this.#unsettled > 0) return ackType;
+    if (this.#period?.running !== undefined) this.#endPeriod();
+    else this.#period?.consumer.wake();
+    return ackType;
   }
 
-  /** The consumer takes no more jobs. It may still settle those that it has. */
+  /**
+   * Removes a consumer that wants no more jobs, and requeues the jobs set aside for it. It may still
+   * acknowledge its jobs.
+   */
   leave(consumer: IsolatedConsumer): void {
     this.#separation?.giveBack();
     this.#withheld.delete(consumer);
-    if (this.#cautious === consumer) this.#cautious = undefined;
-    if (this.#turn?.consumer === consumer) this.#endTurn();
+    if (this.#limitedToOneJob === consumer) this.#limitedToOneJob = undefined;
+    if (this.#period?.consumer === consumer) this.#endPeriod();
   }
 
   #suspectOf({ loop, suspectFrom }: IsolatedConsumer, location: HeldJob): Suspect | undefined {
@@ -133,13 +189,13 @@ export class Isolation {
     return this.#suspects.find(loop.groupId, location) ?? (suspectFrom === 1 ? new Suspect() : undefined);
   }
 
-  #abandon({ loop, deliveryLimit, suspectFrom }: IsolatedConsumer, location: HeldJob): Ending {
+  #abandon({ loop, deliveryLimit, suspectFrom }: IsolatedConsumer, location: HeldJob): NodeAckType {
     if (loop.held.abandonment === "interrupt") return "interrupt";
-    if (this.#closing === undefined) {
+    if (this.#currentCrash === undefined) {
       const crash = { isExplained: false };
-      this.#closing = { crash, wasAlone: this.#unsettled === 1, blamed: this.#separation?.crashed(crash) };
+      this.#currentCrash = { crash, wasAlone: this.#unsettled === 1, blamed: this.#separation?.crashed(crash) };
     }
-    const { crash, wasAlone, blamed } = this.#closing;
+    const { crash, wasAlone, blamed } = this.#currentCrash;
     const isLast = location.deliveryCount >= deliveryLimit;
     const suspect = isLast ? this.#suspects.find(loop.groupId, location) : undefined;
     const isCause = wasAlone || (suspect !== undefined && suspect === blamed);
@@ -154,41 +210,46 @@ export class Isolation {
     return isLast ? "return" : "release";
   }
 
-  /** Call once for each abandoned job. */
+  /**
+   * Counts a crash that came soon after this job's isolation timed out and other jobs joined it. Call it once
+   * per abandoned job.
+   * @returns whether that has happened `batchCrashesMax` times, so that the delivery limit now applies to the
+   *   job.
+   */
   #crashesInBatches(suspect: Suspect | undefined): boolean {
-    const outlasted = this.#outlasted;
-    if (suspect === undefined || suspect !== outlasted?.suspect) return false;
-    const sinceMs = Math.max(outlasted.atMs, this.#separation?.widenedMs ?? outlasted.atMs);
-    if (this.#clock.monotonicMs() > sinceMs + outlasted.forMs) return false;
+    const lastTimeout = this.#lastTimeout;
+    if (suspect === undefined || suspect !== lastTimeout?.suspect) return false;
+    const sinceMs = Math.max(lastTimeout.atMs, this.#separation?.widenedMs ?? lastTimeout.atMs);
+    if (this.#clock.monotonicMs() > sinceMs + lastTimeout.forMs) return false;
     suspect.batchCrashes += 1;
     return suspect.batchCrashes >= batchCrashesMax;
   }
 
-  #startTurn(consumer: IsolatedConsumer, durationMs: number, running: Turn["running"]): void {
-    this.#turn?.timer.cancel();
+  #startPeriod(consumer: IsolatedConsumer, durationMs: number, running: IsolationPeriod["running"]): void {
+    this.#period?.timer.cancel();
     this.#withheld.add(consumer);
     const timer = this.#clock.setTimer(durationMs, () => {
-      this.#isLifted = this.#unsettled > 0;
-      this.#cautious = undefined;
+      this.#isDisabled = this.#unsettled > 0;
+      this.#limitedToOneJob = undefined;
       if (running !== undefined && durationMs >= rotationMs)
-        this.#outlasted = { suspect: running.suspect, atMs: this.#clock.monotonicMs(), forMs: durationMs / 2 };
-      if (this.#isLifted && (!consumer.keepsOrder || durationMs >= rotationMs)) {
+        this.#lastTimeout = { suspect: running.suspect, atMs: this.#clock.monotonicMs(), forMs: durationMs / 2 };
+      if (this.#isDisabled && (!consumer.keepsOrder || durationMs >= rotationMs)) {
         this.#separation = new Separation(this.#clock, Math.min(durationMs / 4, isolationMsMin));
         if (running !== undefined) this.#separation.deliver(running.location, running.suspect);
       }
-      if (running !== undefined) running.suspect.outlastedIsolation();
-      else for (const suspect of this.#setAside.values()) suspect.hasHadTurn = false;
-      this.#endTurn();
+      if (running !== undefined) running.suspect.isolationTimedOut();
+      else for (const suspect of this.#setAside.values()) suspect.hasRunAlone = false;
+      this.#endPeriod();
     });
-    this.#turn = { consumer, timer, running };
+    this.#period = { consumer, timer, running };
   }
 
-  #endTurn(): void {
-    const turn = this.#turn;
-    if (turn === undefined) return;
-    this.#turn = undefined;
-    turn.timer.cancel();
-    for (const location of this.#setAside.keys()) turn.consumer.loop.held.settle(location, "return");
+  #endPeriod(): void {
+    const period = this.#period;
+    if (period === undefined) return;
+    this.#period = undefined;
+    period.timer.cancel();
+    for (const location of this.#setAside.keys()) period.consumer.loop.held.settle(location, "return");
     this.#setAside.clear();
     for (const consumer of this.#withheld) consumer.wake();
     this.#withheld.clear();

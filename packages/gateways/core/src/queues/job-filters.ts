@@ -13,17 +13,23 @@ import type { BusCaller } from "../bus/contract.ts";
 import { literalPrefix, matchesFilter, parseFilter, type SubjectFilter } from "../bus/subject-filter.ts";
 import type { QueueSpec } from "./contract.ts";
 
-/** The keys that a filter matches, in the topic's form. */
+/** The record keys that a subject filter can match, written with the topic's own level separator. */
 interface Keys {
-  /** A key that matches as a whole. */
+  /**
+   * The key that equals the filter's literal levels, such as `a` for `a/#`. Undefined for `#` and for filters
+   * with `+`.
+   */
   readonly exact: Subject | undefined;
-  /** What all other matching keys start with. Undefined if there are none. */
+  /** The prefix of every matching key other than `exact`. Undefined if only `exact` matches. */
   readonly prefix: Subject | undefined;
-  /** A record without a key has its topic's name as its subject. */
+  /** Whether the filter matches records without a key, whose subject is their topic's name. */
   readonly matchesKeyless: boolean;
 }
 
-/** @returns the group's `share.filter`, or "". @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Translates a queue's subject filter into its group's `share.filter`, or "" if it has none.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function groupFilterOf(queue: QueueSpec): string {
   const { topic, filter } = queue;
   if (filter === undefined) return "";
@@ -45,11 +51,11 @@ export function groupFilterOf(queue: QueueSpec): string {
 }
 
 /**
- * A consumer must be able to take every job that its node locks for it, or it would keep jobs from
- * the others. Two exceptions are common enough to be left to them: `a` under the filter `a/#`, and
- * records without a key.
- * @returns the filter for its acquire requests, if it needs one.
- * @throws {ClusterError} TOPIC_AUTHORIZATION_FAILED, audited.
+ * Checks that the caller may read every key of the queue. Otherwise its node would lock jobs that it cannot
+ * deliver, and keep them from other consumers. Two common gaps in an ACL are filtered out instead: the key `a`
+ * under the filter `a/#`, and records without a key.
+ * @returns the job filter, as JSON, that excludes those gaps; undefined if there are none.
+ * @throws {ClusterError} TOPIC_AUTHORIZATION_FAILED, which is audited.
  */
 export function scopeOf({ session, clientId }: BusCaller, queue: QueueSpec): string | undefined {
   const { permissions } = session;
@@ -72,7 +78,7 @@ export function scopeOf({ session, clientId }: BusCaller, queue: QueueSpec): str
   return all.length === 0 ? undefined : JSON.stringify({ all });
 }
 
-/** Whether `scopeOf` would pass. A denial is not audited. */
+/** Whether the caller's ACLs let it consume the queue. Unlike `scopeOf`, this does not throw or audit a denial. */
 export function mayConsume({ session: { permissions }, clientId }: BusCaller, queue: QueueSpec): boolean {
   const { exact, prefix } = keysOf(queue);
   return prefix === undefined

@@ -2,10 +2,10 @@
 // the others has standing credit for all of it, so several may respond at once, and the surplus must go back.
 
 import type { AcquiredJobs, AcquireRequest, JobSubscription, Outcome } from "@varve/api";
-import { acquireRecordsMax, type ClusterError, failureOf } from "@varve/model";
+import { acquireRecordsMax, type ClusterError, failureOf, invariant } from "@varve/model";
 import type { GatewayPorts } from "../options.ts";
 import type { ReceivedJob } from "./held-job.ts";
-import type { HeldJobs, JobTaker } from "./held-jobs.ts";
+import type { AttachedReader, HeldJobs } from "./held-jobs.ts";
 import { errorOf, isOutage, type LeaderLink } from "./leader-link.ts";
 
 export type JobSelection = Pick<AcquireRequest, "filter" | "follows">;
@@ -13,51 +13,67 @@ export type JobSelection = Pick<AcquireRequest, "filter" | "follows">;
 export interface Demand {
   readonly jobs: number;
   readonly bytes: number;
-  /** False if it wants only jobs that are there already. */
+  /** Whether a request may wait at the leader for new jobs. If false, only jobs that are ready now are wanted. */
   readonly mayWait: boolean;
 }
 
 export interface JobSink {
-  /** Call `pump` after it may have changed. */
+  /** How many jobs and bytes the sink wants now. Call `JobReader.pump` whenever that may have changed. */
   demand(): Demand;
   /**
-   * It must settle each job.
-   * @param isFull the response has used all its credit.
-   * @param requeues `HeldJobs.requeues` when the credit was granted.
+   * Receives the jobs of one response. The sink must acknowledge each of them.
+   * @param isFull whether the response has as many jobs as were requested.
+   * @param requeues the value of `HeldJobs.requeues` when the request was sent.
    */
   receive(jobs: readonly ReceivedJob[], isFull: boolean, requeues: number): void;
-  /** After an outage the reader goes on by itself. @param failingMs for how long that leader has failed. */
+  /**
+   * Reports a failure to acquire jobs. After a retriable error, the reader retries by itself.
+   * @param failingMs for how many milliseconds the leader in question has been failing.
+   */
   failed(error: ClusterError, failingMs: number): void;
 }
 
 interface Credit {
   readonly subscription: JobSubscription;
   readonly jobs: number;
-  /** It stands until there are jobs. */
-  readonly isStanding: boolean;
+  /** Whether the request waits at the leader until there are jobs, instead of returning at once. */
+  readonly waitsForJobs: boolean;
   isInterrupted: boolean;
 }
 
 interface LinkState {
+  /**
+   * The request for jobs that is in flight at this leader. Invariant: a reader has at most one per leader, or
+   * it would lock jobs twice for the same demand.
+   */
   credit: Credit | undefined;
-  /** The turn of this reader's last credit, and of the last one that found the partitions empty without waiting. */
-  turn: number;
-  emptyTurn: number;
+  /** The sequence number of this reader's latest request for jobs at this leader. */
+  grantNumber: number;
+  /** The sequence number of the latest request that did not wait, and found no job at this leader. */
+  emptyGrant: number;
   hasBacklog: boolean;
 }
 
-/** `whenEmpty` does without a leader that has failed for this long, if another one has responded. */
+/**
+ * How long a leader must fail before it counts as down. A check for an empty queue then skips it, unless all
+ * are down.
+ */
 export const outageMs = 2_000;
 
-export class JobReader implements JobTaker {
+/**
+ * Acquires jobs from a queue's leaders, as far as its sink has demand. It is reading after `start`, closing
+ * while requests are still in flight after `close`, and then detached. A closing reader returns the jobs that
+ * still arrive, which would otherwise stay locked without a consumer.
+ */
+export class JobReader implements AttachedReader {
   readonly #held: HeldJobs;
   readonly #sink: JobSink;
   readonly #ports: GatewayPorts;
   readonly #states = new WeakMap<LeaderLink, LinkState>();
   #selection: JobSelection;
   #inFlight = 0;
-  /** Calls of `whenEmpty`, oldest first. */
-  #checks: { readonly afterTurn: number; readonly done: () => void }[] = [];
+  /** The pending calls of `whenEmpty`, oldest first. Only requests numbered above `afterGrant` can satisfy a call. */
+  #checks: { readonly afterGrant: number; readonly done: () => void }[] = [];
   #closed: PromiseWithResolvers<void> | undefined;
 
   constructor(ports: GatewayPorts, held: HeldJobs, sink: JobSink, selection: JobSelection) {
@@ -67,7 +83,10 @@ export class JobReader implements JobTaker {
     this.#selection = selection;
   }
 
-  /** @param ifOwner the group's `share.owner`. */
+  /**
+   * Starts to acquire jobs.
+   * @param ifOwner the `share.owner` that the group must have.
+   */
   start(ifOwner: string): void {
     this.#held.ifOwner = ifOwner;
     this.#held.attach(this);
@@ -79,16 +98,19 @@ export class JobReader implements JobTaker {
     this.pump();
   }
 
-  /** Calls `done` once credit that was granted after this call has found no job at any leader. @returns a way to cancel. */
+  /**
+   * Calls `done` once requests sent after this call have found the queue empty at every leader that is up.
+   * @returns a function that cancels the wait.
+   */
   whenEmpty(done: () => void): () => void {
-    const check = { afterTurn: this.#held.turn, done };
+    const check = { afterGrant: this.#held.grantNumber, done };
     this.#checks.push(check);
     return () => {
       this.#checks = this.#checks.filter((other) => other !== check);
     };
   }
 
-  /** Resolves once no response is due. The jobs of the last ones go back to the queue. */
+  /** Stops acquiring, and resolves once no request is in flight. Jobs that still arrive go back to the queue. */
   close(): Promise<void> {
     this.#closed ??= Promise.withResolvers();
     this.#checks = [];
@@ -106,29 +128,29 @@ export class JobReader implements JobTaker {
       return this.#closed.resolve();
     }
     const demand = this.#sink.demand();
-    const checkedTurn = this.#checks.at(-1)?.afterTurn ?? -1;
+    const checkedGrant = this.#checks.at(-1)?.afterGrant ?? -1;
     let free = demand.jobs;
     let backlogs = 0;
     for (const link of links) {
       const { credit, hasBacklog } = this.#stateOf(link);
-      if (credit !== undefined && !credit.isStanding) free -= credit.jobs;
+      if (credit !== undefined && !credit.waitsForJobs) free -= credit.jobs;
       if (hasBacklog && link.ready.length > 0) backlogs += 1;
     }
-    for (const link of links.length === 1 ? links : this.#inTurn(links)) {
+    for (const link of links.length === 1 ? links : this.#leastRecentFirst(links)) {
       const state = this.#stateOf(link);
-      const needsCheck = state.emptyTurn <= checkedTurn;
+      const needsCheck = state.emptyGrant <= checkedGrant;
       if (state.credit !== undefined) {
         if (demand.jobs === 0 || needsCheck) this.#interrupt(link);
         continue;
       }
       if (link.ready.length === 0 || held.isRequeueingAt(link)) continue;
-      // A released leader would ignore it, and send any job.
+      // A leader of an older release would ignore `follows`, and send any job.
       if (link.needsRenewals && this.#selection.follows !== undefined) continue;
-      const isStanding = demand.mayWait && !needsCheck && (links.length === 1 || !state.hasBacklog);
-      const jobs = isStanding ? demand.jobs : Math.min(free, Math.ceil(demand.jobs / Math.max(1, backlogs)));
+      const waitsForJobs = demand.mayWait && !needsCheck && (links.length === 1 || !state.hasBacklog);
+      const jobs = waitsForJobs ? demand.jobs : Math.min(free, Math.ceil(demand.jobs / Math.max(1, backlogs)));
       if (jobs <= 0) continue;
-      if (!isStanding) free -= jobs;
-      state.credit = { subscription: link.subscription!, jobs, isStanding, isInterrupted: false };
+      if (!waitsForJobs) free -= jobs;
+      state.credit = { subscription: link.subscription!, jobs, waitsForJobs, isInterrupted: false };
       void this.#acquire(link, state, state.credit, demand.bytes);
     }
   }
@@ -142,20 +164,20 @@ export class JobReader implements JobTaker {
   #stateOf(link: LeaderLink): LinkState {
     let state = this.#states.get(link);
     if (state === undefined) {
-      state = { credit: undefined, turn: link.turn, emptyTurn: 0, hasBacklog: true };
+      state = { credit: undefined, grantNumber: link.grantNumber, emptyGrant: 0, hasBacklog: true };
       this.#states.set(link, state);
     }
     return state;
   }
 
-  /** The one that was asked longest ago first, so that no leader's jobs starve. */
-  #inTurn(links: readonly LeaderLink[]): LeaderLink[] {
-    return links.toSorted((one, other) => this.#stateOf(one).turn - this.#stateOf(other).turn);
+  /** Sorts the leaders' links so that the least recently asked comes first, and no leader's jobs starve. */
+  #leastRecentFirst(links: readonly LeaderLink[]): LeaderLink[] {
+    return links.toSorted((one, other) => this.#stateOf(one).grantNumber - this.#stateOf(other).grantNumber);
   }
 
   #interrupt(link: LeaderLink): void {
     const { credit } = this.#stateOf(link);
-    if (!credit?.isStanding || credit.isInterrupted) return;
+    if (!credit?.waitsForJobs || credit.isInterrupted) return;
     credit.isInterrupted = true;
     credit.subscription.interrupt();
   }
@@ -163,7 +185,7 @@ export class JobReader implements JobTaker {
   async #acquire(link: LeaderLink, state: LinkState, credit: Credit, maxBytes: number): Promise<void> {
     const held = this.#held;
     const { groupId, memberId, ifOwner, requeues } = held;
-    const { subscription, isStanding } = credit;
+    const { subscription, waitsForJobs } = credit;
     const request: AcquireRequest = {
       groupId,
       memberId,
@@ -175,14 +197,14 @@ export class JobReader implements JobTaker {
       storedCodecs: held.decoding.storedCodecsOf(this.#ports.compression),
       maxRecords: Math.min(credit.jobs, acquireRecordsMax),
       maxBytes,
-      maxWaitMs: isStanding ? Number.POSITIVE_INFINITY : 0,
+      maxWaitMs: waitsForJobs ? Number.POSITIVE_INFINITY : 0,
     };
-    const turn = ++held.turn;
+    const grantNumber = ++held.grantNumber;
     let jobs: ReceivedJob[] = [];
     let failure: ClusterError | undefined;
     let isUnread = false;
-    state.turn = turn;
-    link.turn = turn;
+    state.grantNumber = grantNumber;
+    link.grantNumber = grantNumber;
     this.#inFlight += 1;
     try {
       const outcomes: readonly Outcome<AcquiredJobs>[] = await subscription.acquire(request);
@@ -201,13 +223,14 @@ export class JobReader implements JobTaker {
     } catch (error) {
       failure = errorOf(failureOf(error));
     }
+    invariant(state.credit === credit, "a reader has one request in flight per leader");
     state.credit = undefined;
     this.#inFlight -= 1;
     const isCurrent = link.subscription === subscription;
     if (isCurrent && failure === undefined) {
       link.failingSinceMs = undefined;
       state.hasBacklog = jobs.length >= request.maxRecords;
-      if (jobs.length === 0 && !isStanding) state.emptyTurn = turn;
+      if (jobs.length === 0 && !waitsForJobs) state.emptyGrant = grantNumber;
     }
     if (this.#closed !== undefined) for (const { location } of jobs) held.settle(location, "return");
     else if (isCurrent) this.#sink.receive(held.decoding.byPriority(jobs), jobs.length >= request.maxRecords, requeues);
@@ -220,8 +243,8 @@ export class JobReader implements JobTaker {
   #endChecks(): void {
     const { links } = this.#held;
     const needed = links.filter((link) => this.#failingMs(link) < outageMs);
-    const emptyTurn = Math.min(...(needed.length > 0 ? needed : links).map((link) => this.#stateOf(link).emptyTurn));
-    while (this.#checks.length > 0 && this.#checks[0]!.afterTurn < emptyTurn) this.#checks.shift()!.done();
+    const emptyGrant = Math.min(...(needed.length > 0 ? needed : links).map((link) => this.#stateOf(link).emptyGrant));
+    while (this.#checks.length > 0 && this.#checks[0]!.afterGrant < emptyGrant) this.#checks.shift()!.done();
   }
 
   #failingMs({ failingSinceMs, ready }: LeaderLink): number {

@@ -9,12 +9,18 @@ import { isOutage } from "./leader-link.ts";
 import { bytesPerTakeMax, jobsPerTakeMax } from "./limits.ts";
 import type { LoopConsumer, QueueLoop } from "./queue-loop.ts";
 
+/**
+ * Acquires the next jobs of the keys that a consumer already holds. Without it, a consumer that acknowledges
+ * in batches would wait forever for a key's second job. It is idle, reading while the consumer holds a keyed
+ * job, or closed. Once one job of a response cannot be delivered, all later jobs go back too, to keep key
+ * order.
+ */
 export class KeyFollower {
   readonly #loop: QueueLoop;
   readonly #consumer: LoopConsumer;
-  /** By partition and key, the last job that the consumer has got. */
+  /** The latest job of each key that the consumer has received, by partition and key. */
   readonly #last = new Map<string, HeldJob>();
-  /** Set while the consumer holds a job with a key. */
+  /** The reader that acquires further jobs of the consumer's keys. Set while the consumer holds a job with a key. */
   #reader: JobReader | undefined;
   #isUpdateDue = false;
   #isClosed = false;
@@ -24,14 +30,20 @@ export class KeyFollower {
     this.#consumer = consumer;
   }
 
-  /** Call for each job that the consumer gets. */
+  /**
+   * Records a job's key, so that the key's next jobs are acquired. Call it for each job that the consumer
+   * receives.
+   */
   delivered({ record: { key }, location }: ReceivedJob): void {
     if (key === null) return;
     this.#last.set(`${location.id.partition} ${subjectOfBytes(key)}`, location);
     this.wake();
   }
 
-  /** The consumer's credit or its jobs may have changed. */
+  /**
+   * Schedules an update of the request for jobs. Call it when the consumer's credit or unacknowledged jobs
+   * change.
+   */
   wake(): void {
     if (this.#isUpdateDue || (this.#last.size === 0 && this.#reader === undefined)) return;
     this.#isUpdateDue = true;
@@ -47,7 +59,7 @@ export class KeyFollower {
     const { ports, held } = this.#loop;
     this.#isUpdateDue = false;
     for (const [key, job] of this.#last)
-      if (this.#isClosed || !job.isHeld || job.verdict !== undefined) this.#last.delete(key);
+      if (this.#isClosed || !job.isHeld || job.ackType !== undefined) this.#last.delete(key);
     if (this.#last.size === 0) {
       void this.#reader?.close();
       this.#reader = undefined;
@@ -66,7 +78,10 @@ export class KeyFollower {
     return { jobs: Math.min(this.#consumer.credit(), jobsPerTakeMax), bytes: bytesPerTakeMax, mayWait: true };
   }
 
-  /** The loop reports the failure, or recovers from it. The consumer's next job or ack starts another reader. */
+  /**
+   * Closes the reader after an error that it cannot retry. The queue's main loop reports the error or
+   * recovers, and the consumer's next job or ack starts a new reader.
+   */
   readonly #failed = (error: ClusterError): void => {
     if (isOutage(error) && this.#loop.held.links.length > 0) return;
     void this.#reader?.close();

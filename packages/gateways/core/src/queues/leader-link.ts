@@ -2,47 +2,80 @@
 // has, so that no job stays locked without a holder, and none is overtaken because its response was lost.
 
 import type { JobSubscription, Outcome } from "@varve/api";
-import { ClusterError, type Failure, failureOf, type NodeId, type PartitionId } from "@varve/model";
+import { ClusterError, type Failure, failureOf, invariant, type NodeId, type PartitionId } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 
-/** The queue's held jobs, as their links see them. */
+/** What a `LeaderLink` needs from the object that tracks the node's locked jobs in the queue. */
 export interface LinkOwner {
   readonly clock: Clock;
-  /** @throws {ClusterError} */
+  /**
+   * Opens a job subscription at the leader.
+   * @throws {ClusterError}
+   */
   subscribe(leader: NodeId, ended: (error: ClusterError) => void): JobSubscription;
   hold(subscription: JobSubscription, link: LeaderLink): ReturnType<JobSubscription["hold"]>;
-  /** Renews the jobs of these partitions, and gives up those that another member has. @throws {ClusterError} */
+  /**
+   * Renews the node's locks in these partitions. With `hasHold`, it also gives up the jobs whose locks are
+   * lost.
+   * @throws {ClusterError}
+   */
   renew(subscription: JobSubscription, partitions: readonly PartitionId[], hasHold: boolean): Promise<void>;
-  /** The link has become ready, or may be opened again. */
+  /** Reports that a link has become ready, or that its backoff is over and it may be opened again. */
   changed(): void;
-  /** Adds a link for partitions that this one has given up. */
+  /**
+   * Creates a separate link for partitions that failed on `link`, so that their retries do not disturb the
+   * others.
+   */
   split(link: LeaderLink, partitions: readonly PartitionId[]): LeaderLink;
-  /** @param id set if only this partition has failed. */
+  /**
+   * Reports that a link's subscription has failed.
+   * @param id set if only this partition has failed.
+   */
   failed(link: LeaderLink, error: ClusterError, id?: PartitionId): void;
 }
 
 const backoffMsMin = 50;
-/** Outlasts a poll at a released broker, which could otherwise take the jobs that the next subscription returns. */
+/**
+ * The shortest backoff at a broker of an older release. It outlasts a pending poll there, which could
+ * otherwise lock the jobs that the next subscription requeues.
+ */
 const releasedBackoffMsMin = 600;
 const backoffMsMax = 1_000;
 
+/**
+ * A node's subscription to one queue at one leader. Its states are:
+ * - closed: there is no `subscription`;
+ * - opening: the node tells the leader which jobs it has, and renews their locks;
+ * - ready: `ready` lists the partitions, and acks and requests for jobs may be sent;
+ * - backing off: closed after a failure, until a timer allows the next attempt.
+ */
 export class LeaderLink {
-  /** Undefined for the partitions without one. */
+  /** The broker that leads this link's partitions. Undefined for the link that collects the leaderless partitions. */
   readonly leader: NodeId | undefined;
-  /** Those that fail while others work move to another link. */
+  /** The partitions that this link covers. Partitions that fail while others work move to a new link. */
   partitions: readonly PartitionId[];
-  /** All of them once the subscription has their locks, and otherwise none. */
+  /**
+   * The partitions for which requests may be sent: all of the link's, or none. Invariant: empty until the
+   * current subscription has reconciled its locks with the leader, or new jobs could overtake those of a lost
+   * response.
+   */
   ready: readonly PartitionId[] = [];
   subscription: JobSubscription | undefined;
-  /** A released broker has no holds. */
+  /**
+   * Whether locks must be renewed on a timer, because the leader's older release cannot tie them to the
+   * subscription.
+   */
   needsRenewals = false;
-  /** The leader may have locked jobs that never arrived. */
+  /** Whether a response may have been lost, so that the leader has locked jobs that never reached this node. */
   isInDoubt = false;
-  /** Monotonic. Undefined after a success. */
+  /** When this link's current series of failures began, in monotonic milliseconds. Undefined after a success. */
   failingSinceMs: number | undefined;
-  /** Orders the links by their last credit. */
-  turn = 0;
-  /** When it last subscribed (monotonic). */
+  /**
+   * The sequence number of the latest request for jobs on this link. A new reader asks the link with the
+   * lowest first.
+   */
+  grantNumber = 0;
+  /** When this link last subscribed, in monotonic milliseconds. */
   openedMs = 0;
   readonly #owner: LinkOwner;
   readonly #noLeader: () => ClusterError;
@@ -66,9 +99,10 @@ export class LeaderLink {
     return false;
   }
 
-  /** Does nothing if it is open, or backs off. */
+  /** Subscribes at the leader, unless the link is already subscribed or is backing off. */
   open(): void {
     if (this.subscription !== undefined || this.#backoff !== undefined) return;
+    invariant(this.ready.length === 0, "a link without a subscription has no ready partition");
     try {
       if (this.leader === undefined) throw this.#noLeader();
       const subscription = this.#owner.subscribe(this.leader, (error) => {
@@ -86,7 +120,10 @@ export class LeaderLink {
     }
   }
 
-  /** Ends that subscription, unless it has ended already. */
+  /**
+   * Closes a failed subscription, starts the backoff and tells the link's owner. Ignores a subscription that
+   * has already ended.
+   */
   fail(subscription: JobSubscription, error: unknown): void {
     const failure = failureOf(error);
     if (this.subscription !== subscription) return;
@@ -127,7 +164,7 @@ export class LeaderLink {
     this.#owner.changed();
   }
 
-  /** The delay grows with the outage. */
+  /** Delays the next attempt to subscribe. The delay grows with the length of the outage, up to `backoffMsMax`. */
   #backOff(): void {
     const { clock } = this.#owner;
     this.failingSinceMs ??= clock.monotonicMs();

@@ -1,43 +1,62 @@
 // The limits of the queues that MQTT and ZeroMQ clients consume.
 // docs/reference/limits.md lists those that a user can reach.
 
-/** Temporary queues that one user has created, in the cluster. Without logins, all clients are one user. */
+/** The most temporary queues that one user may have in the cluster. Without logins, all clients are one user. */
 export const temporaryQueuesPerUserMax = 1_000;
-/** Characters of a temporary queue's topic, name and filter. */
+/** The most characters in a temporary queue's protocol, topic, name and filter together, encoded as JSON. */
 export const queueIdentityLengthMax = 1_000;
-/** Jobs that a node takes from a queue in one request. */
+/**
+ * The most jobs that a node normally acquires from a queue in one request. Read-ahead and a single large poll
+ * may exceed it.
+ */
 export const jobsPerTakeMax = 500;
-/** The same in bytes. The first job may exceed it. */
+/**
+ * The most bytes that a node acquires from a queue in one request, unless it reads ahead. The first job may
+ * exceed it.
+ */
 export const bytesPerTakeMax = 1_048_576;
 /**
- * Below `featureLevels.queueOwners`, an acquire that is in flight can recreate a deleted group. The deletion is
- * repeated after about this long.
+ * How long to wait before deleting a share group a second time. Below `featureLevels.queueOwners`, an acquire
+ * that was in flight can recreate a deleted group.
  */
 export const lateAcquireMs = 60_000;
 
-/** A node locks jobs ahead for AMQP and STOMP consumers that accept at least this many per second. */
+/** The jobs per second that AMQP and STOMP consumers must accept before their node locks jobs beyond their credit. */
 export const readAheadRateMin = 800;
-/** The same while the queue has a backlog. */
+/**
+ * The jobs per second that consumers must accept before their node locks jobs beyond their credit, if the
+ * queue has a backlog.
+ */
 export const backlogReadAheadRateMin = 16;
-/** Per queue, selector and node. */
+/** The most jobs that a node locks beyond its consumers' credit, per queue and selector. */
 export const readAheadJobsMax = 4_000;
-/** The same in bytes. The last take may exceed it. */
+/**
+ * The most bytes that a node locks beyond its consumers' credit, per queue and selector. The last response may
+ * exceed it.
+ */
 export const readAheadBytesMax = 4_194_304;
-/** A job that no consumer has had credit for after this long goes back to the queue. */
+/** How long a prefetched job waits for a consumer with credit before it goes back to the queue. */
 export const readAheadMsMax = 500;
-/** The same for a job whose consumer has credit for it, and waits only for its socket. */
+/** How long a locked job waits for its consumer's full socket to drain before it goes back to the queue. */
 export const socketWaitMsMax = 5_000;
-/** No job waits for a socket while the node's undelivered jobs take more memory than this. */
+/** The memory of a node's locked, undelivered jobs above which jobs no longer wait for a full socket to drain. */
 export const socketWaitBytesMax = 67_108_864;
 
-/** Suspects that a node remembers for MQTT and ZeroMQ, and again for AMQP and STOMP. */
+/** The most suspected poison jobs that a node remembers for MQTT and ZeroMQ, and again for AMQP and STOMP. */
 export const suspectsMax = 100_000;
-/** How long a new suspect runs alone. */
+/** How long a job runs alone when it is first suspected of crashing its consumer. */
 export const isolationMsMin = 1_000;
-/** Suspects that still cause crashes at this isolation time take turns. No suspect waits longer for other jobs. */
+/**
+ * The isolation time from which a suspected poison job that ran alone without a crash lets the other suspects
+ * go first. It is also the longest that a suspect waits for its consumer to finish other jobs.
+ */
 export const rotationMs = 8_000;
 export const isolationMsMax = 3_600_000;
-/** Each takes a rotation, in which a job that kills its consumer on its own would have been found. */
+/**
+ * How often a job may survive running alone and then crash its consumer in a batch, before the delivery limit
+ * applies to it. Between two such crashes the other suspects run alone, which would expose a poison job among
+ * them.
+ */
 export const batchCrashesMax = 3;
-/** The suspects that a node sets aside for one consumer. Beyond that, it no longer keeps them apart. */
+/** The most suspected poison jobs that a node holds back for one consumer. Beyond that, it delivers them together. */
 export const separatedJobsMax = 1_000;

@@ -1,18 +1,21 @@
-// A node's polls of one queue, whose jobs are acknowledged by receipt. It applies each caller's fetch quota and
-// permission. Waiting polls share one take, and each costs only its own timer.
+// A node's polls of one queue, whose jobs are acknowledged by receipt. It applies each caller's fetch quota
+// and permission. Waiting polls share one acquire, and each costs only its own timer.
 
 import type { FailedAcquires, RawJobs, TakenJob, TakeOptions, TopicPin } from "@varve/client";
-import type { ClusterError } from "@varve/model";
+import { type ClusterError, invariant } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
 import { awaitQuota, debtMsMax, throttledMsMax } from "../fairness/quota-wait.ts";
 import { consumedBytes } from "../records/record-size.ts";
-import { deal } from "./deal.ts";
+import { distribute } from "./distribute.ts";
 import { jobsPerTakeMax } from "./limits.ts";
 
 export interface PullQueueOptions {
   readonly topic: string;
-  /** With it, the jobs of a lost response return at once. Without it, their locks expire. */
+  /**
+   * Ties requests to one topic id. If set, the jobs of a lost response are requeued at once; otherwise their
+   * locks must expire.
+   */
   readonly pin?: TopicPin;
   readonly clock: Clock;
   readonly jobs: RawJobs;
@@ -20,57 +23,77 @@ export interface PullQueueOptions {
   /** The polls fail with GROUP_ID_NOT_FOUND while the group lacks this `share.owner`. */
   readonly ifOwner?: string;
   readonly from: "earliest" | "latest";
-  /** Aborts at shutdown. */
+  /** Aborts when the node shuts down. */
   readonly closing: AbortSignal;
 }
 
-/** Polls with equal terms can share a take. */
-interface Terms {
+/** The parameters of an acquire request. Polls with equal parameters can share one request. */
+interface AcquireParameters {
   readonly lockMs?: number | undefined;
   readonly jobsPerKey?: number | undefined;
   readonly ignoresLaterLocks?: boolean | undefined;
-  /** Set for a caller with a quota. */
+  /** The most bytes to acquire: one second of the caller's fetch quota. Undefined if it has no quota. */
   readonly maxBytes?: number | undefined;
 }
 
-export interface Poll extends Omit<Terms, "maxBytes"> {
+export interface Poll extends Omit<AcquireParameters, "maxBytes"> {
   readonly limit: number;
-  /** The end of the wait (monotonic). */
+  /** When the poll stops waiting for jobs, in monotonic milliseconds. */
   readonly untilMs: number;
   readonly signal: AbortSignal;
   readonly quota: RateQuota;
-  /** Asked once there are jobs, since a permission may be revoked during the wait. */
+  /**
+   * Whether the caller may still read the queue. Asked once there are jobs, since a permission may be revoked
+   * during the wait.
+   */
   isAllowed(): boolean;
 }
 
 interface Waiter {
-  readonly poll: Poll & Terms;
-  /** Removes the waiter. */
+  readonly poll: Poll & AcquireParameters;
+  /** Completes the waiting poll with jobs or an error, and removes it from the waiters. */
   end(result: readonly TakenJob[] | Error): void;
 }
 
-type Take = Terms & Pick<TakeOptions, "limit" | "waitMs" | "stopWaiting">;
+type Take = AcquireParameters & Pick<TakeOptions, "limit" | "waitMs" | "stopWaiting">;
 
-/** Of one request. An added partition is noticed after it. */
+/**
+ * The longest wait of one acquire request. A partition that was added to the topic is noticed by the next
+ * request.
+ */
 const pollMs = 20_000;
-/** With a backlog, this many large polls have takes of their own, so that reads and writes overlap with other work. */
+/**
+ * How many large polls may have acquire requests of their own during a backlog, so that their reads and writes
+ * overlap.
+ */
 const overlappingTakesMax = 3;
 const recoveryBackoffMs = 500;
 const returningTake: Take = { limit: 0, waitMs: 0 };
 
+/**
+ * Serves a node's long polls of one queue. It is idle, serving while polls wait, or closed for good. Jobs that
+ * arrive after their poll has left go back to the queue, or they would be unavailable until their locks
+ * expire.
+ */
 export class PullQueue {
   readonly #options: PullQueueOptions;
-  /** Oldest first. */
+  /** The polls that wait for jobs, oldest first. */
   readonly #waiters = new Set<Waiter>();
-  /** The take for the waiters, with the number of those that have its terms. */
-  #current: { readonly terms: Terms; readonly stop: AbortController; waiters: number } | undefined;
-  /** Of ended takes. A take owns the one that it repeats, since two repeats would cancel each other. */
+  /**
+   * The shared acquire in flight, with the number of waiting polls that it can serve. It is stopped when that
+   * reaches 0. Invariant: there is at most one, since a second would lock jobs for the same polls again.
+   */
+  #current: { readonly parameters: AcquireParameters; readonly stop: AbortController; waiters: number } | undefined;
+  /**
+   * Failed acquire requests that may have locked jobs, and must be retried to free them. A retry removes its
+   * entry while it runs, since two retries of one request would cancel each other.
+   */
   readonly #failed: FailedAcquires[] = [];
   #isRecovering = false;
   #isServing = false;
-  /** The last take was large. */
+  /** Whether the last acquire returned at least `jobsPerTakeMax` jobs, which suggests that more are ready. */
   #hasBacklog = false;
-  /** Takes in flight that serve only one poll. */
+  /** The number of acquires in flight that each serve a single poll. */
   #ownTakes = 0;
   #failure: ClusterError | undefined;
 
@@ -82,7 +105,10 @@ export class PullQueue {
     return this.#waiters.size > 0;
   }
 
-  /** @returns no jobs if the signal has aborted, or the caller is over its quota or no longer allowed. */
+  /**
+   * Locks jobs for one caller, and waits until `request.untilMs` if none is ready.
+   * @returns no jobs if the signal has aborted, or the caller is over its quota or no longer allowed.
+   */
   async poll(request: Poll): Promise<readonly TakenJob[]> {
     const { clock } = this.#options;
     const { untilMs, signal, quota } = request;
@@ -99,19 +125,19 @@ export class PullQueue {
     return jobs;
   }
 
-  /** Fails all polls, also later ones. */
+  /** Fails all waiting and future polls with this error. */
   close(failure: ClusterError): void {
     this.#failure = failure;
     for (const waiter of this.#waiters) waiter.end(failure);
   }
 
-  async #acquire(poll: Poll & Terms): Promise<readonly TakenJob[]> {
+  async #acquire(poll: Poll & AcquireParameters): Promise<readonly TakenJob[]> {
     const { limit, untilMs, signal } = poll;
     const leftMs = () => untilMs - this.#options.clock.monotonicMs();
-    // Without a wait it must see every partition, and cannot wait for the shared take to end.
+    // Without a wait it must see every partition, and cannot wait for the shared acquire to end.
     if (leftMs() <= 0 || (this.#hasBacklog && limit >= jobsPerTakeMax && this.#ownTakes < overlappingTakesMax)) {
       this.#ownTakes += 1;
-      const jobs = await this.#take({ ...termsOf(poll), limit, waitMs: 0, stopWaiting: signal }).finally(() => {
+      const jobs = await this.#take({ ...parametersOf(poll), limit, waitMs: 0, stopWaiting: signal }).finally(() => {
         this.#ownTakes -= 1;
       });
       if (jobs.length > 0 || leftMs() <= 0 || signal.aborted) return jobs;
@@ -120,14 +146,14 @@ export class PullQueue {
     return this.#wait(poll, leftMs());
   }
 
-  /** The deliveries do not count. If that fails, the locks expire. */
+  /** Returns jobs to the queue without counting their deliveries. If the request fails, their locks expire. */
   #giveBack(jobs: readonly TakenJob[]): Promise<unknown> {
     const { groupId, pin, closing } = this.#options;
     const locations = jobs.map(({ location }) => location);
     return this.#options.jobs.acknowledge(groupId, locations, { kind: "return" }, { pin, signal: closing });
   }
 
-  #wait(poll: Poll & Terms, waitMs: number): Promise<readonly TakenJob[]> {
+  #wait(poll: Poll & AcquireParameters, waitMs: number): Promise<readonly TakenJob[]> {
     return new Promise((resolve, reject) => {
       const leave = () => waiter.end([]);
       const timer = Number.isFinite(waitMs) ? this.#options.clock.setTimer(waitMs, leave) : undefined;
@@ -149,9 +175,9 @@ export class PullQueue {
     });
   }
 
-  #count(terms: Terms, change: number): void {
+  #count(parameters: AcquireParameters, change: number): void {
     const current = this.#current;
-    if (current === undefined || !isSame(current.terms, terms)) return;
+    if (current === undefined || !isSame(current.parameters, parameters)) return;
     current.waiters += change;
     if (current.waiters === 0) current.stop.abort();
   }
@@ -170,30 +196,31 @@ export class PullQueue {
   }
 
   async #serveOldest(): Promise<void> {
-    // Polls that arrive together share the take.
+    // Polls that arrive together share one acquire.
     await Promise.resolve();
     const [oldest] = this.#waiters;
     if (oldest === undefined) return;
-    const terms = termsOf(oldest.poll);
+    const parameters = parametersOf(oldest.poll);
     const stop = new AbortController();
     let waiters = 0;
     let wanted = 0;
     for (const { poll } of this.#waiters) {
-      if (!isSame(poll, terms)) continue;
+      if (!isSame(poll, parameters)) continue;
       waiters += 1;
       wanted += poll.limit;
     }
-    this.#current = { terms, stop, waiters };
+    invariant(this.#current === undefined, "waiting polls share one acquire at a time");
+    this.#current = { parameters, stop, waiters };
     const limit = Math.min(wanted, Math.max(jobsPerTakeMax, oldest.poll.limit));
-    const take = { ...terms, limit, waitMs: pollMs, stopWaiting: stop.signal };
+    const take = { ...parameters, limit, waitMs: pollMs, stopWaiting: stop.signal };
     try {
-      await this.#takeAndDeal(take);
+      await this.#acquireAndDistribute(take);
     } finally {
       this.#current = undefined;
     }
   }
 
-  async #takeAndDeal(take: Take): Promise<void> {
+  async #acquireAndDistribute(take: Take): Promise<void> {
     const jobs = await this.#take(take);
     const served: Waiter[] = [];
     for (const waiter of this.#waiters) {
@@ -201,12 +228,15 @@ export class PullQueue {
       if (isSame(waiter.poll, take)) served.push(waiter);
     }
     const limits = served.map(({ poll }) => poll.limit);
-    const { hands, rest } = deal(jobs, limits, (take.jobsPerKey ?? 1) > 1);
-    for (const [at, hand] of hands.entries()) if (hand.length > 0) served[at]!.end(hand);
+    const { shares, rest } = distribute(jobs, limits, (take.jobsPerKey ?? 1) > 1);
+    for (const [at, share] of shares.entries()) if (share.length > 0) served[at]!.end(share);
     void this.#giveBack(rest);
   }
 
-  /** It repeats an earlier take's failed requests, so that an outage does not pile them up. */
+  /**
+   * Acquires jobs from the leaders. It also retries an earlier call's failed requests, so that an outage does
+   * not pile them up.
+   */
   async #take(take: Take): Promise<readonly TakenJob[]> {
     const { jobs, groupId, topic, pin, ifOwner, from, closing } = this.#options;
     const failed: FailedAcquires | undefined = pin && (this.#failed.shift() ?? new Map());
@@ -221,7 +251,7 @@ export class PullQueue {
     return taken;
   }
 
-  /** Returns the jobs that failed requests may have locked, which could otherwise wait for hours. */
+  /** Requeues the jobs that failed requests may have locked, which could otherwise stay locked for hours. */
   async #recover(): Promise<void> {
     const { clock, pin, closing } = this.#options;
     this.#isRecovering = true;
@@ -234,11 +264,11 @@ export class PullQueue {
   }
 }
 
-function termsOf({ lockMs, jobsPerKey, ignoresLaterLocks, maxBytes }: Terms): Terms {
+function parametersOf({ lockMs, jobsPerKey, ignoresLaterLocks, maxBytes }: AcquireParameters): AcquireParameters {
   return { lockMs, jobsPerKey, ignoresLaterLocks, maxBytes };
 }
 
-function isSame(one: Terms, other: Terms): boolean {
+function isSame(one: AcquireParameters, other: AcquireParameters): boolean {
   return (
     one.lockMs === other.lockMs &&
     one.jobsPerKey === other.jobsPerKey &&

@@ -1,4 +1,5 @@
-// Deals the jobs of one share group out to a node's consumers in turn, and keeps the group open for them.
+// Distributes the jobs of one share group round-robin among a node's consumers, and keeps the group open for
+// them.
 
 import { ClusterError, uuidToText } from "@varve/model";
 import { sleep, ThrottledLogger } from "@varve/runtime";
@@ -13,13 +14,19 @@ import type { QueueNode } from "./queue-node.ts";
 import { ReadAhead, type ReadAheadMode } from "./read-ahead.ts";
 
 export interface LoopConsumer {
-  /** How many more jobs it takes now. After returning 0, it must be woken. */
+  /**
+   * How many more jobs the consumer can receive now. After returning 0, it gets none until `QueueLoop.wake` is
+   * called.
+   */
   credit(): number;
-  /** The credit that it would have if its socket were not full. */
+  /** How many jobs the consumer could receive if its socket were not full. */
   blockedCredit?(): number;
-  /** It must settle the job with the loop's `held`. @returns false if it does not take the job after all. */
+  /**
+   * Receives a job, which the consumer must later acknowledge through `QueueLoop.held`.
+   * @returns false if the consumer declines the job, which then stays with the loop.
+   */
   deliver(job: ReceivedJob): boolean;
-  /** The queue cannot be used any more. It must remove itself from the loop. */
+  /** Reports that the queue cannot be used any more. The consumer must remove itself from the loop. */
   fail(error: ClusterError): void;
 }
 
@@ -27,53 +34,63 @@ export interface QueueLoopOptions {
   readonly node: QueueNode;
   readonly groupId: string;
   readonly topic: string;
-  /** See read-ahead.ts. By default it locks no more jobs than its consumers have credit for. */
+  /** When the loop prefetches jobs. By default it locks no more jobs than its consumers have credit for. */
   readonly readAhead?: ReadAheadMode;
-  /** Shown in the queue's description. */
+  /** The client id under which this node is listed among the queue's members. */
   readonly clientId: string;
-  /** A filter for what the consumers may read, if that is less than the group has. */
+  /** A job filter, as JSON, that limits this loop's consumers to part of the group's jobs. Undefined for all jobs. */
   readonly scope: string | undefined;
-  /** Called first, and after each failure. */
+  /** Makes sure that the queue's topic exists. Called at the loop's start, and after retriable failures. */
   ensureTopic(): Promise<unknown>;
   /**
    * Makes sure that the group exists and reads the topic. Called first, and after a leader has not found the group.
    * @returns its `share.owner`. @throws if the queue was deleted.
    */
   open(): Promise<string>;
-  /** The last consumer has left. */
+  /** Called when the last consumer has left, which stops the loop. */
   stopped(): void;
 }
 
 const retryMs = 250;
 const warningIntervalMs = 10_000;
 
+/**
+ * Acquires the jobs of one share group, and distributes them round-robin among this node's consumers.
+ *
+ * The loop is opening until the group exists, and then reading. It opens again if a leader does not find the
+ * group, and stops for good when its last consumer leaves. Every acquired job is delivered, buffered for a
+ * bounded time, or returned: the node's locks do not expire, so a forgotten job would never run.
+ */
 export class QueueLoop {
   readonly ports: GatewayPorts;
   readonly groupId: string;
   readonly held: HeldJobs;
-  /** Resolves once the group's start is fixed. */
+  /** Resolves once the share group exists and its start offsets are stored. */
   readonly started: Promise<unknown>;
-  /** Resolves once the loop makes no further call. */
+  /** Resolves once the loop has stopped and sends no further request. */
   readonly ended: Promise<unknown>;
   readonly #options: QueueLoopOptions;
   readonly #consumers = new Set<LoopConsumer>();
-  /** Those that may have credit, in the order of their turns. */
+  /**
+   * The consumers that may have credit, in round-robin order. Invariant: a subset of `#consumers`, so that no
+   * job goes to a consumer that has left.
+   */
   readonly #ready = new Set<LoopConsumer>();
   readonly #ahead: ReadAhead;
   readonly #stopping = new AbortController();
   readonly #warnings: ThrottledLogger;
-  /** Calls of `drain`. */
+  /** The pending calls of `drain`, each waiting for its consumer's credit to run out or the queue to be empty. */
   readonly #drains = new Set<{
     readonly consumer: LoopConsumer;
     end(): void;
     cancelCheck?: (() => void) | undefined;
   }>();
   #scope: string | undefined;
-  /** Undefined while the group is not known to exist. */
+  /** The reader that acquires the loop's jobs. Undefined while the group is not known to exist. */
   #reader: JobReader | undefined;
-  /** Ends the reader, with the reason if it has failed. */
+  /** Closes the current job reader. Pass the error if a failure is the reason. */
   #endReading: ((error?: unknown) => void) | undefined;
-  #isDealDue = false;
+  #isDispatchDue = false;
   #isEnsuring = false;
 
   constructor(options: QueueLoopOptions) {
@@ -102,23 +119,23 @@ export class QueueLoop {
       .finally(() => retained[Symbol.dispose]());
   }
 
-  /** It gets no job until it is woken. */
+  /** Adds a consumer to the loop. The consumer gets no job until `wake` is called for it. */
   add(consumer: LoopConsumer): void {
     this.#consumers.add(consumer);
   }
 
   wake(consumer: LoopConsumer): void {
     if (this.#consumers.has(consumer)) this.#ready.add(consumer);
-    this.#dealSoon();
+    this.#dispatchSoon();
   }
 
-  /** Replaces the options' `scope`, from the next credit on. */
+  /** Replaces the job filter of this loop's consumers, from the next request for jobs on. */
   setScope(scope: string | undefined): void {
     if (scope !== this.#scope) this.#reader?.select({ filter: scope });
     this.#scope = scope;
   }
 
-  /** Returns the jobs that it has read ahead. Not to be called from inside a delivery. */
+  /** Returns the prefetched jobs to the queue. Must not be called from inside a delivery. */
   giveBack(): void {
     this.#ahead.giveBack();
   }
@@ -138,11 +155,14 @@ export class QueueLoop {
     });
   }
 
-  /** @returns whether it was the last, which stops the loop. */
+  /**
+   * Removes a consumer.
+   * @returns whether it was the last consumer, in which case the loop stops.
+   */
   remove(consumer: LoopConsumer): boolean {
     this.#ready.delete(consumer);
     if (!this.#consumers.delete(consumer)) return false;
-    this.#dealSoon();
+    this.#dispatchSoon();
     if (this.#consumers.size > 0) return false;
     this.#stopping.abort();
     this.#endReading?.();
@@ -154,7 +174,10 @@ export class QueueLoop {
     for (const consumer of [...this.#consumers]) consumer.fail(error);
   }
 
-  /** Waits while the cluster is unavailable, unless every consumer gives up. @returns the group's owner. */
+  /**
+   * Makes sure that the topic and the group exist. It retries during an outage, until every consumer has left.
+   * @returns the group's `share.owner`.
+   */
   async #open(): Promise<string> {
     const { node, ensureTopic, open } = this.#options;
     for (;;) {
@@ -191,7 +214,10 @@ export class QueueLoop {
     await Promise.all([this.held.stored(), left]);
   }
 
-  /** @returns why it has ended, unless the loop has stopped. */
+  /**
+   * Acquires jobs until the loop stops or reading fails.
+   * @returns the error, or undefined if the loop has stopped.
+   */
   async #read(owner: string): Promise<unknown> {
     const ended = Promise.withResolvers<unknown>();
     const reader = new JobReader(
@@ -251,10 +277,10 @@ export class QueueLoop {
     this.#ahead.add(jobs, isFull);
     // They would overtake the jobs that went back meanwhile.
     if (isAhead && this.held.requeues !== requeues) this.#ahead.giveBack();
-    this.#deal();
+    this.#dispatch();
   }
 
-  #deal(): void {
+  #dispatch(): void {
     const ahead = this.#ahead;
     // The iterator also visits the consumers that are added again.
     for (const consumer of this.#ready) {
@@ -273,14 +299,14 @@ export class QueueLoop {
     for (const { consumer, end } of this.#drains) if (!this.#consumers.has(consumer) || consumer.credit() === 0) end();
   }
 
-  #dealSoon(): void {
-    if (this.#isDealDue) return;
-    this.#isDealDue = true;
+  #dispatchSoon(): void {
+    if (this.#isDispatchDue) return;
+    this.#isDispatchDue = true;
     void Promise.resolve().then(() => {
-      this.#isDealDue = false;
+      this.#isDispatchDue = false;
       // A job that goes back to the queue must come first.
       if (this.held.isRequeueing || this.#consumers.size === 0) this.#ahead.giveBack();
-      this.#deal();
+      this.#dispatch();
       this.#reader?.pump();
     });
   }

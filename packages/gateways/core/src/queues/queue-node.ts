@@ -9,14 +9,15 @@ import type { GatewayPorts } from "../options.ts";
 import { HeldJobs, type HoldingNode } from "./held-jobs.ts";
 import { type Poll, PullQueue } from "./pull-queue.ts";
 
+/** The queue state that all gateways of a node share. The node is running, draining its clients, or shut down. */
 export class QueueNode implements HoldingNode {
   readonly ports: GatewayPorts;
   readonly cluster: ClusterView;
   readonly signal: AbortSignal;
   isDraining = false;
-  /** The memory of the jobs that its loops have locked and not delivered yet. */
+  /** The estimated memory, in bytes, of the jobs that this node has locked and not yet delivered, in all queues. */
   undeliveredBytes = 0;
-  /** By topic. Those under undefined are told of every change. */
+  /** The callbacks for metadata changes, by topic. Callbacks under the key undefined are called for every change. */
   readonly #watchers = new Map<string | undefined, Set<() => void>>();
   readonly #held = new Map<string, HeldJobs>();
   readonly #polled = new Map<string, PullQueue>();
@@ -34,7 +35,10 @@ export class QueueNode implements HoldingNode {
     node.signal.addEventListener("abort", () => this.#notify([...this.#watchers.keys()]));
   }
 
-  /** There is only one for a queue at a time, since each says what the whole node holds. Retain it at once. */
+  /**
+   * Returns the tracker of this node's locked jobs in a queue. Call its `retain` at once. A queue has only one
+   * tracker, because a leader requeues every job of the node that a subscribing tracker does not list.
+   */
   heldJobsOf(groupId: string, topic: string): HeldJobs {
     const key = `${topic} ${groupId}`;
     const held: HeldJobs =
@@ -44,7 +48,10 @@ export class QueueNode implements HoldingNode {
     return held;
   }
 
-  /** As `PullQueue.poll`, for a group that no registry owns. The node's client must be connected. */
+  /**
+   * Locks jobs for one long poll of a plain share group, without checking its `share.owner`. The node's
+   * internal client must be connected.
+   */
   async poll(groupId: string, topic: string, from: QueueStart, poll: Poll): Promise<readonly TakenJob[]> {
     this.signal.throwIfAborted();
     const key = `${from} ${topic} ${groupId}`;
@@ -60,7 +67,7 @@ export class QueueNode implements HoldingNode {
     }
   }
 
-  /** As `HeldJobs.stored`. */
+  /** Resolves once this node's acks so far in the queue are stored, or have failed or timed out. */
   async stored(groupId: string, topic: string): Promise<void> {
     await this.#held.get(`${topic} ${groupId}`)?.stored();
   }

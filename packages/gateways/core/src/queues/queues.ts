@@ -14,7 +14,7 @@ import { groupFilterOf, scopeOf } from "./job-filters.ts";
 import { QueueLoop } from "./queue-loop.ts";
 import type { QueueNode } from "./queue-node.ts";
 import { QueueReaper } from "./reaper.ts";
-import { type Claim, QueueRegistry } from "./registry.ts";
+import { type ConsumerRegistration, QueueRegistry } from "./registry.ts";
 import type { GroupSpec, QueueGroups } from "./storage/queue-groups.ts";
 import { Suspects } from "./suspects.ts";
 
@@ -27,7 +27,7 @@ export interface QueuesOptions extends Pick<GatewayOptions, "ports" | "nodeId"> 
 
 interface RunningQueue {
   readonly loop: QueueLoop;
-  /** Of the claims on a temporary queue. */
+  /** The node's epoch when its consumers registered with the temporary queue. Undefined for a durable queue. */
   readonly epoch: number | undefined;
 }
 
@@ -37,11 +37,18 @@ const defaultSettings = {
   "errors.deadletterqueue.topic.name": "",
 };
 
+/**
+ * Starts queue consumers for a node's connections. Consumers with the same queue and filter share one loop. A
+ * temporary queue may be deleted while this node is fenced, so its loop fails when the node's epoch changes.
+ */
 export class Queues implements GatewayQueues {
   readonly #options: QueuesOptions;
   readonly #loops = new Map<string, RunningQueue>();
   readonly #suspects = new Suspects();
-  /** By connection, since a job of one queue crashes the consumers of all. */
+  /**
+   * The poison-job isolation of each connection. A job that crashes a client takes down its consumers of all
+   * queues.
+   */
   readonly #isolations = new WeakMap<BusCaller, Isolation>();
   #registry: QueueRegistry | undefined;
 
@@ -58,7 +65,7 @@ export class Queues implements GatewayQueues {
     if (this.#registry !== undefined) return;
     const marksStarts = () => node.featureLevel >= featureLevels.temporaryQueueStarts;
     this.#registry = new QueueRegistry(ports, catalog, node.signal, marksStarts);
-    queueNode.watch(() => this.#endLostClaims());
+    queueNode.watch(() => this.#failFencedLoops());
   }
 
   reap(table: HostedTable): CatalogService {
@@ -75,13 +82,13 @@ export class Queues implements GatewayQueues {
     const scope = scopeOf(caller, queue);
     const settings = settingsOf(queue);
     await untilAborted(busTopics.ensure(queue.topic), signal);
-    const claim = queue.isTemporary ? await this.#attached().claim(caller, queue, keeper) : undefined;
+    const registration = queue.isTemporary ? await this.#attached().register(caller, queue, keeper) : undefined;
     node.signal.throwIfAborted();
-    const { loop } = this.#loopOf(caller, queue, settings, scope, claim);
-    const endClaim = claim && ((keepMs = keeper?.keepMs ?? 0) => claim.end(keepMs));
+    const { loop } = this.#loopOf(caller, queue, settings, scope, registration);
+    const unregister = registration && ((keepMs = keeper?.keepMs ?? 0) => registration.end(keepMs));
     const isolation = this.#isolations.get(caller) ?? new Isolation(ports.clock, this.#suspects);
     this.#isolations.set(caller, isolation);
-    const consumer = new Consumer(loop, isolation, caller, subscriber, endClaim);
+    const consumer = new Consumer(loop, isolation, caller, subscriber, unregister);
     loop.add(consumer);
     try {
       await untilAborted(loop.started, signal);
@@ -90,7 +97,9 @@ export class Queues implements GatewayQueues {
       throw error;
     }
     ports.clock.defer(() =>
-      claim === undefined || claim.epoch === this.#attached().epoch ? consumer.wake() : loop.fail(lostContact()),
+      registration === undefined || registration.epoch === this.#attached().epoch
+        ? consumer.wake()
+        : loop.fail(lostContact()),
     );
     return consumer;
   }
@@ -99,7 +108,7 @@ export class Queues implements GatewayQueues {
     return this.#attached().forget(protocol, queue, keeperId, signal);
   }
 
-  #endLostClaims(): void {
+  #failFencedLoops(): void {
     const current = this.#attached().epoch;
     for (const { loop, epoch } of this.#loops.values())
       if (epoch !== undefined && epoch !== current) loop.fail(lostContact());
@@ -115,11 +124,11 @@ export class Queues implements GatewayQueues {
     queue: QueueSpec,
     settings: ReadonlyMap<string, string>,
     scope: string | undefined,
-    claim: Claim | undefined,
+    registration: ConsumerRegistration | undefined,
   ): RunningQueue {
     const { node, nodeId, busTopics, groups } = this.#options;
-    const groupId = claim?.groupId ?? queue.name;
-    const key = JSON.stringify([groupId, queue.topic, scope, claim?.epoch]);
+    const groupId = registration?.groupId ?? queue.name;
+    const key = JSON.stringify([groupId, queue.topic, scope, registration?.epoch]);
     const running = this.#loops.get(key);
     if (running !== undefined) return running;
     const { topic, from, isTemporary } = queue;
@@ -134,9 +143,9 @@ export class Queues implements GatewayQueues {
       scope,
       ensureTopic: () => busTopics.ensure(queue.topic),
       open: async () => {
-        const owner = await (claim ? this.#attached().open(protocol, queue, groupId, openGroup) : openGroup());
+        const owner = await (registration ? this.#attached().open(protocol, queue, groupId, openGroup) : openGroup());
         if (owner === undefined) throw new ClusterError("GROUP_ID_NOT_FOUND", `queue ${groupId} was deleted`);
-        // A released leader does not send it with the jobs.
+        // A leader of an older release does not send the delivery limit with the jobs.
         if (node.featureLevel < featureLevels.queueOwners) {
           const { config } = await groups.find(groupId, node.signal);
           loop.held.deliveryLimit = Number(config["share.delivery.count.limit"] ?? -1);
@@ -145,7 +154,7 @@ export class Queues implements GatewayQueues {
       },
       stopped: () => this.#loops.delete(key),
     });
-    this.#loops.set(key, { loop, epoch: claim?.epoch });
+    this.#loops.set(key, { loop, epoch: registration?.epoch });
     return this.#loops.get(key)!;
   }
 }
@@ -154,7 +163,10 @@ function lostContact(): ClusterError {
   return new ClusterError("BROKER_NOT_AVAILABLE", "this node has lost contact with the cluster");
 }
 
-/** @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Builds and validates the share group settings of a new queue.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 function settingsOf(queue: QueueSpec): ReadonlyMap<string, string> {
   const settings = new Map(Object.entries({ ...defaultSettings, ...queue.settings }));
   if (queue.filter !== undefined) settings.set("share.filter", groupFilterOf(queue));

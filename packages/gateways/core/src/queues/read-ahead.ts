@@ -1,12 +1,13 @@
 // Jobs that a node has locked beyond its consumers' credit.
 //
-// Each take waits for a durable write, so without them a consumer gets one window of jobs per round trip.
+// Each acquire waits for a durable write, so without them a consumer gets one window of jobs per round trip.
 // A node reads ahead only while its consumers keep accepting jobs quickly, and returns what they leave.
 // For slower consumers it takes only a backlog, which no other node is waiting for.
 //
 // The queues of one connection share its socket, so their credit may vanish while they take jobs. Those jobs wait for the
 // socket. If they went back, all N queues would take them again for each socketful, and a broadcast would cost N².
 
+import { invariant } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 import type { ReceivedJob } from "./held-job.ts";
 import type { HeldJobs } from "./held-jobs.ts";
@@ -21,44 +22,63 @@ import {
   socketWaitMsMax,
 } from "./limits.ts";
 
-/** It reads as many jobs as were accepted in the slower of the last two periods. */
+/**
+ * The period over which the consumers' speed is measured. A node prefetches as many jobs as they accepted in
+ * the slower of the last two periods.
+ */
 const periodMs = readAheadMsMax / 2;
-/** The objects and headers of a job. */
+/** The estimated memory of a job besides its value: its objects and headers. */
 const jobOverheadBytes = 1_024;
 
-/** For which consumers: none, those at `readAheadRateMin`, or also those at `backlogReadAheadRateMin`. */
+/**
+ * When a node prefetches jobs: never ("off"), for consumers that reach `readAheadRateMin` ("fast"), or also
+ * during a backlog for consumers that reach `backlogReadAheadRateMin` ("backlog").
+ */
 export type ReadAheadMode = "off" | "fast" | "backlog";
 
 export interface ReadAheadOptions {
   readonly node: { readonly ports: { readonly clock: Clock }; undeliveredBytes: number };
   readonly held: HeldJobs;
   readonly mode: ReadAheadMode;
-  /** The sum of the consumers' `blockedCredit`. */
+  /** How many jobs all consumers together could receive if their sockets were not full. */
   blockedCredit(): number;
 }
 
-interface Take {
+interface BufferedResponse {
   readonly jobs: readonly ReceivedJob[];
   readonly bytes: number;
-  /** Monotonic. */
-  readonly takenMs: number;
+  /** When the jobs arrived at this node, in monotonic milliseconds. */
+  readonly receivedMs: number;
 }
 
+/**
+ * A first-in, first-out buffer of jobs that are locked and not yet delivered. It is prefetching while
+ * `#target` is above 0, and otherwise keeps only jobs that wait for a socket. No other node can get a buffered
+ * job, so the buffer is returned to the queue when its oldest job has waited too long.
+ */
 export class ReadAhead {
+  /**
+   * The number of buffered jobs. Invariant: 0 exactly when no response is buffered, or jobs would stay locked
+   * unseen.
+   */
   size = 0;
-  /** The most credit to take jobs for. It shrinks when jobs cannot wait for a socket. */
+  /**
+   * The most jobs to request for the consumers' credit. It shrinks when jobs had to be returned because a
+   * socket stayed full.
+   */
   takeMax: number = jobsPerTakeMax;
   readonly #options: ReadAheadOptions;
   readonly #clock: Clock;
   readonly #held: HeldJobs;
   readonly #mode: ReadAheadMode;
-  #takes: Take[] = [];
-  /** In the first take. */
+  #responses: BufferedResponse[] = [];
+  /** The index of the next job to deliver, within the oldest buffered response. */
   #next = 0;
   #timer: Timer | undefined;
   #period = { startMs: 0, acceptedBefore: 0, lastCount: 0 };
+  /** How many jobs to keep buffered, from the consumers' measured speed. 0 turns prefetching off. */
   #target = 0;
-  /** Whether the last take got all that it asked for. */
+  /** Whether the last response had as many jobs as were requested, which suggests that more are ready. */
   #hasBacklog = false;
 
   constructor(options: ReadAheadOptions) {
@@ -69,22 +89,25 @@ export class ReadAhead {
     this.#restart();
   }
 
-  /** Passes over the jobs that the node has lost meanwhile. */
+  /** The next job to deliver. Reading it discards leading jobs whose locks the node has lost. */
   get first(): ReceivedJob | undefined {
-    while (this.size > 0 && !this.#takes[0]!.jobs[this.#next]!.location.isHeld) this.shift();
-    return this.#takes[0]?.jobs[this.#next];
+    while (this.size > 0 && !this.#responses[0]!.jobs[this.#next]!.location.isHeld) this.shift();
+    return this.#responses[0]?.jobs[this.#next];
   }
 
   get isActive(): boolean {
     return this.size + this.#target > 0;
   }
 
-  /** Whether a take with the jobs of `wanted` may wait for new ones. */
+  /** Whether the consumers are fast enough that a prefetch request may wait at the leader for new jobs. */
   get mayWait(): boolean {
     return this.#target * 1_000 >= readAheadRateMin * periodMs;
   }
 
-  /** How many jobs to take beyond the credit. It waits until that is worth a request. */
+  /**
+   * How many jobs to prefetch beyond the consumers' credit. To avoid small requests, 0 until a quarter of the
+   * buffer is free.
+   */
   wanted(): number {
     if (this.#mode === "off") return 0;
     const { startMs, acceptedBefore, lastCount } = this.#period;
@@ -98,38 +121,45 @@ export class ReadAhead {
       this.#period = { startMs: nowMs, acceptedBefore: accepted, lastCount: count };
     }
     if (!this.#hasBacklog && !this.mayWait) return 0;
-    const bytes = this.#takes.reduce((sum, take) => sum + take.bytes, 0);
+    const bytes = this.#responses.reduce((sum, response) => sum + response.bytes, 0);
     return bytes < readAheadBytesMax && this.size < 0.75 * this.#target ? this.#target - this.size : 0;
   }
 
-  /** @param isFull the take got all that it asked for. */
+  /**
+   * Buffers the jobs of a response.
+   * @param isFull whether the response has as many jobs as were requested.
+   */
   add(jobs: readonly ReceivedJob[], isFull: boolean): void {
     this.#hasBacklog = isFull;
     if (jobs.length === 0) return;
     const bytes = jobs.reduce((sum, { record }) => sum + (record.value?.length ?? 0), 0);
-    this.#takes.push({ jobs, bytes, takenMs: this.#clock.monotonicMs() });
+    invariant((this.size === 0) === (this.#responses.length === 0), "the size counts the buffered jobs");
+    this.#responses.push({ jobs, bytes, receivedMs: this.#clock.monotonicMs() });
     this.size += jobs.length;
-    this.#options.node.undeliveredBytes += memoryOf(this.#takes.at(-1)!);
+    this.#options.node.undeliveredBytes += memoryOf(this.#responses.at(-1)!);
   }
 
-  /** Removes `first`. */
+  /** Removes the oldest job from the buffer, which must not be empty. */
   shift(): void {
     this.size -= 1;
     this.#next += 1;
-    if (this.#next < this.#takes[0]!.jobs.length) return;
-    this.#options.node.undeliveredBytes -= memoryOf(this.#takes.shift()!);
+    if (this.#next < this.#responses[0]!.jobs.length) return;
+    this.#options.node.undeliveredBytes -= memoryOf(this.#responses.shift()!);
     this.takeMax = Math.min(2 * this.takeMax, jobsPerTakeMax);
     this.#next = 0;
   }
 
-  /** Call once the credit is used up. Keeps the other jobs for a moment, or returns them. */
+  /**
+   * Keeps the undelivered jobs until their time limit, and then returns them to the queue. Call it when the
+   * consumers' credit is used up.
+   */
   keepRest(): void {
     if (this.size === 0) return;
     const { size } = this;
     const blocked = this.#mode === "backlog" ? this.#options.blockedCredit() : 0;
     const awaitsSocket = blocked >= size && this.#options.node.undeliveredBytes <= socketWaitBytesMax;
     const keepMs = awaitsSocket ? socketWaitMsMax : this.#target > 0 ? readAheadMsMax : 0;
-    const leftMs = this.#takes[0]!.takenMs + keepMs - this.#clock.monotonicMs();
+    const leftMs = this.#responses[0]!.receivedMs + keepMs - this.#clock.monotonicMs();
     if (leftMs <= 0) {
       this.giveBack();
       if (blocked > 0) this.takeMax = Math.min(Math.ceil(size / 4), jobsPerTakeMax);
@@ -141,7 +171,7 @@ export class ReadAhead {
     });
   }
 
-  /** Returns the jobs, and reads no more until the consumers have proved fast again. */
+  /** Returns all buffered jobs to the queue, and stops prefetching until the consumers have proved fast again. */
   giveBack(): void {
     if (this.size === 0) return;
     for (; this.first !== undefined; this.shift()) this.#held.settle(this.first.location, "return");
@@ -156,6 +186,6 @@ export class ReadAhead {
   }
 }
 
-function memoryOf({ jobs, bytes }: Take): number {
+function memoryOf({ jobs, bytes }: BufferedResponse): number {
   return bytes + jobs.length * jobOverheadBytes;
 }

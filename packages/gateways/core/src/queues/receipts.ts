@@ -14,7 +14,11 @@ export function encodeReceipt(location: JobLocation, featureLevel: number): stri
   return base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 }
 
-/** @throws {ClusterError} INVALID_REQUEST */
+/**
+ * Parses a receipt into the delivery that it names.
+ * @param index the receipt's position in the request, for the error message.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 export function decodeReceipt(receipt: string, index: number): JobLocation {
   try {
     const [, topic, topicId, partition, offset, memberId, deliveryCount, leaderEpoch] = layout.exec(

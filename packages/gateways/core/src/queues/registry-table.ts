@@ -2,23 +2,32 @@
 
 import type { CatalogEntry } from "@varve/api";
 
-/** An identity is JSON, and so has no NUL. */
+/**
+ * Builds the catalog keys of temporary queues. NUL separates a key's parts, and cannot occur in a queue's
+ * identity, which is JSON.
+ */
 export const registryKeys = {
-  /** Holds a `QueueEntry`. */
+  /** The key of a temporary queue's own entry, whose value is a `QueueEntry`. */
   queue: (identity: string): string => `queue\0${identity}`,
-  /** Keeps the queue. Holds the claim's `keepMs`. */
+  /**
+   * The key by which one consumer or session keeps a temporary queue from being deleted. Its value is the
+   * `keepMs`.
+   */
   claim: (identity: string, claimId: string): string => `claim\0${identity}\0${claimId}`,
-  /** Counts the group against its creator. */
+  /** The key that counts a temporary queue against the limit of the user who created it. */
   created: (holder: string, groupId: string): string => `created\0${holder}\0${groupId}`,
-  /** The group is yet to be deleted. */
+  /** The key that marks a deleted queue's share group as still to be deleted. */
   removed: (groupId: string): string => `removed\0${groupId}`,
 } as const;
 
 export interface QueueEntry {
-  /** New for each creation, so that a late deletion cannot hit a successor. */
+  /** The id of the queue's share group. New for each creation, so that a late deletion cannot hit a successor. */
   readonly groupId: string;
   readonly holder: string;
-  /** Until the group's start is fixed. A group that is missing later has lost its position. */
+  /**
+   * Set until the group's start offsets are stored. A group that is missing after that was deleted, and has
+   * lost its position.
+   */
   readonly isStarting?: true | undefined;
 }
 

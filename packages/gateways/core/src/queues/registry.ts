@@ -10,23 +10,37 @@ import { queueIdentityLengthMax, temporaryQueuesPerUserMax } from "./limits.ts";
 import { decodeQueue, encodeKeepMs, encodeQueue, expiryOf, noValue, registryKeys } from "./registry-table.ts";
 import type { GroupSpec } from "./storage/queue-groups.ts";
 
-export interface Claim {
+/** A consumer's registration in the catalog, which keeps a temporary queue from being deleted. */
+export interface ConsumerRegistration {
   readonly groupId: string;
-  /** The claim lasts while this is the node's epoch. */
+  /**
+   * The node's epoch when the claim was stored. Fencing changes the epoch, and the node then no longer holds
+   * the claim.
+   */
   readonly epoch: number;
-  /** Lets the claim expire after `keepMs`, unless its keeper has renewed it elsewhere. Never rejects. */
+  /**
+   * Lets this claim on the queue expire after `keepMs`, unless its session has claimed the queue again since.
+   * Never rejects.
+   */
   end(keepMs: number): Promise<void>;
 }
 
 const retryMs = 1_000;
 
+/**
+ * Registers temporary queues and their consumers in the catalog. A consumer's claim is written atomically with
+ * a check or the creation of the queue's entry, so that no consumer joins a queue that was just deleted.
+ */
 export class QueueRegistry {
   readonly #ports: GatewayPorts;
   readonly #catalog: Catalog;
   readonly #closing: AbortSignal;
-  /** Whether every node sets `isStarting` in a new entry. */
+  /** Whether the feature level guarantees that every node sets `QueueEntry.isStarting` when it creates a queue. */
   readonly #marksStarts: () => boolean;
-  /** Per user, the last creation. They take turns, so that each counts the others. */
+  /**
+   * Each user's latest queue creation. Concurrent creations could exceed the user's limit, so each waits for
+   * the one before.
+   */
   readonly #creating = new Map<string, Promise<unknown>>();
 
   constructor(ports: GatewayPorts, catalog: Catalog, closing: AbortSignal, marksStarts: () => boolean) {
@@ -36,13 +50,21 @@ export class QueueRegistry {
     this.#closing = closing;
   }
 
-  /** Undefined while this node is fenced. */
+  /** The epoch under which this node owns catalog entries. Undefined while this node is fenced. */
   get epoch(): number | undefined {
     return this.#catalog.owner?.epoch;
   }
 
-  /** @throws {ClusterError} POLICY_VIOLATION, INVALID_CONFIG; as the catalog. */
-  async claim({ protocol, session }: BusCaller, queue: QueueSpec, keeper: QueueKeeper | undefined): Promise<Claim> {
+  /**
+   * Registers a consumer of a temporary queue, and creates the queue's entry if it is missing.
+   * @throws {ClusterError} POLICY_VIOLATION if the user has too many queues; INVALID_CONFIG if the name is too
+   *   long; the catalog's errors.
+   */
+  async register(
+    { protocol, session }: BusCaller,
+    queue: QueueSpec,
+    keeper: QueueKeeper | undefined,
+  ): Promise<ConsumerRegistration> {
     const identity = identityOf(protocol, queue);
     const key = registryKeys.claim(identity, keeper === undefined ? this.#randomId() : `keeper ${keeper.id}`);
     const { owner } = this.#catalog;
@@ -54,7 +76,9 @@ export class QueueRegistry {
       for (;;) {
         const joined =
           (await this.#join(identity, put)) ??
-          (await this.#inTurn(session.principal.user, (user) => this.#create(identity, put, user, protocol, queue)));
+          (await this.#oneAtATime(session.principal.user, (user) =>
+            this.#create(identity, put, user, protocol, queue),
+          ));
         if (joined === undefined) continue;
         const { groupId, version } = joined;
         return { groupId, epoch: owner.epoch, end: (endKeepMs) => this.#end(key, version, endKeepMs) };
@@ -73,9 +97,10 @@ export class QueueRegistry {
   }
 
   /**
-   * Ties a group's creation to its queue's entry. A group that outlives its queue goes to the reaper, and one that has
-   * lost its position starts at the topic's first record, so that it skips no job.
-   * @returns as `QueueGroups.open`.
+   * Opens a temporary queue's share group. If the queue is deleted meanwhile, the group is marked for
+   * deletion. A group that has lost its position restarts at the topic's first record, so that it skips no
+   * job.
+   * @returns the group's `share.owner`, or undefined if the queue was deleted.
    */
   async open(
     protocol: string,
@@ -100,7 +125,10 @@ export class QueueRegistry {
     return owner;
   }
 
-  /** @returns undefined if the queue does not exist. */
+  /**
+   * Stores a consumer's claim (`put`) on an existing temporary queue.
+   * @returns undefined if the queue does not exist.
+   */
   async #join(identity: string, put: CatalogChange): Promise<Joined | undefined> {
     const key = registryKeys.queue(identity);
     for (let entry = await this.#catalog.get(temporaryQueuesTable, key, this.#closing); entry !== undefined; ) {
@@ -112,7 +140,10 @@ export class QueueRegistry {
     return undefined;
   }
 
-  /** @returns undefined if it exists by now. */
+  /**
+   * Stores a new temporary queue together with its first consumer's claim (`put`).
+   * @returns undefined if another caller has created the queue first.
+   */
   async #create(
     identity: string,
     put: CatalogChange,
@@ -143,7 +174,7 @@ export class QueueRegistry {
     return result.kind === "written" ? { groupId, version: result.version } : undefined;
   }
 
-  async #inTurn<Result>(user: string, create: (user: string) => Promise<Result>): Promise<Result> {
+  async #oneAtATime<Result>(user: string, create: (user: string) => Promise<Result>): Promise<Result> {
     const run = () => create(user);
     const own = this.#creating.get(user)?.then(run, run) ?? run();
     this.#creating.set(user, own);
@@ -164,7 +195,7 @@ export class QueueRegistry {
     await this.#write(change);
   }
 
-  /** Repeats it until it is stored or the node shuts down. */
+  /** Writes a change to the table of temporary queues, and retries errors until the node shuts down. */
   async #write(change: CatalogChange): Promise<void> {
     await retryUntilAborted(() => this.#catalog.write(temporaryQueuesTable, [change], this.#closing), {
       clock: this.#ports.clock,
@@ -181,7 +212,7 @@ export class QueueRegistry {
 
 interface Joined {
   readonly groupId: string;
-  /** Of the claim. */
+  /** The catalog version of the consumer's claim on the queue. */
   readonly version: number;
 }
 

@@ -6,49 +6,59 @@
 import type { HeldJob } from "./held-job.ts";
 import { isolationMsMax, isolationMsMin, rotationMs, suspectsMax } from "./limits.ts";
 
-/** The crashes that are remembered for one suspect. */
+/** The most consumer crashes that are remembered for one suspected poison job. */
 const crashesMax = 8;
 
-/** One closing of a consumer. The jobs that it held share this object. */
+/** One event in which a consumer closed with unacknowledged jobs. All of these jobs share this object. */
 export interface Crash {
-  /** One of the jobs has been blamed, so this crash is no evidence against the others. */
+  /** Whether one of the consumer's jobs has been blamed, so that this crash is no evidence against the others. */
   isExplained: boolean;
 }
 
+/** The history of a suspected poison job: a job that a consumer had not acknowledged when it closed. */
 export class Suspect {
-  /** The latest crashes that the job was in, the newest first. */
+  /** The latest consumer crashes during which this job was unacknowledged, newest first. */
   crashes: readonly Crash[] = [];
-  /** The job's last crash in which it had no neighbour from the crash before. */
+  /** The latest consumer crash in which this job ran apart from all other jobs of its previous crash. */
   separatedCrash: Crash | undefined;
-  /** How long its consumer gets no other job. */
+  /** How many milliseconds this job runs alone before its consumer gets other jobs again. */
   isolationMs: number = isolationMsMin;
-  /** It has run alone for long without a crash, so the other suspects go first. */
-  hasHadTurn = false;
-  /** How often its consumer outlasted a long turn with it, and closed soon after getting other jobs. */
+  /**
+   * Whether this job has run alone for at least `rotationMs` without a crash, so that other suspected jobs go
+   * first.
+   */
+  hasRunAlone = false;
+  /** How often a consumer survived running this job alone, and then closed soon after it got other jobs. */
   batchCrashes = 0;
 
-  /** Another consumer has closed while it held the job. */
+  /**
+   * Records that another consumer has closed while it held this job, which doubles the isolation time up to
+   * `rotationMs`.
+   */
   abandoned(): void {
     if (this.isolationMs < rotationMs) this.isolationMs *= 2;
   }
 
-  /** Its consumer has neither settled it nor closed within `isolationMs`. */
-  outlastedIsolation(): void {
+  /** Records that this job ran alone for `isolationMs`, and its consumer neither acknowledged it nor closed. */
+  isolationTimedOut(): void {
     if (this.isolationMs < rotationMs) return;
-    this.hasHadTurn = true;
+    this.hasRunAlone = true;
     this.isolationMs = Math.min(2 * this.isolationMs, isolationMsMax);
   }
 }
 
 export class Suspects {
-  /** The least recently abandoned first. Jobs that another node has finished stay until they are evicted. */
+  /**
+   * The suspected poison jobs, in the order of their latest crashes. Invariant: at most `suspectsMax`, because
+   * a job that another node finishes is only ever removed by eviction.
+   */
   readonly #suspects = new Map<string, Suspect>();
 
   find(groupId: string, location: HeldJob): Suspect | undefined {
     return this.#suspects.get(keyOf(groupId, location));
   }
 
-  /** Records that the job's consumer has closed. */
+  /** Records that a consumer has closed without acknowledging this job, which makes the job a suspect. */
   add(groupId: string, location: HeldJob, crash: Crash): void {
     const key = keyOf(groupId, location);
     const known = this.#suspects.get(key);

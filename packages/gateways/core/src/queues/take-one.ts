@@ -8,13 +8,18 @@ import { JobReader, type JobSink, outageMs } from "./job-reader.ts";
 import { isOutage, type LeaderLink } from "./leader-link.ts";
 import { bytesPerTakeMax } from "./limits.ts";
 
-/** How long the leaders that respond first wait for the others, whose turn it may be. */
+/**
+ * How long a poll waits for the subscriptions at all leaders to open. Otherwise the fastest leader would serve
+ * every poll.
+ */
 const openingMsMax = 100;
 
 /**
- * The caller must retain `held`, and settle the job.
- * @param waitMs how long to wait if there is none.
- * @throws {ClusterError} also after an outage of some seconds; the signal's reason.
+ * Acquires a single job, or returns undefined if there is none. The caller must retain `held`, and acknowledge
+ * the job.
+ * @param waitMs how long to wait if the queue is empty.
+ * @throws {ClusterError} at once if the error is not retriable, and otherwise after twice `outageMs`; the
+ *   signal's reason.
  */
 export async function takeOne(
   ports: GatewayPorts,

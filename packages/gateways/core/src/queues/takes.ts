@@ -14,7 +14,10 @@ type AckFailures = Awaited<ReturnType<RawJobs["acknowledge"]>>;
 
 export interface Take extends Disposable {
   readonly jobs: readonly TakenJob[];
-  /** Returns the jobs from that index on, which costs them no attempt. If it fails, their locks expire. */
+  /**
+   * Requeues the jobs from index `from` on, without counting their deliveries. If the request fails, their
+   * locks expire.
+   */
   giveBack(from: number): Promise<unknown>;
 }
 
@@ -44,7 +47,10 @@ export async function takeJobs(
   }
 }
 
-/** As `RawJobs.acknowledge`. */
+/**
+ * Acknowledges jobs under the caller's ACLs.
+ * @returns for each job its failure, or undefined if the ack is stored.
+ */
 export async function acknowledgeJobs(
   gateway: Gateway,
   caller: Worker,
@@ -96,7 +102,7 @@ function giveBack(raw: RawJobs, groupId: string, jobs: readonly TakenJob[]): Pro
   return raw.acknowledge(groupId, locations, { kind: "return" });
 }
 
-/** Not audited. */
+/** Whether the caller may read both the group and the topic. A denial is not audited. */
 function isReader({ permissions }: Worker, groupId: string, topic: string): boolean {
   return (
     permissions.allows("read", { type: "group", name: groupId }) &&

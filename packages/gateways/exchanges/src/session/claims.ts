@@ -18,7 +18,7 @@ export interface Claimant {
   /** It takes no message, so it is not counted. */
   readonly isBrowser: boolean;
   readonly priority: number;
-  /** Of a queue with takeovers: whether the verdict on one of its deliveries is not stored yet. */
+  /** Of a queue with takeovers: whether the ack of one of its deliveries is not stored yet. */
   readonly hasUnsettled: boolean;
   /** Replaces the callback for when `hasUnsettled` next becomes false. */
   whenSettled(callback: () => void): void;

@@ -35,7 +35,7 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant, LocalCon
   /** The last wait of `#awaitReturns`. */
   #activation: { readonly stop: AbortController; readonly ended: Promise<void> } | undefined;
   #inner: Consumer | undefined;
-  /** Its deliveries whose verdict is not stored yet. Counted only for a queue that may need `whenSettled`. */
+  /** Its deliveries whose ack is not stored yet. Counted only for a queue that may need `whenSettled`. */
   #unsettled = 0;
   #onSettled: (() => void) | undefined;
   #isActive = false;

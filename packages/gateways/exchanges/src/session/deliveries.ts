@@ -1,4 +1,4 @@
-// Tracks a session's deliveries until their verdicts are durable, and applies `x-consumer-timeout`.
+// Tracks a session's deliveries until their acks are durable, and applies `x-consumer-timeout`.
 
 import type { DeliveryEnd } from "@varve/gateway";
 import type { Timer } from "@varve/runtime";
@@ -10,7 +10,7 @@ import type { Tasks } from "../topology/tasks.ts";
 
 type Stored = (failure: ExchangeError | undefined) => void;
 
-/** The verdicts between two calls of `settled`. */
+/** The acks between two calls of `settled`. */
 class Generation {
   pending = 0;
   done: (() => void) | undefined;
@@ -52,8 +52,8 @@ class TrackedDelivery implements Delivery {
     return this.inner.streamOffset;
   }
 
-  settle(verdict: DeliveryEnd, stored?: Stored): void {
-    this.owner.settle(this, verdict, stored);
+  settle(ackType: DeliveryEnd, stored?: Stored): void {
+    this.owner.settle(this, ackType, stored);
   }
 }
 
@@ -72,7 +72,7 @@ export class Deliveries {
     return this.#first !== undefined;
   }
 
-  /** @param ended called once its verdict is durable or has failed. */
+  /** @param ended called once its ack is durable or has failed. */
   track(
     delivery: Delivery,
     queue: Queue,
@@ -105,7 +105,7 @@ export class Deliveries {
   }
 
   /** `Delivery.settle`. */
-  settle(tracked: TrackedDelivery, verdict: DeliveryEnd, stored: Stored | undefined): void {
+  settle(tracked: TrackedDelivery, ackType: DeliveryEnd, stored: Stored | undefined): void {
     const { previous, next, watch } = tracked;
     if (previous === undefined && tracked !== this.#first) return;
     if (previous === undefined) this.#first = next;
@@ -117,7 +117,7 @@ export class Deliveries {
     const generation = this.#generation;
     generation.pending += 1;
     const ended = (watch?.ended ?? stored) ? inOrder(generation.stored, watch?.ended, stored) : generation.stored;
-    tracked.inner.settle(verdict, ended, stored === undefined);
+    tracked.inner.settle(ackType, ended, stored === undefined);
   }
 
   #startTimer(queue: Queue, timeoutMs: number, timedOut: (error: ExchangeError) => void): Timer | undefined {

@@ -8,17 +8,17 @@ import type { Queue } from "../topology/contract.ts";
 export interface QueueFigures {
   readonly ready: number;
   readonly unacked: number;
-  /** Of a queue in a node's memory, whose consumers no other node knows. */
+  /** The number of consumers. Set only for a queue in one node's memory, whose consumers no other node knows. */
   readonly consumers?: number | undefined;
-  /** Since the queue was created. Undefined if its store does not count them. */
+  /** Message counts since the queue was created. Undefined if the queue's store does not count them. */
   readonly totals?: { readonly published: number; readonly delivered?: number; readonly acked?: number } | undefined;
 }
 
-/** Promises reject with an `ExchangeError`. */
+/** The storage of one kind of AMQP or STOMP queue. Its promises reject with an `ExchangeError`. */
 export interface QueueStore {
-  /** Idempotent. Once it resolves, every later copy for the queue is kept. */
+  /** Creates the queue's storage. Idempotent. Once it resolves, every message that is routed to the queue is kept. */
   create(queue: Queue, signal: AbortSignal): Promise<unknown>;
-  /** Ready messages. It counts every message that was confirmed before the call. */
+  /** Counts the queue's ready messages, including every message whose publish was confirmed before the call. */
   depth(queue: Queue, signal: AbortSignal): Promise<number>;
   figures(queue: Queue, signal: AbortSignal): Promise<QueueFigures>;
   purge(queue: Queue, signal: AbortSignal): Promise<number>;
@@ -29,7 +29,10 @@ export interface QueueStore {
     options: ConsumerOptions,
     signal: AbortSignal,
   ): Promise<Consumer>;
-  /** It finds every message that was confirmed before the call. */
+  /**
+   * Delivers one ready message, as `basic.get` does, or undefined. It sees every message that was confirmed
+   * before the call.
+   */
   get(
     caller: BusCaller,
     queue: Queue,
@@ -39,12 +42,15 @@ export interface QueueStore {
 
 /** The store of queues that have no topic of their own. */
 export interface TemporaryStore extends QueueStore {
-  /** Idempotent. Called after the queue's consumers were cancelled, which other nodes may still be doing. */
+  /**
+   * Deletes the queue's storage. Idempotent. Called after the queue's consumers were cancelled, which other
+   * nodes may still be doing.
+   */
   remove(queue: Queue, signal: AbortSignal): Promise<void>;
 }
 
 /**
- * Records the death and routes the message through the queue's dead-letter exchange. Resolves once that is
- * durable, and rejects with an `ExchangeError` only if a retry may help.
+ * Adds the reason to a message's dead-letter history, and routes the message through the queue's dead-letter
+ * exchange. Resolves once that is durable, and rejects with an `ExchangeError` only if a retry may help.
  */
 export type DeadLetter = (queue: Queue, message: Message, reason: Death["reason"]) => Promise<void>;

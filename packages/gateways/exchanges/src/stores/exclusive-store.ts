@@ -31,6 +31,10 @@ export interface ExclusiveStoreOptions {
 const drainMsMax = 30_000;
 const logIntervalMs = 10_000;
 
+/**
+ * The exclusive and reply queues of this node's connections. A queue exists from `create` until `remove` or
+ * shutdown. `create` resolves only once the node reads the common topic, so that the queue misses no message.
+ */
 export class ExclusiveStore implements TemporaryStore {
   readonly #queues = new Map<string, ExclusiveQueue>();
   readonly #host: QueueHost;
@@ -84,7 +88,7 @@ export class ExclusiveStore implements TemporaryStore {
     });
   }
 
-  /** Call it on the owner's node. */
+  /** Creates an exclusive queue in memory. Call it on the node of the connection that owns the queue. */
   async create(queue: Queue, signal: AbortSignal): Promise<void> {
     const isNew = !this.#queues.has(queue.id);
     if (isNew) this.#queues.set(queue.id, new ExclusiveQueue(this.#host, queue));
@@ -101,7 +105,7 @@ export class ExclusiveStore implements TemporaryStore {
     this.#queues.delete(queue.id);
   }
 
-  /** 0 on any node but the owner's. */
+  /** Counts an exclusive queue's ready messages. Returns 0 on any node but that of the owning connection. */
   async depth(queue: Queue, signal: AbortSignal): Promise<number> {
     if (this.#queues.has(queue.id)) await this.#await(this.#host.log.caughtUp(signal));
     return this.#queues.get(queue.id)?.depth() ?? 0;

@@ -38,12 +38,15 @@ export interface GroupStoreOptions {
 
 export interface QueueTopic {
   readonly topicId: TopicId;
-  /** This call has created it. */
+  /** Whether this call has created the topic. */
   readonly isNew: boolean;
 }
 
 const { placeOf } = layout;
-/** How long a get searches the shared topic for a message that it knows to be there. */
+/**
+ * How long a `basic.get` waits for the leader to find a counted message among other queues' records in the
+ * shared topic.
+ */
 const searchMs = 1_000;
 
 function readAheadOf({ rules }: Queue): "off" | "fast" | "backlog" {
@@ -53,14 +56,18 @@ function readAheadOf({ rules }: Queue): "off" | "fast" | "backlog" {
   return rules.isSingleActiveConsumer || rules.maxPriority > 0 ? "fast" : "backlog";
 }
 
-/** Implements `QueueStore`. */
+/**
+ * The `QueueStore` for queues that are share groups. Brokers hold the messages' state. Before it counts or
+ * gets messages, the store waits for this node's pending acks, or a client would not see the effect of its own
+ * acks.
+ */
 export class GroupStore {
   readonly #gateway: Gateway;
   readonly #topology: Topology;
-  /** By job filter, or "". */
+  /** Each queue's running delivery loops, by their consumers' job filter, or "" for no filter. */
   readonly #loops: PerQueue<Map<string, QueueLoop>>;
   readonly #suspects = new Suspects();
-  /** The `share.owner` of each group that was found to be a worker's or an operator's. */
+  /** The `share.owner` of each queue's group, if an SDK worker or an operator created that group. */
   readonly #foreignOwners = new WeakMap<Queue, string>();
 
   constructor({ context: { gateway }, topology }: GroupStoreOptions) {
@@ -69,7 +76,10 @@ export class GroupStore {
     this.#loops = new PerQueue(topology, () => new Map());
   }
 
-  /** @returns the topic of a lasting queue, which it creates if it is missing. */
+  /**
+   * Creates a queue's share group, and its topic if that is missing.
+   * @returns the queue's own topic; undefined for a queue in the shared topic.
+   */
   create(queue: Queue, signal: AbortSignal): Promise<QueueTopic | undefined> {
     const { busTopics, queueGroups } = this.#gateway;
     const { topic, groupId, isShared } = placeOf(queue);
@@ -92,7 +102,7 @@ export class GroupStore {
     });
   }
 
-  /** Gives the queue's group the settings of its rules, after a policy has changed them. */
+  /** Updates the settings of a queue's share group, after a policy has changed the queue's arguments. */
   configure(queue: Queue, signal: AbortSignal): Promise<void> {
     const { busTopics, queueGroups, node, ports } = this.#gateway;
     const { groupId } = placeOf(queue);
@@ -107,7 +117,10 @@ export class GroupStore {
     });
   }
 
-  /** Only for a temporary queue. The reaper removes the storage of a lasting one. */
+  /**
+   * Deletes a temporary queue's share group. The storage of a durable queue is deleted by the topology's
+   * reaper instead.
+   */
   remove(queue: Queue, signal: AbortSignal): Promise<void> {
     const { ports, queueGroups } = this.#gateway;
     return retrying(ports.clock, signal, () =>
@@ -124,13 +137,16 @@ export class GroupStore {
     return this.#use(queue, signal, ({ raw }) => new Sizes(raw.jobs, placeOf(queue), signal).figures(hasLetters));
   }
 
-  /** The ready messages, as a length limit counts them. */
+  /** Measures the queue's ready messages for its length limit. Bytes are measured only if the queue limits them. */
   measure(queue: Queue, signal: AbortSignal): Promise<QueueSize> {
     const needsBytes = queue.rules.maxLengthBytes !== undefined;
     return this.#use(queue, signal, ({ raw }) => new Sizes(raw.jobs, placeOf(queue), signal).measure(needsBytes));
   }
 
-  /** Drops the oldest messages while the queue is over its length limit. @returns what is left. */
+  /**
+   * Drops the oldest messages while the queue is over its length limit.
+   * @returns the remaining size.
+   */
   trim(queue: Queue, signal: AbortSignal): Promise<QueueSize> {
     return this.#use(queue, signal, ({ raw }, owner) => dropHead(this.#gateway.ports, raw.jobs, queue, owner, signal));
   }
@@ -209,7 +225,10 @@ export class GroupStore {
     });
   }
 
-  /** Runs `work` after this node's verdicts and unused jobs are stored, and retries it while the queue exists. */
+  /**
+   * Runs an operation on a queue's group, once this node's acks are stored and its prefetched jobs are
+   * requeued. It restores a missing group, and retries retriable errors while the queue exists.
+   */
   #use<Result>(
     queue: Queue,
     signal: AbortSignal,
@@ -234,7 +253,7 @@ export class GroupStore {
   }
 
   /**
-   * Creates the group again if an operator has deleted it.
+   * Creates a queue's share group again if an operator has deleted it.
    * @returns its `share.owner`; undefined if the queue was deleted.
    */
   async #restore(queue: Queue, signal: AbortSignal): Promise<string | undefined> {

@@ -13,7 +13,7 @@ import type { QueueTopic } from "./group-store.ts";
 import { streamQueryOf } from "./stream/query.ts";
 import { StreamReader } from "./stream/reader.ts";
 
-/** Implements `QueueStore`. */
+/** The `QueueStore` for stream queues. Each is a topic without a share group, so consuming removes no message. */
 export class StreamStore {
   readonly #gateway: Gateway;
   readonly #topology: Topology;

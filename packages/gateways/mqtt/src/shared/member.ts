@@ -1,6 +1,6 @@
 // One connection in one shared subscription: a queue consumer for each topic that the filter is routed to.
 
-import type { QueueConsumer, QueueJob, QueueSubscriber, Verdict } from "@varve/gateway";
+import type { AcknowledgeType, QueueConsumer, QueueJob, QueueSubscriber } from "@varve/gateway";
 import type { Subject } from "@varve/model";
 import { deliverableOf } from "../mapping/index.ts";
 import type { SharedMember, SharedSubscriber } from "./contract.ts";
@@ -62,8 +62,8 @@ export class Member implements SharedMember {
       this.#subscriber.skipped();
       return consumer.settle(tag, "accept");
     }
-    const settle = (verdict: Verdict) => {
-      consumer.settle(tag, verdict);
+    const settle = (ackType: AcknowledgeType) => {
+      consumer.settle(tag, ackType);
       this.#closeIfSettled();
     };
     this.#subscriber.deliver(deliverable, { accept: () => settle("accept"), release: () => settle("release") });

@@ -12,7 +12,7 @@ import type { SubscriptionType } from "../wire/commands.ts";
 import { Assignment } from "./assignment.ts";
 import type { Consumer } from "./consumer.ts";
 import { DelayWatch } from "./delay-watch.ts";
-import type { Job, QueuePartition, Verdict } from "./queue-partition.ts";
+import type { AcknowledgeType, Job, QueuePartition } from "./queue-partition.ts";
 
 interface WaitingJob extends Job {
   readonly hash: number | undefined;
@@ -165,8 +165,8 @@ export class Dispatcher {
     void this.#settle("return", offsets);
   }
 
-  #settle(verdict: Verdict, offsets: Iterable<number>): Promise<void> {
-    const stored = this.#queue.settle(verdict, offsets);
+  #settle(ackType: AcknowledgeType, offsets: Iterable<number>): Promise<void> {
+    const stored = this.#queue.settle(ackType, offsets);
     if (stored !== this.#watched) stored.catch((error) => this.fail(failureOf(error).message));
     this.#watched = stored;
     return stored;
@@ -194,7 +194,7 @@ export class Dispatcher {
     this.#queue.close();
   }
 
-  /** Waits until the queue has every verdict that the next take must see. */
+  /** Waits until the queue has every ack that the next take must see. */
   #catchUp(): Promise<void> {
     this.#hasReturned = false;
     this.#cancelled.clear();

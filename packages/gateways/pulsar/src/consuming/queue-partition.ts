@@ -14,7 +14,7 @@ export interface Job {
 }
 
 /** "cancel" finishes a job that this member does not hold, and "cancelUpTo" also every job before it. */
-export type Verdict = keyof typeof actions | "cancel" | "cancelUpTo";
+export type AcknowledgeType = keyof typeof actions | "cancel" | "cancelUpTo";
 
 /** How long the locks outlast their hold. Long, since a successor does not wait for it. */
 const lockMs = 600_000;
@@ -37,7 +37,7 @@ export class QueuePartition {
   readonly #terms: Pick<AcquireRequest, "groupId" | "ifOwner" | "from" | "memberId" | "partitions">;
   /** Aborts when the node shuts down. */
   readonly #signal: AbortSignal;
-  #waiting = new Map<Verdict, number[]>();
+  #waiting = new Map<AcknowledgeType, number[]>();
   #lastRound: Promise<void> = Promise.resolve();
 
   constructor(partition: LedPartition, groupId: string, owner: string) {
@@ -100,18 +100,18 @@ export class QueuePartition {
   }
 
   /**
-   * Verdicts gather while the previous ones are stored.
+   * Acks gather while the previous ones are stored.
    * @returns as `stored`.
    */
-  settle(verdict: Verdict, offsets: Iterable<number>): Promise<void> {
+  settle(ackType: AcknowledgeType, offsets: Iterable<number>): Promise<void> {
     if (this.#waiting.size === 0) this.#lastRound = this.#lastRound.then(() => this.#storeRound());
-    const waiting = this.#waiting.get(verdict) ?? [];
-    this.#waiting.set(verdict, waiting);
+    const waiting = this.#waiting.get(ackType) ?? [];
+    this.#waiting.set(ackType, waiting);
     for (const offset of offsets) waiting.push(offset);
     return this.#lastRound;
   }
 
-  /** Resolves once all verdicts so far are durable. After one has failed it always rejects, with a `ClusterError`. */
+  /** Resolves once all acks so far are durable. After one has failed it always rejects, with a `ClusterError`. */
   stored(): Promise<void> {
     return this.#lastRound;
   }
@@ -120,23 +120,23 @@ export class QueuePartition {
     await turn(this.#partition.gateway.ports.clock);
     const round = this.#waiting;
     this.#waiting = new Map();
-    const outcomes = await Promise.allSettled([...round].map(([verdict, offsets]) => this.#store(verdict, offsets)));
+    const outcomes = await Promise.allSettled([...round].map(([ackType, offsets]) => this.#store(ackType, offsets)));
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
   }
 
-  async #store(verdict: Verdict, offsets: number[]): Promise<void> {
+  async #store(ackType: AcknowledgeType, offsets: number[]): Promise<void> {
     offsets.sort((one, other) => one - other);
-    if (verdict === "cancelUpTo") return this.#purge(offsets.at(-1)! + 1);
+    if (ackType === "cancelUpTo") return this.#purge(offsets.at(-1)! + 1);
     for (let at = 0; at < offsets.length; at += acknowledgementsMax) {
       const some = offsets.slice(at, at + acknowledgementsMax);
-      await (verdict === "cancel" ? this.#cancel(some) : this.#acknowledge(verdict, some));
+      await (ackType === "cancel" ? this.#cancel(some) : this.#acknowledge(ackType, some));
     }
   }
 
   /** A range is all or nothing, so one with a job that the member has lost is repeated job by job. */
-  async #acknowledge(verdict: keyof typeof actions, offsets: readonly number[], mayJoin = true): Promise<void> {
+  async #acknowledge(ackType: keyof typeof actions, offsets: readonly number[], mayJoin = true): Promise<void> {
     if (offsets.length === 0) return;
-    const common = { id: this.#partition.id, action: actions[verdict], deliveryCount: undefined };
+    const common = { id: this.#partition.id, action: actions[ackType], deliveryCount: undefined };
     const acknowledgements: (Acknowledgement & { lastOffset: Offset })[] = [];
     for (const offset of offsets as readonly Offset[]) {
       const last = acknowledgements.at(-1);
@@ -151,8 +151,8 @@ export class QueuePartition {
         for (let { firstOffset: offset, lastOffset } = acknowledgements[at]!; offset <= lastOffset; offset++)
           lost.push(offset);
     }
-    if (mayJoin) await this.#acknowledge(verdict, lost, false);
-    else if (verdict === "accept") await this.#cancel(lost);
+    if (mayJoin) await this.#acknowledge(ackType, lost, false);
+    else if (ackType === "accept") await this.#cancel(lost);
   }
 
   async #cancel(all: readonly number[]): Promise<void> {

@@ -73,10 +73,10 @@ describe("compatibility", () => {
   ])("level %s", async (level, expected) => {
     for (const body of [avro(required("a"), optional("old")), avro(optional("b"))]) await register(level, body);
     expect(await ask(`PUT /config/${level}`, { compatibility: level })).toEqual({ compatibility: level });
-    const verdicts = [];
+    const results = [];
     for (const body of candidates)
-      verdicts.push((await ask(`POST /compatibility/subjects/${level}/versions`, body)).is_compatible);
-    expect(verdicts).toEqual(expected);
+      results.push((await ask(`POST /compatibility/subjects/${level}/versions`, body)).is_compatible);
+    expect(results).toEqual(expected);
     expect((await register(level, candidates[1]!)).error).toBe(expected[1] ? undefined : 409);
   });
 

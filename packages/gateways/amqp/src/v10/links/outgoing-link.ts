@@ -1,6 +1,6 @@
 // A link on which the client receives: follows its credit and drain requests, and passes on a queue's messages.
 
-import type { Verdict } from "@varve/gateway";
+import type { AcknowledgeType } from "@varve/gateway";
 import type { Consumer, Delivery, ExchangeError, Message, Subscriber } from "@varve/gateway-exchanges";
 import { codes } from "../codec/descriptors.ts";
 import { composite, symbols, typed } from "../codec/encoder.ts";
@@ -9,14 +9,14 @@ import { AmqpError, amqpErrorOf } from "../errors.ts";
 import { isFrom } from "../mapping/original.ts";
 import { toPayload } from "../mapping/outgoing.ts";
 import { lookUp } from "../mapping/sections.ts";
-import { type DeliveringLink, verdictOf } from "../outgoing-deliveries.ts";
+import { ackTypeOf, type DeliveringLink } from "../outgoing-deliveries.ts";
 import type { StopCause } from "../peer.ts";
 import { type Attach, type Link, type LinkSession, pairedProperties, settleModes } from "./link.ts";
 import { Source } from "./source.ts";
 
 export class OutgoingLink implements Link, DeliveringLink, Subscriber {
   readonly handle: number;
-  defaultVerdict: Verdict = "release";
+  defaultAckType: AcknowledgeType = "release";
   readonly #session: LinkSession;
   readonly #messageBytesMax: number;
   /** RabbitMQ's client for Python fails on a message without annotations. */
@@ -43,7 +43,7 @@ export class OutgoingLink implements Link, DeliveringLink, Subscriber {
     const { peer } = this.#session;
     const { name, target, senderSettleMode, receiverSettleMode } = attach;
     const targetField = composite(codes.target, [target?.code === codes.target ? target.text(0) : null]);
-    this.defaultVerdict = verdictOf(attach.source?.composite(8)) ?? "release";
+    this.defaultAckType = ackTypeOf(attach.source?.composite(8)) ?? "release";
     const source = new Source(peer);
     this.#source = source;
     const { consumer, field } = await source.open(attach, this);

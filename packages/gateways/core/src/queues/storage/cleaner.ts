@@ -1,77 +1,91 @@
-// Runs the background work of all queue registries: one chore per key, repeated until it succeeds.
+// Runs the background work of all queue registries: one task per key, repeated until it succeeds.
 
+import { invariant } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 
 export interface CleanerOptions {
   readonly clock: Clock;
-  /** No chore starts after it has aborted. */
+  /** Stops the cleaner: no task starts after this signal has aborted. */
   readonly signal: AbortSignal;
-  /** A chore that fails gives up its turn, so that it holds up no other. */
+  /** The most tasks that run at once; by default unlimited. A failed task frees its slot during its backoff. */
   readonly inFlightMax?: number;
-  /** It must rethrow a bug. @param failures counts this one. @returns the backoff. */
+  /**
+   * Handles a task's failure. It must rethrow an error that indicates a bug.
+   * @param failures how often the task has failed, including this time.
+   * @returns the backoff in milliseconds.
+   */
   failed(error: unknown, failures: number, key: string): number;
 }
 
-interface Chore {
+interface CleanupTask {
   readonly run: () => Promise<unknown>;
   failures: number;
   timer?: Timer;
 }
 
+/**
+ * Runs one background task per key, and retries it until it succeeds. A task is delayed, due or running. Two
+ * tasks of one key never run at once, so a replaced task cannot undo its successor's work.
+ */
 export class Cleaner {
   readonly #options: CleanerOptions;
-  readonly #chores = new Map<string, Chore>();
+  readonly #tasks = new Map<string, CleanupTask>();
+  /** The keys whose tasks are ready to start. Invariant: each still has its task, so cancelled work never starts. */
   readonly #due = new Set<string>();
   readonly #running = new Set<string>();
 
   constructor(options: CleanerOptions) {
     this.#options = options;
     options.signal.addEventListener("abort", () => {
-      for (const key of this.#chores.keys()) this.cancel(key);
+      for (const key of this.#tasks.keys()) this.cancel(key);
     });
   }
 
-  /** Replaces the key's chore. It never starts within this call, or before the previous one has ended. */
+  /**
+   * Schedules a task, in place of the key's previous task. It never starts within this call, or while that
+   * task still runs.
+   */
   schedule(key: string, run: () => Promise<unknown>, delayMs = 0): void {
     this.#set(key, { run, failures: 0 }, delayMs);
   }
 
-  /** An attempt that has started goes on, and is the last. */
+  /** Cancels the key's task. An attempt that is already running continues, but is not retried. */
   cancel(key: string): void {
-    this.#chores.get(key)?.timer?.cancel();
-    this.#chores.delete(key);
+    this.#tasks.get(key)?.timer?.cancel();
+    this.#tasks.delete(key);
     this.#due.delete(key);
   }
 
-  #set(key: string, chore: Chore, delayMs: number): void {
+  #set(key: string, task: CleanupTask, delayMs: number): void {
     this.cancel(key);
     if (this.#options.signal.aborted) return;
-    this.#chores.set(key, chore);
+    this.#tasks.set(key, task);
     const enqueue = () => {
-      if (this.#chores.get(key) === chore) this.#due.add(key);
+      if (this.#tasks.get(key) === task) this.#due.add(key);
       this.#startDue();
     };
-    if (delayMs > 0) chore.timer = this.#options.clock.setTimer(delayMs, enqueue);
+    if (delayMs > 0) task.timer = this.#options.clock.setTimer(delayMs, enqueue);
     else void Promise.resolve().then(enqueue);
   }
 
   #startDue(): void {
     for (const key of this.#due) {
       if (this.#running.size === this.#options.inFlightMax) return;
-      if (!this.#running.has(key)) void this.#attempt(key, this.#chores.get(key)!);
+      invariant(this.#tasks.has(key), "a cancelled task is not due");
+      if (!this.#running.has(key)) void this.#attempt(key, this.#tasks.get(key)!);
     }
   }
 
-  async #attempt(key: string, chore: Chore): Promise<void> {
+  async #attempt(key: string, task: CleanupTask): Promise<void> {
     this.#due.delete(key);
     this.#running.add(key);
     try {
-      await chore.run();
-      if (this.#chores.get(key) === chore) this.#chores.delete(key);
+      await task.run();
+      if (this.#tasks.get(key) === task) this.#tasks.delete(key);
     } catch (error) {
       if (this.#options.signal.aborted) return;
-      const backoffMs = this.#options.failed(error, ++chore.failures, key);
-      if (this.#chores.get(key) === chore) this.#set(key, chore, backoffMs);
+      const backoffMs = this.#options.failed(error, ++task.failures, key);
+      if (this.#tasks.get(key) === task) this.#set(key, task, backoffMs);
     }
     this.#running.delete(key);
     this.#startDue();

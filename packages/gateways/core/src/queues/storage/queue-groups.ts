@@ -12,9 +12,12 @@ import type { NodeClient } from "../../node-client.ts";
 
 export interface FoundGroup {
   readonly config: Readonly<Record<string, string>>;
-  /** "" if it has none. */
+  /** The group's `share.owner`, which names the gateway queue that it belongs to, or "" if it has none. */
   readonly owner: string;
-  /** False for a missing group, and for that of a Kafka client. */
+  /**
+   * Whether the group has stored settings. False for a missing group, and for a group that a Kafka client has
+   * created.
+   */
   readonly hasSettings: boolean;
 }
 
@@ -26,29 +29,35 @@ export interface DescribedGroup extends FoundGroup {
 export interface GroupSpec {
   readonly groupId: string;
   readonly topic: string;
-  /** The topic that the node's client must know before the group starts. */
+  /** The topic id that the node's internal client must see in its metadata before the group starts. */
   readonly pin?: TopicPin | undefined;
   readonly from: "earliest" | "latest";
   readonly isSoleTopic?: boolean | undefined;
-  /** With the queue's `share.owner`, if it has one. */
+  /** The share group's settings, including the queue's `share.owner` if it has one. */
   readonly settings: QueueConfig;
-  /** Whether the queue's entry is still there. Linearizable. */
+  /** Checks, with a linearizable read, whether the queue still has its entry in the catalog. */
   exists?: (() => Promise<boolean>) | undefined;
-  /** An unconditional write may have outlived the queue's deletion, so the group must be deleted again. */
+  /**
+   * Called if the queue was deleted while its group was being created. The callback must get the group deleted
+   * again.
+   */
   orphaned?(): Promise<unknown>;
 }
 
-/** What a queue does to a group that it does not own yet. The first two also apply to a successor's group. */
+/**
+ * How a queue treats a share group that has its group id, but that it does not own yet. "join" and "merge"
+ * write without checking the owner, so they can also reach the group of a later queue with that name.
+ */
 export type Takeover =
-  /** Gives it the queue's settings only if it has none. */
+  /** Gives the group the queue's settings only if the group has none. */
   | "join"
-  /** Adds the queue's settings to those that it has. */
+  /** Adds the queue's settings to the group's. */
   | "merge"
-  /** Uses it as it is. */
+  /** Uses the group unchanged. */
   | "share"
-  /** Replaces all its settings. */
+  /** Replaces all the group's settings. */
   | "reset"
-  /** Deletes it with its jobs, and creates it again. */
+  /** Deletes the group with its jobs, and creates it again. */
   | "replace";
 
 const allKeys = Object.keys(queueConfigTable);
@@ -65,7 +74,10 @@ export class QueueGroups {
     return this.#node.featureLevel < featureLevels.queueOwners;
   }
 
-  /** Asks only the group's coordinator. */
+  /**
+   * Reads a share group's settings and owner. It asks only the coordinator, and so works while partitions have
+   * no leader.
+   */
   async find(groupId: string, signal: AbortSignal): Promise<FoundGroup> {
     return foundGroup(await (await this.#client(signal)).admin.queues.config(groupId, { signal }));
   }
@@ -76,9 +88,9 @@ export class QueueGroups {
   }
 
   /**
-   * Makes the group the queue's, and fixes its start in the topic unless it has one.
-   * @returns its `share.owner`; undefined if the queue was deleted.
-   * @throws {ClusterError} GROUP_ID_NOT_FOUND if its owner has changed since it was found.
+   * Creates or takes over a queue's share group, and stores its start offsets unless it has some.
+   * @returns the group's `share.owner`; undefined if the queue was deleted.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND if the owner has changed since `found` was read.
    */
   async open(
     spec: GroupSpec,
@@ -109,7 +121,10 @@ export class QueueGroups {
     return ifOwner;
   }
 
-  /** Replaces all settings but the `kept` ones. @throws {ClusterError} GROUP_ID_NOT_FOUND */
+  /**
+   * Replaces all of a share group's settings except the keys in `kept`.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND
+   */
   async reset(
     groupId: string,
     owner: string,
@@ -125,21 +140,24 @@ export class QueueGroups {
     await jobs.configureIfOwner(groupId, owner, set, signal, unset);
   }
 
-  /** Keeps the group of a deleted queue from holding back retention, if it still has that owner. */
+  /** Keeps the group of a deleted queue from holding back retention, if its `share.owner` is still `owner`. */
   async retire(groupId: string, owner: string, signal: AbortSignal, more: Record<string, string> = {}): Promise<void> {
     const set = new Map(Object.entries({ ...more, "share.retention.strict": "true" }));
     await (await this.#client(signal)).raw.jobs.configureIfOwner(groupId, owner, set, signal).catch(ignoreAbsent);
   }
 
   /**
-   * Deletes the group, or only its state in some topics, if it still has that owner.
+   * Deletes the group, or only its state in some topics, if its `share.owner` is still `owner`.
    * @throws {ClusterError} NON_EMPTY_GROUP
    */
   async delete(groupId: string, owner: string, signal: AbortSignal, topicIds?: readonly TopicId[]): Promise<void> {
     await (await this.#client(signal)).raw.jobs.deleteIfOwner(groupId, owner, signal, topicIds).catch(ignoreAbsent);
   }
 
-  /** As `delete`, for a group that may have lost its owner. @param isForeign spares it. */
+  /**
+   * Deletes the share group that a deleted queue has left, whatever its `share.owner` is now.
+   * @param isForeign returns true for a group that belongs to something else and must stay.
+   */
   async deleteLeftover(
     groupId: string,
     signal: AbortSignal,
@@ -154,7 +172,7 @@ export class QueueGroups {
   }
 }
 
-/** Catches the failure to delete a group that has workers. */
+/** Turns the error of deleting a group that still has members into the result "in use". Rethrows any other error. */
 export function ignoreInUse(error: unknown): "in use" {
   if (!hasCode(error, "NON_EMPTY_GROUP")) throw error;
   return "in use";

@@ -22,13 +22,19 @@ export interface QueueTopicsOptions extends TopicClaimsOptions {
 
 export interface JoinedTopic {
   readonly topicId: TopicId;
-  /** This call has created it. */
+  /** Whether this call has created the topic. */
   readonly isNew: boolean;
-  /** It has outlived the queue that created it. A new queue starts at its end, or deleted messages would return. */
+  /**
+   * Whether the topic has outlived the queue that created it. A new queue then starts at the topic's end, or
+   * the deleted queue's messages would return.
+   */
   readonly isInherited: boolean;
 }
 
-/** A compacted topic rejects messages without a key, and drops the earlier ones of a key. */
+/**
+ * Whether a queue can use this existing topic. A compacted topic is unfit: it rejects messages without a key,
+ * and drops a key's earlier messages.
+ */
 export function isAdoptable({ config }: KnownTopic): boolean {
   return !config["cleanup.policy"].includes("compact");
 }
@@ -36,7 +42,7 @@ export function isAdoptable({ config }: KnownTopic): boolean {
 export class QueueTopics {
   readonly #options: QueueTopicsOptions;
   readonly #claims: TopicClaims;
-  /** May change and delete topics, unlike the node's usual client. */
+  /** The internal principal that may change and delete topics, unlike the node's usual client. */
   readonly #principal: Principal;
 
   constructor(options: QueueTopicsOptions, protocol: ProtocolName) {
@@ -45,19 +51,25 @@ export class QueueTopics {
     this.#claims = new TopicClaims(options);
   }
 
-  /** From this node's metadata, which may not have a new topic yet. */
+  /** Looks up the topic with this name and id in the node's metadata, which may not have a new topic yet. */
   known({ topic, topicId }: TopicRef): KnownTopic | undefined {
     const known = this.#options.topicOf(topic);
     return known?.topicId === topicId ? known : undefined;
   }
 
-  /** Undefined only if the topic was deleted. */
+  /**
+   * Looks up a topic, and catches up with the cluster's metadata after a miss. Undefined only if the topic was
+   * deleted.
+   */
   async find(ref: TopicRef, signal: AbortSignal): Promise<KnownTopic | undefined> {
     if (this.known(ref) === undefined) await this.#options.cluster.catchUp(signal);
     return this.known(ref);
   }
 
-  /** The node's client is then connected. @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION */
+  /**
+   * Looks up a topic that must exist, and connects the node's internal client.
+   * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION if the topic was deleted.
+   */
   async require(ref: TopicRef, signal: AbortSignal): Promise<KnownTopic> {
     const { node } = this.#options;
     if (node.connected === undefined) await untilAborted(node.client(), signal);
@@ -72,7 +84,10 @@ export class QueueTopics {
     return known === undefined ? !this.#options.cluster.collides(topic) : isAdoptable(known);
   }
 
-  /** Creates the topic or adopts it. The queue's registry must already have its `topicClaimKey`. */
+  /**
+   * Creates a queue's topic, or adopts the existing topic of that name. Store the queue's `topicClaimKey`
+   * first, or the deletion of another queue could take the topic with it.
+   */
   async ensure(topic: string, config: TopicConfig, signal: AbortSignal, partitions = 1): Promise<JoinedTopic> {
     for (;;) {
       const ensured = this.#options.busTopics.ensureCurrent(topic, config, signal, partitions);
@@ -82,7 +97,10 @@ export class QueueTopics {
     }
   }
 
-  /** As `ensure`, but never creates a topic. @returns undefined if it was deleted. */
+  /**
+   * Registers a queue's use of an existing topic.
+   * @returns undefined if the topic was deleted.
+   */
   async adopt(ref: TopicRef, signal: AbortSignal): Promise<JoinedTopic | undefined> {
     const { topicId } = ref;
     const state = await joinTopic(this.#options.cluster.catalog, topicId, signal);
@@ -91,7 +109,10 @@ export class QueueTopics {
     return this.known(ref) && { topicId, isNew: false, isInherited: state !== undefined };
   }
 
-  /** The topic's id if an unfinished creation has made it: it has these settings, and has never had a record. */
+  /**
+   * Returns the topic's id if the topic looks left over from an interrupted queue creation: it has these
+   * settings, and has never had a record.
+   */
   async leftoverOf(topic: string, config: TopicConfig, signal: AbortSignal): Promise<TopicId | undefined> {
     await this.#options.cluster.catchUp(signal);
     const known = this.#options.topicOf(topic);
@@ -105,7 +126,10 @@ export class QueueTopics {
     return ends.every(({ offset }) => offset === 0) ? topicId : undefined;
   }
 
-  /** @param validateOnly throws what the change would, without making it. */
+  /**
+   * Changes a topic's settings, unless the topic was deleted.
+   * @param validateOnly throws what the change would, without making it.
+   */
   async alter(ref: TopicRef, set: TopicConfig, signal: AbortSignal, validateOnly = false): Promise<void> {
     await this.#options.cluster.catchUp(signal);
     if (this.known(ref) === undefined) return;
@@ -113,7 +137,10 @@ export class QueueTopics {
     await lease.varve.admin.alterConfigs(ref.topic, { set }, { validateOnly, signal });
   }
 
-  /** Deletes a deleted queue's topic, if a queue has created it and no other uses it. @returns whether it did. */
+  /**
+   * Deletes a deleted queue's topic, if a queue has created the topic and no other queue uses it.
+   * @returns whether the topic was deleted.
+   */
   async release(departure: Departure, signal: AbortSignal): Promise<boolean> {
     await this.#options.cluster.catchUp(signal);
     if (!(await this.#claims.leave(departure, signal))) return false;
@@ -121,7 +148,7 @@ export class QueueTopics {
     return true;
   }
 
-  /** By id, so that a request that arrives late cannot hit a successor. */
+  /** Deletes a topic by id, so that a late request cannot delete a newer topic of the same name. */
   async #delete(topicId: TopicId, signal: AbortSignal): Promise<void> {
     using lease = await this.#options.acquire(this.#principal, signal);
     await lease.varve.raw.deleteTopic(topicId, signal);

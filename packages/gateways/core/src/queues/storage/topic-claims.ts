@@ -11,14 +11,17 @@ import type { TopicRef } from "../../named-queues/contract.ts";
 import type { GatewayOptions } from "../../options.ts";
 import { topicClaimKey } from "../../topic-names.ts";
 
-/** Resolves if the queue's entry is still as the caller has read it, and so has no successor. */
+/**
+ * Checks that a deleted queue's catalog entry is unchanged, so that no new queue has taken its name. Rejects
+ * otherwise.
+ */
 export type Confirm = () => Promise<void>;
 
 /** A queue whose entry is marked as deleted, and stays until its storage is removed. */
 export interface Departure extends TopicRef {
-  /** The name of its registry's table. */
+  /** The name of the catalog table in which the deleted queue is registered. */
   readonly table: string;
-  /** A group that is the queue's own, and so does not keep the topic. */
+  /** The deleted queue's own share group, which does not count as a remaining user of the topic. */
   readonly groupId: string | undefined;
   readonly isCreator: boolean;
   readonly confirm: Confirm;
@@ -28,12 +31,18 @@ export interface TopicClaimsOptions extends Pick<GatewayOptions, "ports" | "clus
   readonly routes: Routes;
 }
 
-/** The registries whose entries create or adopt topics. Each has a `topicClaimKey` for such a topic. */
+/**
+ * The catalog tables whose queues create or adopt topics. A table has a `topicClaimKey` for each topic that it
+ * uses.
+ */
 const registryTables = [exchangesTable.name, "sqs.queues", "sns.topics", "pubsub.topics"];
-/** A deleted topic's claim stays this long, for nodes whose metadata still has the topic. */
+/** How long a deleted topic stays marked as "deleting", so that nodes with stale metadata do not adopt it. */
 const deletedClaimMs = 600_000;
 
-/** The other registries that have an entry on the topic. It may have no group, as a Pub/Sub topic. */
+/**
+ * Lists the catalog tables, other than `table`, with an entry that uses the topic. Listing share groups would
+ * miss entries without a group, such as a Pub/Sub topic.
+ */
 export async function otherRegistriesOn(
   { catalog }: GatewayOptions["cluster"],
   { topic, table }: Pick<Departure, "topic" | "table">,
@@ -46,6 +55,11 @@ export async function otherRegistriesOn(
   return others.filter((_, at) => rows[at] !== undefined);
 }
 
+/**
+ * Records what becomes of a topic after the queue that created it is deleted. The topic is "shared" while
+ * other gateway queues may use it, "kept" if only other readers or routes do, and otherwise "deleting". The
+ * decision is a conditional write, so a queue that joins meanwhile does not lose its topic.
+ */
 export class TopicClaims {
   readonly #options: TopicClaimsOptions;
 
@@ -53,7 +67,10 @@ export class TopicClaims {
     this.#options = options;
   }
 
-  /** Safe to repeat. @returns whether the caller must delete the topic, and then call `deleted`. */
+  /**
+   * Records that a deleted queue no longer uses its topic. Safe to repeat.
+   * @returns whether the caller must delete the topic, and then call `deleted`.
+   */
   async leave(departure: Departure, signal: AbortSignal): Promise<boolean> {
     const { ports, cluster } = this.#options;
     const { topic, topicId, table, isCreator, confirm } = departure;
@@ -82,7 +99,7 @@ export class TopicClaims {
     }
   }
 
-  /** Lets the claim of a deleted topic expire. */
+  /** Records that a topic is deleted, in a catalog entry that expires after `deletedClaimMs`. */
   async deleted(topicId: TopicId, signal: AbortSignal): Promise<void> {
     const expiresAtMs = Math.ceil(this.#options.ports.clock.wallMs()) + deletedClaimMs;
     await this.#store(topicId, { state: "deleting", left: [] }, undefined, signal, expiresAtMs);
@@ -92,7 +109,10 @@ export class TopicClaims {
     return (await this.#options.cluster.groupsOn(topicId, signal)).filter((other) => other !== groupId);
   }
 
-  /** Stores nothing while older nodes would ignore it. @returns the version, or undefined after a conflict. */
+  /**
+   * Writes a topic's usage state to the catalog, unless the feature level allows nodes that would ignore it.
+   * @returns the new version, 0 if the write was skipped, or undefined after a conflict.
+   */
   async #store(
     key: TopicId,
     claim: TopicClaim,
@@ -107,7 +127,7 @@ export class TopicClaims {
     return result.kind === "written" ? result.version : undefined;
   }
 
-  /** Ends the claims of topics that an operator has deleted. */
+  /** Lets the catalog entries expire that describe topics which an operator has deleted. */
   async #prune(signal: AbortSignal): Promise<void> {
     const { cluster, catalog, topicOf } = this.#options;
     for (let after: string | undefined, more = true; more; ) {

@@ -3,26 +3,26 @@
 import { SortedList } from "@varve/model";
 
 export interface Entry {
-  /** In the common log. */
+  /** The position of the message's record in the log that all exclusive queues share. */
   readonly position: number;
-  /** Of the body. */
+  /** The size of the message's body in bytes. */
   readonly bytes: number;
-  /** 0 is the highest priority. */
+  /** The message's priority, inverted for sorting: 0 is the highest priority. */
   readonly level: number;
-  /** Unix time, or Infinity. */
+  /** When the message expires, in Unix milliseconds, or Infinity. */
   readonly expiresAtMs: number;
-  /** Unix time, or 0 once it is ready. */
+  /** When a delayed message becomes ready, in Unix milliseconds. 0 once it is ready. */
   deliverAtMs: number;
-  /** Counts the messages that became ready before it. -1 until then. */
+  /** The number of the queue's messages that became ready before this message. -1 until it is ready. */
   sequence: number;
-  /** Without those that were returned. */
+  /** How often the message was delivered, not counting deliveries that were returned unprocessed. */
   deliveries: number;
   wasDelivered: boolean;
 }
 
 const ranksPerLevel = 2 ** 44;
 
-/** Ready messages are delivered in the order of their ranks. */
+/** Combines a message's priority level and arrival sequence into one sort key. The lowest rank is delivered first. */
 export function rankOf(level: number, sequence: number): number {
   return level * ranksPerLevel + sequence;
 }
@@ -31,13 +31,17 @@ const ranksBefore = (one: Entry, other: Entry) => (one.level - other.level || on
 const dueMsOf = (entry: Entry) => entry.deliverAtMs || entry.expiresAtMs;
 const isDueBefore = (one: Entry, other: Entry) => (dueMsOf(one) - dueMsOf(other) || one.position - other.position) < 0;
 
+/**
+ * The sorted index of an exclusive queue's waiting messages, each of which is delayed or ready. An entry's
+ * times must not change while it is in the index, or `delete` would look for it in the wrong place.
+ */
 export class Backlog {
-  /** The next one to assign. */
+  /** The sequence number for the next message that becomes ready. */
   sequence = 0;
   readyBytes = 0;
   #delayed = 0;
   readonly #ready = new SortedList(ranksBefore);
-  /** The delayed entries, and the ready ones that expire. */
+  /** The delayed messages and the ready messages that can expire, sorted by when that is due. */
   #timed: SortedList<Entry> | undefined;
 
   get ready(): number {
@@ -48,24 +52,24 @@ export class Backlog {
     return this.#ready.size + this.#delayed;
   }
 
-  /** Unix time at which an entry becomes ready or expires, or Infinity. */
+  /** The earliest time at which a message becomes ready or expires, in Unix milliseconds, or Infinity. */
   get dueMs(): number {
     const first = this.#timed?.first;
     return first === undefined ? Number.POSITIVE_INFINITY : dueMsOf(first);
   }
 
-  /** The entry of `dueMs`. */
+  /** The message that is next to become ready or to expire. */
   get due(): Entry | undefined {
     return this.#timed?.first;
   }
 
-  /** The first ready entry with at least this rank. */
+  /** Returns the first ready message whose place in the delivery order (`rankOf`) is at least `rank`. */
   from(rank: number): Entry | undefined {
     if (rank === 0) return this.#ready.first;
     return this.#ready.find(({ level, sequence }) => rankOf(level, sequence) < rank);
   }
 
-  /** An entry that was ready before gets its old place back. */
+  /** Adds a delayed or ready message. A requeued message gets its old place in the order back. */
   add(entry: Entry): void {
     if (entry.deliverAtMs > 0) this.#delayed += 1;
     else {

@@ -10,10 +10,10 @@ import { exclusiveTopic, targetsOf } from "./targets.ts";
 
 type Feed = ReturnType<Gateway["subscriptions"]["feeds"]["use"]>["feed"];
 
-/** Positions without a record, up to but excluding `next`. */
+/** A range of log positions without a record, up to but excluding `next`. */
 export class LogGap {
   readonly next: number;
-  /** Undefined if there never was a message, as at a transaction's marker. */
+  /** Why the records of this gap were lost. Undefined if there never was a message, as at a transaction's marker. */
   readonly cause: string | undefined;
 
   constructor(next: number, cause: string | undefined) {
@@ -23,31 +23,45 @@ export class LogGap {
 }
 
 export interface LogListener {
-  /** Whether anything still needs the log. */
+  /** Whether any exclusive queue or pending dead letter on this node still needs the log. */
   isUsed(): boolean;
   arrived(queueId: string, shared: SharedRecord, position: number): void;
-  /** Records for unknown queues could not be read. */
+  /**
+   * Reports that records were lost before this node read them, so that any exclusive queue may have missed
+   * messages.
+   */
   skipped(cause: string): void;
 }
 
 const holder = "(exclusive queues)";
 const retryMs = 200;
-/** The topic is read for this much longer after its last use. */
+/** How long a node keeps reading the topic of exclusive queues after its last use. */
 const idleMs = 60_000;
 const logIntervalMs = 10_000;
 
+/**
+ * Reads the topic that all exclusive queues share, and passes each record to its queues. It is stopped,
+ * connecting (no `#feed`), or following. Records are addressed by positions, which unlike offsets keep rising
+ * when the topic is recreated or truncated.
+ */
 export class CommonLog {
   readonly #gateway: Gateway;
   readonly #listener: LogListener;
   #running: AbortController | undefined;
   #feed: Feed | undefined;
-  /** Undefined until the first feed of a run is open. */
+  /** The id of the topic that is being read. Undefined while reading is stopped or has not yet begun. */
   #topicId: TopicId | undefined;
-  /** The position of offset 0. */
+  /**
+   * The number to add to an offset in the current topic to get its position, which keeps rising if the topic
+   * is recreated.
+   */
   #base = 0;
-  /** Earlier positions belong to a log that is gone. */
+  /** The lowest position that can be read. Earlier positions belong to a log that was deleted or truncated. */
   #floor = 0;
-  /** The next position to pass to the listener. */
+  /**
+   * The next log position to pass to the listener. Invariant: no position is used twice, or a queue that
+   * remembers a position could deliver another queue's record.
+   */
   #next = 0;
   #waiters: { readonly position: number; readonly resolve: () => void }[] = [];
   #wake: (() => void) | undefined;
@@ -67,7 +81,11 @@ export class CommonLog {
     return this.#failure;
   }
 
-  /** Once it resolves, the listener gets every later record. @throws the signal's reason. */
+  /**
+   * Starts reading the topic of exclusive queues. Once the call resolves, the listener gets every later
+   * record.
+   * @throws the signal's reason.
+   */
   async open(signal: AbortSignal): Promise<void> {
     this.#gateway.node.signal.throwIfAborted();
     this.#usedMs = this.#gateway.ports.clock.monotonicMs();
@@ -89,7 +107,7 @@ export class CommonLog {
     }
   }
 
-  /** Undefined if the position is not in the cache. Call `load` then. */
+  /** Returns the cached record or gap at a log position. If the result is undefined, call `load` and try again. */
   at(position: number): SharedRecord | LogGap | undefined {
     if (position < this.#floor) return new LogGap(this.#floor, "deletion of the topic");
     const offset = position - this.#base;
@@ -113,7 +131,7 @@ export class CommonLog {
     await sleep(ports.clock, retryMs, node.signal).catch(() => {});
   }
 
-  /** The feed calls this when it has new records. */
+  /** Wakes the loop that reads the topic. The topic's feed calls this when it has new records. */
   resume(): void {
     this.#wake?.();
   }

@@ -1,5 +1,6 @@
 // Reads an exclusive queue's dead messages again and passes them to its dead-letter exchange, in order.
 
+import { invariant } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { ExchangeError } from "../../errors.ts";
 import type { Death } from "../../message/message.ts";
@@ -17,22 +18,29 @@ const batchLengthMax = 100;
 const batchBytesMax = 1_048_576;
 const retryMs = 1_000;
 
+/**
+ * Writes an exclusive queue's dead letters in order and in batches. It is idle while `size` is 0, and
+ * otherwise writing.
+ */
 export class DeadLetters {
-  /** Those that are not durable yet. */
+  /**
+   * The number of dead letters that are not durable yet. Invariant: one write loop runs while it is above 0,
+   * since a second loop would reorder the letters.
+   */
   size = 0;
   readonly #host: QueueHost;
   readonly #queue: Queue;
   readonly #progressed: () => void;
   #waiting: Letter[] = [];
 
-  /** @param progressed called when `size` has fallen. */
+  /** @param progressed called after each batch of dead letters is finished, which frees capacity in the queue. */
   constructor(host: QueueHost, queue: Queue, progressed: () => void) {
     this.#host = host;
     this.#queue = queue;
     this.#progressed = progressed;
   }
 
-  /** The letter is written even if the queue is deleted meanwhile. */
+  /** Schedules a dead letter. The letter is written even if the queue is deleted meanwhile. */
   add(letter: Letter): void {
     this.#waiting.push(letter);
     this.#host.positions += 1;
@@ -54,6 +62,7 @@ export class DeadLetters {
           writes.push(this.#write(letters[at]!, found));
         }
         await Promise.all(writes);
+        invariant(this.size >= writes.length, "each dead letter is finished only once");
         this.size -= writes.length;
         host.positions -= writes.length;
         this.#progressed();
@@ -61,7 +70,10 @@ export class DeadLetters {
     }
   }
 
-  /** Retries while the cluster is unavailable or the node lacks memory, but reports the first failure. */
+  /**
+   * Writes one dead letter. Retries while the cluster is unavailable or the node lacks memory, but reports the
+   * first failure.
+   */
   async #write({ reason, stored }: Letter, found: ReturnType<QueueHost["log"]["at"]>): Promise<void> {
     const host = this.#host;
     for (let report = stored; ; report = undefined) {

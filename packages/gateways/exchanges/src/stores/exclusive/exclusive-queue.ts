@@ -1,53 +1,45 @@
-// One exclusive queue on its owner's node. It keeps the positions of its first messages, and of the
-// rest only where they start in the log.
+// One exclusive queue on its owner's node: delivers its waiting messages to its readers, and applies their
+// acks.
 
-import type { DeliveryEnd, SharedRecord, Verdict } from "@varve/gateway";
-import { InvariantError, queueHeaders, subjectOfBytes } from "@varve/model";
-import { stepBudgetMs, type Timer } from "@varve/runtime";
-import type { Delivery } from "../../contract.ts";
+import type { AcknowledgeType, SharedRecord } from "@varve/gateway";
+import { InvariantError, invariant } from "@varve/model";
+import { stepBudgetMs } from "@varve/runtime";
 import { ExchangeError } from "../../errors.ts";
-import type { Death, Message } from "../../message/message.ts";
+import type { Message } from "../../message/message.ts";
 import type { Queue } from "../../topology/contract.ts";
-import { Backlog, type Entry } from "./backlog.ts";
+import type { Entry } from "./backlog.ts";
 import { LogGap } from "./common-log.ts";
-import { DeadLetters } from "./dead-letters.ts";
+import { ExclusiveDelivery, reportStored, type Stored } from "./exclusive-delivery.ts";
 import type { QueueHost } from "./host.ts";
-import {
-  exclusivePositionsMax,
-  exclusiveUnsettledMax,
-  exclusiveWindowMax,
-  exclusiveWindowUnderPressure,
-} from "./limits.ts";
+import { exclusiveUnsettledMax, exclusiveWindowUnderPressure } from "./limits.ts";
 import { QueueReader, type ReaderOptions } from "./queue-reader.ts";
-import { exclusiveTopic, targetsOf } from "./targets.ts";
-
-type Stored = Parameters<Delivery["settle"]>[1];
-
-/** The messages from position `from` up to but excluding `end`, which have no entries yet. */
-interface Overflow {
-  from: number;
-  end: number;
-  count: number;
-  bytes: number;
-}
+import { exclusiveTopic } from "./targets.ts";
+import { WaitingMessages, type WaitingOwner } from "./waiting-messages.ts";
 
 const never = Number.POSITIVE_INFINITY;
 const noReaders: readonly QueueReader[] = [];
-/** Due times are on the wall clock, which may jump. */
-const timerMsMax = 60_000;
 
-export class ExclusiveQueue {
+/**
+ * A queue that belongs to one connection, and lives in its node's memory. It is open until `close`. Each
+ * message is waiting, delivered and unacknowledged, or finished. A closed queue ignores acks, because it has
+ * already given its share of the node's memory budget back.
+ */
+export class ExclusiveQueue implements WaitingOwner {
   readonly host: QueueHost;
   readonly #queue: Queue;
-  readonly #backlog = new Backlog();
-  #overflow: Overflow | undefined;
-  #deadLetters: DeadLetters | undefined;
+  readonly #waiting: WaitingMessages;
   #readers = noReaders;
-  /** The index of the reader whose turn it is. */
-  #turn = 0;
+  /** The index of the reader that is offered the next message, in round-robin order. */
+  #nextReader = 0;
+  /**
+   * The number of delivered, unacknowledged messages. Invariant: each delivery is subtracted once, or the
+   * queue could exceed its memory limit.
+   */
   #unsettled = 0;
-  #timer: { readonly timer: Timer; readonly dueMs: number } | undefined;
-  /** Its readers are told once the unreadable messages have been removed. */
+  /**
+   * The cause of a message loss that is yet to be reported. Readers are told once the unreadable messages are
+   * removed.
+   */
   #loss: string | undefined;
   #isLoading = false;
   #isClosed = false;
@@ -55,22 +47,26 @@ export class ExclusiveQueue {
   constructor(host: QueueHost, queue: Queue) {
     this.host = host;
     this.#queue = queue;
+    this.#waiting = new WaitingMessages(this, queue);
   }
 
   depth(): number {
     const nowMs = this.host.clock.wallMs();
-    for (let left = 1_000; left > 0 && this.#tidy(nowMs); left -= 1) this.wake();
-    return this.#backlog.ready + (this.#overflow?.count ?? 0);
+    for (let left = 1_000; left > 0 && this.#waiting.applyTimeAndLengthLimits(nowMs); left -= 1) this.wake();
+    return this.#waiting.depth;
   }
 
   get unsettled(): number {
     return this.#unsettled;
   }
 
-  /** @returns how many ready messages it removed. */
+  /**
+   * Removes all waiting messages.
+   * @returns how many of them were ready.
+   */
   purge(): number {
     const depth = this.depth();
-    this.#clear();
+    this.#waiting.clear();
     this.wake();
     return depth;
   }
@@ -89,7 +85,7 @@ export class ExclusiveQueue {
   close(error: ExchangeError): void {
     this.#isClosed = true;
     this.host.positions -= this.#unsettled;
-    this.#clear();
+    this.#waiting.clear();
     for (const reader of this.#readers) this.#end(reader, error);
   }
 
@@ -97,36 +93,42 @@ export class ExclusiveQueue {
     if (!this.#isClosed) this.host.schedule(this);
   }
 
-  /** Takes the log's next record for this queue. */
+  /**
+   * Adds a message that the shared log has just read for this queue, and delivers it at once if a reader is
+   * waiting.
+   */
   arrived(shared: SharedRecord, position: number): void {
-    if (this.#overflow !== undefined || !this.#hasCapacity()) {
-      this.#overflow ??= { from: position, end: 0, count: 0, bytes: 0 };
-      this.#overflow.end = position + 1;
-      this.#overflow.count += 1;
-      this.#overflow.bytes += shared.record.value?.length ?? 0;
-      return this.wake();
-    }
+    if (this.#waiting.addToOverflow(shared, position)) return this.wake();
     const nowMs = this.host.clock.wallMs();
-    const entry = this.#admit(shared, position, nowMs, nowMs);
+    const entry = this.#waiting.admit(shared, position, nowMs, nowMs);
     // A waiting consumer gets the message before a TTL or length limit of 0 applies.
-    if (entry !== undefined && this.#backlog.ready === 1 && this.#backlog.from(0) === entry) this.#dispatch();
-    if (this.#backlog.size === 0) return;
-    if (entry !== undefined) this.#limitLength(entry);
+    if (entry !== undefined && this.#waiting.backlog.ready === 1 && this.#waiting.backlog.from(0) === entry)
+      this.#dispatch();
+    if (this.#waiting.backlog.size === 0) return;
+    if (entry !== undefined) this.#waiting.limitLength(entry);
     this.wake();
   }
 
-  /** Some of its messages are gone from the log, or may be. */
+  /**
+   * Records that some of this queue's messages may be gone from the log. Its readers are then cancelled with
+   * an error.
+   */
   lost(cause: string): void {
     this.#loss = cause;
     this.wake();
   }
 
-  /** The scheduler calls this. */
+  /** Expires, delivers and indexes messages for one time slice. The node's scheduler calls this after `wake`. */
   step(): void {
     const { clock } = this.host;
     const endMs = clock.monotonicMs() + stepBudgetMs / 2;
     let nowMs = clock.wallMs();
-    for (let work = 1; !this.#isClosed && (this.#tidy(nowMs) || this.#dispatch() || this.#refill(nowMs)); work += 1) {
+    for (
+      let work = 1;
+      !this.#isClosed &&
+      (this.#waiting.applyTimeAndLengthLimits(nowMs) || this.#dispatch() || this.#waiting.refill(nowMs));
+      work += 1
+    ) {
       if (work % 16 !== 0) continue;
       if (clock.monotonicMs() >= endMs) return this.wake();
       nowMs = clock.wallMs();
@@ -134,136 +136,36 @@ export class ExclusiveQueue {
     if (this.#isClosed) return;
     if (!this.#isLoading) this.#reportLoss();
     for (const reader of this.#readers) {
-      const mayGetMore = this.#isLoading || (reader.candidate(this.#backlog) !== undefined && this.#mayTake(reader));
+      const mayGetMore =
+        this.#isLoading || (reader.candidate(this.#waiting.backlog) !== undefined && this.#mayTake(reader));
       if (!mayGetMore || !reader.hasCredit()) reader.drained();
     }
-    this.#setTimer(nowMs);
+    this.#waiting.setTimer(nowMs);
   }
 
-  /** Called once per delivery. */
-  settle(entry: Entry, verdict: Verdict, stored: Stored): void {
+  /** Applies a consumer's ack: finishes, requeues or dead-letters the message. Call it exactly once per delivery. */
+  settle(entry: Entry, ackType: AcknowledgeType, stored: Stored): void {
     if (!this.#isClosed) {
+      invariant(this.#unsettled > 0, "each delivery is acknowledged only once");
       if (this.#unsettled-- >= exclusiveWindowUnderPressure) this.wake();
       this.host.positions -= 1;
-      if (verdict === "return") entry.deliveries -= 1;
-      if (verdict === "reject") return this.#bury(entry.position, "rejected", stored);
-      if (verdict === "release" && entry.deliveries > (this.#queue.rules.deliveryLimit ?? never))
-        return this.#bury(entry.position, "delivery_limit", stored);
-      if (verdict !== "accept") {
-        this.#add(entry);
+      if (ackType === "return") entry.deliveries -= 1;
+      if (ackType === "reject") return this.#waiting.deadLetter(entry.position, "rejected", stored);
+      if (ackType === "release" && entry.deliveries > (this.#queue.rules.deliveryLimit ?? never))
+        return this.#waiting.deadLetter(entry.position, "delivery_limit", stored);
+      if (ackType !== "accept") {
+        this.#waiting.add(entry);
         this.wake();
       }
     }
-    report(stored);
+    reportStored(stored);
   }
 
-  #limit(max: number): number {
-    return this.host.positions < exclusivePositionsMax ? max : exclusiveWindowUnderPressure;
-  }
-
-  #hasCapacity(): boolean {
-    return this.#backlog.size + (this.#deadLetters?.size ?? 0) < this.#limit(exclusiveWindowMax);
-  }
-
-  #add(entry: Entry): void {
-    this.#backlog.add(entry);
-    this.host.positions += 1;
-    if (entry.deliverAtMs === 0) for (const reader of this.#readers) reader.rewind(entry);
-  }
-
-  #delete(entry: Entry): void {
-    this.#backlog.delete(entry);
-    this.host.positions -= 1;
-  }
-
-  #clear(): void {
-    this.host.positions -= this.#backlog.size;
-    this.#backlog.clear();
-    this.#timer?.timer.cancel();
-    this.#overflow = this.#timer = undefined;
-  }
-
-  /** @returns the new entry, unless the message has expired. */
-  #admit(shared: SharedRecord, position: number, arrivedMs: number, nowMs: number): Entry | undefined {
-    const { messageTtlMs = never, maxPriority } = this.#queue.rules;
-    const { body, properties } = this.host.messageOf(shared, this.#queue);
-    const { ttlMs = never, expiresAtMs = never, priority = 0 } = properties;
-    if (expiresAtMs <= nowMs) return void this.#bury(position, "expired", undefined);
-    const deliverAtMs = deliverAtMsOf(shared);
-    const entry = {
-      position,
-      bytes: body.length,
-      level: maxPriority - Math.min(priority, maxPriority),
-      expiresAtMs: Math.min(expiresAtMs, Math.max(arrivedMs, deliverAtMs) + Math.min(ttlMs, messageTtlMs)),
-      deliverAtMs: deliverAtMs > nowMs ? deliverAtMs : 0,
-      sequence: -1,
-      deliveries: 0,
-      wasDelivered: false,
-    };
-    this.#add(entry);
-    return entry;
-  }
-
-  #isTooLong(overflow: Overflow | undefined): boolean {
-    const { maxLength = never, maxLengthBytes = never } = this.#queue.rules;
-    const { ready, readyBytes } = this.#backlog;
-    return ready + (overflow?.count ?? 0) > maxLength || readyBytes + (overflow?.bytes ?? 0) > maxLengthBytes;
-  }
-
-  /** In a queue that rejects messages, drops the one that has just become ready if it does not fit. */
-  #limitLength(entry: Entry): void {
-    const { overflow } = this.#queue.rules;
-    if (overflow === "drop-head" || entry.deliverAtMs > 0 || entry.wasDelivered || !this.#isTooLong(undefined)) return;
-    this.#delete(entry);
-    if (overflow === "reject-publish-dlx") this.#bury(entry.position, "maxlen", undefined);
-    else this.host.dropped("maxlen", 1);
-  }
-
-  /** Handles one message that is due, has expired or is over the length limit. @returns false if there is none. */
-  #tidy(nowMs: number): boolean {
-    const isDue = this.#backlog.dueMs <= nowMs;
-    const dropsHead = this.#queue.rules.overflow === "drop-head" && this.#isTooLong(this.#overflow);
-    const entry = isDue ? this.#backlog.due : dropsHead ? this.#backlog.from(0) : undefined;
-    if (entry === undefined) return false;
-    this.#delete(entry);
-    if (entry.deliverAtMs === 0) this.#bury(entry.position, isDue ? "expired" : "maxlen", undefined);
-    else {
-      entry.deliverAtMs = 0;
-      this.#add(entry);
-      this.#limitLength(entry);
-    }
-    return true;
-  }
-
-  #bury(position: number, reason: Death["reason"], stored: Stored): void {
-    if (this.#queue.rules.deadLetterExchange === undefined) {
-      this.host.dropped(reason, 1);
-      return report(stored);
-    }
-    this.#deadLetters ??= new DeadLetters(this.host, this.#queue, () => this.wake());
-    this.#deadLetters.add({ position, reason, stored });
-  }
-
-  /** Looks at one more record of the overflow. @returns false if it cannot now. */
-  #refill(nowMs: number): boolean {
-    const overflow = this.#overflow;
-    const found = overflow !== undefined && this.#hasCapacity() ? this.#read(overflow.from) : undefined;
-    if (overflow === undefined || found === undefined) return false;
-    const position = overflow.from;
-    overflow.from = found instanceof LogGap ? found.next : position + 1;
-    if (overflow.from >= overflow.end) this.#overflow = undefined;
-    if (found instanceof LogGap) this.#loss ??= found.cause;
-    else if (targetsOf(found.record).includes(this.#queue.id)) {
-      overflow.count -= 1;
-      overflow.bytes -= found.record.value?.length ?? 0;
-      const entry = this.#admit(found, position, found.record.timestamp, nowMs);
-      if (entry !== undefined) this.#limitLength(entry);
-    }
-    return true;
-  }
-
-  /** Undefined if the position has to be loaded first. The queue is woken then. */
-  #read(position: number): SharedRecord | LogGap | undefined {
+  /**
+   * Returns the cached record or gap at a log position. After a miss it returns undefined, loads the record
+   * and wakes the queue.
+   */
+  read(position: number): SharedRecord | LogGap | undefined {
     const found = this.host.log.at(position);
     if (found !== undefined || this.#isLoading) return found;
     this.#isLoading = true;
@@ -274,9 +176,17 @@ export class ExclusiveQueue {
     return undefined;
   }
 
+  becameReady(entry: Entry): void {
+    for (const reader of this.#readers) reader.rewind(entry);
+  }
+
+  skipped(gap: LogGap): void {
+    this.#loss ??= gap.cause;
+  }
+
   #mayTake(reader: QueueReader): boolean {
     if (reader.role === "browser") return true;
-    if (this.#unsettled >= this.#limit(exclusiveUnsettledMax)) return false;
+    if (this.#unsettled >= this.#waiting.limit(exclusiveUnsettledMax)) return false;
     if (reader.role === "get" || !this.#queue.rules.isSingleActiveConsumer) return true;
     return reader === this.#readers.find(({ role }) => role === "consumer");
   }
@@ -284,19 +194,19 @@ export class ExclusiveQueue {
   /** Offers one message to the next reader that can take one. @returns false if there is none. */
   #dispatch(): boolean {
     const readers = this.#readers;
-    for (let tried = 0; tried < readers.length && this.#backlog.ready > 0; tried += 1) {
-      const at = (this.#turn + tried) % readers.length;
+    for (let tried = 0; tried < readers.length && this.#waiting.backlog.ready > 0; tried += 1) {
+      const at = (this.#nextReader + tried) % readers.length;
       const reader = readers[at]!;
-      const entry = reader.candidate(this.#backlog);
+      const entry = reader.candidate(this.#waiting.backlog);
       if (entry === undefined || !this.#mayTake(reader) || !reader.hasCredit() || reader.isOverQuota()) continue;
-      const found = this.#read(entry.position);
+      const found = this.read(entry.position);
       if (found === undefined) continue;
       if (found instanceof LogGap) {
-        this.#delete(entry);
+        this.#waiting.delete(entry);
         this.host.dropped("lost", 1);
         this.lost(found.cause ?? "compaction");
       } else if (!this.#reportLoss()) {
-        this.#turn = at + 1;
+        this.#nextReader = at + 1;
         this.#offer(reader, entry, found);
       }
       return true;
@@ -314,7 +224,7 @@ export class ExclusiveQueue {
     const delivery = new ExclusiveDelivery(isBrowser ? undefined : this, entry);
     if (isBrowser) reader.pass(entry);
     else {
-      this.#backlog.delete(entry);
+      this.#waiting.backlog.delete(entry);
       this.#unsettled += 1;
       entry.deliveries += 1;
       entry.wasDelivered = true;
@@ -330,15 +240,21 @@ export class ExclusiveQueue {
     }
   }
 
-  /** A denial of the queue ends the reader. One of the routing key drops the message, as no other user reads it. */
+  /**
+   * Handles a message that a reader may not read. If the whole queue is denied, the reader is cancelled. If
+   * only the routing key is, the message is dropped, since no other user can read this queue.
+   */
   #deny(reader: QueueReader, entry: Entry, message: Message): void {
     const denial = this.host.topology.checkDelivery(reader.caller, this.#queue, { ...message, exchange: "" });
     if (denial !== undefined) return this.#end(reader, denial);
-    this.#delete(entry);
+    this.#waiting.delete(entry);
     this.host.dropped("denied", 1);
   }
 
-  /** @returns whether there was a loss to report. */
+  /**
+   * Cancels all readers with an error if the queue has lost messages.
+   * @returns whether there was a loss to report.
+   */
   #reportLoss(): boolean {
     if (this.#loss === undefined) return false;
     const cause = `${this.#loss} in topic ${exclusiveTopic}`;
@@ -354,51 +270,4 @@ export class ExclusiveQueue {
     void reader.cancel();
     void Promise.resolve().then(() => reader.subscriber.cancelled(error));
   }
-
-  #setTimer(nowMs: number): void {
-    const { dueMs } = this.#backlog;
-    if (dueMs !== never && this.#timer !== undefined && this.#timer.dueMs <= dueMs) return;
-    this.#timer?.timer.cancel();
-    this.#timer = undefined;
-    if (dueMs === never) return;
-    const timer = this.host.clock.setTimer(Math.min(dueMs - nowMs, timerMsMax), () => {
-      this.#timer = undefined;
-      this.wake();
-    });
-    this.#timer = { timer, dueMs };
-  }
-}
-
-class ExclusiveDelivery implements Delivery {
-  readonly count: number;
-  readonly isRedelivered: boolean;
-  readonly #entry: Entry;
-  /** Undefined for a browser, and once settled. */
-  #queue: ExclusiveQueue | undefined;
-
-  constructor(queue: ExclusiveQueue | undefined, entry: Entry) {
-    this.count = entry.deliveries + 1;
-    this.isRedelivered = entry.wasDelivered;
-    this.#queue = queue;
-    this.#entry = entry;
-  }
-
-  settle(end: DeliveryEnd, stored?: Stored): void {
-    const queue = this.#queue;
-    this.#queue = undefined;
-    if (queue === undefined) report(stored);
-    else if (end !== "abandon") queue.settle(this.#entry, end, stored);
-    else queue.settle(this.#entry, queue.host.isDraining() ? "return" : "release", stored);
-  }
-}
-
-function report(stored: Stored): void {
-  if (stored !== undefined) void Promise.resolve(undefined).then(stored);
-}
-
-/** 0 without a valid header. It includes the delay of an exchange, which the message's properties do not. */
-function deliverAtMsOf({ record }: SharedRecord): number {
-  const value = record.headers.findLast(({ key }) => key === queueHeaders.deliverAt)?.value;
-  const text = value && subjectOfBytes(value.subarray(0, 17));
-  return text && /^\d{1,16}$/.test(text) ? Number(text) : 0;
 }

@@ -16,18 +16,27 @@ export interface QueueHost {
   readonly log: CommonLog;
   readonly topology: Pick<Topology, "checkDelivery">;
   readonly deadLetter: DeadLetter;
-  /** Entries in memory, in all queues. */
+  /**
+   * How many messages all exclusive queues of this node track in memory: waiting, unacknowledged or being
+   * dead-lettered.
+   */
   positions: number;
-  /** Whether the node is closing its clients' connections, which is no failure of their deliveries. */
+  /**
+   * Whether the node is closing its clients' connections to shut down. Their deliveries then do not count as
+   * failed.
+   */
   isDraining(): boolean;
   /** Decodes a record once for all its queues. */
   messageOf(shared: SharedRecord, queue: Queue): Message;
   /** Runs one step of the task soon, in turn with the node's other work. */
   schedule(task: { step(): void }): void;
-  /** `CommonLog.caughtUp` with a deadline. @throws {ExchangeError} */
+  /**
+   * Resolves once the exclusive queues have every message that was confirmed before the call.
+   * @throws {ExchangeError} if that takes too long.
+   */
   caughtUp(): Promise<void>;
   /** Counts messages that left a queue without an ack or a dead letter. */
   dropped(reason: DropReason, count: number): void;
-  /** Logs at a limited rate. */
+  /** Logs a warning about a queue, at a limited rate. */
   warn(message: string, queue: Queue, cause: string): void;
 }

@@ -1,13 +1,19 @@
 // The limits of exclusive and reply queues.
 
 /**
- * Waiting messages of one queue whose positions are in memory. Priorities, selectors, delays and
- * browsers see only these. Later ones are found by reading the log again.
+ * The most waiting messages of one exclusive queue whose positions are in memory. Priorities, selectors,
+ * delays and browsers see only these. Later ones are found by reading the log again.
  */
 export const exclusiveWindowMax = 100_000;
-/** Messages of one queue that await their ack. */
+/** The most unacknowledged messages of one exclusive queue. */
 export const exclusiveUnsettledMax = 100_000;
-/** Positions that a node keeps for all its exclusive queues. */
+/**
+ * The number of messages that a node tracks in memory for all exclusive queues before it lowers each queue's
+ * limits.
+ */
 export const exclusivePositionsMax = 500_000;
-/** Replaces `exclusiveWindowMax` and `exclusiveUnsettledMax` while the node is at `exclusivePositionsMax`. */
+/**
+ * An exclusive queue's limit on indexed messages, and on unacknowledged messages, while its node is at
+ * `exclusivePositionsMax`.
+ */
 export const exclusiveWindowUnderPressure = 256;

@@ -21,9 +21,14 @@ export interface ReadQueue {
   detach(reader: QueueReader): void;
 }
 
-/** A short wait lets a raised quota take effect. */
+/** The longest wait before a throttled reader checks its quota again, so that a raised quota takes effect soon. */
 const quotaWaitMsMax = 1_000;
 
+/**
+ * A consumer, browser or single get of an exclusive queue. It is "new" until the first `wake`, then "started",
+ * and finally "cancelled". Only a started reader has credit, so no message arrives before the protocol is
+ * ready for it.
+ */
 export class QueueReader implements Consumer {
   readonly caller: BusCaller;
   readonly subscriber: Subscriber;
@@ -32,10 +37,14 @@ export class QueueReader implements Consumer {
   readonly quota: RateQuota;
   readonly #queue: ReadQueue;
   #state: "new" | "started" | "cancelled" = "new";
-  /** It wants no ready message of a lower rank. */
+  /** This reader's cursor in the delivery order (`rankOf`). It has skipped or browsed the ready messages below it. */
   #rank = 0;
-  /** A browser reads in passes, each over the sequences from `#passStart` up to but excluding `#passEnd`. */
+  /**
+   * The first arrival sequence of a browser's current pass. A browser reads in passes, so that it also sees
+   * messages of a high priority that arrive behind its cursor.
+   */
   #passStart = 0;
+  /** The arrival sequence at which a browser's current pass over the queue ends, exclusive. */
   #passEnd = 0;
   #quotaTimer: Timer | undefined;
   #drains: (() => void)[] | undefined;
@@ -73,7 +82,10 @@ export class QueueReader implements Consumer {
     this.drained();
   }
 
-  /** It has no credit, or the queue has nothing more for it. */
+  /**
+   * Resolves the pending calls of `drain`. Called when this reader has no credit, or the queue has nothing
+   * more for it.
+   */
   drained(): void {
     for (const resolve of this.#drains ?? []) resolve();
     this.#drains = undefined;
@@ -83,7 +95,7 @@ export class QueueReader implements Consumer {
     return this.#state === "started" && this.subscriber.credit() > 0;
   }
 
-  /** If so, it wakes the queue later. */
+  /** Whether this reader's fetch quota is used up. If so, a timer wakes the queue later. */
   isOverQuota(): boolean {
     if (this.#quotaTimer !== undefined) return true;
     const delayMs = this.quota.delayMs();
@@ -95,7 +107,7 @@ export class QueueReader implements Consumer {
     return true;
   }
 
-  /** The next message that it has not passed over. */
+  /** Returns the next ready message that this reader has not yet skipped or browsed. */
   candidate(backlog: Backlog): Entry | undefined {
     if (this.role !== "browser") return backlog.from(this.#rank);
     for (;;) {
@@ -109,12 +121,15 @@ export class QueueReader implements Consumer {
     }
   }
 
-  /** Leaves its candidate in the queue. */
+  /** Moves this reader's cursor past a message, which stays in the queue. */
   pass({ level, sequence }: Entry): void {
     this.#rank = rankOf(level, sequence + 1);
   }
 
-  /** A message has become ready, perhaps ahead of those that it has passed over. */
+  /**
+   * Moves a consumer's cursor back to a message that has just become ready, if the cursor is already past its
+   * place.
+   */
   rewind({ level, sequence }: Entry): void {
     if (this.role !== "browser") this.#rank = Math.min(this.#rank, rankOf(level, sequence));
   }

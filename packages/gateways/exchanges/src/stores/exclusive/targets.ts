@@ -5,14 +5,17 @@ import { amqpCommonTopics, amqpHeaderPrefix, subjectOfBytes } from "@varve/model
 import type { Entropy } from "@varve/runtime";
 import type { Queue, QueueRules } from "../../topology/contract.ts";
 
-/** Only its partition 0 is read. */
+/** The topic that holds the messages of all exclusive queues. Only its partition 0 is read. */
 export const exclusiveTopic: string = amqpCommonTopics.exclusive;
 export const replyAddressPrefix = "amq.rabbitmq.reply-to.";
 
 const targetsHeader = `${amqpHeaderPrefix}targets`;
 const replyRules: QueueRules = { overflow: "drop-head", maxPriority: 0, isSingleActiveConsumer: false };
 
-/** @param ids ASCII without commas. */
+/**
+ * Builds the header that lists the exclusive queues which a record is for.
+ * @param ids the queues' ids, in ASCII without commas.
+ */
 export function exclusiveTargetsHeader(ids: readonly string[]): readonly [name: string, value: string] {
   return [targetsHeader, ids.join(",")];
 }
@@ -26,7 +29,10 @@ export function newReplyAddress(entropy: Entropy): string {
   return replyAddressPrefix + Array.from(entropy.bytes(16), (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
-/** Undefined if the text is not a reply address. Whether the queue has a consumer is not known. */
+/**
+ * Returns the queue that a direct reply-to address stands for, or undefined for any other text. The queue may
+ * not exist.
+ */
 export function replyQueueOf(virtualHost: string, address: string): Queue | undefined {
   if (!address.startsWith(replyAddressPrefix)) return undefined;
   const token = address.slice(replyAddressPrefix.length);

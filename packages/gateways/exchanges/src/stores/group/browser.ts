@@ -14,7 +14,7 @@ import { type LinkOptions, SubscriberLink } from "./subscriber-link.ts";
 export interface BrowserOptions extends LinkOptions {
   readonly jobs: RawJobs;
   readonly matches: ((message: Message) => boolean) | undefined;
-  /** Aborts at shutdown. */
+  /** Aborts when the node shuts down. */
   readonly signal: AbortSignal;
   partitionCount(): number;
 }
@@ -22,14 +22,18 @@ export interface BrowserOptions extends LinkOptions {
 const pageJobs = 500;
 const pollMs = 500;
 
+/**
+ * Shows a subscriber a queue's ready messages without locking them. It polls while the subscriber has credit,
+ * and is otherwise idle or ended. Only one read loop runs at a time, since two would show a message twice.
+ */
 export class Browser extends SubscriberLink implements Consumer {
   readonly #options: BrowserOptions;
   readonly #leaving = new AbortController();
   readonly #signal: AbortSignal;
-  /** The next offset of each partition. */
+  /** The next offset to browse in each partition. */
   readonly #positions: Offset[] = [];
   readonly #drains: (() => void)[] = [];
-  /** Ends the wait between two passes. */
+  /** Aborting this controller ends the browser's sleep between two polls of the queue. */
   #polling: AbortController | undefined;
   #isRunning = false;
 
@@ -81,7 +85,10 @@ export class Browser extends SubscriberLink implements Consumer {
     for (const resolve of this.#drains.splice(0)) resolve();
   }
 
-  /** Or until the credit is used up. */
+  /**
+   * Sends the subscriber one partition's ready messages, until the partition's end or until its credit is used
+   * up.
+   */
   async #readToEnd(index: number): Promise<void> {
     const { jobs, queue, matches } = this.#options;
     const { topic, groupId, isShared } = placeOf(queue);

@@ -19,15 +19,21 @@ import type { ExchangeError } from "../../errors.ts";
 import { errorOfFailure } from "./failures.ts";
 import { type LinkOptions, SubscriberLink } from "./subscriber-link.ts";
 
-/** A cancel waits this long for the node's last request, which an unreachable leader may keep. */
+/**
+ * How long cancelling a node's last consumer waits for requests in flight, which an unreachable leader may
+ * never complete.
+ */
 const leaveMsMax = 2_000;
 
-/** The node holds it until it is settled. */
+/**
+ * One delivery of a share group's message. The node keeps the message locked until `settle`, and ignores later
+ * calls.
+ */
 export class JobDelivery implements Delivery {
   readonly count: number;
   isRedelivered: boolean;
   readonly #held: HeldJobs;
-  /** Undefined for a get. */
+  /** The consumer that received the message. Undefined for a `basic.get`. */
   readonly #consumer: GroupConsumer | undefined;
   #location: HeldJob | undefined;
 
@@ -44,12 +50,16 @@ export class JobDelivery implements Delivery {
     if (location === undefined) return;
     this.#location = undefined;
     const consumer = this.#consumer;
-    const verdict =
+    const ackType =
       consumer?.isolation?.settle(consumer, location, end) ?? (end === "abandon" ? this.#held.abandonment : end);
-    this.#held.settle(location, verdict, stored && ((failure) => stored(failure && errorOfFailure(failure))), isFinal);
+    this.#held.settle(location, ackType, stored && ((failure) => stored(failure && errorOfFailure(failure))), isFinal);
   }
 }
 
+/**
+ * An AMQP or STOMP consumer of a share group. After a cancel it gets no more messages, but its deliveries can
+ * still be acknowledged.
+ */
 export class GroupConsumer extends SubscriberLink implements Consumer, LoopConsumer, IsolatedConsumer {
   readonly loop: QueueLoop;
   readonly deliveryLimit: number;
@@ -57,11 +67,12 @@ export class GroupConsumer extends SubscriberLink implements Consumer, LoopConsu
   readonly keepsOrder: boolean;
   readonly followsKeys: boolean;
   /**
-   * Only for a queue that redelivers up to a limit. A client may wait for one consumer's message before it acks
-   * another's, so the consumers of a connection do not share it.
+   * Delivers suspected poison messages alone. Set only if the queue redelivers up to a limit. A client may
+   * wait for one consumer's message before it acks another's, so sharing this among a connection's consumers
+   * could stall it.
    */
   readonly isolation: Isolation | undefined;
-  /** By partition, the highest offset of the jobs without a priority that it has got. */
+  /** For each partition, the highest offset that this consumer has received, among jobs without a priority. */
   readonly #highest: number[] = [];
   readonly #follower: KeyFollower | undefined;
 
@@ -127,8 +138,9 @@ export class GroupConsumer extends SubscriberLink implements Consumer, LoopConsu
   }
 
   /**
-   * Whether another node held the job and gave it back unused, while this consumer got later ones. Clients expect
-   * only a redelivery to be out of order, unless the message itself has asked for another turn.
+   * Whether this consumer has already received later jobs, because another node held this job and returned it
+   * unused. Clients expect only redeliveries out of order, so such a job is flagged as one. Jobs with a
+   * priority, key or delay are exempt.
    */
   #wasOvertaken(record: ConsumerRecord): boolean {
     const { partition, offset } = record;

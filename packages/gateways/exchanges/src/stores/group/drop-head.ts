@@ -11,7 +11,7 @@ import type { Queue, QueueRules } from "../../topology/contract.ts";
 import { placeOf } from "./layout.ts";
 import { exactLengthMax, type QueueSize, Sizes } from "./sizes.ts";
 
-/** What the dead letter of a dropped message gives as its cause. */
+/** The cause that is recorded in the dead letter of a message that a length limit has dropped. */
 export const overflowCause = "the queue was over its length limit";
 
 const idleAttemptsMax = 8;
@@ -21,7 +21,10 @@ export function isWithin({ maxLength = Infinity, maxLengthBytes = Infinity }: Qu
   return size.count <= maxLength && size.bytes <= maxLengthBytes;
 }
 
-/** @returns the size that is left. */
+/**
+ * Drops or dead-letters a queue's oldest messages while it is over its length limit.
+ * @returns the remaining size.
+ */
 export async function dropHead(
   { clock, entropy }: GatewayPorts,
   jobs: RawJobs,
@@ -72,7 +75,10 @@ export async function dropHead(
   return size;
 }
 
-/** With a limit on bytes it is an estimate. */
+/**
+ * How many messages to drop to meet the length limit, at least 1. For a limit on bytes, it assumes messages of
+ * average size.
+ */
 function excessOf(
   { maxLength = Infinity, maxLengthBytes = Infinity }: QueueRules,
   { count, bytes }: QueueSize,

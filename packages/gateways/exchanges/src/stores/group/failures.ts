@@ -20,7 +20,10 @@ export function errorOfFailure({ code, message }: Failure): ExchangeError {
   return new ExchangeError(kinds[code] ?? "unavailable", message);
 }
 
-/** Anything else, such as a signal's reason or a bug, stays as it is. */
+/**
+ * Converts a `ClusterError` to an `ExchangeError`. Anything else, such as a signal's reason or a bug, stays as
+ * it is.
+ */
 export function translated(error: unknown): unknown {
   return error instanceof ClusterError ? errorOfFailure(error) : error;
 }

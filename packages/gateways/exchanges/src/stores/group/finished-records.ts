@@ -13,14 +13,17 @@ import { placeOf, sharedTopic, stagingTopic, waitingTopic } from "./layout.ts";
 interface Candidate extends LocalReplica {
   readonly topic: string;
   readonly topicId: TopicId;
-  /** The group that must have finished its records. Undefined if that is just any group that exists. */
+  /**
+   * The share group that must have finished a record before it is deleted. Undefined for the topic that
+   * temporary queues share, where only the groups that still exist count.
+   */
   readonly groupId: string | undefined;
 }
 
-/** A partition's records below `before` may go. */
+/** A plan to delete a partition's records below the offset `before`. */
 interface Deletion extends Candidate {
   before: number;
-  /** The group, other than the queue's own, that has lowered `before`. */
+  /** The group, other than the queue's own, that still needs records and so limits this deletion. */
   heldBy?: string;
 }
 
@@ -28,21 +31,28 @@ interface Deletion extends Candidate {
 type Positions = Map<string, Map<number, number>>;
 
 const checkMs = 1_000;
-/** The backoff while space is short and nothing can be deleted. */
+/** The longest interval between two checks while disk space is low and nothing can be deleted. */
 const idleCheckMsMax = 8_000;
-/** Space counts as short this many checks before it would be at the current rate of writes. */
+/** How many checks ahead the disk's usage is projected, at the current write rate, to decide whether space is low. */
 const checksAhead = 5;
-/** While space is not short, the logs of this many queues are measured per check, on average. */
+/** While there is enough disk space, the logs of this many queues are measured per check, on average. */
 const queuesPerCheck = 200;
 const callsInFlightMax = 32;
 const warningIntervalMs = 60_000;
 
+/**
+ * Frees disk space by deleting records that queues have finished. It only watches until space is low. It
+ * deletes nothing unless every group's position is known, since another group may still need the records.
+ */
 export class FinishedRecords {
   readonly #model: Model;
   readonly #signal: AbortSignal;
   readonly #warnings: ThrottledLogger;
   #lastFreeBytes = 0;
-  /** The size of the queues' logs when they were last measured, plus all that the disk has lost since. */
+  /**
+   * An estimate of the bytes in the queues' logs: their last measured size, plus all disk space that was used
+   * up since.
+   */
   #queueBytes = 0;
   #checksSinceMeasured = 0;
 
@@ -53,7 +63,7 @@ export class FinishedRecords {
     this.#warnings = new ThrottledLogger(ports, { intervalMs: warningIntervalMs });
   }
 
-  /** Resolves at shutdown. */
+  /** Checks the disk periodically, and deletes finished records while space is low. Resolves at shutdown. */
   async run(): Promise<void> {
     const { clock } = this.#model.context.gateway.ports;
     for (let waitMs = checkMs; !this.#signal.aborted; ) {
@@ -105,7 +115,11 @@ export class FinishedRecords {
         yield* replicasOf(queue.storage.topic, queue.topicId, placeOf(queue).groupId);
   }
 
-  /** @returns whether it has deleted records. @throws {ClusterError} unless every group's position is known. */
+  /**
+   * Deletes the records of these partitions that no group needs.
+   * @returns whether any deletion was attempted.
+   * @throws {ClusterError} unless every group's position is known.
+   */
   async #delete(candidates: readonly Candidate[]): Promise<boolean> {
     const { gateway } = this.#model.context;
     const varve = await gateway.node.client();
@@ -133,7 +147,10 @@ export class FinishedRecords {
     return true;
   }
 
-  /** What the queue's own group has finished. Undefined if the topic's settings ask for history. */
+  /**
+   * Plans to delete the records of a partition that the queue's own group has finished. Undefined if there are
+   * none, if the topic's settings ask to keep history, or if another protocol uses the topic.
+   */
   async #plan({ admin, raw }: Varve, candidate: Candidate): Promise<Deletion | undefined> {
     const { topic, partition, groupId, logStart } = candidate;
     const signal = this.#signal;

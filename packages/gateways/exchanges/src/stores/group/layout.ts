@@ -17,26 +17,32 @@ type TopicConfig = NonNullable<TopicSpec["config"]>;
 type Settings = { readonly [Key in QueueConfigKey]?: string };
 
 export const sharedTopic: string = amqpCommonTopics.temporary;
-/** In `sharedTopic`, the ids of the record's queues, separated by commas. */
+/**
+ * The header that lists a record's queues in the topic that temporary queues share: their ids, separated by
+ * commas.
+ */
 export const sharedQueueHeader: string = `${amqpHeaderPrefix}queue`;
 export const stagingTopic: string = amqpCommonTopics.deadLetters;
-/** Dead letters that a target has not stored yet. It has the settings of `stagingTopic`. */
+/** The topic for dead letters that a target queue could not store yet. It has the settings of `stagingTopic`. */
 export const waitingTopic: string = amqpCommonTopics.waitingLetters;
 
-/** Whatever the cluster's defaults are, it takes records without a key and keeps unfinished ones. */
+/**
+ * The settings of a queue's topic. Whatever the cluster's defaults are, it accepts records without a key and
+ * keeps unfinished messages.
+ */
 export const queueTopicConfig: TopicConfig = {
   "max.message.bytes": queueBatchBytesMax,
   "cleanup.policy": "delete",
   "retention.strict": "false",
 };
-/** For a topic that many queues share, whose finished records are of no use. */
+/** The settings of a topic that many queues share, whose finished records are of no use. */
 export const commonTopicConfig: TopicConfig = { ...queueTopicConfig, ...transientTopicConfig };
 export const stagingTopicConfig: TopicConfig = {
   ...commonTopicConfig,
   "max.message.bytes": topicConfigTable["max.message.bytes"].max,
 };
 
-/** A stream keeps its messages until its own limits remove them. */
+/** Returns the topic settings of a stream queue. A stream keeps its messages until its own limits remove them. */
 export function streamTopicConfigOf({ maxAgeMs, maxBytes, segmentBytes }: StreamRules): TopicConfig {
   const { min, max } = topicConfigTable["segment.bytes"];
   return {
@@ -47,9 +53,12 @@ export function streamTopicConfigOf({ maxAgeMs, maxBytes, segmentBytes }: Stream
   };
 }
 
-/** How long the messages that a dead node had delivered wait. */
+/**
+ * The lock duration of a queue's messages, which is how long a failed node's deliveries wait before they are
+ * requeued.
+ */
 export const messageLockMs = 8_000;
-/** Unacknowledged messages of a queue, per partition. */
+/** The most unacknowledged messages of a queue, per partition. */
 export const unackedMessagesMax = 100_000;
 
 export const baseSettings: Settings = {
@@ -96,7 +105,7 @@ export function settingsOf(queue: Queue): Settings {
   };
 }
 
-/** Those that the queue's arguments ask for. */
+/** Returns only the share group settings that the queue's arguments ask for, without the gateway's defaults. */
 export function requestedSettingsOf(queue: Queue): Settings {
   return {
     ...(queue.rules.deadLetterExchange !== undefined && {

@@ -12,14 +12,14 @@ import type { GroupPlace } from "./layout.ts";
 
 export interface QueueSize {
   readonly count: number;
-  /** Of the bodies. 0 unless they were asked for. */
+  /** The total bytes of the ready messages' bodies. 0 unless the caller asked to measure them. */
   readonly bytes: number;
 }
 
 export const readyStates: readonly JobState[] = ["ready", "blocked"];
 /** A queue with a topic of its own is counted exactly up to this length. */
 export const exactLengthMax = 1_000;
-/** The bodies of a queue are measured up to this size, and the rest are taken to be alike. */
+/** The most bytes of message bodies that are read to measure a partition. The size of the rest is extrapolated. */
 export const exactBytesMax = 4_194_304;
 const pageJobs = 10_000;
 const sharedPagesMax = 100;
@@ -44,7 +44,11 @@ export class Sizes {
     return sum(await Promise.all((await this.#partitions()).map((partition) => this.#countIn(partition))));
   }
 
-  /** @param hasLetters its expired messages count among its dead letters. */
+  /**
+   * Counts the queue's ready and unacknowledged messages, and its totals.
+   * @param hasLetters whether the queue has a dead-letter exchange, so that its dead letters include the
+   *   expired messages.
+   */
   async figures(hasLetters: boolean): Promise<QueueFigures> {
     const partitions = await this.#partitions();
     const ready = sum(await Promise.all(partitions.map((partition) => this.#countIn(partition))));
@@ -66,7 +70,10 @@ export class Sizes {
     return { ready, unacked: total("locked"), totals };
   }
 
-  /** For a length limit, where a count that is too high drops messages. */
+  /**
+   * Measures the ready messages for a length limit. Too high a count would drop messages, so jobs that are
+   * being dead-lettered are left out.
+   */
   async measure(needsBytes: boolean): Promise<QueueSize> {
     const sizes = await Promise.all(
       (await this.#partitions()).map(async (partition) => {
@@ -101,7 +108,7 @@ export class Sizes {
     return from === undefined || isShared ? count : Math.max(count, estimate);
   }
 
-  /** Jobs that wait for their dead letter are at the head. The status comes second, so that it is exact and none counts twice. */
+  /** Estimates a long partition's ready jobs, less the jobs at its head that are being dead-lettered. */
   async #estimateWithoutDead(partition: Partition): Promise<number> {
     const head = await this.#list(partition, offsetZero, exactLengthMax, []);
     const now = (await this.#partitions()).find((each) => each.partition === partition.partition) ?? partition;

@@ -20,7 +20,10 @@ export interface LinkOptions {
   readonly subscriber: Subscriber;
 }
 
-/** The message, or why the caller must not have it. */
+/**
+ * Decodes a record for delivery. Returns an error instead if the caller may not read it, or the queue was
+ * deleted.
+ */
 export function readMessage(
   topology: Topology,
   caller: BusCaller,
@@ -33,10 +36,14 @@ export function readMessage(
   return topology.checkDelivery(caller, queue, message) ?? message;
 }
 
+/**
+ * The base of a queue's consumers and browsers. It is active, throttled while the fetch quota is used up, or
+ * ended for good. Only an active link has credit, so that no message follows a cancel.
+ */
 export abstract class SubscriberLink {
   protected readonly options: LinkOptions;
   readonly #quota: RateQuota;
-  /** Runs while the quota is used up. */
+  /** The timer that wakes this subscriber to check its fetch quota again. Set only while the quota is used up. */
   #delay: Timer | undefined;
   #ended: Promise<void> | undefined;
   #isCancelledByOwner = false;
@@ -48,7 +55,7 @@ export abstract class SubscriberLink {
   }
 
   abstract wake(): void;
-  /** Called once. Never rejects. */
+  /** Frees the subclass's resources when the subscription ends. Called once. Never rejects. */
   protected abstract leave(): Promise<void>;
 
   credit(): number {
@@ -78,7 +85,10 @@ export abstract class SubscriberLink {
     });
   }
 
-  /** @returns undefined if the caller may not have it, which ends the subscription. */
+  /**
+   * Decodes a record for delivery.
+   * @returns undefined if the client may not read the message, which ends the subscription.
+   */
   protected read(record: ConsumerRecord): Message | undefined {
     const { topology, caller, queue } = this.options;
     const message = readMessage(topology, caller, queue, record);

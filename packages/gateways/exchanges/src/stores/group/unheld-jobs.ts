@@ -9,7 +9,10 @@ import { sleep } from "@varve/runtime";
 import { type GroupPlace, unackedMessagesMax } from "./layout.ts";
 
 const pollMs = 200;
-/** An SDK worker's locks have no hold either, and it may renew them forever. */
+/**
+ * The longest wait for a failed node's locks to expire. An SDK worker's locks look the same, and may be
+ * renewed forever.
+ */
 const waitMsMax = 30_000;
 
 export async function awaitUnheldJobs(

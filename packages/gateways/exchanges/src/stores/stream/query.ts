@@ -19,7 +19,10 @@ export interface StreamQuery {
   matches(message: Message): boolean;
 }
 
-/** @throws {ExchangeError} "precondition", "invalid" */
+/**
+ * Parses a stream consumer's arguments into its start position and message filter.
+ * @throws {ExchangeError} "precondition" or "invalid" for a bad argument or selector.
+ */
 export function streamQueryOf(
   { arguments: table = [], selector, matches }: ConsumerOptions,
   nowMs: number,

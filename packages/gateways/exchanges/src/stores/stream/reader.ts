@@ -1,4 +1,4 @@
-// One consumer of a stream. It takes records from a live subscription as far as its credit goes. A verdict only frees
+// One consumer of a stream. It takes records from a live subscription as far as its credit goes. An ack only frees
 // credit, since a stream keeps no position for its consumers.
 
 import type { ConsumerRecord } from "@varve/client";
@@ -17,7 +17,10 @@ export class StreamReader extends SubscriberLink implements Consumer {
   readonly #subscription: Subscription;
   readonly #matches: (message: Message) => boolean;
   readonly #endOffset: () => Promise<number>;
-  /** The rest of an event, during which the credit ran out. The next record is last. */
+  /**
+   * The received records that wait for the consumer's credit, in reverse order. While any wait, the
+   * subscription gets no credit, which bounds their memory.
+   */
   #waiting: ConsumerRecord[] = [];
   #isWakeDue = false;
 
@@ -64,7 +67,10 @@ export class StreamReader extends SubscriberLink implements Consumer {
     this.#subscription.end(undefined);
   }
 
-  /** The subscription charges the quota, also for the records that no filter lets through. */
+  /**
+   * Does nothing, because the stream's subscription already charges the fetch quota, also for records that are
+   * filtered out.
+   */
   protected override charge(): void {}
 
   #receive(event: StreamEvent): void {

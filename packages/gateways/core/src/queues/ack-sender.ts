@@ -1,42 +1,56 @@
-// Sends the verdicts on a node's jobs in one queue to their leaders, in batches and until each is stored.
+// Sends the acks of a node's jobs in one queue to their leaders, in batches, and retries until each is stored.
 
 import type { JobSubscription } from "@varve/api";
-import { ClusterError, type Failure } from "@varve/model";
+import { ClusterError, type Failure, invariant } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 import { gatewayRequestMs } from "../limits.ts";
-import { acknowledgeAll, type HeldJob, type HeldList, isRequeued, verdictOf } from "./held-job.ts";
+import { ackActionOf, acknowledgeAll, type HeldJob, type HeldList, isRequeued } from "./held-job.ts";
 import { errorOf, isOutage, type LeaderLink } from "./leader-link.ts";
 
-export interface VerdictsOptions {
+export interface AckSenderOptions {
   readonly clock: Clock;
   readonly groupId: string;
   readonly memberId: string;
   readonly jobs: HeldList;
   links(): readonly LeaderLink[];
-  /** A request has ended. */
+  /** Called when an acknowledge request has succeeded or failed. */
   changed(): void;
 }
 
-export class Verdicts {
-  /** Jobs that are on their way back to the queue. */
+/**
+ * Sends a node's acks in one queue to the leaders. An ack is waiting, in flight, or ended. After a retriable
+ * failure it waits again, since a dropped ack would leave its job locked or have it run twice.
+ */
+export class AckSender {
+  /**
+   * The jobs whose release or return is not stored yet. Their leaders are asked for no new jobs, which would
+   * overtake them.
+   */
   readonly requeueing: Set<HeldJob> = new Set();
-  readonly #options: VerdictsOptions;
-  /** Not in a request. */
+  readonly #options: AckSenderOptions;
+  /** The acknowledged jobs whose acks are waiting to be sent. */
   #waiting: HeldJob[] = [];
   readonly #sending = new Set<LeaderLink>();
+  /**
+   * The number of acks that are waiting or in flight. Invariant: every held job with an ack type is counted.
+   * Otherwise `stored` would resolve early, and a client would be told that a pending ack is durable.
+   */
   #unstored = 0;
-  /** Calls of `stored`, each with the jobs that it still waits for. */
+  /** The pending calls of `stored`, each with the jobs that it still waits for. */
   #barriers: { jobs: HeldJob[]; readonly resolve: () => void }[] = [];
   #isFlushDue = false;
-  /** When a verdict was last stored, or the first began to wait (monotonic). */
+  /**
+   * When an ack was last stored, or the current wait began, in monotonic milliseconds. The timeout counts from
+   * here.
+   */
   #progressMs = 0;
   #stall: Timer | undefined;
 
-  constructor(options: VerdictsOptions) {
+  constructor(options: AckSenderOptions) {
     this.#options = options;
   }
 
-  /** @param job held, and with its verdict. */
+  /** Queues a job's ack for the next batch. The job must be held, and have its `ackType` set. */
   add(job: HeldJob): void {
     const { clock } = this.#options;
     if (isRequeued(job)) this.requeueing.add(job);
@@ -51,24 +65,28 @@ export class Verdicts {
     this.#stall ??= clock.setTimer(gatewayRequestMs, () => this.#checkProgress());
   }
 
-  /** The node no longer holds the job, with or without a verdict. */
+  /** Stops holding a job, and reports the outcome of its ack if it has one. Ignores a job that is no longer held. */
   end(job: HeldJob, error: ClusterError | undefined): void {
     if (!job.isHeld) return;
     this.#options.jobs.delete(job);
-    if (job.verdict === undefined) return;
-    if (job.verdict !== "accept") this.requeueing.delete(job);
+    if (job.ackType === undefined) return;
+    if (job.ackType !== "accept") this.requeueing.delete(job);
+    invariant(this.#unstored > 0, "every pending ack is counted");
     this.#unstored -= 1;
     job.stored?.(error);
   }
 
-  /** Resolves once the verdicts so far are stored, or have failed or timed out. */
+  /** Resolves once the acks so far are stored, or have failed or timed out. */
   stored(): Promise<void> {
     if (this.#unstored === 0) return Promise.resolve();
-    const jobs = this.#options.jobs.filter(({ verdict }) => verdict !== undefined);
+    const jobs = this.#options.jobs.filter(({ ackType }) => ackType !== undefined);
     return new Promise((resolve) => this.#barriers.push({ jobs, resolve }));
   }
 
-  /** One request per leader at a time, so that verdicts gather while the previous ones are stored. */
+  /**
+   * Sends the waiting acks. Each leader has one request in flight at most, so that later acks gather into a
+   * batch.
+   */
   flush(): void {
     if (this.#barriers.length > 0) this.#barriers = this.#barriers.filter(isStillWaiting);
     for (const link of this.#options.links()) {
@@ -97,7 +115,7 @@ export class Verdicts {
     };
     this.#sending.add(link);
     try {
-      await acknowledgeAll({ subscription, groupId, memberId, actionOf: verdictOf, done }, jobs);
+      await acknowledgeAll({ subscription, groupId, memberId, actionOf: ackActionOf, done }, jobs);
     } catch (error) {
       link.fail(subscription, error);
     }
@@ -108,7 +126,10 @@ export class Verdicts {
     changed();
   }
 
-  /** Tells those who wait that the verdicts are late. They are still sent, unless a client now expects the job again. */
+  /**
+   * Reports a timeout to all waiting callers if no ack was stored for `gatewayRequestMs`. The acks are still
+   * sent, but an accept or reject becomes a release if its client now expects a redelivery.
+   */
   #checkProgress(): void {
     const { clock, groupId, jobs } = this.#options;
     const nowMs = clock.monotonicMs();
@@ -121,8 +142,8 @@ export class Verdicts {
       for (const job of jobs.filter(({ stored }) => stored !== undefined)) {
         const { stored } = job;
         job.stored = undefined;
-        if (!job.isFinal && (job.verdict === "accept" || job.verdict === "reject")) {
-          job.verdict = "release";
+        if (!job.isFinal && (job.ackType === "accept" || job.ackType === "reject")) {
+          job.ackType = "release";
           this.requeueing.add(job);
         }
         stored!(late);
@@ -134,7 +155,7 @@ export class Verdicts {
   }
 }
 
-/** Resolves the barrier if none of its jobs is left. */
+/** Whether a call of `stored` still waits for the ack of any of its jobs. If not, this resolves the call. */
 function isStillWaiting(barrier: { jobs: HeldJob[]; readonly resolve: () => void }): boolean {
   barrier.jobs = barrier.jobs.filter(({ isHeld }) => isHeld);
   if (barrier.jobs.length === 0) barrier.resolve();
