@@ -4,13 +4,13 @@ import type { InspectedJob, JobInspection, JobSummary, Outcome } from "@varve/ap
 import { summaryOf, toJob } from "@varve/coordinators";
 import { ClusterError, failureOf, type Offset, type PartitionId, queueHeaders } from "@varve/model";
 import { turn } from "@varve/runtime";
-import { readCommittedRecords } from "../queues/committed-records.ts";
 import type { LoadedQueue } from "../queues/loaded-queue.ts";
 import { outcomeOf } from "../queues/outcomes.ts";
 import type { QueueContext } from "../queues/queue-context.ts";
 import type { QueueRegistry } from "../queues/queue-registry.ts";
 import { confirmLeaderships } from "../queues/queue-router.ts";
-import type { RecordRun } from "../queues/record-run.ts";
+import { readCommittedRecords } from "../queues/reading/committed-records.ts";
+import type { RecordRun } from "../queues/reading/record-run.ts";
 import { RecordChecks } from "./reused-offsets.ts";
 import { SearchProgress } from "./search-progress.ts";
 import { awaitStableJobs, type WantedRecords } from "./unstable-jobs.ts";

@@ -14,7 +14,7 @@ import {
 } from "@varve/model";
 import { redriveMarkOf } from "@varve/record";
 import type { QueueContext, QueuePlace } from "../queues/queue-context.ts";
-import type { RecordRun } from "../queues/record-run.ts";
+import type { RecordRun } from "../queues/reading/record-run.ts";
 
 export interface JobTrackerOptions {
   readonly stateEpoch: number;
@@ -103,7 +103,7 @@ export class JobTracker {
         this.#unclaimed += 1;
       }
     }
-    return claims.length === 0 && this.#unclaimed < unclaimedMax ? jobs : this.#judge(claims, jobs);
+    return claims.length === 0 && this.#unclaimed < unclaimedMax ? jobs : this.#claimIds(claims, jobs);
   }
 
   /** As `JobQueueObserver.finished`, for a tracked job. */
@@ -198,7 +198,7 @@ export class JobTracker {
     };
   }
 
-  async #judge(claims: readonly JobClaim[], jobs: readonly NewJob[]): Promise<NewJob[] | undefined> {
+  async #claimIds(claims: readonly JobClaim[], jobs: readonly NewJob[]): Promise<NewJob[] | undefined> {
     const { broker, router } = this.#context;
     const { groupId, partition, signal } = this.#place;
     const { stateEpoch } = this.#options;

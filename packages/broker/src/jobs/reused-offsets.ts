@@ -4,9 +4,9 @@ import type { AwaitedJob } from "@varve/api";
 import { ClusterError, epochMargin, type Offset, type PartitionId, queueHeaders } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import type { BrokerContext } from "../context.ts";
-import { type CommittedRecords, readCommittedRecords } from "../queues/committed-records.ts";
 import type { QueueContext } from "../queues/queue-context.ts";
 import { unavailable } from "../queues/queue-router.ts";
+import { type CommittedRecords, readCommittedRecords } from "../queues/reading/committed-records.ts";
 import { inspectAtLeaders } from "./ask-leaders.ts";
 
 type RecordIdentity = Pick<AwaitedJob, "timestamp" | "leaderEpoch">;

@@ -6,9 +6,9 @@ import { ClusterError, coordinatorPartitionOf, type Offset, transactionTopicName
 import { producerIdOf } from "@varve/record";
 import { turn } from "@varve/runtime";
 import { callLeader } from "../coordinators/call-leader.ts";
-import { readUnabortedRecords } from "../queues/committed-records.ts";
 import type { QueueContext } from "../queues/queue-context.ts";
-import type { RecordRun } from "../queues/record-run.ts";
+import { readUnabortedRecords } from "../queues/reading/committed-records.ts";
+import type { RecordRun } from "../queues/reading/record-run.ts";
 import { peerCallMsMax } from "../transactions/transaction-peers.ts";
 import type { LedPartition } from "./reused-offsets.ts";
 import { SearchProgress } from "./search-progress.ts";

@@ -1,88 +1,103 @@
-// A queue partition that this broker serves, for one state epoch. Changes apply in memory at once;
-// a caller must await `commit` before it responds, unless `deliversUnstored`. A failed write unloads the partition.
+// One group's queue in one partition that this broker leads: connects its jobs to the log, the
+// coordinator, the waiting consumers and the clock.
 
 import type { QueueConfig, QueuePartitionStatus } from "@varve/api";
 import { type Instant, JobQueue, type Selection, trackedJobsMax } from "@varve/coordinators";
 import { ClusterError, failureOf, featureLevels, type Offset, parseQueueConfig } from "@varve/model";
 import { type Timer, turn } from "@varve/runtime";
-import { takeJobChanges } from "../jobs/job-changes.ts";
 import { JobTracker } from "../jobs/job-tracker.ts";
-import { BackgroundReader } from "./background-reader.ts";
-import { DeadLetters } from "./dead-letters.ts";
-import { ExpiryReader } from "./expiry-reader.ts";
-import { FilterViews } from "./filter-views.ts";
-import { GroupCommit } from "./group-commit.ts";
-import { withInherited } from "./inherited-config.ts";
-import { LatestRequests } from "./latest-requests.ts";
+import { DeadLetters } from "./dead-letters/dead-letters.ts";
+import { FilterViews } from "./delivery/filter-views.ts";
+import { LatestRequests } from "./delivery/latest-requests.ts";
+import { Throttle } from "./delivery/throttle.ts";
 import { queueIdleMsMax, queueTickMs } from "./limits.ts";
+import { StatusReader } from "./monitoring/status-reader.ts";
 import { instant, type QueueContext, type QueuePlace } from "./queue-context.ts";
-import { QueueSource, type Reading } from "./queue-source.ts";
-import { RecordCache } from "./record-cache.ts";
-import type { TakenRun } from "./record-run.ts";
-import { Reservation } from "./reservation.ts";
-import { ReservationHandover } from "./reservation-handover.ts";
-import { SlowRead } from "./slow-read.ts";
-import { takeWrite } from "./state-writes.ts";
-import { StatusReader } from "./status-reader.ts";
-import { Throttle } from "./throttle.ts";
+import { BackgroundReader } from "./reading/background-reader.ts";
+import { ExpiryReader } from "./reading/expiry-reader.ts";
+import { QueueSource, type Reading } from "./reading/queue-source.ts";
+import { RecordCache } from "./reading/record-cache.ts";
+import type { LockedRange } from "./reading/record-run.ts";
+import { SlowRead } from "./reading/slow-read.ts";
+import { withInherited } from "./state/inherited-config.ts";
+import { Reservation } from "./state/reservation.ts";
+import { ReservationHandover } from "./state/reservation-handover.ts";
+import { StateWriter } from "./state/state-writer.ts";
 
 export interface LoadedQueueOptions {
+  /** The fencing token that the coordinator gave this load. It rejects writes that carry an older one. */
   readonly stateEpoch: number;
   readonly config: QueueConfig;
-  /** Blocks above which no new records are read. */
+  /** Returns how many state blocks the queue may have before it stops reading new records. */
   blocksMax(): number;
+  /** Removes the queue from the broker's memory, and fails its pending requests. */
   unload(reason: unknown): void;
 }
 
-/** Reads in one call, so that a long search does not hold back a response. */
+/** The most log reads in one `readAhead` call, so that a long backlog does not hold back a response. */
 const readAheadStepsMax = 256;
-/** A long search stores its jobs after this many records, since a write encodes all of them in one step. */
+/**
+ * How many records a scan may read before it forces a state write. A write encodes all new jobs in one
+ * step, so without this limit it would block the event loop.
+ */
 const unstoredRecordsMax = 16_384;
-/** How long a reserved job may go without a write, be it delivered or not. A short job's ack comes first. */
+/**
+ * How long a state write is put off after a job was delivered without a stored lock, or a record arrived
+ * in the reserved offsets. A short job is acknowledged sooner, so one write serves its lock and its ack.
+ */
 const reservedStoreMs = 25;
 
+/**
+ * The in-memory state of one group's queue in one partition, on the partition's leader.
+ *
+ * It is *loading* until `activate`, then *active*, and *unloaded* for good once `place.signal` aborts.
+ * That happens when leadership ends, a state write fails or the queue is idle.
+ *
+ * Changes apply in memory at once, and a crash would undo them. So a caller must await `commit` before it
+ * responds to a client, unless `deliversUnstored` has returned true.
+ */
 export class LoadedQueue {
   readonly place: QueuePlace;
   readonly jobs: JobQueue;
   readonly source: QueueSource;
-  /** A read of the source, and one of its scout, that a request has stopped waiting for. */
+  /** Tracks a read of job records from the object store that requests have stopped waiting for. */
   readonly slowRead: SlowRead;
-  readonly slowScouting: SlowRead;
+  /** Tracks a read by the backlog scanner from the object store that requests have stopped waiting for. */
+  readonly slowBacklogScan: SlowRead;
   readonly filters: FilterViews;
   readonly tracker: JobTracker;
   readonly handover: ReservationHandover;
   readonly throttle: Throttle = new Throttle();
-  /** How often each member has listed its jobs, which returns all others that are locked for it. */
+  /**
+   * Counts, per member, the hold requests in which it listed the jobs it has received. Each such request
+   * returns the member's unlisted jobs to the queue, so an older acquire must not return them again.
+   */
   readonly listings: LatestRequests = new LatestRequests();
   readonly #context: QueueContext;
   readonly #options: LoadedQueueOptions;
   readonly #cache: RecordCache;
-  readonly #commits: GroupCommit;
+  readonly #writer: StateWriter;
   readonly #reservation: Reservation;
   readonly #deadLetters: DeadLetters;
   readonly #expiries: ExpiryReader;
   readonly #duplicates: BackgroundReader;
   readonly #statuses: StatusReader;
-  /** Standing credit, oldest first, with the jobs that it is for. Each removes itself when called. */
+  /**
+   * The acquire requests that wait for jobs, oldest first: each one's wake function, with the jobs it may
+   * receive. A wake function removes its own entry.
+   */
   readonly waiters: Map<() => void, Selection> = new Map();
   /** When a job was last locked, in monotonic time. */
   lastServedMs = 0;
-  /** When a suspect last limited a response (monotonic). */
+  /** The monotonic time at which a response was last cut short to isolate a job suspected of crashing workers. */
   suspectMs: number = Number.NEGATIVE_INFINITY;
   #config: QueueConfig;
-  /** What `#config` was last derived from. */
+  /** The group's own settings, without cluster defaults, from which `#config` was last derived. */
   #ownConfig: QueueConfig | undefined;
+  /** The metadata image that supplied the cluster defaults in `#config`. */
   #configImage: object | undefined;
   #timer: { readonly handle: Timer; readonly atMs: number } | undefined;
   #lastUseMs = 0;
-  /** When a write is due although no request waits for one (monotonic). */
-  #storeByMs = Number.POSITIVE_INFINITY;
-  /** False during a write, and after one has failed. */
-  #isStoreKnown = true;
-  /** The read position as of the last write. */
-  #storedReadOffset = 0;
-  /** The same as of the last one that succeeded. */
-  #durableReadOffset = 0;
 
   constructor(context: QueueContext, place: QueuePlace, options: LoadedQueueOptions) {
     this.place = place;
@@ -102,21 +117,20 @@ export class LoadedQueue {
     });
     this.tracker = new JobTracker(context, place, { ...options, commit: () => this.commit() });
     this.slowRead = new SlowRead(context.broker.clock, () => this.wakeNext());
-    this.slowScouting = new SlowRead(context.broker.clock, () => this.wakeNext());
+    this.slowBacklogScan = new SlowRead(context.broker.clock, () => this.wakeNext());
     this.#reservation = new Reservation(this.jobs, place);
     this.source = new QueueSource(context, place, this.jobs, this.#cache, this.tracker, this.#reservation);
     this.filters = new FilterViews(this.jobs, this.#cache);
-    this.#commits = new GroupCommit(context.broker.clock, () => this.#store());
-    this.handover = new ReservationHandover(context, this, this.#reservation, {
-      stateEpoch: options.stateEpoch,
-      isKnown: () => this.#isStoreKnown,
-      durableReadOffset: () => this.#durableReadOffset,
-      flush: () => this.#commits.commit(),
+    this.#writer = new StateWriter(context, this, this.#reservation, {
+      ...options,
+      configure: (config) => this.#configure(config),
     });
+    this.handover = new ReservationHandover(context, this, this.#reservation, this.#writer);
     this.#deadLetters = new DeadLetters(context, place, this.jobs, this.source, () => this.commit());
     this.#expiries = new ExpiryReader(this, context.broker.clock);
     const { clock } = context.broker;
-    // A duplicate is judged by the jobs that are unfinished when it is read, so it must be read on arrival.
+    // A record is a duplicate only if its original is unfinished when it is read, so it must be read on
+    // arrival.
     this.#duplicates = new BackgroundReader(this, clock, () => this.jobs.hasDeduplication && this.canReadAhead);
     // Unread records that the filter excludes would count as jobs, and hold retention back.
     const filterReader = new BackgroundReader(
@@ -145,16 +159,19 @@ export class LoadedQueue {
       for (const wake of this.waiters.keys()) wake();
       this.handover.release().catch(failureOf);
     });
-    this.#storedReadOffset = this.jobs.head.readOffset;
-    this.#durableReadOffset = this.#storedReadOffset;
+    this.#writer.loaded();
     this.markUsed();
   }
 
-  /** @returns whether a response may carry these new locks without a commit. */
-  deliversUnstored(runs: readonly TakenRun[], owner: number): boolean {
+  /**
+   * Decides whether newly locked jobs may be sent before their locks are stored, because the stored
+   * reservation covers them. If so, schedules the write. If not, the caller must await `commit`.
+   * @param owner as in `Reservation.covers`.
+   */
+  deliversUnstored(ranges: readonly LockedRange[], owner: number): boolean {
     const { clock, metadata } = this.#context.broker;
     if (metadata.image.featureLevel < featureLevels.queueReservations || this.place.signal.aborted) return false;
-    if (this.#context.isDraining || !this.#reservation.covers(runs, owner, clock.monotonicMs())) return false;
+    if (this.#context.isDraining || !this.#reservation.covers(ranges, owner, clock.monotonicMs())) return false;
     this.#storeSoon();
     this.changed();
     return true;
@@ -164,7 +181,12 @@ export class LoadedQueue {
     this.#lastUseMs = this.#context.broker.clock.monotonicMs();
   }
 
-  /** Brings the jobs up to date. @throws {ClusterError} if the partition is unloaded. */
+  /**
+   * Applies the passage of time: drops jobs whose records were deleted, expires locks and readies due
+   * jobs.
+   * @returns the current time.
+   * @throws {ClusterError} if the queue is unloaded.
+   */
   advance(): Instant {
     this.place.signal.throwIfAborted();
     const now = instant(this.#context.broker.clock);
@@ -174,15 +196,21 @@ export class LoadedQueue {
     return now;
   }
 
-  /** Resolves when all changes so far are durable and the state epoch has proved current. */
+  /**
+   * Stores the queue's state. Resolves when all changes so far are durable and the coordinator has
+   * confirmed that no other leader has loaded the queue.
+   */
   commit(): Promise<void> {
     this.#reservation.excludeRead();
-    const committed = this.#commits.commit();
+    const committed = this.#writer.commit();
     this.changed();
     return committed;
   }
 
-  /** Starts dead-lettering, resets the timer and wakes a poll. */
+  /**
+   * Call after jobs have changed. Starts dead-lettering and background reads, resets the timer and wakes
+   * a request.
+   */
   changed(): void {
     if (this.place.signal.aborted) return;
     this.#deadLetters.start();
@@ -193,7 +221,7 @@ export class LoadedQueue {
     this.wakeNext();
   }
 
-  /** Wakes the oldest credit for which there may be a job. That one passes the turn on. */
+  /** Wakes the longest-waiting acquire request for which there may be a job. That request then wakes the next. */
   wakeNext(): void {
     if (this.waiters.size === 0) return;
     const hasAny = this.hasWork();
@@ -204,8 +232,9 @@ export class LoadedQueue {
     }
   }
 
+  /** Whether an acquire request with this selection might get a job now, from memory or by reading the log. */
   hasWork(selection?: Selection): boolean {
-    if (this.isHeld || this.slowRead.isPending) return false;
+    if (this.isSuspended || this.slowRead.isPending) return false;
     // Dropping deleted jobs may free their keys and locks.
     if (this.place.partition.history.logStart > this.jobs.head.floor) return true;
     const { clock } = this.#context.broker;
@@ -214,11 +243,11 @@ export class LoadedQueue {
   }
 
   /** Whether a pause or the rate limit keeps all jobs back. */
-  get isHeld(): boolean {
+  get isSuspended(): boolean {
     return this.jobs.settings["share.paused"] || this.throttle.isWaiting(this.#context.broker.clock);
   }
 
-  /** Until the queue next changes without a request; Infinity if nothing is pending. */
+  /** Milliseconds until the queue next changes without a request, as when a lock expires; Infinity if never. */
   idleMs(now: Instant): number {
     const throttledMs = this.throttle.waitMs(now);
     const blockedMs = this.tracker.blockedUntilMs - now.monotonicMs;
@@ -229,26 +258,32 @@ export class LoadedQueue {
     );
   }
 
-  /** Whether to read more records for a worker. */
+  /**
+   * Whether the log has unread records, and the queue has capacity to turn them into jobs for a waiting
+   * worker.
+   */
   get canScan(): boolean {
     return this.canReadAhead && !this.jobs.isFull;
   }
 
-  /** Whether more jobs can be tracked, although no worker needs them yet. */
+  /**
+   * Whether the log has unread records, and the hard limits on memory and stored state allow more jobs.
+   * Unlike `canScan`, this stays true when many jobs are already blocked behind their keys.
+   */
   get canReadAhead(): boolean {
     if (!this.source.hasUnread) return false;
     const { jobs, blocks } = this.jobs.counts;
     return jobs < trackedJobsMax && blocks < this.#options.blocksMax() && !this.tracker.isBlocked;
   }
 
-  /** As `QueueSource.scan`, and stores the jobs once there are many. */
+  /** Turns the next log read into jobs (`QueueSource.scan`), and writes the state if many jobs are unstored. */
   scan(options?: { readonly isAhead: boolean }): Reading {
     return this.source.scan(options)?.then(() => this.#storeMany()) ?? this.#storeMany();
   }
 
   /**
-   * Turns the records below `end` into jobs, with a bounded number of reads.
-   * @returns whether it got there, or to the end of the committed records.
+   * Turns the records below the offset `end` into jobs, with a bounded number of reads.
+   * @returns whether the read position has reached `end`, or the end of the committed records.
    * @throws {ClusterError} POLICY_VIOLATION if no more jobs can be tracked, or the error of a read.
    */
   async readAhead(end: number): Promise<boolean> {
@@ -266,16 +301,20 @@ export class LoadedQueue {
     return isDone();
   }
 
-  /** The runs are in a response. */
-  delivered(runs: readonly TakenRun[]): void {
-    for (const run of runs) if (run.deliveryCount === 1) this.#cache.delivered(run.firstOffset, run.lastOffset);
+  /** Tells the record cache that these jobs have been put into a response, so that it can drop their records. */
+  delivered(ranges: readonly LockedRange[]): void {
+    for (const run of ranges) if (run.deliveryCount === 1) this.#cache.delivered(run.firstOffset, run.lastOffset);
   }
 
   status(): Promise<QueuePartitionStatus> {
     return this.#statuses.read();
   }
 
-  /** An offset below the log start means the log start. @throws {ClusterError} OFFSET_OUT_OF_RANGE */
+  /**
+   * Forgets all jobs and moves the group's read position to `to`, or to the log start if that is higher.
+   * @returns the new read position.
+   * @throws {ClusterError} OFFSET_OUT_OF_RANGE if `to` is beyond the high watermark.
+   */
   reset(to: number | "latest"): Offset {
     const { partition, leadership } = this.place;
     if (to !== "latest" && to > leadership.highWatermark) {
@@ -288,7 +327,7 @@ export class LoadedQueue {
     const { isStarted, counts, head } = this.jobs;
     if (isStarted && to === "latest") this.jobs.edits.countPurged(counts.jobs + Math.max(0, offset - head.readOffset));
     this.jobs.reset(offset, leadership.leaderEpoch);
-    this.source.scout.restart();
+    this.source.backlogScanner.restart();
     this.tracker.reset();
     this.throttle.reset();
     this.#reservation.reset();
@@ -297,49 +336,12 @@ export class LoadedQueue {
   }
 
   #storeMany(): Reading {
-    return this.jobs.head.readOffset - this.#storedReadOffset >= unstoredRecordsMax ? this.commit() : undefined;
-  }
-
-  async #store(): Promise<void> {
-    const { groupId, partition, signal } = this.place;
-    signal.throwIfAborted();
-    if (this.#context.broker.metadata.image.featureLevel >= featureLevels.jobs) this.jobs.storeAllCounters();
-    if (this.#context.broker.metadata.image.featureLevel >= featureLevels.jobHandovers) this.jobs.storeRevokedJobs();
-    if (this.#context.broker.metadata.image.featureLevel >= featureLevels.orphanedLocks) this.jobs.storeHolders();
-    if (this.#context.broker.metadata.image.featureLevel >= featureLevels.inheritedWaits) this.jobs.storeWaits();
-    this.#storedReadOffset = this.jobs.head.readOffset;
-    const now = instant(this.#context.broker.clock);
-    const isDrained = !this.source.hasUnread && !this.jobs.hasCandidates(now);
-    const reserving = this.#reservation.prepare(isDrained, now.monotonicMs);
-    const changes = this.jobs.takeChanges();
-    const isReal = changes.length > 0;
-    this.#storeByMs = Number.POSITIVE_INFINITY;
-    this.#isStoreKnown = false;
-    const jobChanges = this.tracker.takeChanges();
-    try {
-      do {
-        // An ending is stored no later than the block that drops its job.
-        const reported = jobChanges.length > 0 && { changes: takeJobChanges(jobChanges) };
-        const blocks = jobChanges.length > 0 ? [] : takeWrite(changes);
-        this.#configure(
-          await this.#context.writes.write(
-            { groupId, id: partition.id, stateEpoch: this.#options.stateEpoch, blocks, ...reported },
-            signal,
-          ),
-        );
-      } while (changes.length + jobChanges.length > 0);
-    } catch (error) {
-      this.#options.unload(error);
-      throw signal.reason;
-    }
-    this.#isStoreKnown = true;
-    this.#durableReadOffset = this.#storedReadOffset;
-    if (isReal) this.#reservation.stored(reserving);
+    return this.#writer.unsentRecords >= unstoredRecordsMax ? this.commit() : undefined;
   }
 
   #storeSoon(): void {
-    if (this.#storeByMs < Number.POSITIVE_INFINITY) return;
-    this.#storeByMs = this.#context.broker.clock.monotonicMs() + reservedStoreMs;
+    if (this.#writer.dueMs < Number.POSITIVE_INFINITY) return;
+    this.#writer.dueMs = this.#context.broker.clock.monotonicMs() + reservedStoreMs;
     this.#schedule();
   }
 
@@ -352,26 +354,29 @@ export class LoadedQueue {
     if (config.size === this.#config.size && [...config].every(([key, value]) => this.#config.get(key) === value))
       return;
     this.#config = config;
-    this.throttle.lift(this.#context.broker.clock.monotonicMs());
+    this.throttle.endWait(this.#context.broker.clock.monotonicMs());
     this.jobs.configure(parseQueueConfig(config));
     this.changed();
   }
 
-  /** No acquire request has taken the unused permits along, and unloading would lose them. */
+  /**
+   * Gives the rate-limit permits of returned jobs back to the coordinator. The next acquire request
+   * usually does that, but none has come, and unloading the queue would lose the permits.
+   */
   async #handBackPermits(): Promise<void> {
     const { router, broker } = this.#context;
     const { groupId, signal } = this.place;
     await router.toShard(router.shardOf(groupId), signal, (peer, within) =>
       peer.takeQueuePermits(groupId, 0, this.throttle.takeUnused(), within),
     );
-    this.throttle.lift(broker.clock.monotonicMs());
+    this.throttle.endWait(broker.clock.monotonicMs());
     this.changed();
   }
 
   #schedule(): void {
     const { clock } = this.#context.broker;
     const now = instant(clock);
-    const storeInMs = Math.max(0, this.#storeByMs - now.monotonicMs);
+    const storeInMs = Math.max(0, this.#writer.dueMs - now.monotonicMs);
     const delayMs = Math.ceil(Math.min(this.idleMs(now), storeInMs));
     // For anything later, the registry's next tick is early enough to set the timer.
     if (delayMs > 2 * queueTickMs || (this.#timer?.atMs ?? Infinity) <= now.monotonicMs + delayMs) return;
@@ -383,7 +388,7 @@ export class LoadedQueue {
     this.#timer = { handle: clock.setTimer(delayMs, fire), atMs: now.monotonicMs + delayMs };
   }
 
-  /** Does what is due, and unloads the partition if it is idle. */
+  /** Runs the queue's timed work: expires locks, starts a state write that is due, and unloads an idle queue. */
   tick(): void {
     if (this.place.signal.aborted) return;
     const { monotonicMs } = this.advance();
@@ -391,9 +396,10 @@ export class LoadedQueue {
     this.filters.dropIdle(monotonicMs);
     if (this.throttle.hasUnused) this.#handBackPermits().catch(failureOf);
     // The timer may date from an earlier job, and this one's ack will probably cause the write.
-    const isDue = this.#storeByMs < Number.POSITIVE_INFINITY ? monotonicMs >= this.#storeByMs : this.jobs.hasChanges;
+    const isDue =
+      this.#writer.dueMs < Number.POSITIVE_INFINITY ? monotonicMs >= this.#writer.dueMs : this.jobs.hasChanges;
     if (isDue || this.#reservation.hasLapsed(monotonicMs)) {
-      this.#storeByMs = Number.POSITIVE_INFINITY;
+      this.#writer.dueMs = Number.POSITIVE_INFINITY;
       this.commit().catch(failureOf);
     } else if (locked + dead + this.waiters.size > 0 || monotonicMs < this.#lastUseMs + queueIdleMsMax) this.changed();
     // Only a loaded queue notices a new record that expires. The write tells if the group was deleted.

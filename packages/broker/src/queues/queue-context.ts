@@ -4,12 +4,12 @@ import type { Instant } from "@varve/coordinators";
 import type { Leadership, Partition } from "@varve/partition";
 import type { Clock, Logger } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
-import type { QueueMetrics } from "./queue-metrics.ts";
+import type { QueueMetrics } from "./monitoring/queue-metrics.ts";
 import type { QueueRouter } from "./queue-router.ts";
-import type { RecordCacheBudget } from "./record-cache.ts";
-import type { RetentionGates } from "./retention-gates.ts";
-import type { StateWrites } from "./state-writes.ts";
-import type { TaggedReads } from "./tagged-reads.ts";
+import type { RecordCacheBudget } from "./reading/record-cache.ts";
+import type { TaggedReads } from "./reading/tagged-reads.ts";
+import type { RetentionGates } from "./retention/retention-gates.ts";
+import type { StateWrites } from "./state/state-writes.ts";
 
 export interface QueueContext {
   readonly broker: BrokerContext;

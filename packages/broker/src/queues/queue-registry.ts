@@ -16,19 +16,19 @@ import {
 import { type Timer, TimeSlicer } from "@varve/runtime";
 import { attempt } from "../attempt.ts";
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
-import { Holds } from "./holds.ts";
+import { Holds } from "./delivery/holds.ts";
 import { queueLoadWaitMsMax, queueTickMs } from "./limits.ts";
 import { LoadedQueue } from "./loaded-queue.ts";
 import { instant, type QueueContext, type QueuePlace } from "./queue-context.ts";
 import { unavailable } from "./queue-router.ts";
 
 /** Of the request that starts a load. See `QueueRegistry.get`. */
-interface LoadTerms {
+interface LoadConditions {
   readonly from: QueueStart | undefined;
   readonly ifOwner: string | undefined;
 }
 
-interface Entry extends LoadTerms {
+interface Entry extends LoadConditions {
   readonly loading: Promise<LoadedQueue>;
   readonly unload: (reason: unknown) => void;
   queue: LoadedQueue | undefined;
@@ -133,7 +133,7 @@ export class QueueRegistry {
     return once().catch((error) => (isStale(error) ? once() : Promise.reject(error)));
   }
 
-  #open(key: string, groupId: string, id: PartitionId, terms: LoadTerms): Entry {
+  #open(key: string, groupId: string, id: PartitionId, terms: LoadConditions): Entry {
     const { broker } = this.#context;
     const led = broker.partitions.led(id, undefined);
     if (led.kind === "failed") throw errorOf(led.failure);
@@ -210,7 +210,7 @@ export class QueueRegistry {
 
   async #load(
     place: QueuePlace,
-    { from, ifOwner }: LoadTerms,
+    { from, ifOwner }: LoadConditions,
     unload: (reason: unknown) => void,
   ): Promise<LoadedQueue> {
     const { router, broker } = this.#context;

@@ -13,18 +13,18 @@ import type { BoundsCache } from "../group-lag/bounds-cache.ts";
 import { boundsAtLeaders } from "../jobs/ask-leaders.ts";
 import { monitorLedgers } from "../jobs/job-api.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
-import type { BacklogGuard } from "./backlog-guard.ts";
-import { queueApi } from "./queue-api.ts";
+import { queueApi } from "./api/queue-api.ts";
+import { queuePeerApi } from "./api/queue-peer-api.ts";
+import { queueMetrics } from "./monitoring/queue-metrics.ts";
+import { QueueMonitor } from "./monitoring/queue-monitor.ts";
 import type { QueueContext } from "./queue-context.ts";
-import { queueMetrics } from "./queue-metrics.ts";
-import { QueueMonitor } from "./queue-monitor.ts";
-import { queuePeerApi } from "./queue-peer-api.ts";
 import { QueueRegistry } from "./queue-registry.ts";
 import { groupsOn, QueueRouter } from "./queue-router.ts";
-import { RecordCacheBudget } from "./record-cache.ts";
-import { RetentionGates } from "./retention-gates.ts";
-import { StateWrites } from "./state-writes.ts";
-import { TaggedReads } from "./tagged-reads.ts";
+import { RecordCacheBudget } from "./reading/record-cache.ts";
+import { TaggedReads } from "./reading/tagged-reads.ts";
+import type { BacklogGuard } from "./retention/backlog-guard.ts";
+import { RetentionGates } from "./retention/retention-gates.ts";
+import { StateWrites } from "./state/state-writes.ts";
 
 const drainMsMax = 1_000;
 

@@ -9,7 +9,7 @@ const time = vi.hoisted(() => ({ nowMs: 0 }));
 vi.mock("../../src/metadata/read-barrier.ts", () => ({ awaitCurrentMetadata: async () => undefined }));
 
 // Each read takes a second and returns one record, whose id is its offset.
-vi.mock("../../src/queues/committed-records.ts", () => ({
+vi.mock("../../src/queues/reading/committed-records.ts", () => ({
   async readCommittedRecords(_partition: unknown, _leadership: unknown, offset: number) {
     time.nowMs += 1_000;
     const rules = [{ key: queueHeaders.jobId, value: new TextEncoder().encode(String(offset)) }];

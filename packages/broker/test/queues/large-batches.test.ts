@@ -4,8 +4,8 @@ import type { Codec } from "@varve/model";
 import { BatchBuilder } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
-import { readCommittedRecords } from "../../src/queues/committed-records.ts";
 import { jobHeadersMax } from "../../src/queues/limits.ts";
+import { readCommittedRecords } from "../../src/queues/reading/committed-records.ts";
 import { withQueues } from "./queue-rig.ts";
 
 const mebibyte = 1_048_576;

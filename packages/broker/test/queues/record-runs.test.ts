@@ -4,8 +4,8 @@ import { queueHeaders } from "@varve/model";
 import { BatchBuilder, readRecords } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
-import { readCommittedRecords } from "../../src/queues/committed-records.ts";
-import { JobBatches } from "../../src/queues/job-batches.ts";
+import { JobBatches } from "../../src/queues/delivery/job-batches.ts";
+import { readCommittedRecords } from "../../src/queues/reading/committed-records.ts";
 import { withQueues } from "./queue-rig.ts";
 
 test.each(["none", "gzip"] as const)("a run ends at a rule, another key or another time (codec %s)", (codec) =>

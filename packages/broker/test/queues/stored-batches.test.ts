@@ -3,8 +3,8 @@
 import { attributesOf, BatchBuilder, batchSize, codecOf, readRecords, stampChecksum } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
-import { readCommittedRecords } from "../../src/queues/committed-records.ts";
-import { JobBatches } from "../../src/queues/job-batches.ts";
+import { JobBatches } from "../../src/queues/delivery/job-batches.ts";
+import { readCommittedRecords } from "../../src/queues/reading/committed-records.ts";
 import { orders, signal } from "../broker-rig.ts";
 import { withQueues } from "./queue-rig.ts";
 

@@ -24,7 +24,7 @@ test("a head of version 1 has a stable form", () => {
 test("a block of version 1 has a stable form", () => {
   const queue = new StoredQueue({ "share.order": "key" });
   queue.append({ priority: 7, keyHash: -2 }, { priority: -2, expiresMs: 2_000_000, isTracked: true }, {});
-  const selection = { runs: { jobsPerKey: 2 } };
+  const selection = { keyBatching: { jobsPerKey: 2 } };
   queue.jobs.locker("a", selection, 5_000)(queue.jobs.next(queue.now, selection), queue.now);
   queue.store();
   const bytes = [
@@ -38,10 +38,10 @@ test("a block of version 1 has a stable form", () => {
   expect(hex(queue.blocks.get(1))).toBe(bytes);
   expect(decodeJobs({ index: 1, bytes: Buffer.from(bytes, "hex") })).toMatchObject([
     {
-      job: { state: "locked", priority: 7, isInRun: true, isTracked: false, keyHash: -2, deliveryCount: 1 },
+      job: { state: "locked", priority: 7, keepsKeyPlace: true, isTracked: false, keyHash: -2, deliveryCount: 1 },
       chosenLock: { durationMs: 5_000, wallDeadlineMs: 1_005_000 },
     },
-    { job: { state: "ready", priority: -2, expiresMs: 2_000_000, isInRun: false, isTracked: true } },
+    { job: { state: "ready", priority: -2, expiresMs: 2_000_000, keepsKeyPlace: false, isTracked: true } },
     { job: { offset: 2, priority: 0, expiresMs: 0, dueMs: 1_000_000 }, chosenLock: undefined },
   ]);
 });

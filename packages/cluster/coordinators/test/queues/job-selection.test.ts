@@ -62,7 +62,9 @@ test("runs of a key are its oldest jobs, never overlap, and strand no job", () =
     const running = [[], [], []];
     const acquire = () => {
       const jobsPerKey = random.integer(1, 4);
-      const offsets = queue.acquire("a", random.integer(1, 8), { runs: jobsPerKey > 1 ? { jobsPerKey } : undefined });
+      const offsets = queue.acquire("a", random.integer(1, 8), {
+        keyBatching: jobsPerKey > 1 ? { jobsPerKey } : undefined,
+      });
       for (const [key, own] of unfinished.entries()) {
         const run = offsets.filter((offset) => own.includes(offset));
         if (run.length === 0) continue;

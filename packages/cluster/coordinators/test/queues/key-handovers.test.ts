@@ -59,7 +59,7 @@ test("a cancelled job is not stored while older nodes would take it for a runnin
 });
 
 /** Each acquire needs its own. */
-const run = () => ({ runs: { jobsPerKey: 10 } });
+const run = () => ({ keyBatching: { jobsPerKey: 10 } });
 const fifo = () => ({ ...run(), ignoresLaterLocks: true });
 const lateRenewal = { kind: "renew", lockMs: 5_000, mayRelock: true };
 

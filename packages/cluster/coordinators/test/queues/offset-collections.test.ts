@@ -17,7 +17,7 @@ test.each([0, 2 ** 40 - 300])("from offset %d, jobs with gaps survive updates an
       priority: (offset % 5) - 2,
       expiresMs: offset,
       isTracked: offset % 2 === 0,
-      isInRun: offset % 3 === 0,
+      keepsKeyPlace: offset % 3 === 0,
     } as const;
     table.put(job);
     map.set(offset, job);

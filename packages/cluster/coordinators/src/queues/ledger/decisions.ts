@@ -12,7 +12,7 @@ import { LedgerEdit } from "./ledger-edit.ts";
 import type { LedgerRecord } from "./ledger-state.ts";
 import { sendTimeSlackMs } from "./limits.ts";
 import type { SendTimes } from "./send-times.ts";
-import { liveRuns, settingsOf, storedHead } from "./stored-queue.ts";
+import { liveJobsWithId, settingsOf, storedHead } from "./stored-queue.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -31,17 +31,17 @@ export function claimJobs(
   const edit = new LedgerEdit(state.ledger, key);
   /** This request's own jobs, by part of their hash. They are all unfinished. */
   const claimed = new Map<number, Entry>();
-  const judge = (claim: JobClaim): Entry => {
+  const entryFor = (claim: JobClaim): Entry => {
     const sentMs = times.sentMs(claim.offset, claim.timestamp, nowMs);
     times.note(sentMs);
-    const runs = liveRuns(state, groupId, claim)
+    const sameId = liveJobsWithId(state, groupId, claim)
       .filter(({ partition, entry }) => partition !== own || entry.offset !== claim.offset)
       .map(({ entry }) => entry);
     for (let slot = claim.low; claimed.has(slot); slot += 1)
-      if (isSameId(claimed.get(slot)!, claim)) runs.push(claimed.get(slot)!);
-    const original = claim.isRedriven ? undefined : findOriginal(runs, claim.timestamp, sentMs, windowMs, nowMs);
+      if (isSameId(claimed.get(slot)!, claim)) sameId.push(claimed.get(slot)!);
+    const original = claim.isRedriven ? undefined : findOriginal(sameId, claim.timestamp, sentMs, windowMs, nowMs);
     const entry = newEntry(claim, sentMs, original, nowMs);
-    if (holdsId(entry) && !runs.some((run) => run.ending === undefined && holdsId(run))) {
+    if (holdsId(entry) && !sameId.some((candidate) => candidate.ending === undefined && holdsId(candidate))) {
       let slot = claim.low;
       while (claimed.has(slot)) slot += 1;
       claimed.set(slot, entry);
@@ -57,7 +57,7 @@ export function claimJobs(
       entry !== undefined && isSameId(entry, claim) && (entry.ending ?? "deduplicated") === "deduplicated";
     if (!isRepeat) {
       if (entry !== undefined) edit.delete(claim.offset);
-      entry = judge(claim);
+      entry = entryFor(claim);
       edit.put(entry);
     }
     if (entry?.ending === "deduplicated") duplicates.push(claim.offset);
@@ -67,17 +67,17 @@ export function claimJobs(
 
 /** A job that is unfinished, or else one that was sent within the window. */
 function findOriginal(
-  runs: readonly Entry[],
+  sameId: readonly Entry[],
   timestamp: number,
   sentMs: number,
   windowMs: number,
   nowMs: number,
 ): Entry | undefined {
-  const holders = runs.filter(holdsId);
+  const holders = sameId.filter(holdsId);
   // A timestamp that looks wrong may come from the same clock as that of a recent job, or from a long retry.
-  const isNear = (run: Entry) =>
-    Math.abs(run.sentMs - sentMs) < windowMs ||
-    (Math.abs(run.sentMs - timestamp) < windowMs && nowMs < run.endedMs + windowMs + sendTimeSlackMs);
+  const isNear = (candidate: Entry) =>
+    Math.abs(candidate.sentMs - sentMs) < windowMs ||
+    (Math.abs(candidate.sentMs - timestamp) < windowMs && nowMs < candidate.endedMs + windowMs + sendTimeSlackMs);
   return holders.find(({ ending }) => ending === undefined) ?? holders.find(isNear);
 }
 

@@ -11,7 +11,7 @@ import { admissionOf, isNeeded, nextOffsetOf } from "./entry-links.ts";
 import { hashJobId, isSameId } from "./id-hash.ts";
 import { entryAt, type LedgerPartition, type Located } from "./ledger-state.ts";
 import { endingKeptMsMin } from "./limits.ts";
-import { liveRuns, settingsOf, storedHead } from "./stored-queue.ts";
+import { liveJobsWithId, settingsOf, storedHead } from "./stored-queue.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -162,9 +162,14 @@ export class LedgerView {
     jobId: string,
     sent?: SentRecord,
   ): { readonly position: JobPosition; readonly isRedriven: boolean } | undefined {
-    const runs = liveRuns(this.#state, this.#groupId, this.#hash(encoder.encode(jobId)));
-    const run = latest(sent === undefined ? runs : this.#standIns(runs, sent));
-    return run && { position: this.#positionOf(run.partition.key, run.entry.offset), isRedriven: run.entry.isRedriven };
+    const sameId = liveJobsWithId(this.#state, this.#groupId, this.#hash(encoder.encode(jobId)));
+    const candidate = latest(sent === undefined ? sameId : this.#standIns(sameId, sent));
+    return (
+      candidate && {
+        position: this.#positionOf(candidate.partition.key, candidate.entry.offset),
+        isRedriven: candidate.entry.isRedriven,
+      }
+    );
   }
 
   /** Whether a duplicate without an original will have one again, once a new leader has repeated its claim. */
@@ -194,10 +199,10 @@ export class LedgerView {
     return entry === duplicate ? undefined : { partition, entry };
   }
 
-  #standIns(runs: readonly Located[], { position, timestamp }: SentRecord): Located[] {
+  #standIns(sameId: readonly Located[], { position, timestamp }: SentRecord): Located[] {
     const { windowMs } = settingsOf(this.#state, this.#groupId);
     const own = this.#state.ledger.partition({ groupId: this.#groupId, ...position.id });
-    const others = runs.filter(({ partition, entry }) => partition !== own || entry.offset !== position.offset);
+    const others = sameId.filter(({ partition, entry }) => partition !== own || entry.offset !== position.offset);
     // A redrive may then be that of the later job.
     const isReused = others.some(({ entry }) => !entry.isRedriven && entry.sentMs > timestamp);
     const heldId = (entry: Entry) =>
@@ -213,11 +218,11 @@ export class LedgerView {
   }
 
   #originalOf(duplicate: Entry): Located | undefined {
-    const runs = liveRuns(this.#state, this.#groupId, duplicate);
-    const original = latest(runs.filter(({ entry }) => entry.sentMs === duplicate.sentMs));
+    const sameId = liveJobsWithId(this.#state, this.#groupId, duplicate);
+    const original = latest(sameId.filter(({ entry }) => entry.sentMs === duplicate.sentMs));
     if (original !== undefined || !this.#mustHaveOriginal(duplicate)) return original;
     // The original's claim was voided, and another job has taken the id since.
-    const successors = runs.filter(({ entry }) => entry.ending === undefined || entry.endedMs >= duplicate.endedMs);
+    const successors = sameId.filter(({ entry }) => entry.ending === undefined || entry.endedMs >= duplicate.endedMs);
     return successors.sort((one, other) => one.entry.sentMs - other.entry.sentMs)[0];
   }
 
@@ -228,10 +233,10 @@ export class LedgerView {
 }
 
 /** An id passes on when its job has ended, or to a redriven job. */
-function latest(runs: readonly Located[]): Located | undefined {
+function latest(sameId: readonly Located[]): Located | undefined {
   const rank = ({ entry }: Located) =>
     entry.ending !== undefined ? 0 : !holdsId(entry) ? 1 : entry.isRedriven ? 3 : 2;
   const compare = (one: Located, other: Located) =>
     rank(one) - rank(other) || one.entry.endedMs - other.entry.endedMs || one.entry.sentMs - other.entry.sentMs;
-  return runs.toSorted(compare).at(-1);
+  return sameId.toSorted(compare).at(-1);
 }

@@ -22,7 +22,7 @@ export class JobLedger {
   /** By group, and then by partition and block. */
   readonly #watchers = new Map<string, Map<string, Set<() => void>>>();
   /** The partitions whose entries are known to follow their heads. */
-  readonly #settled = new WeakSet<StoredPartition>();
+  readonly #reconciled = new WeakSet<StoredPartition>();
 
   constructor(replicated: ReplicatedState<ShardState, QueueRecord>, options: LedgerOptions) {
     this.#replicated = replicated;
@@ -70,7 +70,7 @@ export class JobLedger {
     const { state } = this.#replicated;
     const { groupId, id, stateEpoch, blocks, changes = [] } = write;
     const key = { groupId, ...id };
-    this.#requireSettled(write);
+    this.#requireReconciled(write);
     const before = storedHead(state, key);
     const records = changeJobs(state, key, changes, this.#keeper.hasNoteCapacity, this.#nowMs);
     const stored = store(records);
@@ -87,7 +87,7 @@ export class JobLedger {
   async loaded(key: PartitionKey, stateEpoch: number): Promise<void> {
     const { state } = this.#replicated;
     const partition = storedPartition(state, key);
-    if (partition !== undefined) this.#settled.add(partition);
+    if (partition !== undefined) this.#reconciled.add(partition);
     if (state.ledger.partition(key) === undefined) return;
     const readOffset = storedHead(state, key)?.readOffset ?? 0;
     // The records of claims beyond the read position may have been truncated.
@@ -129,14 +129,14 @@ export class JobLedger {
    * A leader repeats a write that the previous coordinator may have stored, and not followed up.
    * @throws {ClusterError} FENCED_STATE_EPOCH in that case, so that the leader loads the partition.
    */
-  #requireSettled({ groupId, id, blocks }: QueueStateWrite): void {
+  #requireReconciled({ groupId, id, blocks }: QueueStateWrite): void {
     const partition = storedPartition(this.#replicated.state, { groupId, ...id });
-    if (partition === undefined || this.#settled.has(partition)) return;
+    if (partition === undefined || this.#reconciled.has(partition)) return;
     const stored = partition.blocks.get(headIndex);
     const written = blocks.findLast(({ index }) => index === headIndex)?.bytes;
     if (written !== undefined && written.length === stored?.length && written.every((byte, at) => byte === stored[at]))
       throw new ClusterError("FENCED_STATE_EPOCH", "the previous coordinator has stored this write");
-    this.#settled.add(partition);
+    this.#reconciled.add(partition);
   }
 
   /** @param heads those of one write, in order. A reset writes two. */

@@ -24,9 +24,9 @@ export interface LedgerOptions {
 const sweepIntervalMs = 5_000;
 /** The shares of a limit at which early deletion begins and ends. */
 const fullShare = 0.9;
-const relievedShare = 0.8;
+const evictionTargetShare = 0.8;
 /** The partition that is furthest behind may exceed the limit, since entries expire only as it advances. */
-const laggardShare = 1.125;
+const slowestPartitionShare = 1.125;
 /** Between sweeps, notes may exceed their limit by this much. Further ones are dropped. */
 const noteBurstShare = 1.5;
 /** Of a rejected request, only the first records tell where its partition stands. */
@@ -86,11 +86,11 @@ export class LedgerKeeper {
     const times = this.timesOf({ groupId, ...id });
     for (const { offset, timestamp } of claims.slice(0, rejectedRecordsNoted))
       times.note(times.sentMs(offset, timestamp, nowMs));
-    const { key } = this.#laggard(groupId, true);
-    const isLaggard = key === undefined || partitionKey(key) === partitionKey(id);
-    if (isLaggard && ledger.entryBytes < laggardShare * entryBytesMax) return;
+    const { key } = this.#slowest(groupId, true);
+    const isSlowest = key === undefined || partitionKey(key) === partitionKey(id);
+    if (isSlowest && ledger.entryBytes < slowestPartitionShare * entryBytesMax) return;
     const topicName = key && this.#options.image().topics.get(key.topicId)?.name;
-    const behind = isLaggard ? "" : `, and keeps them for the unread records of ${topicName}-${key.partition}`;
+    const behind = isSlowest ? "" : `, and keeps them for the unread records of ${topicName}-${key.partition}`;
     const largest = this.#largestFirst()[0]?.groupId === groupId ? "this queue" : "another queue";
     const used = `${Math.round(ledger.entryBytes / 1_048_576)} MiB, mostly for ${largest}`;
     throw new ClusterError("POLICY_VIOLATION", `its coordinator is full of job ids (${used})${behind}`);
@@ -142,19 +142,19 @@ export class LedgerKeeper {
         await run(expireNotes(state, partition, expiry), () => isStarted(state, key));
       }
     }
-    if (ledger.entryBytes > fullShare * ledgerLimits.entryBytesMax) await this.#relieve();
+    if (ledger.entryBytes > fullShare * ledgerLimits.entryBytesMax) await this.#evictEntries();
     for (const groupId of this.#times.keys()) if (!state.groups.has(groupId)) this.#times.delete(groupId);
     for (const groupId of this.evictedAtMs.keys()) if (!state.groups.has(groupId)) this.evictedAtMs.delete(groupId);
   }
 
   /** Deletes what de-duplication no longer needs. The partitions take turns, so the oldest entries go first. */
-  async #relieve(): Promise<void> {
+  async #evictEntries(): Promise<void> {
     const { state } = this.#replicated;
-    const isFull = () => state.ledger.entryBytes > relievedShare * ledgerLimits.entryBytesMax;
+    const isFull = () => state.ledger.entryBytes > evictionTargetShare * ledgerLimits.entryBytesMax;
     for (const group of this.#largestFirst()) {
       const expiry = this.#expiryOf(group, true);
       const cleanups = [...group.partitions.values()].map((partition) => expireEntries(state, partition, expiry));
-      await this.run(inTurns(cleanups), isFull, () => this.evictedAtMs.set(group.groupId, expiry.nowMs));
+      await this.run(roundRobin(cleanups), isFull, () => this.evictedAtMs.set(group.groupId, expiry.nowMs));
     }
   }
 
@@ -196,7 +196,7 @@ export class LedgerKeeper {
 
   #expiryOf({ groupId }: LedgerGroup, isFull: boolean): Expiry {
     const nowMs = this.#options.clock.wallMs();
-    const horizonMs = Math.min(nowMs, this.#laggard(groupId, isFull).horizonMs);
+    const horizonMs = Math.min(nowMs, this.#slowest(groupId, isFull).horizonMs);
     const settings = settingsOf(this.#replicated.state, groupId);
     return { ...settings, horizonMs, gap: this.#gap(groupId, settings.windowMs, isFull), nowMs, isFull };
   }
@@ -219,13 +219,13 @@ export class LedgerKeeper {
   }
 
   /** The partition with the oldest unread records. */
-  #laggard(groupId: string, trustsTimestamps: boolean): { key: PartitionKey | undefined; horizonMs: number } {
-    const laggard = { key: undefined as PartitionKey | undefined, horizonMs: Number.POSITIVE_INFINITY };
+  #slowest(groupId: string, trustsTimestamps: boolean): { key: PartitionKey | undefined; horizonMs: number } {
+    const slowest = { key: undefined as PartitionKey | undefined, horizonMs: Number.POSITIVE_INFINITY };
     for (const key of this.#partitionsOf(groupId)) {
       const horizonMs = this.#horizonMs(key, trustsTimestamps);
-      if (horizonMs < laggard.horizonMs) Object.assign(laggard, { key, horizonMs });
+      if (horizonMs < slowest.horizonMs) Object.assign(slowest, { key, horizonMs });
     }
-    return laggard;
+    return slowest;
   }
 
   #horizonMs(key: PartitionKey, trustsTimestamps: boolean): number {
@@ -249,7 +249,7 @@ export class LedgerKeeper {
   }
 }
 
-function* inTurns(cleanups: readonly Cleanup[]): Cleanup {
+function* roundRobin(cleanups: readonly Cleanup[]): Cleanup {
   const open = new Set(cleanups.map((cleanup) => cleanup[Symbol.iterator]()));
   while (open.size > 0) {
     for (const cleanup of open) {

@@ -78,13 +78,13 @@ export class LedgerState {
   }
 
   /** The jobs with this id, except duplicates. */
-  runsOf(groupId: string, id: JobIdHash): Located[] {
-    const runs: Located[] = [];
+  jobsWithId(groupId: string, id: JobIdHash): Located[] {
+    const sameId: Located[] = [];
     for (const reference of this.#index.find(id)) {
-      const run = this.#resolve(reference);
-      if (run.partition.key.groupId === groupId && isSameId(run.entry, id)) runs.push(run);
+      const candidate = this.#resolve(reference);
+      if (candidate.partition.key.groupId === groupId && isSameId(candidate.entry, id)) sameId.push(candidate);
     }
-    return runs;
+    return sameId;
   }
 
   replay(record: LedgerRecord): void {
@@ -124,14 +124,14 @@ export class LedgerState {
       const slot = Math.min(old[from] ?? ledgerBlockOffsets, bytes[to] ?? ledgerBlockOffsets);
       const [wasThere, isThere] = [old[from] === slot, bytes[to] === slot];
       if (!(wasThere && isThere && isSameEntry(old, from, bytes, to))) {
-        if (wasThere) this.#forget(block, readEntry(old, from, index));
+        if (wasThere) this.#unindexEntry(block, readEntry(old, from, index));
         if (isThere) added.push(readEntry(bytes, to, index));
       }
       if (wasThere) from += entryBytes;
       if (isThere) to += entryBytes;
     }
     block.bytes = bytes;
-    for (const entry of added) this.#learn(block, entry);
+    for (const entry of added) this.#indexEntry(block, entry);
     const growth = blockCost(bytes) - blockCost(old);
     partition.group.entryBytes += growth;
     this.entryBytes += growth;
@@ -151,12 +151,12 @@ export class LedgerState {
     return block;
   }
 
-  #forget(block: LedgerBlock, entry: Entry): void {
+  #unindexEntry(block: LedgerBlock, entry: Entry): void {
     if (entry.ending === undefined) block.unfinished -= 1;
     if (!entry.isAnonymous) this.#index.delete(entry, referenceTo(block, entry));
   }
 
-  #learn(block: LedgerBlock, entry: Entry): void {
+  #indexEntry(block: LedgerBlock, entry: Entry): void {
     if (entry.ending === undefined) block.unfinished += 1;
     else {
       block.lastEndedMs = Math.max(block.lastEndedMs, entry.endedMs);
@@ -169,8 +169,8 @@ export class LedgerState {
     if (entry.isAnonymous || entry.ending === "deduplicated") return;
     if (this.#index.add(entry, referenceTo(block, entry)) < runsPerIdMax) return;
     // An id that is used over and over must not slow down each search for it.
-    const runs = this.#index.find(entry).map((reference) => ({ reference, entry: this.#resolve(reference).entry }));
-    const least = runs.reduce((one, other) => (worthOf(other.entry) < worthOf(one.entry) ? other : one));
+    const sameId = this.#index.find(entry).map((reference) => ({ reference, entry: this.#resolve(reference).entry }));
+    const least = sameId.reduce((one, other) => (worthOf(other.entry) < worthOf(one.entry) ? other : one));
     this.#index.delete(entry, least.reference);
   }
 

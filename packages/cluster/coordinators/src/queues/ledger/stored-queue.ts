@@ -57,9 +57,9 @@ export function listedJobs(state: ShardState, key: PartitionKey): (offset: numbe
   };
 }
 
-/** As `LedgerState.runsOf`, without void entries. */
-export function liveRuns(state: ShardState, groupId: string, id: JobIdHash): Located[] {
-  return state.ledger.runsOf(groupId, id).filter(({ partition }) => isStarted(state, partition.key));
+/** As `LedgerState.jobsWithId`, without void entries. */
+export function liveJobsWithId(state: ShardState, groupId: string, id: JobIdHash): Located[] {
+  return state.ledger.jobsWithId(groupId, id).filter(({ partition }) => isStarted(state, partition.key));
 }
 
 /** The partition's leader reports unreadable state. */

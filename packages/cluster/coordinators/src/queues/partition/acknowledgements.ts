@@ -12,11 +12,11 @@ import type { Job } from "./job-table.ts";
 import { newLock, unknownOwner } from "./locks.ts";
 import type { Timekeeper } from "./timekeeper.ts";
 
-/** Deliveries that failed since the last accept. */
-export interface FailureRun {
+/** The deliveries of a queue partition that have failed in a row, since a job was last accepted. */
+export interface FailureStreak {
   readonly count: number;
   readonly lastCause: string;
-  /** Monotonic. */
+  /** The monotonic time of the latest failed delivery. */
   readonly lastAtMs: number;
 }
 
@@ -26,11 +26,11 @@ export interface AcknowledgementsOptions {
   settings(): QueueSettings;
   /** Whether the partition is below its limit on locks. */
   canLock(): boolean;
-  /** Removes an accepted job, or the run that it starts. */
+  /** Removes `count` consecutive accepted jobs from the queue, starting with `job`. */
   finish(job: Job, count: number): void;
-  /** Told of a job that waits again after a delivery. */
+  /** Called when a delivery has ended and its job waits for another, if any job has a deduplication id. */
   retried(offset: number): void;
-  /** Told of what is added to the history's `failedDeliveries`. */
+  /** Reports failed deliveries to the metrics, whenever the stored `failedDeliveries` counter grows. */
   countFailed(deliveries: number): void;
 }
 
@@ -39,19 +39,37 @@ const storedFailuresMax = 32;
 
 const deliveryKey = ({ offset, deliveryCount }: Job): string => `${offset} ${deliveryCount}`;
 
+/**
+ * Ends the deliveries of one queue partition. A locked job becomes finished, ready, delayed or dead.
+ *
+ * A worker whose lock has expired must not end another worker's delivery, so each acknowledgement is
+ * checked against the lock's owner and the delivery count. A range is checked whole before any of its
+ * jobs changes.
+ */
 export class Acknowledgements {
-  failures: FailureRun | undefined;
+  failures: FailureStreak | undefined;
   readonly #options: AcknowledgementsOptions;
-  /** The latest jobs that ended without an accept, so that a late one is not taken for a repeat. */
+  /**
+   * The offsets of the latest jobs that ended without an accept, with the reason if they were cancelled
+   * or purged. A repeated accept of a finished job succeeds, but a late accept of one of these jobs must
+   * fail.
+   */
   readonly #failed = new Map<number, Revocation | undefined>();
-  /** The owners of the latest expired locks, by `deliveryKey`. */
+  /**
+   * The owners of the latest expired locks, by offset and delivery count. Only that owner may still
+   * return the job.
+   */
   readonly #expiredOwners = new Map<string, number>();
 
   constructor(options: AcknowledgementsOptions) {
     this.#options = options;
   }
 
-  /** Applies the action to the whole range. @returns the number of jobs on which it took effect, or why it changed none. */
+  /**
+   * Applies an acknowledgement to all jobs in its range, or to none.
+   * @param owner the hash of the sender's member id.
+   * @returns the number of jobs on which it took effect, or the error.
+   */
   apply(owner: number, acknowledgement: Omit<Acknowledgement, "id">, now: Instant): number | Failure {
     const { firstOffset, lastOffset, action } = acknowledgement;
     const { store } = this.#options;
@@ -93,21 +111,28 @@ export class Acknowledgements {
     return jobs - early;
   }
 
-  /** Finishes or returns the jobs whose early accepts wait no longer. @returns how many it finished. */
-  settleEarlyAccepts(now: Instant): number {
+  /**
+   * Handles the jobs that were accepted ahead of an earlier job of their key. Finishes them if the
+   * earlier jobs are finished, and returns them to the queue if an earlier job must run again.
+   * @returns the number of jobs finished.
+   */
+  resolveEarlyAccepts(now: Instant): number {
     const { index } = this.#options.store;
     let accepted = 0;
-    index.earlyAccepts.settle(index, {
+    index.earlyAccepts.resolve(index, {
       finish: (job) => {
         accepted += 1;
         this.#applyTo(job, { kind: "accept" }, now);
       },
-      giveBack: (job) => this.#applyTo(job, { kind: "return" }, now),
+      returnJob: (job) => this.#applyTo(job, { kind: "return" }, now),
     });
     return accepted;
   }
 
-  /** Ends deliveries whose worker has vanished. @param delayMs undefined for the group's backoff. */
+  /**
+   * Ends the deliveries of locked jobs whose worker has vanished. Each job is retried or becomes dead.
+   * @param delayMs the wait before the retry, or undefined for the configured backoff.
+   */
   expire(offsets: readonly number[], delayMs: number | undefined, cause: string, now: Instant): void {
     const { store } = this.#options;
     this.#countFailedDeliveries(offsets.filter((offset) => !store.index.locks.get(offset)!.isLeaving).length);
@@ -126,7 +151,10 @@ export class Acknowledgements {
     if (offsets.length > 0) this.#countFailure(cause, now);
   }
 
-  /** The job has left the queue without an accept. @param ending is told to a worker that still runs it. */
+  /**
+   * Remembers that a job has left the queue without an accept, so that a late accept is rejected.
+   * @param ending the reason to give a worker that is still running the job.
+   */
   noteFailed({ offset, state, excused }: Job, ending?: Revocation): void {
     const { store } = this.#options;
     // Only then can a worker still be running the job, and send its accept to the next leader.
@@ -135,7 +163,10 @@ export class Acknowledgements {
     this.#remember(offset, ending);
   }
 
-  /** Frees the keys of revoked jobs whose workers have stopped or vanished. */
+  /**
+   * Drops the locks of cancelled or purged jobs whose workers have stopped or vanished, which frees their
+   * keys.
+   */
   endRevoked(offsets: readonly number[]): void {
     const { store } = this.#options;
     for (const offset of offsets) {
@@ -157,7 +188,11 @@ export class Acknowledgements {
     if (this.#failed.size > rememberedFailuresMax) this.#failed.delete(this.#failed.keys().next().value!);
   }
 
-  /** The acknowledgement will fail, but it tells whether the worker is still running a revoked job. */
+  /**
+   * Applies an acknowledgement to the cancelled or purged jobs in its range. The worker gets an error for
+   * them, but a renewal shows that it is still running the job and extends the lock. Any other action
+   * frees the job's key.
+   */
   #applyToRevoked(owner: number, acknowledgement: Omit<Acknowledgement, "id">, now: Instant): void {
     const { firstOffset, lastOffset, action, deliveryCount } = acknowledgement;
     const { store } = this.#options;
@@ -199,10 +234,13 @@ export class Acknowledgements {
     return action.kind === "return" && (expiredOwner === owner || expiredOwner === unknownOwner);
   }
 
-  /** @returns false if no earlier job of its run is unfinished. */
+  /**
+   * Defers an in-order accept until the earlier jobs of the same key have finished.
+   * @returns false if there is no such job, so that the accept applies at once.
+   */
   #acceptEarly(owner: number, job: Job, now: Instant): boolean {
     const { store } = this.#options;
-    const first = job.isInRun ? store.index.firstOfKey(job.keyHash) : undefined;
+    const first = job.keepsKeyPlace ? store.index.firstOfKey(job.keyHash) : undefined;
     if (first === undefined || first.offset === job.offset) return false;
     store.touch(job.offset);
     if (job.state !== "locked") {
@@ -214,7 +252,7 @@ export class Acknowledgements {
     return true;
   }
 
-  /** Takes back the expiry of the job's last lock. */
+  /** Locks a job again for a worker that turned out to be alive, as if its lock had never expired. */
   #relock(owner: number, job: Job, now: Instant): void {
     const { store, settings } = this.#options;
     const lock = newLock(owner, settings()["share.record.lock.duration.ms"], undefined, now);
@@ -243,10 +281,10 @@ export class Acknowledgements {
         return index.locks.renew(job.offset, now, action.isLeaving === true, action.lockMs);
       case "postpone": {
         // As in a backoff, the job keeps its place among those of its key.
-        const isInRun = job.isInRun || (index.keys.order !== undefined && job.keyHash !== 0);
+        const keepsKeyPlace = job.keepsKeyPlace || (index.keys.order !== undefined && job.keyHash !== 0);
         if (action.isUnstarted) index.keys.limits?.refund(job);
         else index.rules.postpone(job.offset, now.wallMs + action.delayMs);
-        return this.#retry({ ...job, deliveryCount: job.deliveryCount - 1, isInRun }, action.delayMs, now);
+        return this.#retry({ ...job, deliveryCount: job.deliveryCount - 1, keepsKeyPlace }, action.delayMs, now);
       }
       case "return": {
         const deliveryCount = job.deliveryCount - 1;

@@ -2,7 +2,7 @@
 // duplicate, replace a waiting job, or belong to a flow.
 
 import type { JobAdmission, JobState } from "@varve/api";
-import type { Offset } from "@varve/model";
+import { invariant, type Offset } from "@varve/model";
 import type { Flows } from "./flows.ts";
 import type { JobEdits } from "./job-edits.ts";
 import type { JobEndings, JobQueueObserver } from "./job-endings.ts";
@@ -22,23 +22,35 @@ export interface AdmissionOptions {
   readonly observer: JobQueueObserver;
 }
 
-/** A job inherits no wait that outlasts its expiry, or neither it nor the job that it replaces would run. */
+/**
+ * Whether the job expires at or before `timeMs`. A replacing job must not inherit a wait that long, or
+ * neither it nor the job that it replaces would run.
+ */
 function expiresBy({ expiresMs = 0 }: Pick<NewJob, "expiresMs">, timeMs: number): boolean {
   return expiresMs > 0 && expiresMs <= timeMs;
 }
 
 export class Admission {
+  /** Decides which new jobs start out locked, because an earlier leader may have delivered them. */
   reserved: ReservedJobs | undefined;
   readonly #options: AdmissionOptions;
-  /** This and the next are about the records of one call. */
+  /** By offset, the flow parents that the current `addAll` call has skipped. Their children are skipped too. */
   readonly #skippedParents = new Map<number, Skip>();
+  /**
+   * The offsets of the flow parents that the current `addAll` call has added, to be checked for missing
+   * children.
+   */
   readonly #newParents: number[] = [];
 
   constructor(options: AdmissionOptions) {
     this.#options = options;
   }
 
-  /** @param jobs must not end inside a flow. */
+  /**
+   * Adds newly read jobs to the queue, except duplicates and filtered records.
+   * @param jobs in offset order. They must not end inside a flow, or its parent would fail for a missing
+   *   child.
+   */
   addAll(jobs: readonly NewJob[]): void {
     for (let at = 0; at < jobs.length; at += 1) {
       const added = jobs[at]!;
@@ -53,7 +65,7 @@ export class Admission {
     while (this.#newParents.length > 0) this.#options.flows.checkChildren(this.#newParents.pop()!);
   }
 
-  /** Call when a delivery has left its job waiting. A job that was held behind it replaces it now. */
+  /** Call when a job waits for a retry. A later job with the same deduplication id, if any, replaces it now. */
   retried(offset: number): void {
     const { store, edits, observer } = this.#options;
     const next = store.index.rules
@@ -65,7 +77,11 @@ export class Admission {
     observer.succeededBy(offset, next);
   }
 
-  /** Passes a postponement on, or each update would cancel the wait that a remote service has asked for. */
+  /**
+   * Delays a replacing job until `untilMs`, the end of the replaced job's postponement (0 for none).
+   * Otherwise each update would cancel a wait that the handler asked for, such as a remote service's
+   * Retry-After.
+   */
   #postpone(offset: number, untilMs: number): void {
     if (untilMs === 0) return;
     const { store } = this.#options;
@@ -75,7 +91,7 @@ export class Admission {
     store.touch(offset);
   }
 
-  /** A flow whose root is a duplicate adds nothing. */
+  /** Why the job's parent in a flow was skipped, if it was. The children of a skipped parent are skipped too. */
   #parentEnding({ offset, rules }: NewJob): Skip | undefined {
     const flow = rules?.flow;
     return flow?.parent === undefined ? undefined : this.#skippedParents.get(offset - flow.index + flow.parent);
@@ -166,8 +182,9 @@ export class Admission {
       priority,
       expiresMs,
       isTracked,
-      isInRun: false,
+      keepsKeyPlace: false,
     };
+    invariant(count === 1 || (rules === undefined && state === "ready"), "a job with a rule is part of a run");
     this.#report(added, admission);
     if (rules !== undefined) index.rules.add(offset, rules);
     for (; job.offset < offset + count; job.offset += 1) {

@@ -11,15 +11,21 @@ import type { Job } from "./job-table.ts";
 
 type Deliveries = Pick<Job, "deliveryCount" | "excused">;
 
-/** A job that kills its workers runs alone on its fifth delivery, which is the default limit. */
+/**
+ * How many of a job's locks may expire without counting as attempts. A job that crashes its workers then
+ * runs alone on its fifth delivery, which is the default delivery limit.
+ */
 const excusedMax = 4;
-/** Each step divides the suspects by this, so that it takes about as many rounds. */
+/** The factor by which each further lock expiry reduces how many jobs may share a worker with the affected job. */
 const narrowing = 8;
 
 /**
- * The most jobs, itself included, that may be in the job's worker. Infinity for an ordinary job.
- * @param stopsOtherJobs whether the worker makes way for a suspect. That is costly, so it gets every step.
- * For others, as in Kafka, the last delivery that the group's limit allows is the one that runs alone.
+ * How many jobs, this one included, its worker may run at once; Infinity for an ordinary job. A job whose
+ * locks keep expiring may be crashing its workers, so the limit falls with each expiry until the job runs
+ * alone.
+ * @param stopsOtherJobs whether the worker lowers its concurrency on request, as the SDK does. That is
+ *   costly, so the limit falls in all steps. For other workers the job runs alone by the last delivery
+ *   that the group allows.
  */
 export function concurrencyMaxOf({ excused }: Deliveries, settings: QueueSettings, stopsOtherJobs: boolean): number {
   if (excused === 0 || countsExpiries(settings)) return Number.POSITIVE_INFINITY;
@@ -29,12 +35,15 @@ export function concurrencyMaxOf({ excused }: Deliveries, settings: QueueSetting
   return excused === 1 && stepsLeft > 0 ? Number.POSITIVE_INFINITY : narrowing ** stepsLeft;
 }
 
-/** After the handler has failed. */
+/** Whether a job whose handler has just failed has used up its attempts. */
 export function isExhausted(job: Deliveries, settings: QueueSettings): boolean {
   return countedOf(job, settings) >= attemptsOf(settings);
 }
 
-/** After the worker has vanished. @returns undefined if the job has no attempt left. */
+/**
+ * Computes a job's `excused` count (the deliveries that are not attempts) after its lock has expired.
+ * @returns undefined if the job has no attempt left.
+ */
 export function excusedAfterExpiry(
   { deliveryCount, excused }: Deliveries,
   settings: QueueSettings,
@@ -45,7 +54,10 @@ export function excusedAfterExpiry(
   return deliveryCount < attemptsOf(settings) ? excused : undefined;
 }
 
-/** The counts after a delivery that is no attempt. A first one is excused, so that the next shows as a redelivery. */
+/**
+ * A job's counts after an interrupted delivery, which must not cost an attempt. A first delivery stays
+ * counted and is excused instead, so that the next consumer still sees a redelivery.
+ */
 export function afterInterruption({ deliveryCount, excused }: Deliveries): Deliveries {
   return deliveryCount > 1 ? { deliveryCount: deliveryCount - 1, excused } : { deliveryCount, excused: 1 };
 }

@@ -10,29 +10,44 @@ import { blockOffsets, type Job } from "./job-table.ts";
 import type { Lock } from "./locks.ts";
 import { hasWaits, readRules, readWaits, writeRules, writeWaits } from "./rules-codec.ts";
 
+/** A group's position in one partition. It is stored in the head block, the first block of the queue's state. */
 export interface Head {
-  /** Jobs below it are finished even if a block still lists them. */
+  /** The offset below which all jobs are finished, even if a stored block still lists them. */
   readonly floor: number;
-  /** Records below it are finished unless a block lists them. Entries at or above it are void. */
+  /**
+   * The next offset to read from the log. A record below it is finished unless a stored block lists it as
+   * a job. A listed job at or above it is left from an incomplete write or a truncated log, and is
+   * ignored.
+   */
   readonly readOffset: number;
-  /** No record below `readOffset` has a higher leader epoch. It reveals a truncated log. */
+  /**
+   * An upper bound on the leader epochs of the records below `readOffset`. A load uses it to detect
+   * truncation.
+   */
   readonly readEpoch: number;
 }
 
-/** A group's past. A reset keeps all but the last two. */
+/**
+ * The counters, times and reservation that are stored with a group's position in a partition. A reset of
+ * the queue clears only `reservedEnd`, `reservedOwner` and `lapsed`. Version 0 omits `accepted` to
+ * `failedDeliveries`.
+ */
 export interface History {
   readonly deadLettered: number;
   /** Failed jobs that had no dead-letter topic to go to. */
   readonly dropped: number;
   /** Unfinished jobs whose records were deleted, compacted or lost. */
   readonly removed: number;
-  /** When a job was last removed, other than by compaction; 0 if never. */
+  /** The Unix time at which an unfinished job last lost its record, other than by compaction; 0 if never. */
   readonly removedAtMs: number;
-  /** When a worker last asked for jobs; 0 while the partition is in use. */
+  /** The Unix time at which a worker last asked for jobs, if the partition is idle; 0 while it is in use. */
   readonly idleSinceMs: number;
-  /** About when the last backoff began. */
+  /**
+   * The Unix time, within a second, at which the last retry backoff began. It reveals a new leader's slow
+   * clock.
+   */
   readonly backoffAtMs: number;
-  /** This and the next six are as in `QueuePartitionStatus`, and are stored only in version 1. */
+  /** The number of jobs that workers have completed. */
   readonly accepted: number;
   readonly cancelled: number;
   readonly purged: number;
@@ -40,9 +55,13 @@ export interface History {
   readonly deduplicated: number;
   readonly filtered: number;
   readonly failedDeliveries: number;
-  /** Jobs from the read position up to here may have been delivered. Unless it is 0, the head has version 2. */
+  /**
+   * The end of the reservation: jobs from the read position up to this offset may have been delivered
+   * without a stored lock, so a load treats them as locked. 0 means none. Any other value needs version 2
+   * of the head block.
+   */
   readonly reservedEnd: number;
-  /** The only lock owner that may have got those jobs; 0 if any may have. */
+  /** The hash of the only member id that may have received jobs below `reservedEnd`; 0 if any worker may have. */
   readonly reservedOwner: number;
   /** The offsets of the latest jobs that ended without an accept while a worker may have been running them. */
   readonly lapsed: readonly number[];
@@ -69,44 +88,51 @@ export const noHistory: History = {
 
 export interface StoredJob {
   readonly job: Job;
-  /** Of a locked job: the hash of the member id. */
+  /** The hash of the member id that holds the job's lock; 0 if the job is not locked or its holder is unknown. */
   readonly owner: number;
-  /** Of a lock whose duration the worker chose. */
+  /** The duration and Unix deadline of the job's lock, if the worker chose the duration itself. */
   readonly chosenLock: { readonly durationMs: number; readonly wallDeadlineMs: number } | undefined;
-  /** As in `Lock`. */
+  /** The Unix time at which the job's lock ends under any leader. It is set if the lock's holder may be gone. */
   readonly orphanedUntilMs?: number | undefined;
-  /** Of a dead job. */
+  /** Why the job failed, if it waits for its dead letter; otherwise empty. */
   readonly cause: string;
   readonly target: LetterTarget | undefined;
-  /** Set if the job is finished, and only its lock remains. */
+  /**
+   * Set if the job was cancelled or purged while a worker ran it. The job is finished, and only its lock
+   * remains.
+   */
   readonly revocation: Revocation | undefined;
-  /** As in `Lock`. */
+  /** Whether the worker has accepted the job, which stays locked until the earlier jobs of its key finish. */
   readonly isAccepted: boolean;
-  /** The lock's owner had a connection hold. */
+  /**
+   * Whether the lock's owner had a connection hold, which keeps locks from expiring while its
+   * subscription lasts.
+   */
   readonly isHeld: boolean;
   readonly rules: JobRules | undefined;
 }
 
-/** What an entry holds besides its `Job`, by offset. */
+/** Looks up what the encoder stores for a job beside the fields of `Job`: its lock, failure and rules. */
 export interface JobDetails {
   lockOf(offset: number): Lock;
-  /** Whether this owner's locks are marked as those of a connection hold. */
+  /** Whether to flag this owner's stored locks as lasting for a connection, rather than until a deadline. */
   isHolder(owner: number): boolean;
   failureOf(offset: number): JobFailure;
   revocationOf(offset: number): Revocation | undefined;
   rulesOf(offset: number): JobRules | undefined;
-  /** Whether the feature level lets a block hold `InheritedWaits`. */
+  /** Whether the cluster's feature level allows storing a job's postponement and debounce deadline. */
   storesWaits?(): boolean;
 }
 
 export const headIndex = 0;
 
 /**
- * Version 1 needs `featureLevels.jobs`. Version 2 needs `featureLevels.queueReservations` in a head, and
- * `featureLevels.jobRules` elsewhere. Version 3 needs `featureLevels.inheritedWaits`, and no head has it.
+ * The highest format versions of the head block and of job blocks. Version 1 needs `featureLevels.jobs`.
+ * Version 2 needs `queueReservations` in a head block, and `jobRules` in a job block. Version 3 needs
+ * `inheritedWaits`.
  */
 const versionMax = { head: 2, jobs: 3 };
-/** Release 0.2 writes no history, and ignores one. */
+/** The byte position of the `History` fields in a head block. Release 0.2 neither writes nor reads them. */
 const historyAt = 21;
 const firstFields = ["deadLettered", "dropped", "removed", "removedAtMs", "idleSinceMs", "backoffAtMs"] as const;
 const counters = [
@@ -118,7 +144,7 @@ const counters = [
   "filtered",
   "failedDeliveries",
 ] as const;
-/** By version. */
+/** The `History` fields that a head block stores, in order, indexed by the block's version. */
 const historyFields = [
   firstFields,
   [...firstFields, ...counters],
@@ -130,25 +156,31 @@ const hasCount = 4;
 const hasDueTime = 8;
 const hasKey = 16;
 const excusedShift = 5;
-/** The second byte of flags, in version 1. */
+/** The bit that says a priority follows, in a stored job's second flag byte (version 1 and later). */
 const hasPriority = 1;
 const hasExpiry = 2;
 const tracked = 4;
 const hasLockTimes = 8;
-/** In place of a lock's own duration, it marks the deadline of an orphaned lock. Needs `featureLevels.orphanedLocks`. */
+/**
+ * A special stored lock duration. It says that the deadline after it is the lock's `orphanedUntilMs`, and
+ * not one that the worker chose. Needs `featureLevels.orphanedLocks`.
+ */
 const orphanedDuration = 0xffff_ffff;
-const inRun = 16;
-/** The last three bits need `featureLevels.jobHandovers`, and their meaning depends on the state. */
+const keyPlaceKept = 16;
+/**
+ * The top three bits of a stored job's second flag byte. Their meaning depends on whether the job is
+ * locked or dead. Needs `featureLevels.jobHandovers`.
+ */
 const markMask = 224;
 const revocationMarks: Readonly<Record<Revocation, number>> = { cancelled: 32, purged: 64 };
 const acceptedMark = 96;
-/** Marks the lock of a connection hold. Needs `featureLevels.orphanedLocks`. */
+/** The flag value of a stored lock that lasts for its owner's connection. Needs `featureLevels.orphanedLocks`. */
 const heldMark = 128;
 const targetMark = 32;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-/** Encoded blocks are views of its buffers. */
+/** The writer that all block encoders share. The blocks that they return are views into its buffers. */
 const writer = new ByteWriter(16_384);
 const noBytes = new Uint8Array(0);
 
@@ -169,7 +201,10 @@ export function encodeHead(
   return { index: headIndex, bytes: writer.view() };
 }
 
-/** @throws {ClusterError} INVALID_RECORD */
+/**
+ * Decodes the block with a queue's position and counters.
+ * @throws {ClusterError} INVALID_RECORD if it is malformed.
+ */
 export function decodeHead(block: QueueStateBlock): { readonly head: Head; readonly history: History } {
   return decoding(block, (view) => {
     const head = { floor: view.getFloat64(1), readOffset: view.getFloat64(9), readEpoch: view.getInt32(17) };
@@ -183,7 +218,10 @@ export function decodeHead(block: QueueStateBlock): { readonly head: Head; reado
   });
 }
 
-/** Empty bytes if there are no jobs, which deletes the block. The version is the lowest that the jobs allow. */
+/**
+ * Encodes the unfinished jobs of one block of offsets, in the lowest format version that can hold them.
+ * Without jobs the bytes are empty, which deletes the stored block.
+ */
 export function encodeJobs(block: number, jobs: readonly Job[], details: JobDetails): QueueStateBlock {
   if (jobs.length === 0) return { index: block + 1, bytes: noBytes };
   let hasRules = false;
@@ -228,12 +266,12 @@ function writeFailure({ cause, target }: JobFailure): void {
   writer.raw(bytes);
 }
 
-function traitsOf({ offset, state, priority, expiresMs, isTracked, isInRun }: Job, details: JobDetails): number {
+function traitsOf({ offset, state, priority, expiresMs, isTracked, keepsKeyPlace }: Job, details: JobDetails): number {
   return (
     (priority !== 0 ? hasPriority : 0) |
     (expiresMs > 0 ? hasExpiry : 0) |
     (isTracked ? tracked : 0) |
-    (isInRun ? inRun : 0) |
+    (keepsKeyPlace ? keyPlaceKept : 0) |
     (state === "locked" ? lockTraitsOf(offset, details) : 0) |
     (state === "dead" && details.failureOf(offset).target !== undefined ? targetMark : 0)
   );
@@ -260,7 +298,10 @@ function writeTraits(job: Job, details: JobDetails): void {
   }
 }
 
-/** @throws {ClusterError} INVALID_RECORD */
+/**
+ * Decodes a stored block of unfinished jobs.
+ * @throws {ClusterError} INVALID_RECORD if it is malformed.
+ */
 export function decodeJobs(block: QueueStateBlock): StoredJob[] {
   return decoding(block, (view) => {
     const jobs: StoredJob[] = [];
@@ -279,7 +320,7 @@ export function decodeJobs(block: QueueStateBlock): StoredJob[] {
       const traits = view.getUint8(0) > 0 ? view.getUint8(advance(1)) : 0;
       const priority = traits & hasPriority ? view.getInt16(advance(2)) : 0;
       const expiresMs = traits & hasExpiry ? view.getFloat64(advance(8)) : 0;
-      const marks = { isTracked: (traits & tracked) !== 0, isInRun: (traits & inRun) !== 0 };
+      const marks = { isTracked: (traits & tracked) !== 0, keepsKeyPlace: (traits & keyPlaceKept) !== 0 };
       const lockTimes =
         traits & hasLockTimes
           ? { durationMs: view.getUint32(advance(4)), wallDeadlineMs: view.getFloat64(advance(8)) }

@@ -2,25 +2,39 @@
 // beside those of the jobs, so a write covers only the ends. Layout: docs/formats/queue-state.md.
 
 import type { QueueStateBlock } from "@varve/api";
-import { ClusterError } from "@varve/model";
+import { ClusterError, invariant } from "@varve/model";
 
-/** Each log has this many block indexes, and the jobs have those before the first log's. */
+/**
+ * The size of the range of block indexes that each `BlockLog` owns. The first range is for the head and
+ * the jobs.
+ */
 export const blockIndexesPerLog: number = 2 ** 46;
 
 const noBytes = new Uint8Array(0);
 
+/**
+ * A FIFO of fixed-size entries that is stored in blocks of a queue's state, so that a write covers only
+ * its ends.
+ */
 export class BlockLog {
-  /** The entries are numbered from `start` up to, but excluding, `end`. */
+  /**
+   * The number of the oldest entry. Invariant: `start <= end`, and each entry in between has its block in
+   * memory.
+   */
   start = 0;
+  /** The number that the next appended entry gets. */
   end = 0;
   readonly #firstIndex: number;
   readonly #entryBytes: number;
   readonly #blockEntries: number;
-  /** Ascending. Each begins with a version byte. */
+  /** The log's blocks by block number, ascending. Each block begins with a version byte. */
   readonly #blocks = new Map<number, DataView>();
   readonly #dirty = new Set<number>();
 
-  /** @param number of the log, from 1. */
+  /**
+   * @param number identifies the log within a queue's state, from 1. It selects the log's range of block
+   *   indexes.
+   */
   constructor(number: number, entryBytes: number, blockEntries: number) {
     this.#firstIndex = number * blockIndexesPerLog;
     this.#entryBytes = entryBytes;
@@ -39,7 +53,7 @@ export class BlockLog {
     return index >= this.#firstIndex && index < this.#firstIndex + blockIndexesPerLog;
   }
 
-  /** Holds the entry at `positionOf(entry)`. Call `touch` after changing it. */
+  /** The block that holds an entry, at the byte `positionOf(entry)`. Call `touch` after changing the entry. */
   viewOf(entry: number): DataView {
     return this.#blocks.get(this.#blockOf(entry))!;
   }
@@ -52,16 +66,17 @@ export class BlockLog {
     this.#dirty.add(this.#blockOf(entry));
   }
 
-  /** @returns the number of a new entry. */
+  /** Adds an entry for the caller to fill in, and returns its number. */
   append(): number {
     if (!this.#blocks.has(this.#blockOf(this.end))) this.#addBlock(this.#blockOf(this.end));
     this.touch(this.end);
     return this.end++;
   }
 
-  /** A block is stored until all its entries are dropped, so a restored log may have some of these again. */
+  /** Drops the entries numbered below `entry`. Only whole blocks are deleted, so a reload may bring some back. */
   dropBefore(entry: number): void {
     if (entry <= this.start) return;
+    invariant(entry <= this.end, "entries were dropped beyond the end of a block log");
     const isAll = entry === this.end;
     // An empty log continues in a new block, so that its last one can be deleted.
     if (isAll) this.end = Math.ceil(entry / this.#blockEntries) * this.#blockEntries;
@@ -73,7 +88,10 @@ export class BlockLog {
     this.start = start;
   }
 
-  /** Call in ascending order. @throws {ClusterError} INVALID_RECORD */
+  /**
+   * Loads one stored block of this log. Call in ascending order of block indexes.
+   * @throws {ClusterError} INVALID_RECORD if the block is malformed.
+   */
   restore({ index, bytes }: QueueStateBlock): void {
     const count = (bytes.length - 1) / this.#entryBytes;
     if (bytes[0] !== 0 || !Number.isInteger(count) || count > this.#blockEntries)

@@ -22,7 +22,7 @@ export class DeadJobs {
     this.#acks = acks;
   }
 
-  /** In the order in which their letters are to be written. */
+  /** Up to `limit` failed jobs, in the order in which their dead letters are to be written. */
   first(limit: number): DeadJob[] {
     const jobs = [];
     for (const [offset, failure] of this.#store.index.dead) {
@@ -34,7 +34,10 @@ export class DeadJobs {
     return jobs;
   }
 
-  /** Needs `featureLevels.jobHandovers`. Jobs that are no longer dead are skipped. */
+  /**
+   * Records where these jobs' dead letters will be sent, so that a retry can look for them there. Skips
+   * jobs that are no longer dead. Needs `featureLevels.jobHandovers`.
+   */
   setLetterTarget(offsets: readonly number[], target: LetterTarget): void {
     const { dead } = this.#store.index;
     for (const offset of offsets) {
@@ -51,7 +54,10 @@ export class DeadJobs {
     if (dead.delete(offset)) dead.set(offset, failure!);
   }
 
-  /** @returns false if the job is no longer dead, as after a reset. */
+  /**
+   * Removes a failed job whose dead letter was stored or given up.
+   * @returns false if the job is no longer dead, as after a reset.
+   */
   finish(offset: number, ending: "deadLettered" | "dropped"): boolean {
     if (!this.#store.index.dead.has(offset)) return false;
     const job = this.#store.index.table.get(offset)!;

@@ -5,7 +5,7 @@ import type { HeaderField, LogRecord, RecordHeader } from "@varve/record";
 
 export interface DeadLetterOrigin {
   readonly topic: string;
-  /** Starts the origin header of the jobs of this partition. */
+  /** The topic id and partition as text. With a job's offset appended, it is the dead letter's origin header. */
   readonly originPrefix?: string;
   readonly partition: number;
   readonly group: string;
@@ -14,29 +14,34 @@ export interface DeadLetterOrigin {
   readonly stack: string | undefined;
 }
 
-/** Where a dead job's letter is sent. It is stored first, so that any later attempt can find the letter. */
+/**
+ * Where a job's dead letter goes. The target is stored before the letter is sent, so a retry can find the
+ * letter.
+ */
 export interface LetterTarget {
-  /** Of the dead-letter topic's id. */
+  /** The hash of the dead-letter topic's id. */
   readonly topicHash: number;
   readonly partition: number;
-  /** The letter is not below this offset. */
+  /** The offset in the dead-letter partition from which a retry searches for the letter. */
   readonly searchFrom: number;
 }
 
-/** Tells the letters of different jobs apart. */
+/** Identifies the job that a dead letter was written for, so that no job gets a second letter. */
 export interface LetterIdentity {
-  /** Names the group, the topic and the partition. */
+  /** The failed job's topic, partition and group, joined by spaces. */
   readonly queue: string;
   readonly offset: number;
-  /** The job's, since a truncated log can reuse an offset. */
+  /** The timestamp of the job's record. The offset alone is ambiguous, since a truncated log reuses offsets. */
   readonly timestamp: string;
 }
 
 const decoder = new TextDecoder();
 
 /**
- * The queue headers are left out, so that any group can read the dead letter at once.
- * @returns undefined if the record has been through so many dead-letter topics that they must form a loop.
+ * Builds a dead letter's headers: the job's own, and where and why it failed. Delivery headers such as a
+ * delay are left out, so that any group can read the dead letter at once.
+ * @returns undefined if the record has been through so many dead-letter topics that they must form a
+ *   loop.
  */
 export function deadLetterHeaders(
   { offset, timestamp, headers }: LogRecord,
@@ -69,7 +74,11 @@ export function deadLetterHeaders(
   ];
 }
 
-/** Lets a redrive stand in for a job that has no id, or is in a flow. A job that fails again keeps its first origin. */
+/**
+ * Builds the header with a failed job's original position, if the job is in a flow or keeps a result
+ * without an id. When the dead letter is sent back to the queue, the header links the new job to the
+ * waiting parent or sender. A job that fails again keeps its first origin.
+ */
 function originHeader(headers: readonly RecordHeader[], prefix: string | undefined, offset: number): HeaderField[] {
   const header = (name: string) => headers.findLast(({ key }) => key === name)?.value;
   const isFollowed = header(queueHeaders.flow) || (header(queueHeaders.keepResult) && !header(queueHeaders.jobId));
@@ -77,7 +86,7 @@ function originHeader(headers: readonly RecordHeader[], prefix: string | undefin
   return prefix !== undefined && isFollowed && !hasOrigin ? [{ key: queueHeaders.origin, value: prefix + offset }] : [];
 }
 
-/** Undefined if the record is no dead letter. */
+/** Reads from a dead letter's headers which job it was written for. Undefined if the record is no dead letter. */
 export function letterIdentityOf(headers: readonly RecordHeader[]): LetterIdentity | undefined {
   const [group, topic, partition, offset, timestamp] = ["group", "topic", "partition", "offset", "timestamp"].map(
     (name) => {

@@ -1,10 +1,9 @@
-// Jobs of a run that were accepted in order, but ahead of an earlier job. Each stays locked until the
-// earlier jobs are finished, and is then finished too. If one of them is delivered again, so is it.
+// Accepts that arrived before the earlier jobs of the same key had finished.
 
 import type { Job, JobTable } from "./job-table.ts";
 import type { Locks } from "./locks.ts";
 
-/** The members of `JobIndex` that it reads. */
+/** The members of `JobIndex` that `EarlyAccepts` reads. */
 export interface KeyedJobs {
   readonly table: JobTable;
   readonly locks: Locks;
@@ -14,15 +13,23 @@ export interface KeyedJobs {
 export interface EarlyAcceptOutcomes {
   finish(job: Job): void;
   /** Returns the job to the queue. */
-  giveBack(job: Job): void;
+  returnJob(job: Job): void;
 }
 
+/**
+ * Tracks the jobs that a worker has accepted with `isInOrder` while an earlier job of their key was
+ * unfinished.
+ *
+ * If such a job finished at once and the earlier job were retried, the key's jobs would take effect out
+ * of order. So it stays locked, and then either finishes after the earlier jobs or is delivered again
+ * after them.
+ */
 export class EarlyAccepts {
-  /** Offsets by key. Entries may be stale. */
+  /** By key hash, the offsets of accepted jobs that wait for earlier jobs. Some may have stopped waiting. */
   readonly #byKey = new Map<number, Set<number>>();
   readonly #changedKeys = new Set<number>();
 
-  /** Whether `settle` may have something to do. */
+  /** Whether a key with a deferred accept has changed since the last `resolve` call. */
   get hasChanges(): boolean {
     return this.#changedKeys.size > 0;
   }
@@ -32,13 +39,16 @@ export class EarlyAccepts {
     this.#changedKeys.add(keyHash);
   }
 
-  /** The job was unlocked or finished. */
+  /** Call when a job was unlocked or finished, so that `resolve` checks the deferred accepts of its key. */
   changed({ keyHash }: Job): void {
     if (this.#byKey.has(keyHash)) this.#changedKeys.add(keyHash);
   }
 
-  /** Ends the wait of each job whose earlier jobs are finished, or have left its worker. */
-  settle(index: KeyedJobs, { finish, giveBack }: EarlyAcceptOutcomes): void {
+  /**
+   * Finishes each accepted job whose key has no earlier job left. Returns it to the queue if an earlier
+   * job will rerun.
+   */
+  resolve(index: KeyedJobs, { finish, returnJob }: EarlyAcceptOutcomes): void {
     const { locks, table } = index;
     for (const keyHash of this.#changedKeys) {
       let first = index.firstOfKey(keyHash);
@@ -49,7 +59,7 @@ export class EarlyAccepts {
         const lock = locks.get(offset);
         if (lock?.isAccepted && first !== undefined && isAwaited(index, first, lock.owner)) continue;
         offsets.delete(offset);
-        if (lock?.isAccepted) (first === undefined ? finish : giveBack)(table.get(offset)!);
+        if (lock?.isAccepted) (first === undefined ? finish : returnJob)(table.get(offset)!);
       }
       if (offsets.size === 0) this.#byKey.delete(keyHash);
       this.#changedKeys.delete(keyHash);
@@ -57,7 +67,10 @@ export class EarlyAccepts {
   }
 }
 
-/** Whether the first job of a key can still finish without another delivery. */
+/**
+ * Whether a key's first job can finish without another delivery: it is locked by `owner`, or being
+ * dead-lettered.
+ */
 export function isAwaited({ locks }: KeyedJobs, first: Job, owner: number): boolean {
   return first.state === "dead" || locks.ownerOf(first.offset) === owner;
 }

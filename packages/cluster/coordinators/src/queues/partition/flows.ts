@@ -20,26 +20,38 @@ export class Flows {
     this.#store = store;
   }
 
-  /** Whether the job with this origin is an unfinished child of `parent`. */
+  /**
+   * Whether `child` is an unfinished child job of `parent`. Both are the offsets at which the jobs were
+   * first added.
+   */
   hasChild(parent: number, child: number): boolean {
     const { rules, table } = this.#store.index;
     return table.has(rules.offsetOf(child)) && rules.get(rules.offsetOf(child))?.parent === parent;
   }
 
-  /** Call once the records of a new parent's flow have been read. It would wait forever for a child that is absent. */
+  /**
+   * Fails a new parent job if one of its children is missing, since it would wait forever. Call once its
+   * flow is read.
+   */
   checkChildren(offset: number): void {
     for (const child of this.#store.index.rules.get(offset)?.children?.pending ?? [])
       if (!this.hasChild(offset, child)) return this.#fail(offset, `its child at offset ${child} is missing`);
   }
 
-  /** A failed child is in the queue again. */
+  /**
+   * Tells a parent job that its dead-lettered child was sent back to the queue, and no longer counts as
+   * failed.
+   */
   childRedriven(parent: number, child: number): void {
     const offset = this.#store.index.rules.offsetOf(parent);
     const children = this.#store.index.rules.get(offset)?.children;
     if (children?.failed?.delete(child)) this.#changed(offset, parent, children);
   }
 
-  /** Call after a job with these rules has left the index. */
+  /**
+   * Tells a finished job's parent, if it has one, which may become ready or fail. Call after the job was
+   * removed.
+   */
   ended(offset: number, { parent, origin: child = offset }: JobRules, ending: JobEnding, cause: string): void {
     if (parent === undefined) return;
     const parentOffset = this.#store.index.rules.offsetOf(parent);

@@ -3,7 +3,10 @@
 
 const encoder = new TextEncoder();
 
-/** A non-zero int32. */
+/**
+ * The FNV-1a hash of the bytes in [from, end), as an int32. It is never 0, which stands for no key or no
+ * owner.
+ */
 export function hashBytes(bytes: Uint8Array, from = 0, end: number = bytes.length): number {
   let hash = 0x811c_9dc5 | 0;
   for (let at = from; at < end; at += 1) hash = Math.imul(hash ^ bytes[at]!, 0x0100_0193);

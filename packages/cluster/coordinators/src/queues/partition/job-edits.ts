@@ -21,7 +21,11 @@ export class JobEdits {
     this.#acks = acks;
   }
 
-  /** Cancelling a parent also cancels its descendants. @param offset below the read position. */
+  /**
+   * Cancels a job with its descendants in a flow, or makes a delayed job due now.
+   * @param offset must be below the queue's read position.
+   * @returns "changed", or the job's state if that prevented the change.
+   */
   change(offset: number, action: JobChangeRequest["action"], nowMs: number): JobChangeResult {
     const { index } = this.#store;
     const job = index.table.get(offset);
@@ -48,8 +52,9 @@ export class JobEdits {
   }
 
   /**
-   * One step of removing the jobs in [start, end) that have one of the states.
-   * @returns their number, and where to continue.
+   * Removes the jobs with offsets in [start, end) that have one of the states, looking at a bounded
+   * number of jobs.
+   * @returns the number of jobs removed, and the offset at which to continue.
    */
   purge(states: readonly JobState[], start: number, end: number): { readonly purged: number; readonly next: number } {
     const { index, head } = this.#store;
@@ -76,7 +81,7 @@ export class JobEdits {
     this.#endings.count("purged", jobs);
   }
 
-  /** Ends a step's worth of waiting jobs whose time has passed. */
+  /** Removes or dead-letters waiting jobs whose expiry time has passed, a bounded number per call. */
   expire(nowMs: number, isDeadLettered: boolean): void {
     const { index } = this.#store;
     let expired = 0;

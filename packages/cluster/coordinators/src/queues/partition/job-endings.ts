@@ -5,7 +5,10 @@ import type { Flows } from "./flows.ts";
 import type { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";
 
-/** "expired" is about a lock; a job whose own time has passed is "outlived". */
+/**
+ * The events that queue metrics count. "expired" means that a lock expired, and "outlived" that the job
+ * itself did.
+ */
 export type JobEvent =
   | "accepted"
   /** A delivery that counts in `failedDeliveries`. Most also count as released or expired. */
@@ -18,20 +21,26 @@ export type JobEvent =
   | "deduplicated"
   | "filtered";
 
-/** Of a tracked job that was in the queue. */
+/** The final delivery count and error of a finished job, which the coordinator keeps for lookups. */
 export interface LastDelivery {
   readonly deliveryCount: number;
-  /** Empty unless the job failed. */
+  /** The job's last error message. It is empty unless the job failed. */
   readonly cause: string;
 }
 
 export interface JobQueueObserver {
   count(event: JobEvent, jobs: number): void;
-  /** The job has left the queue, for whatever reason except a reset or a purge of unread records. */
+  /** Called when a job leaves the queue, for any reason except a reset or a purge of unread records. */
   finished(offset: number, ending: JobEnding, isTracked: boolean, last?: LastDelivery): void;
-  /** A record that is tracked without an id has been read. This precedes its ending. */
+  /**
+   * Called on reading a job that has no id but whose outcome is kept for lookups. This precedes its
+   * `finished`.
+   */
   admitted(offset: number, entry: JobEntry): void;
-  /** Another job runs in this one's place: its original, its replacement or its redrive. */
+  /**
+   * Called when the job at `nextOffset` runs in place of the job at `offset`. It is the original of a
+   * duplicate, a replacement, or a dead letter that was sent back to the queue.
+   */
   succeededBy(offset: number, nextOffset: number): void;
 }
 
@@ -49,7 +58,10 @@ export class JobEndings {
     this.#observer = observer;
   }
 
-  /** Removes the job, or the run that it starts, from the index. The caller counts them. */
+  /**
+   * Removes `count` consecutive jobs, starting with this one, and tells the observer. The caller updates
+   * the counters.
+   */
   finish({ offset, isTracked, deliveryCount }: Job, ending: JobEnding, count = 1): void {
     const { index, finished, nowMs } = this.#store;
     const last = isTracked ? { deliveryCount, cause: index.dead.get(offset)?.cause ?? "" } : undefined;
@@ -64,7 +76,7 @@ export class JobEndings {
     if (rules !== undefined) this.#flows.ended(offset, rules, ending, last?.cause ?? "");
   }
 
-  /** Ends a record that never entered the index. */
+  /** Reports a duplicate or filtered record as finished, without its ever becoming a job. */
   skip(offset: number, ending: "deduplicated" | "filtered", isTracked: boolean): void {
     const { finished, nowMs } = this.#store;
     if (finished.isEnabled) finished.add(offset, ending, 0, nowMs);
@@ -72,7 +84,7 @@ export class JobEndings {
     this.#skipped[ending] += 1;
   }
 
-  /** Call after a series of `skip`. */
+  /** Adds the records passed to `skip` since the last call to the queue's counters and metrics, in one update. */
   countSkipped(): void {
     if (this.#skipped.deduplicated + this.#skipped.filtered === 0) return;
     for (const ending of skippedEndings) {
@@ -81,7 +93,10 @@ export class JobEndings {
     }
   }
 
-  /** The broker keeps the metrics of the other endings, with their causes. */
+  /**
+   * Adds finished jobs to the queue's stored counters, and to its metrics. The metrics of dead-lettered,
+   * dropped and removed jobs are left to the broker, which knows their causes.
+   */
   count(ending: JobEnding, jobs: number): void {
     if (jobs === 0) return;
     this.#store.record({ [ending]: this.#store.history[ending] + jobs });

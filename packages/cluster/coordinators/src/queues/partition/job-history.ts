@@ -4,7 +4,10 @@ import type { FinishedJob, JobEnding } from "@varve/api";
 import type { Offset } from "@varve/model";
 import { BlockLog } from "./block-log.ts";
 
-/** By stored code. The ledger shares the codes, and has 0 for an unfinished job. */
+/**
+ * The ways in which a job can end, indexed by their stored code. The job ledger uses code 0 for an
+ * unfinished job.
+ */
 export const storedEndings: readonly (JobEnding | undefined)[] = [
   undefined,
   "accepted",
@@ -25,7 +28,7 @@ const unknownDuration = 0xffff_ffff;
 
 export class JobHistory {
   readonly log: BlockLog = new BlockLog(1, entryBytes, blockEntries);
-  /** Of the last attempts of unfinished jobs. They are not stored. */
+  /** By offset, how many milliseconds each unfinished job's last attempt took. This is kept only in memory. */
   readonly #durations = new Map<number, number>();
   #jobsMax = 0;
 
@@ -51,7 +54,7 @@ export class JobHistory {
     this.#durations.clear();
   }
 
-  /** Call only while it is enabled. */
+  /** Records a finished job, and drops the oldest beyond `share.history.jobs`. Call only while `isEnabled`. */
   add(offset: number, ending: JobEnding, deliveryCount: number, nowMs: number): void {
     const entry = this.log.append();
     const view = this.log.viewOf(entry);
@@ -65,7 +68,7 @@ export class JobHistory {
     this.trim();
   }
 
-  /** Newest first. */
+  /** Up to `limit` of the most recently finished jobs, newest first. */
   latest(limit: number): FinishedJob[] {
     return Array.from({ length: Math.min(limit, this.log.size, this.#jobsMax) }, (_, back) => {
       const view = this.log.viewOf(this.log.end - 1 - back);

@@ -14,52 +14,83 @@ import { EarlyAccepts } from "./early-accepts.ts";
 import { RuleIndex } from "./job-rules.ts";
 import { type Job, JobTable } from "./job-table.ts";
 import { KeyGate } from "./key-gate.ts";
-import type { KeyRuns } from "./key-order.ts";
+import type { KeyBatching } from "./key-order.ts";
 import type { KeyWindow } from "./key-window.ts";
 import { acceptedLock, type Lock, Locks } from "./locks.ts";
 import type { ReadyView } from "./ready-view.ts";
 import { type RevokedJob, RevokedJobs } from "./revoked-jobs.ts";
 import { SweptHeap } from "./swept-heap.ts";
 
-/** Jobs that one call moves between indexes, which bounds its duration. */
+/** The most jobs that one call moves between indexes, so that no call blocks the event loop for long. */
 const stepJobs = 4_096;
-/** The limit of Kafka's protocol. A job without a limit on attempts stays at it. */
+/**
+ * The highest delivery count that Kafka's protocol can carry. The count of a job with unlimited attempts
+ * stops here.
+ */
 const deliveryCountMax = 32_767;
 const causeNotKept: JobFailure = { cause: "the cause was not kept, because too many dead letters were waiting" };
 
-/** Why a job is dead. */
+/** Why a job has failed for good. It is kept until the job's dead letter is written. */
 export interface JobFailure {
   readonly cause: string;
-  /** Not stored: a new leader writes the dead letter without it. */
+  /**
+   * The stack trace of the handler's error. It is not stored, so a new leader writes the dead letter
+   * without it.
+   */
   readonly stack?: string | undefined;
-  /** Set once its letter may have been sent. */
+  /** The partition chosen for the job's dead letter. Once this is set, the letter may already have been sent. */
   readonly target?: LetterTarget | undefined;
 }
 
-/** How a worker narrows or widens the jobs that it may get. */
+/** The options of an acquire request that decide which jobs it may lock. */
 export interface Selection {
+  /** The ready jobs that match the request's filter, if it has one. */
   readonly view?: ReadyView | undefined;
-  readonly runs?: KeyRuns | undefined;
-  /** As in `AcquireRequest`. */
+  /** Set if the request may lock several jobs of one key although the queue is ordered by key. */
+  readonly keyBatching?: KeyBatching | undefined;
+  /** Whether a key's first job may be delivered again while later jobs of that key are still locked. */
   readonly ignoresLaterLocks?: boolean | undefined;
-  /** Only the jobs that wait for the keys of these, which the lock owner holds. */
+  /**
+   * Restricts the request to the next jobs of keys that the worker is running: the keys of its jobs at
+   * `offsets`.
+   */
   readonly follows?: { readonly owner: number; readonly offsets: readonly number[] } | undefined;
 }
 
+/**
+ * The unfinished jobs of a queue partition, indexed by state. A job is in exactly one state:
+ * - *ready*: it may be delivered.
+ * - *delayed*: it waits for its delivery time, or for a retry backoff.
+ * - *blocked*: it waits for its key, its children, or an earlier job with its deduplication id.
+ * - *locked*: a worker has it, and `locks` has its lock.
+ * - *dead*: it has failed for good, and waits in `dead` for its dead letter.
+ *
+ * Invariants: a locked or dead job is never locked again, or it would run twice. Only a job with a lock
+ * is unlocked, and a job is removed once, or its key would be freed while another job holds it.
+ */
 export class JobIndex {
   readonly table: JobTable = new JobTable();
   readonly locks: Locks = new Locks();
-  /** Add a job's rules before the job. */
+  /**
+   * The jobs' retry options, deduplication ids and flow links. Add a job's rules before the job: they may
+   * block it.
+   */
   readonly rules: RuleIndex = new RuleIndex();
   readonly keys: KeyGate;
-  /** They are in no other index. Change them with `addRevoked` and `endRevoked`. */
+  /**
+   * Cancelled or purged jobs that a worker may still be running. Change them only by `addRevoked` and
+   * `endRevoked`.
+   */
   readonly revoked: RevokedJobs = new RevokedJobs();
   readonly earlyAccepts: EarlyAccepts = new EarlyAccepts();
   /** The causes of dead jobs, in the order in which their dead letters are to be written. */
   readonly dead: Map<number, JobFailure> = new Map();
-  /** Each is told of the jobs that become ready. */
+  /** One view of the ready jobs per worker filter. Each view is told of every job that becomes ready. */
   readonly views: Set<ReadyView> = new Set();
-  /** By rank. Like the other heaps, it may hold jobs that have since changed their state. */
+  /**
+   * The offsets of ready jobs, in delivery order. Entries are removed lazily, so check a job's state
+   * after a pop.
+   */
   readonly #ready = new SweptHeap((offset) => this.table.get(offset)?.state === "ready");
   readonly #delayed = new SweptHeap((offset, dueMs) => {
     const job = this.table.get(offset);
@@ -98,17 +129,20 @@ export class JobIndex {
     return this.#ready.size > 0;
   }
 
-  /** Infinity if no job is delayed. */
+  /** The Unix time at which the next delayed job may be due; Infinity if no job is delayed. */
   get nextDueMs(): number {
     return this.#delayed.firstRank;
   }
 
-  /** Infinity if no job has an expiry. */
+  /** The Unix time at which the next job may expire; Infinity if no job has an expiry. */
   get nextExpiryMs(): number {
     return this.#expiries.firstRank;
   }
 
-  /** Jobs that are locked stay locked, and each key waits for all of them. */
+  /**
+   * Applies the settings for order and limits per key. Locked jobs stay locked, even if they exceed the
+   * new limits.
+   */
   configure(settings: QueueSettings): void {
     if (!this.keys.configure(settings)) return;
     for (const job of this.table.from(0)) {
@@ -120,18 +154,24 @@ export class JobIndex {
       for (const { job } of this.revoked.inBlock(block)) this.keys.revoked(job);
   }
 
-  /** The delivered job that holds the key. Undefined without order per key. */
+  /**
+   * The job that the other jobs of this key wait for. Undefined if there is none, or the queue is not
+   * ordered by key.
+   */
   firstOfKey(keyHash: number): Job | undefined {
     return this.keys.order?.holderOf(keyHash);
   }
 
-  /** Replaces the lock of a locked job. */
+  /**
+   * Marks a locked job as accepted. It keeps a lock that never expires until the earlier jobs of its key
+   * finish.
+   */
   acceptEarly(job: Job, owner: number): void {
     this.locks.add(job.offset, acceptedLock(owner));
     this.earlyAccepts.add(job);
   }
 
-  /** Adds a job above all others. The caller adds the lock of a locked job. */
+  /** Adds a job, whose offset must be above all others. If the job is locked, the caller adds its lock. */
   add(job: Job, failure?: JobFailure): void {
     this.#place(job, failure);
     this.#watchExpiry(job);
@@ -144,7 +184,7 @@ export class JobIndex {
     if (job?.state === "blocked") this.#makeReady(job);
   }
 
-  /** Makes delayed jobs ready, up to a step's worth. */
+  /** Makes the delayed jobs that are due ready, at most `stepJobs` per call. */
   promote(nowMs: number): void {
     for (let step = 0; step < stepJobs && this.#delayed.firstRank <= nowMs; step += 1) {
       const job = this.table.get(this.#delayed.pop()!);
@@ -154,7 +194,10 @@ export class JobIndex {
     }
   }
 
-  /** Waiting jobs whose time has passed, up to a step's worth. The caller must end each before it takes the next. */
+  /**
+   * Yields up to `stepJobs` waiting jobs whose expiry time has passed. The caller must end each before
+   * the next.
+   */
   *expired(nowMs: number): Iterable<Job> {
     for (let step = 0; step < stepJobs && this.nextExpiryMs <= nowMs; step += 1) {
       const job = this.table.get(this.#expiries.pop()!);
@@ -162,7 +205,7 @@ export class JobIndex {
     }
   }
 
-  /** @param job a delayed job. */
+  /** Makes a delayed job ready ahead of its due time. */
   makeDue(job: Job, nowMs: number): void {
     this.#delayedCount -= 1;
     this.#makeReady({ ...job, dueMs: Math.min(job.dueMs, nowMs) });
@@ -177,7 +220,7 @@ export class JobIndex {
     this.#place({ ...job, state: "delayed", dueMs });
   }
 
-  /** @param job a job that is neither locked nor dead. */
+  /** Fails a waiting job for good, so that it is dead-lettered. The job must be neither locked nor dead. */
   markDead(job: Job, failure: JobFailure): void {
     if (job.state === "delayed") this.#delayedCount -= 1;
     if (job.state === "blocked") this.#blockedCount -= 1;
@@ -185,8 +228,11 @@ export class JobIndex {
     this.#changed(job, false);
   }
 
-  /** The first job that may be locked. Undefined also after a step's worth of work without a result. */
-  next(nowMs: number, { view, runs, ignoresLaterLocks = false, follows }: Selection): Job | undefined {
+  /**
+   * Finds the next job to deliver, and marks the jobs before it as blocked if their keys are busy. The
+   * work per call is bounded, so undefined does not prove that no job is ready.
+   */
+  next(nowMs: number, { view, keyBatching, ignoresLaterLocks = false, follows }: Selection): Job | undefined {
     // A due job that is still to be promoted may precede the ready jobs of its key.
     if (this.keys.order !== undefined && this.nextDueMs <= nowMs) return undefined;
     if (this.nextExpiryMs <= nowMs) return undefined;
@@ -200,20 +246,23 @@ export class JobIndex {
       if (ready.size === 0) break;
       const job = this.table.get(ready.first!);
       const isWanted = job?.state === "ready" && (view === undefined || view.accepts(job));
-      if (isWanted === undefined || (isWanted && this.keys.admit(job!, runs, ignoresLaterLocks))) return job;
+      if (isWanted === undefined || (isWanted && this.keys.admit(job!, keyBatching, ignoresLaterLocks))) return job;
       ready.pop();
       if (isWanted || (job?.state === "ready" && !this.keys.passOver(job))) this.#place({ ...job!, state: "blocked" });
     }
     return undefined;
   }
 
-  /** How many jobs, from the one that `next` has just returned, can be locked in one step. */
+  /** How many consecutive jobs can be locked in one step, starting with the job that `next` has just returned. */
   readyRun({ offset }: Job, countMax: number, { view, follows }: Selection): number {
     const limit = (view ?? follows) === undefined ? Math.min(countMax, this.#ready.leadingRun) : 1;
     return this.table.runLength(offset, limit, this.keys.isActive);
   }
 
-  /** How many jobs, from this one on, one worker holds and can finish in one step. At least 1. */
+  /**
+   * How many consecutive jobs, starting with this one, have the same worker and can finish in one step.
+   * At least 1.
+   */
   lockedRun({ offset }: Job, countMax: number): number {
     const owner = this.locks.ownerOf(offset);
     if (owner === undefined) return 1;
@@ -223,23 +272,28 @@ export class JobIndex {
     return count;
   }
 
-  /** @param job what `next` has just returned. @param count within its `readyRun`. */
-  lock(job: Job, count: number, lock: Lock, { view, runs, follows }: Selection, nowMs: number): void {
+  /**
+   * Locks consecutive jobs for a delivery, and increments their delivery count.
+   * @param job the first job, which `next` must just have returned.
+   * @param count at most `readyRun(job)`.
+   */
+  lock(job: Job, count: number, lock: Lock, { view, keyBatching, follows }: Selection, nowMs: number): void {
     this.keys.limits?.delivered(job, nowMs);
     if (follows !== undefined) return this.#lockFollower(job, lock);
     invariant(job.state === "ready", "a job was delivered that is locked, delayed, blocked or dead");
+    invariant(count === 1 || job.keyHash === 0 || !this.keys.isActive, "jobs with a key were locked as a run");
     if (view === undefined) this.#ready.pop(count);
     else view.candidates.pop();
     job.state = "locked";
-    job.isInRun ||= runs !== undefined && this.keys.order !== undefined && job.keyHash !== 0;
+    job.keepsKeyPlace ||= keyBatching !== undefined && this.keys.order !== undefined && job.keyHash !== 0;
     job.deliveryCount = Math.min(job.deliveryCount + 1, deliveryCountMax);
     this.table.put(job);
     this.table.spread(job.offset, count);
     for (let index = 0; index < count; index += 1) this.locks.add(job.offset + index, lock);
-    this.keys.locked(job, runs);
+    this.keys.locked(job, keyBatching);
   }
 
-  /** Continues a delivery whose lock has expired. @param job neither locked nor dead. */
+  /** Locks a waiting job without counting a new delivery, as when a worker renews a lock that has expired. */
   relock(job: Job, lock: Lock): void {
     invariant(job.deliveryCount > 0 && job.state !== "locked" && job.state !== "dead", "a job cannot be relocked");
     if (job.state === "delayed") this.#delayedCount -= 1;
@@ -249,7 +303,10 @@ export class JobIndex {
     this.keys.relocked(job);
   }
 
-  /** @param job a locked job, with its new state. */
+  /**
+   * Removes a job's lock, and indexes the job under its new state.
+   * @param job a copy of the locked job, in which the caller has set the new state.
+   */
   unlock(job: Job, failure?: JobFailure): void {
     invariant(this.locks.get(job.offset) !== undefined, "a job was unlocked that has no lock");
     this.locks.delete(job.offset);
@@ -259,8 +316,9 @@ export class JobIndex {
   }
 
   /**
-   * Also ends a backoff, since a job without deliveries holds no key and would be overtaken.
-   * @param job an unlocked job, with new counts.
+   * Undoes a delivery that its worker returned after the lock had expired. This also ends the job's
+   * backoff, since a job without deliveries does not hold its key, and later jobs would overtake it.
+   * @param job a copy of the unlocked job, with its counts already lowered.
    */
   takeBack(job: Job, nowMs: number): void {
     if (job.state === "delayed") this.makeDue(job, nowMs);
@@ -284,7 +342,7 @@ export class JobIndex {
     return offsets;
   }
 
-  /** @param count within the job's `lockedRun`. */
+  /** Removes `count` consecutive jobs from all indexes. `count` must not exceed the first job's `lockedRun`. */
   remove(offset: number, count: number): void {
     const job = this.table.get(offset);
     invariant(job !== undefined, "a job ended twice");
@@ -303,7 +361,10 @@ export class JobIndex {
     this.#changed(job, job.state === "locked");
   }
 
-  /** Call before the job is removed, or its key would be free in between. */
+  /**
+   * Keeps the lock and key of a running job that is being cancelled or purged. Call this before `remove`,
+   * or the key's next job could start while the worker still runs this one.
+   */
   addRevoked(revoked: RevokedJob, lock: Lock): void {
     this.revoked.add(revoked, lock);
     this.keys.revoked(revoked.job);
@@ -316,7 +377,7 @@ export class JobIndex {
     this.keys.revocationEnded(job);
   }
 
-  /** One step of freeing stale heap entries. */
+  /** Frees a bounded number of heap entries whose jobs have finished or changed their state. */
   trim(): void {
     this.#ready.trim(this.table.size);
     this.#expiries.trim(this.table.size);
@@ -334,7 +395,7 @@ export class JobIndex {
   }
 
   #lockFollower(job: Job, lock: Lock): void {
-    job.isInRun = true;
+    job.keepsKeyPlace = true;
     job.deliveryCount = Math.min(job.deliveryCount + 1, deliveryCountMax);
     this.relock(job, lock);
   }

@@ -1,9 +1,9 @@
 // One group's state in one partition: the read position and every unfinished job below it. Pure:
 // its owner feeds it records and the time, and stores the blocks that `takeChanges` returns.
 
-import type { Acknowledgement, FinishedJob, JobSummary, QueuePartitionStatus, QueueStateBlock } from "@varve/api";
-import type { Failure, Offset, QueueSettings } from "@varve/model";
-import { Acknowledgements, type FailureRun } from "./acknowledgements.ts";
+import type { Acknowledgement, FinishedJob, JobSummary, QueueStateBlock } from "@varve/api";
+import { type Failure, invariant, type Offset, type QueueSettings } from "@varve/model";
+import { Acknowledgements, type FailureStreak } from "./acknowledgements.ts";
 import { Admission } from "./admission.ts";
 import type { Head, History } from "./block-codec.ts";
 import { DeadJobs } from "./dead-jobs.ts";
@@ -13,9 +13,11 @@ import type { Instant } from "./instant.ts";
 import { JobEdits } from "./job-edits.ts";
 import { JobEndings, type JobQueueObserver } from "./job-endings.ts";
 import type { JobIndex, Selection } from "./job-index.ts";
+import { type JobsStatus, statusOf, summaryOf } from "./job-status.ts";
 import { JobStore } from "./job-store.ts";
 import type { Job } from "./job-table.ts";
-import { type Lock, type Locks, newLock, unclaimedLock, unknownOwner } from "./locks.ts";
+import { LockOwners } from "./lock-owners.ts";
+import { type Lock, type Locks, newLock, reservedLock, unknownOwner } from "./locks.ts";
 import type { NewJob } from "./new-job.ts";
 import type { ReadyView } from "./ready-view.ts";
 import { ReservedJobs } from "./reserved-jobs.ts";
@@ -23,8 +25,16 @@ import { Timekeeper } from "./timekeeper.ts";
 
 const anyJob: Selection = {};
 
+/**
+ * One group's state in one partition: the read position and every unfinished job below it. `JobIndex`
+ * lists the states of a job. This class does no I/O, and is *unstarted* until `restore` or `reset` gives
+ * it a position.
+ *
+ * Invariant: only `reset` and `truncate` move the read position back. A record below it that is not
+ * listed as a job counts as finished, so reading it again would deliver a finished job.
+ */
 export class JobQueue {
-  /** What an operator does to jobs. */
+  /** The changes to jobs that do not come from their workers: cancelling, promoting, purging and expiry. */
   readonly edits: JobEdits;
   readonly dead: DeadJobs;
   readonly #endings: JobEndings;
@@ -32,6 +42,7 @@ export class JobQueue {
   readonly #observer: JobQueueObserver;
   readonly #store = new JobStore();
   readonly times: Timekeeper = new Timekeeper(this.#store);
+  readonly owners: LockOwners = new LockOwners(this.#store);
   readonly #acks = new Acknowledgements({
     store: this.#store,
     times: this.times,
@@ -41,8 +52,6 @@ export class JobQueue {
     retried: (offset) => this.#admission.retried(offset),
     countFailed: (deliveries) => this.#observer.count("failed", deliveries),
   });
-  /** The owners with a connection hold. */
-  readonly #holders = new Set<number>();
   #settings: QueueSettings;
 
   constructor(settings: QueueSettings, observer: JobQueueObserver) {
@@ -60,7 +69,7 @@ export class JobQueue {
     return this.#settings;
   }
 
-  /** False until a head was restored or `reset` was called. */
+  /** Whether the queue has a read position, either from its stored state or from `reset`. */
   get isStarted(): boolean {
     return this.#store.isStarted;
   }
@@ -73,7 +82,7 @@ export class JobQueue {
     return this.#store.history;
   }
 
-  get failures(): FailureRun | undefined {
+  get failures(): FailureStreak | undefined {
     return this.#acks.failures;
   }
 
@@ -86,12 +95,12 @@ export class JobQueue {
     return this.#store.hasChanges;
   }
 
-  /** Whether to stop reading ahead. */
+  /** Whether the queue has so many unfinished or blocked jobs that it should read no more records for workers. */
   get isFull(): boolean {
     return this.#index.isFull;
   }
 
-  /** Whether jobs wait for their keys. */
+  /** Whether any job waits for its key, its children or an earlier job with its deduplication id. */
   get hasBlocked(): boolean {
     return this.#index.hasBlocked;
   }
@@ -100,12 +109,12 @@ export class JobQueue {
     return this.#locksLeft > 0 && !this.#store.keyWindow.isFull;
   }
 
-  /** Whether a new record may be a duplicate of an unfinished job, or replace it. */
+  /** Whether any job has a deduplication id, so that a new record could be its duplicate or replace it. */
   get hasDeduplication(): boolean {
     return this.#index.rules.hasDeduplication;
   }
 
-  /** The offsets of the parents that wait for a dead letter. */
+  /** The offsets of parent jobs that cannot run until a dead-lettered child is sent back to the queue. */
   get stalledParents(): ReadonlySet<number> {
     return this.#index.rules.stalledParents;
   }
@@ -115,12 +124,12 @@ export class JobQueue {
     return this.#store.keyWindow.isFull;
   }
 
-  /** Add a view before selecting with it, and delete it afterwards. */
+  /** The views of the ready jobs for workers' filters. A view must be in this set while a `Selection` uses it. */
   get views(): Set<ReadyView> {
     return this.#index.views;
   }
 
-  /** Whether `advance` and `next` may find a job without more records. */
+  /** Whether a job in memory may be ready or due, so that a request need not read more records first. */
   hasCandidates(now: Instant, view?: ReadyView): boolean {
     return (view?.hasCandidates ?? this.#index.hasReady) || this.#index.nextDueMs <= now.wallMs;
   }
@@ -134,22 +143,25 @@ export class JobQueue {
     return Math.max(0, Math.min(nextWallMs - now.wallMs, nextScanMs - now.monotonicMs));
   }
 
-  /** Call once the cluster is at `featureLevels.jobs`. Until then the newer counters are not stored. */
+  /** Starts storing the counters of accepted, cancelled and other finished jobs. Needs `featureLevels.jobs`. */
   storeAllCounters(): void {
     this.#store.headVersion = 1;
   }
 
-  /** Call once the cluster is at `featureLevels.jobHandovers`. Until then revoked jobs are kept only in memory. */
+  /**
+   * Starts storing the locks of jobs that were cancelled or purged while running. Needs
+   * `featureLevels.jobHandovers`.
+   */
   storeRevokedJobs(): void {
     this.#store.storesRevoked = true;
   }
 
-  /** Call once the cluster is at `featureLevels.orphanedLocks`. Until then a stored lock does not say that it is held. */
+  /** Starts storing which locks last for their owner's connection. Needs `featureLevels.orphanedLocks`. */
   storeHolders(): void {
     this.#store.storesHolders = true;
   }
 
-  /** Call once the cluster is at `featureLevels.inheritedWaits`. Until then those waits are kept only in memory. */
+  /** Starts storing jobs' postponements and debounce deadlines. Needs `featureLevels.inheritedWaits`. */
   storeWaits(): void {
     this.#store.storesWaits = true;
   }
@@ -161,45 +173,61 @@ export class JobQueue {
   }
 
   /**
-   * Loads stored blocks, in ascending order. Locks restart.
-   * @returns how many of the block's jobs were void.
-   * @throws {ClusterError} INVALID_RECORD
+   * Loads one stored block. Call in ascending order of indexes. A lock without a stored deadline starts
+   * over.
+   * @returns how many of the block's jobs were ignored, because they lie outside the stored position's
+   *   range.
+   * @throws {ClusterError} INVALID_RECORD if the block is malformed.
    */
   restore(block: QueueStateBlock, now: Instant): number {
     return this.#store.restore(block, this.#lockMs, now);
   }
 
-  /** Voids the state at and above `end`, where the log was truncated. Call before jobs are restored. */
+  /**
+   * Moves the read position back to `end`, where the log was truncated. Call after restoring only the
+   * head block.
+   */
   truncate(end: number, readEpoch: number): void {
     this.#store.head = { floor: Math.min(this.#store.head.floor, end), readOffset: end, readEpoch };
   }
 
   /**
-   * The blocks that changed since the last call. They may be stored in several writes, in order:
-   * after any prefix, a restored queue has lost no job.
+   * Encodes the state blocks that have changed since the last call. They may be stored in several writes,
+   * in order: a crash after any of these writes loses no job.
    */
   takeChanges(): QueueStateBlock[] {
     return this.#store.takeChanges();
   }
 
-  /** Sets the mark that is stored with the head; 0 for none. */
+  /**
+   * Records in the queue's state that unread jobs below `reservedEnd` may be delivered before their locks
+   * are stored. 0 removes this reservation.
+   * @param reservedOwner the hash of the member id that may receive the jobs, or 0 for any worker.
+   */
   reserve(reservedEnd: number, reservedOwner: number): void {
     const { history } = this;
     if (reservedEnd !== history.reservedEnd || (reservedEnd > 0 && reservedOwner !== history.reservedOwner))
       this.#store.record({ reservedEnd, reservedOwner });
   }
 
-  /** The head of the last changes, with another mark. */
-  takenHead(reservedEnd: number): QueueStateBlock {
-    return this.#store.takenHead(reservedEnd);
+  /**
+   * Encodes the position and counters as of the last `takeChanges`, changing only the end of the reserved
+   * offsets.
+   */
+  lastHeadWithReservation(reservedEnd: number): QueueStateBlock {
+    return this.#store.lastHeadWithReservation(reservedEnd);
   }
 
-  /** Unread jobs below `end` may have been delivered. They are locked for `owner`, which may be unknown. */
+  /**
+   * Makes the unread jobs below the offset `end` start out locked, since an earlier leader may have
+   * delivered them.
+   * @param owner the hash of the member id that may have them, or `unknownOwner`.
+   */
   lockReserved(end: number, owner: number, now: Instant): void {
     if (end <= this.head.readOffset) return;
     if (owner !== unknownOwner) this.#store.knownHolders.add(owner);
     const ordered = this.#settings["share.order"] === "key" ? this.#index.table.from(0) : undefined;
-    this.#admission.reserved = new ReservedJobs(end, unclaimedLock(this.#lockMs, now, owner), ordered);
+    this.#admission.reserved = new ReservedJobs(end, reservedLock(this.#lockMs, now, owner), ordered);
   }
 
   /** Forgets all jobs and continues at `offset`. */
@@ -210,8 +238,9 @@ export class JobQueue {
     this.configure(this.#settings);
   }
 
-  /** Adds the jobs among the records from the read position up to `readOffset`. */
+  /** Adds the jobs of newly read records, and advances the read position to `readOffset`. */
   append(jobs: readonly NewJob[], readOffset: number, readEpoch: number): void {
+    invariant(readOffset >= this.head.readOffset, "a queue reads the same records twice");
     this.#admission.addAll(jobs);
     this.#store.head = { floor: this.#store.head.floor, readOffset, readEpoch };
   }
@@ -228,19 +257,19 @@ export class JobQueue {
     this.#index.keys.advance(now.wallMs);
     const { locks, revoked } = this.#index;
     if (locks.nextScanMs <= now.monotonicMs) {
-      const expired = locks.expired(now.monotonicMs, this.#holders);
+      const expired = locks.expired(now.monotonicMs, this.owners.holders);
       this.#acks.expire(expired, undefined, "the job's lock expired", now);
       if (expired.length > 0) this.#observer.count("expired", expired.length);
     }
     if (revoked.locks.nextScanMs <= now.monotonicMs) this.#acks.endRevoked(revoked.locks.expired(now.monotonicMs));
     if (this.#index.nextExpiryMs <= now.wallMs)
       this.edits.expire(now.wallMs, this.#settings["share.expired.dead.letter"]);
-    this.#settleEarlyAccepts(now);
+    this.#resolveEarlyAccepts(now);
     this.#index.promote(now.wallMs);
     this.#index.trim();
   }
 
-  /** The job to lock next, or one whose record the view needs first. */
+  /** The job to lock next. With a filter, a job whose record is not cached is untested: read it and call again. */
   next(now: Instant, selection: Selection = anyJob): Job | undefined {
     return this.canLock ? this.#index.next(now.wallMs, selection) : undefined;
   }
@@ -251,9 +280,9 @@ export class JobQueue {
   }
 
   /**
-   * Returns a function that locks the job which `next` has just returned, or `count` jobs within its `runLength`,
-   * and returns their delivery count.
-   * @param lockMs overrides the group's duration.
+   * Returns a function that locks jobs for this member and returns their new delivery count. Pass it the
+   * job that `next` has just returned, and a `count` of at most that job's `runLength`.
+   * @param lockMs overrides the group's lock duration.
    */
   locker(
     memberId: string,
@@ -270,58 +299,21 @@ export class JobQueue {
     };
   }
 
-  /** Applies the action to the whole range, or returns why nothing changed. */
+  /** Applies a member's acknowledgement to all jobs in its range, or returns an error and applies it to none. */
   acknowledge(memberId: string, acknowledgement: Omit<Acknowledgement, "id">, now: Instant): Failure | undefined {
     const jobs = this.#acks.apply(hashText(memberId), acknowledgement, now);
     if (typeof jobs !== "number") return jobs;
     if (acknowledgement.action.kind === "accept") this.#endings.count("accepted", jobs);
     if (acknowledgement.action.kind === "release") this.#observer.count("released", jobs);
-    this.#settleEarlyAccepts(now);
+    this.#resolveEarlyAccepts(now);
     return undefined;
   }
 
-  hasLocksOf(memberId: string): boolean {
-    return this.#index.locks.ownedBy(hashText(memberId)).length > 0;
-  }
-
-  /** The member's locks do not expire until `restartLocks`. */
-  hold(memberId: string): void {
-    const owner = hashText(memberId);
-    this.#holders.add(owner);
-    this.#store.knownHolders.add(owner);
-    this.#touchAll(this.#index.locks.adopt(owner));
-  }
-
-  /** Whether the job is locked by a member with a hold, so that the lock does not expire. */
-  isHeld(offset: number): boolean {
-    const owner = this.#index.locks.ownerOf(offset);
-    return owner !== undefined && this.#holders.has(owner);
-  }
-
-  /** The member's locks expire after their whole duration and `extraMs`. */
-  restartLocks(memberId: string, now: Instant, extraMs = 0): void {
-    const owner = hashText(memberId);
-    this.#holders.delete(owner);
-    this.#touchAll(this.#index.locks.adopt(owner));
-    this.#index.locks.restart(owner, now.monotonicMs, extraMs);
-  }
-
-  /** As `Locks.orphan`, and stores the deadlines. Needs `featureLevels.orphanedLocks`. */
-  orphanLocks(memberId: string, goneAtMs: number, now: Instant): void {
-    this.#touchAll(this.#index.locks.orphan(hashText(memberId), goneAtMs, now));
-  }
-
-  /** As `JobStore.orphanRestoredLocks`, given the members of the live nodes. Needs `featureLevels.orphanedLocks`. */
-  orphanRestoredLocks(memberIds: readonly string[], now: Instant): void {
-    const live = memberIds.map((memberId) => hashText(memberId));
-    this.#store.orphanRestoredLocks(live, now);
-  }
-
-  #touchAll(offsets: readonly number[]): void {
-    for (const offset of offsets) this.#store.touch(offset);
-  }
-
-  /** Takes back the jobs that a member, or without one any worker, never received. Their deliveries do not count. */
+  /**
+   * Unlocks the jobs that are locked for a member but never reached it. Their deliveries do not count.
+   * @param memberId undefined selects the reserved jobs whose owner is unknown.
+   * @param wasReceived tells which jobs stay locked. By default none does.
+   */
   returnAll(
     memberId: string | undefined,
     now: Instant,
@@ -349,7 +341,10 @@ export class JobQueue {
     return this.#index.revoked.takeNotice(hashText(memberId));
   }
 
-  /** @param atMs undefined if the removal needs no warning. */
+  /**
+   * Counts unfinished jobs that were lost because their records are gone.
+   * @param atMs the Unix time of the loss, or undefined if it needs no health warning.
+   */
   noteRemoved(jobs: number, atMs?: number): void {
     const { removed, removedAtMs } = this.history;
     // An earlier leader's clock may have been ahead.
@@ -372,7 +367,10 @@ export class JobQueue {
     return before - table.size;
   }
 
-  /** Follows the log start. @returns the jobs lost, counting each unread offset as one. */
+  /**
+   * Drops the jobs below the log start, whose records were deleted.
+   * @returns the number of jobs lost, counting each unread offset as one.
+   */
   dropBelow(logStart: number, leaderEpoch: number): number {
     const { floor, readOffset, readEpoch } = this.#store.head;
     if (logStart <= floor) return 0;
@@ -387,22 +385,12 @@ export class JobQueue {
     return lost;
   }
 
-  /** @param end the offset after the last acknowledged record. */
-  status(end: number, now: Instant): Omit<QueuePartitionStatus, "heldBack" | "problems" | "lastError"> {
-    const { idleSinceMs, backoffAtMs, reservedEnd, reservedOwner, lapsed, ...counters } = this.history;
-    const { table, locks, delayedCount, blockedCount } = this.#index;
-    const [first] = table.from(0);
-    return {
-      startOffset: (first?.offset ?? this.#store.head.readOffset) as Offset,
-      depth: table.size + Math.max(0, end - this.#store.head.readOffset),
-      locked: locks.size,
-      delayed: delayedCount,
-      ...(blockedCount > 0 && { blocked: blockedCount }),
-      oldestAgeMs: table.size === delayedCount ? 0 : Math.max(0, now.wallMs - table.oldestDueMs()),
-      ...counters,
-      removedAtMs: Math.floor(counters.removedAtMs),
-      idleMs: this.times.idleMs(now),
-    };
+  /**
+   * Computes the queue partition's depth, age and counters.
+   * @param end the partition's high watermark.
+   */
+  status(end: number, now: Instant): JobsStatus {
+    return statusOf(this.#store, this.times, end, now);
   }
 
   peek(from: number, limit: number): JobSummary[] {
@@ -419,15 +407,18 @@ export class JobQueue {
     return this.#store.finished.latest(limit);
   }
 
-  /** A revoked job may still be running, so it counts against the concurrency. */
+  /**
+   * How many more jobs may be locked. Cancelled jobs that may still be running count against the
+   * concurrency limit.
+   */
   get #locksLeft(): number {
     const { locks, revoked } = this.#index;
     const { "share.partition.concurrency": concurrency, "share.partition.max.record.locks": locksMax } = this.#settings;
     return (concurrency < 0 ? locksMax : Math.min(locksMax, concurrency - revoked.locks.size)) - locks.size;
   }
 
-  #settleEarlyAccepts(now: Instant): void {
-    if (this.#index.earlyAccepts.hasChanges) this.#endings.count("accepted", this.#acks.settleEarlyAccepts(now));
+  #resolveEarlyAccepts(now: Instant): void {
+    if (this.#index.earlyAccepts.hasChanges) this.#endings.count("accepted", this.#acks.resolveEarlyAccepts(now));
   }
 
   get #index(): JobIndex {
@@ -437,10 +428,4 @@ export class JobQueue {
   get #lockMs(): number {
     return this.#settings["share.record.lock.duration.ms"];
   }
-}
-
-export function summaryOf(job: Omit<Job, "excused" | "keyHash" | "isTracked" | "isInRun">): JobSummary {
-  const { offset, state, deliveryCount, dueMs, priority, expiresMs } = job;
-  const dueTimeMs = state === "delayed" ? dueMs : undefined;
-  return { offset: offset as Offset, state, deliveryCount, dueTimeMs, priority, expiryTimeMs: expiresMs || undefined };
 }

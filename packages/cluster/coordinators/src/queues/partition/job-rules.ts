@@ -13,17 +13,24 @@ export interface RetryRules {
 export interface InheritedWaits {
   /** The end of the wait that a handler asked for with `postpone`. */
   readonly postponedUntilMs?: number | undefined;
-  /** The end of a debounce's longest wait. */
+  /** The Unix time by which a debounced job is due, however often it is replaced. */
   readonly dueByMs?: number | undefined;
 }
 
-/** The jobs of a flow name each other by their origins: the offsets at which they were first added. */
+/**
+ * A job's optional retry options, deduplication id and links to its parent and children. A link is an
+ * *origin*: the offset at which a job was first added, which stays the same when its dead letter is sent
+ * back to the queue.
+ */
 export interface JobRules extends RetryRules, InheritedWaits {
-  /** The 96-bit hash of its deduplication id, as six characters. */
+  /** The 96-bit hash of the job's deduplication id, as six UTF-16 code units. */
   readonly deduplicationKey?: string | undefined;
-  /** The offset by which it ranks, which is that of the job it has replaced. */
+  /** The offset of the job that this job has replaced, whose place in the delivery order it takes. */
   readonly place?: number | undefined;
-  /** Set if the job is a redrive. Any other job's origin is its offset. */
+  /**
+   * The offset at which the job was first added. It is set only for a dead letter that was sent back to
+   * the queue.
+   */
   readonly origin?: number | undefined;
   readonly parent?: number | undefined;
   readonly children?: AwaitedChildren | undefined;
@@ -31,26 +38,33 @@ export interface JobRules extends RetryRules, InheritedWaits {
 
 export interface AwaitedChildren {
   readonly onFailure: ChildFailureRule;
-  /** Those that the parent still waits for. */
+  /** The children that the parent job still waits for, by the offsets at which they were first added. */
   readonly pending: Set<number>;
-  /** The pending ones that are dead letters. */
+  /** The children in `pending` that have been dead-lettered. */
   failed: Set<number> | undefined;
-  /** Not stored. */
+  /** The child job that failed last and its error, for the parent's dead letter. This is kept only in memory. */
   lastFailure?: { readonly child: number; readonly cause: string };
 }
 
 const noOffsets: readonly number[] = [];
-/** Ranks are exact, and one step of priority outweighs any backlog. */
+/** How many offsets one level of priority moves a job ahead: more than any backlog, yet exact in a double. */
 const priorityFactor = 2 ** 43;
 
-/** The rules of the unfinished and revoked jobs, and the links between them. */
+/**
+ * The `JobRules` of a partition's jobs, with lookups by deduplication id and by original offset. A
+ * cancelled job keeps its rules while a worker may still run it, so that no job with the same
+ * deduplication id runs beside it.
+ */
 export class RuleIndex {
-  /** The parents that wait for a dead letter. */
+  /** The offsets of parent jobs that cannot run until a dead-lettered child is sent back to the queue. */
   readonly stalledParents: Set<number> = new Set();
   readonly #rules = new Map<number, JobRules>();
   /** The jobs of each deduplication key, oldest first. Only the first may run. */
   readonly #lines = new Map<string, readonly number[]>();
-  /** By origin, the offset of its latest redrive. */
+  /**
+   * For each dead letter that was sent back to the queue, maps the job's original offset to its current
+   * offset.
+   */
   readonly #redriven = new Map<number, number>();
 
   get size(): number {
@@ -65,7 +79,10 @@ export class RuleIndex {
     return this.#rules.size === 0 ? undefined : this.#rules.get(offset);
   }
 
-  /** Jobs are delivered in ascending rank. For a job without a priority that has replaced none, it is the offset. */
+  /**
+   * The job's sort key for delivery, lowest first: its offset, or that of the job it replaced, adjusted
+   * by priority.
+   */
   rankOf({ offset, priority }: Job): number {
     return (this.get(offset)?.place ?? offset) - priority * priorityFactor;
   }
@@ -74,13 +91,13 @@ export class RuleIndex {
     return this.#lines.get(deduplicationKey) ?? [];
   }
 
-  /** The later jobs with this one's deduplication id. */
+  /** The offsets of the later jobs that have the same deduplication id as the job at `offset`. */
   laterThan(offset: number): readonly number[] {
     const key = this.get(offset)?.deduplicationKey;
     return key === undefined ? noOffsets : this.lineOf(key).filter((other) => other > offset);
   }
 
-  /** Where the job with this origin is, if it is unfinished. */
+  /** The current offset of the job first added at `origin`. The two differ if its dead letter was sent back. */
   offsetOf(origin: number): number {
     return this.#redriven.get(origin) ?? origin;
   }
@@ -94,7 +111,7 @@ export class RuleIndex {
     return deduplicationKey !== undefined && this.lineOf(deduplicationKey)[0] !== offset;
   }
 
-  /** Call in offset order. */
+  /** Registers a job's rules. Call in offset order, which decides which job of a deduplication id runs first. */
   add(offset: number, rules: JobRules): void {
     const { deduplicationKey, origin, children } = rules;
     this.#rules.set(offset, rules);
@@ -103,18 +120,21 @@ export class RuleIndex {
     if (children?.failed?.size && children.onFailure === "wait") this.stalledParents.add(offset);
   }
 
-  /** Notes the postponement of a job, if another can replace it. */
+  /** Records until when a job with a deduplication id is postponed, so that a job that replaces it waits too. */
   postpone(offset: number, postponedUntilMs: number): void {
     const rules = this.get(offset);
     if (rules?.deduplicationKey !== undefined) this.#rules.set(offset, { ...rules, postponedUntilMs });
   }
 
-  /** Until when a job is postponed; 0 if it is not, or has been made due since. */
+  /** The Unix time until which a handler has postponed the job; 0 if none has, or the job was made due since. */
   postponedUntilMs({ offset, state, dueMs }: Job): number {
     return state === "delayed" ? Math.min(dueMs, this.get(offset)?.postponedUntilMs ?? 0) : 0;
   }
 
-  /** @returns the job that is now the first with its deduplication id, if any. */
+  /**
+   * Forgets a job's rules.
+   * @returns the offset of the job that is now the first with the same deduplication id, if any.
+   */
   delete(offset: number): number | undefined {
     const rules = this.#rules.get(offset);
     if (rules === undefined) return undefined;

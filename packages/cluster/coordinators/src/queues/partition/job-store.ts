@@ -19,37 +19,48 @@ import { JobHistory } from "./job-history.ts";
 import { JobIndex } from "./job-index.ts";
 import { blockOf, type Job } from "./job-table.ts";
 import { KeyWindow } from "./key-window.ts";
-import { type Lock, newLock, orphanedLock, unclaimedLock, unknownOwner } from "./locks.ts";
+import { type Lock, newLock, orphanedLock, reservedLock, unknownOwner } from "./locks.ts";
 
 const unstarted: Head = { floor: 0, readOffset: 0, readEpoch: -1 };
-/** The jobs of the block that is being encoded. */
+/** Scratch objects for the jobs of the block being encoded. They are reused to avoid an allocation per job. */
 const encodedJobs: Job[] = [];
 
+/**
+ * A queue partition's storable state, and which of its blocks have changed since they were last encoded.
+ *
+ * One change can take several writes, with a crash in between. So `takeChanges` puts the read position
+ * after the job blocks. If it were stored first, the jobs below it that no block lists yet would count as
+ * finished.
+ */
 export class JobStore {
-  /** This and the next outlast a reset. */
+  /** The history of the latest finished jobs. It survives a reset of the queue. */
   readonly finished: JobHistory = new JobHistory();
+  /** The recent deliveries that count against the rate limit per key. They survive a reset of the queue. */
   readonly keyWindow: KeyWindow = new KeyWindow();
-  /** After changing the stored fields of a job, call `touch`. */
+  /** The unfinished jobs. After changing a job's stored fields, call `touch`, or the change is never written. */
   index: JobIndex = new JobIndex(this.keyWindow);
-  /** The wall time of the latest call that had one. */
+  /** The Unix time of the latest `JobQueue.advance`, which is recorded as the end time of finishing jobs. */
   nowMs = 0;
   head: Head = unstarted;
   history: History = noHistory;
-  /** 1 once the cluster's feature level allows it. */
+  /** The lowest format version for the head block. It becomes 1, with all counters, at `featureLevels.jobs`. */
   headVersion: 0 | 1 = 0;
   storesRevoked = false;
   storesHolders = false;
   storesWaits = false;
-  /** The lock owners that have or had a connection hold, here or under an earlier leader. */
+  /** The member hashes whose locks last, or once lasted, for a connection, under this leader or an earlier one. */
   readonly knownHolders: Set<number> = new Set();
   readonly #dirtyBlocks = new Set<number>();
-  /** The dirty blocks in which a parent has changed, and whether a redriven one has. */
+  /**
+   * The changed blocks that hold a changed parent job. The value is true if that parent is a resent dead
+   * letter.
+   */
   readonly #parentBlocks = new Map<number, boolean>();
-  /** A dirty block, or -1. */
+  /** The block that `touch` last marked as changed, or -1. It saves a set lookup for consecutive offsets. */
   #lastTouched = -1;
   #storedHead = unstarted;
   #storedHistory = noHistory;
-  /** The head as of the last reset, until it is stored. */
+  /** The queue's position just after its last reset, until `takeChanges` has encoded it. */
   #resetHead: Head | undefined;
   readonly #details: JobDetails = {
     lockOf: (offset) => this.index.locks.get(offset) ?? this.index.revoked.locks.get(offset)!,
@@ -73,19 +84,23 @@ export class JobStore {
     this.history = { ...this.history, ...change };
   }
 
+  /** Marks the block that holds the job at `offset` as changed, so that the next state write includes it. */
   touch(offset: number): void {
     const block = blockOf(offset);
     if (block !== this.#lastTouched) this.#dirtyBlocks.add(block);
     this.#lastTouched = block;
   }
 
-  /** As `touch`, for a parent whose children have changed. */
+  /** Marks a parent job's block as changed, and to be written before the blocks of its children. */
   touchParent(offset: number, isRedriven: boolean): void {
     this.touch(offset);
     this.#parentBlocks.set(blockOf(offset), isRedriven || this.#parentBlocks.get(blockOf(offset)) === true);
   }
 
-  /** @returns how many of the block's jobs were void. */
+  /**
+   * Loads one stored block.
+   * @returns how many of its jobs were ignored, as below `head.floor` or not below `head.readOffset`.
+   */
   restore(block: QueueStateBlock, lockMs: number, now: Instant): number {
     if (block.index === headIndex) {
       ({ head: this.head, history: this.history } = decodeHead(block));
@@ -123,8 +138,10 @@ export class JobStore {
   }
 
   /**
-   * Stores the deadlines of the restored locks that may have no worker: those of holders that are not live, of reserved
-   * jobs and of revoked jobs. A worker that runs such a job renews its lock in time, which removes the deadline.
+   * Gives a stored deadline to the loaded locks that may have no worker, or each change of leader would
+   * extend them. These are the locks of nodes that are not live, of reserved jobs with an unknown owner,
+   * and of cancelled or purged jobs. A worker that does run such a job renews its lock in time, which
+   * removes the deadline.
    */
   orphanRestoredLocks(liveOwners: readonly number[], now: Instant): void {
     const { locks, revoked } = this.index;
@@ -152,12 +169,18 @@ export class JobStore {
     this.#resetHead = this.head;
   }
 
-  /** The head that was last taken, with another reservation. */
-  takenHead(reservedEnd: number): QueueStateBlock {
+  /**
+   * Encodes the position and counters as of the last `takeChanges`, changing only the end of the reserved
+   * offsets.
+   */
+  lastHeadWithReservation(reservedEnd: number): QueueStateBlock {
     return encodeHead(this.#storedHead, { ...this.#storedHistory, reservedEnd }, this.headVersion);
   }
 
-  /** The head of a reset comes first and voids the old blocks. The current head comes last. */
+  /**
+   * Encodes the changed blocks, in the order in which they must be stored. After a reset, the reset
+   * position comes first, which invalidates the old job blocks. The current position comes last.
+   */
   takeChanges(): QueueStateBlock[] {
     const blocks: QueueStateBlock[] = [];
     if (this.#resetHead !== undefined) blocks.push(encodeHead(this.#resetHead, this.history, this.headVersion));
@@ -175,7 +198,10 @@ export class JobStore {
     return blocks;
   }
 
-  /** If a child's ending were stored without its parent's change, the parent would wait forever. */
+  /**
+   * The changed blocks, starting with those that hold parent jobs. If a crash stored a child's removal
+   * but not the change to its parent, the parent would wait forever.
+   */
   #parentsFirst(): Iterable<number> {
     const parents = [...this.#parentBlocks].sort(
       ([one, isOneRedriven], [other, isOtherRedriven]) =>
@@ -194,15 +220,16 @@ export class JobStore {
 }
 
 /**
- * A lock restarts, unless it is orphaned. A chosen one keeps its deadline, but its worker gets as long to renew it as
- * any other, unless the job is revoked.
+ * Rebuilds a stored job's lock on a load. An ordinary lock gets its whole duration again, and an orphaned
+ * lock keeps its stored deadline. A lock whose duration the worker chose keeps its deadline too, but gets
+ * a grace period in which the worker can find the new leader and renew it.
  */
 function restoredLock(
   { owner, chosenLock, orphanedUntilMs, revocation }: StoredJob,
   groupMs: number,
   now: Instant,
 ): Lock {
-  const restarted = owner === unknownOwner ? unclaimedLock(groupMs, now) : newLock(owner, groupMs, undefined, now);
+  const restarted = owner === unknownOwner ? reservedLock(groupMs, now) : newLock(owner, groupMs, undefined, now);
   if (orphanedUntilMs !== undefined) return orphanedLock(restarted, orphanedUntilMs, now);
   if (chosenLock === undefined) return restarted;
   const { durationMs, wallDeadlineMs } = chosenLock;

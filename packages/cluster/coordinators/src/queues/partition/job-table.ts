@@ -3,34 +3,48 @@
 // their block once they are the majority.
 
 import type { JobState } from "@varve/api";
+import { invariant } from "@varve/model";
 
-/** A copy of a job's entry. Changes take effect with `JobTable.put`. */
+/** A copy of an unfinished job's row in the `JobTable`. Changes take effect only with `JobTable.put`. */
 export interface Job {
   readonly offset: number;
   state: JobState;
   deliveryCount: number;
-  /** Deliveries whose lock expired while other jobs may have been to blame. They are no attempts. */
+  /**
+   * How many of the job's deliveries do not count as attempts, as when another job may have crashed the
+   * worker.
+   */
   readonly excused: number;
   /** Wall time at which the job became, or becomes, deliverable. */
   dueMs: number;
-  /** 0 for a record without a key. */
+  /** The hash of the record's key, or 0 for a record without a key. */
   readonly keyHash: number;
-  /** Higher ones are delivered first. */
+  /** The job's priority, 0 by default. Jobs with a higher priority are delivered first. */
   readonly priority: number;
   /** Wall time from which the job is not delivered; 0 for never. */
   readonly expiresMs: number;
-  /** The job has an id, so its ending is reported. */
+  /**
+   * Whether the job's outcome is reported to the coordinator for lookups, as for a job with an id or a
+   * kept result.
+   */
   readonly isTracked: boolean;
-  /** It was delivered with other jobs of its key, and keeps its place among them even if it is returned. */
-  isInRun: boolean;
+  /**
+   * Whether the job stays ahead of its key's other jobs even with a delivery count of 0. This is set when
+   * the job was delivered in a batch of its key, was postponed, or was next for its key but could not
+   * run.
+   */
+  keepsKeyPlace: boolean;
 }
 
 export const blockOffsets = 256;
 
 const states: readonly JobState[] = ["ready", "locked", "delayed", "blocked", "dead"];
-/** Per job: position, state and both counts in one number; due time; key hash with priority and flags; expiry. */
+/**
+ * How many numbers a job takes in a block's array. They are: its position, state and delivery counts; its
+ * due time; its key hash, priority and flags; and its expiry time.
+ */
 const stride = 4;
-/** The factor of priority and flags, above the key hash. */
+/** The multiplier that packs a job's priority and flags into one number, above the 32 bits of its key hash. */
 const traitsFactor = 2 ** 32;
 const stateShift = 8;
 const excusedShift = 11;
@@ -41,9 +55,9 @@ const finished = 7;
 interface Block {
   readonly number: number;
   readonly entries: number[];
-  /** Entries that are not finished; at least 1. */
+  /** The number of unfinished jobs in the block. Invariant: at least 1, since an empty block is deleted. */
   size: number;
-  /** Whether it ever had a job with a priority above 0. */
+  /** Whether the block has ever held a job with a priority above 0. */
   hasUrgent: boolean;
 }
 
@@ -52,7 +66,10 @@ export function blockOf(offset: number): number {
 }
 
 export class JobTable {
-  /** Ascending, because jobs are added in offset order. */
+  /**
+   * The blocks of jobs by block number. They iterate in ascending order, because jobs are added in offset
+   * order.
+   */
   readonly #blocks = new Map<number, Block>();
   #lastUsed: Block | undefined;
   #size = 0;
@@ -78,14 +95,25 @@ export class JobTable {
     return at < 0 ? undefined : read(blockOf(offset), this.#block(blockOf(offset))!.entries, at);
   }
 
-  /** Updates a job, or adds one above all others. */
-  put({ offset, state, deliveryCount, excused, dueMs, keyHash, priority, expiresMs, isTracked, isInRun }: Job): void {
+  /** Updates an existing job, or adds a new job, whose offset must be above all others. */
+  put({
+    offset,
+    state,
+    deliveryCount,
+    excused,
+    dueMs,
+    keyHash,
+    priority,
+    expiresMs,
+    isTracked,
+    keepsKeyPlace,
+  }: Job): void {
     const number = blockOf(offset);
     const position = offset - number * blockOffsets;
     const packed =
       position | (states.indexOf(state) << stateShift) | (excused << excusedShift) | (deliveryCount << countShift);
     const block = this.#block(number);
-    const traits = (keyHash >>> 0) + (4 * priority + (isInRun ? 2 : 0) + (isTracked ? 1 : 0)) * traitsFactor;
+    const traits = (keyHash >>> 0) + (4 * priority + (keepsKeyPlace ? 2 : 0) + (isTracked ? 1 : 0)) * traitsFactor;
     if (block === undefined) {
       this.#blocks.set(number, {
         number,
@@ -108,8 +136,9 @@ export class JobTable {
   }
 
   /**
-   * How many consecutive jobs of one block, from this one on, have its state and counts. A job with a priority
-   * or a flag is alone.
+   * Counts the consecutive jobs of one block, from `offset` on, that have the same state and delivery
+   * counts. The result is at least 1. A job with a priority or a flag is never grouped with others.
+   * @param isKeyAlone whether a job with a key is not grouped either.
    */
   runLength(offset: number, countMax: number, isKeyAlone: boolean): number {
     const { entries } = this.#block(blockOf(offset))!;
@@ -124,18 +153,19 @@ export class JobTable {
     return Math.max(1, count);
   }
 
-  /** Gives the next `count - 1` jobs of its run the state and counts of this one. */
+  /** Copies the state and delivery counts of the job at `offset` to the next `count - 1` jobs. */
   spread(offset: number, count: number): void {
     const { entries } = this.#block(blockOf(offset))!;
     const first = find(entries, offset);
     for (let index = 1; index < count; index += 1) entries[first + index * stride] = entries[first]! + index;
   }
 
-  /** @param count within the job's run. The job must exist. */
+  /** Removes `count` consecutive jobs from `offset` on. They must all exist, and lie in one block. */
   delete(offset: number, count = 1): void {
     const block = this.#block(blockOf(offset))!;
     const first = find(block.entries, offset);
     for (let index = 0; index < count; index += 1) block.entries[first + index * stride]! |= finished << stateShift;
+    invariant(first >= 0 && count <= block.size, "jobs were deleted that their block does not hold");
     block.size -= count;
     this.#size -= count;
     if (block.size === 0) {
@@ -144,7 +174,10 @@ export class JobTable {
     } else if (2 * block.size * stride < block.entries.length) dropFinished(block.entries);
   }
 
-  /** @param reused objects to overwrite instead of allocating. It grows as needed. */
+  /**
+   * Copies of the unfinished jobs in one block, in offset order.
+   * @param reused objects to overwrite instead of allocating new ones. The array grows as needed.
+   */
   inBlock(block: number, reused: Job[] = []): Job[] {
     const entries = this.#blocks.get(block)?.entries ?? [];
     let count = 0;
@@ -156,7 +189,10 @@ export class JobTable {
     return reused.slice(0, count);
   }
 
-  /** Ascending. The caller may update or delete jobs meanwhile. */
+  /**
+   * Yields copies of the jobs from the offset `start` on, ascending. The caller may update or delete jobs
+   * meanwhile.
+   */
   *from(start: number): Iterable<Job> {
     for (const block of this.#blocks.keys()) {
       if (block < blockOf(start)) continue;
@@ -220,7 +256,7 @@ function blankJob(): Job {
     priority: 0,
     expiresMs: 0,
     isTracked: false,
-    isInRun: false,
+    keepsKeyPlace: false,
   };
 }
 
@@ -237,7 +273,7 @@ function read(block: number, entries: readonly number[], at: number, into: Job =
   job.priority = traits >> 2;
   job.expiresMs = entries[at + 3]!;
   job.isTracked = (traits & 1) !== 0;
-  job.isInRun = (traits & 2) !== 0;
+  job.keepsKeyPlace = (traits & 2) !== 0;
   return job;
 }
 
@@ -250,7 +286,10 @@ function dropFinished(entries: number[]): void {
   entries.length = end;
 }
 
-/** Binary search that first tries where the entry is in a block without gaps. @returns its index, or -1. */
+/**
+ * Finds a job in a block's array by binary search. The first guess is right if the block has no gaps.
+ * @returns the index of the job's first number, or -1.
+ */
 function find(entries: readonly number[], offset: number): number {
   const position = offset - blockOf(offset) * blockOffsets;
   let low = 0;

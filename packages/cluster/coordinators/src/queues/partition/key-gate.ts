@@ -4,7 +4,7 @@ import type { QueueSettings } from "@varve/model";
 import type { RuleIndex } from "./job-rules.ts";
 import type { Job, JobTable } from "./job-table.ts";
 import { KeyLimits } from "./key-limits.ts";
-import { KeyOrder, type KeyRuns } from "./key-order.ts";
+import { type KeyBatching, KeyOrder } from "./key-order.ts";
 import { KeyPauses } from "./key-pauses.ts";
 import type { KeyWindow } from "./key-window.ts";
 
@@ -16,7 +16,7 @@ export class KeyGate {
   readonly #window: KeyWindow;
   readonly #unblock: (job: Job) => void;
   readonly #pauses = new KeyPauses((keyHash) => this.limits?.wake(keyHash));
-  /** Whether the order also holds between workers that select different jobs. */
+  /** Whether a job that one worker's filter rejects still blocks the later jobs of its key for that worker. */
   #ordersAcrossViews = false;
 
   /** @param unblock makes a blocked job ready. */
@@ -37,7 +37,11 @@ export class KeyGate {
     return Math.min(this.#window.nextExpiryMs, this.#pauses.nextEndMs);
   }
 
-  /** @returns whether it has forgotten all jobs. The caller must then unblock and `adopt` each. */
+  /**
+   * Applies the settings for order, limits and pauses per key.
+   * @returns true if that discarded the state per key. The caller must then unblock and `adopt` every
+   *   job.
+   */
   configure(settings: QueueSettings): boolean {
     const isOrdered = settings["share.order"] === "key";
     const concurrency = limitOf(settings["share.key.concurrency"]);
@@ -72,10 +76,13 @@ export class KeyGate {
     if (job.state === "locked") this.limits?.started(job);
   }
 
-  /** Whether the job may be locked now. If not, the caller must mark it as blocked. */
-  admit(job: Job, runs: KeyRuns | undefined, ignoresLaterLocks: boolean): boolean {
+  /**
+   * Whether the order and limits of the job's key let it be locked now. If not, the caller must mark it
+   * as blocked.
+   */
+  admit(job: Job, keyBatching: KeyBatching | undefined, ignoresLaterLocks: boolean): boolean {
     const { order, limits } = this;
-    if (order?.admit(job, runs, ignoresLaterLocks) === false) {
+    if (order?.admit(job, keyBatching, ignoresLaterLocks) === false) {
       limits?.wake(job.keyHash);
       return false;
     }
@@ -84,7 +91,11 @@ export class KeyGate {
     return false;
   }
 
-  /** A worker's filter has rejected a ready job. @returns false if the caller must mark it as blocked. */
+  /**
+   * Call when a worker's filter has rejected a ready job, so that later jobs of its key do not overtake
+   * it.
+   * @returns false if the job's key is busy, and the caller must mark the job as blocked.
+   */
   passOver(job: Job): boolean {
     if (job.keyHash === 0) return true;
     this.limits?.wake(job.keyHash);
@@ -94,13 +105,13 @@ export class KeyGate {
     return true;
   }
 
-  /** As `KeyOrder.follower`. */
+  /** The key's next blocked job, if `owner` has locked all jobs before it and the key's limits allow one more. */
   follower(keyHash: number, owner: number, isOwn: (job: Job) => boolean): Job | undefined {
     return this.limits?.hasCapacity(keyHash) === false ? undefined : this.order?.follower(keyHash, owner, isOwn);
   }
 
-  locked(job: Job, runs: KeyRuns | undefined): void {
-    this.order?.locked(job, runs);
+  locked(job: Job, keyBatching: KeyBatching | undefined): void {
+    this.order?.locked(job, keyBatching);
     this.limits?.started(job);
     // A resumed key has many free slots at once, so each of its jobs brings back the next.
     if (this.#pauses.isUsed) this.limits?.wake(job.keyHash);
@@ -111,7 +122,7 @@ export class KeyGate {
     this.limits?.started(job);
   }
 
-  /** The job is finished, but its worker may still be running it. */
+  /** Keeps the key of a cancelled or purged job busy, since its worker may still be running the job. */
   revoked(job: Job): void {
     this.order?.revoked(job);
     this.limits?.started(job);
@@ -131,7 +142,7 @@ export class KeyGate {
   }
 }
 
-/** A setting has -1 for no limit. */
+/** Converts a limit setting, in which -1 means no limit, into a number to compare with. */
 function limitOf(setting: number): number {
   return setting < 0 ? Number.POSITIVE_INFINITY : setting;
 }

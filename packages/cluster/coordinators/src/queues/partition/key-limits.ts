@@ -8,12 +8,17 @@ import type { KeyPauses } from "./key-pauses.ts";
 import type { KeyWindow } from "./key-window.ts";
 import { OffsetHeap } from "./offset-heap.ts";
 
-/** Infinity is no limit. */
+/** The limits per key: jobs running at once, and deliveries per rate interval. Infinity means no limit. */
 export interface KeyBounds {
   readonly concurrency: number;
   readonly deliveries: number;
 }
 
+/**
+ * Enforces pauses, concurrency and rate per key. A key either has capacity, or collects its jobs as
+ * blocked. No scan ever revisits blocked jobs, so every event that may free capacity must call `wake`, or
+ * the key stalls.
+ */
 export class KeyLimits {
   readonly bounds: KeyBounds;
   readonly #jobs: JobTable;
@@ -21,11 +26,17 @@ export class KeyLimits {
   readonly #window: KeyWindow;
   readonly #pauses: KeyPauses;
   readonly #unblock: (job: Job) => void;
-  /** Locked and revoked jobs per key. */
+  /**
+   * By key hash, how many jobs may be running: locked jobs, and cancelled or purged jobs that still have
+   * a lock.
+   */
   readonly #running = new Map<number, number>();
-  /** The offsets of each key's blocked jobs, by rank. Entries may be stale or repeated. A single one needs no heap. */
+  /**
+   * By key hash, the offset of the key's only blocked job, or a heap of several. Entries may be stale or
+   * repeated.
+   */
   readonly #lines = new Map<number, number | OffsetHeap>();
-  /** By offset, a locked job's entry in the window. */
+  /** By a locked job's offset, the number of its delivery in the rate limit's `KeyWindow`, for a refund. */
   readonly #deliveries = new Map<number, number>();
 
   /** @param unblock makes a blocked job ready. */
@@ -55,7 +66,10 @@ export class KeyLimits {
     return (this.#running.get(keyHash) ?? 0) < concurrency && this.#window.countOf(keyHash) < deliveries;
   }
 
-  /** Whether the job may be locked now. If not, the caller must mark it as blocked. */
+  /**
+   * Whether the job's key has capacity for it now. If not, the job is queued, and the caller must mark it
+   * as blocked.
+   */
   admit(job: Job): boolean {
     if (this.hasCapacity(job.keyHash)) return true;
     let line = this.#lines.get(job.keyHash);
@@ -65,18 +79,18 @@ export class KeyLimits {
     return false;
   }
 
-  /** The job holds a slot of its key until `stopped`. */
+  /** Counts the job against its key's concurrency limit, until `stopped`. */
   started({ keyHash }: Job): void {
     if (keyHash !== 0) addCount(this.#running, keyHash, 1);
   }
 
-  /** Counts a delivery against the rate. */
+  /** Counts a delivery of the job against its key's rate limit. */
   delivered({ keyHash, offset }: Job, nowMs: number): void {
     if (keyHash !== 0 && this.bounds.deliveries < Number.POSITIVE_INFINITY)
       this.#deliveries.set(offset, this.#window.add(keyHash, nowMs));
   }
 
-  /** No handler saw the job, so its delivery does not count. Call before `stopped`. */
+  /** Takes a delivery that no handler saw out of its key's rate limit. Call before `stopped`. */
   refund({ offset }: Job): void {
     const entry = this.#deliveries.get(offset);
     if (entry !== undefined) this.#window.refund(entry);
@@ -88,7 +102,10 @@ export class KeyLimits {
     this.#deliveries.delete(offset);
   }
 
-  /** Call when the key may have gained a slot, or a job that was brought back will not use its slot now. */
+  /**
+   * Unblocks the key's first blocked job, if the key has capacity. Call when the key may have gained
+   * capacity, or when a job that was unblocked will not run now.
+   */
   wake(keyHash: number): void {
     const line = this.#lines.get(keyHash);
     if (line === undefined || !this.hasCapacity(keyHash)) return;

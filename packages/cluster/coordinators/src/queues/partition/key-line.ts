@@ -1,17 +1,21 @@
-// The jobs that wait behind a key's holder, lowest rank first. Entries may be stale or repeated.
+// The jobs that wait for an earlier job of their key, in delivery order. Entries may be stale or
+// repeated.
 
 import { OffsetHeap } from "./offset-heap.ts";
 
-/** The front of a line, which one worker has locked. It is kept apart so that no search for a follower reads it again. */
+/**
+ * The leading jobs of a key that one worker has locked, set apart so that the search for its next job
+ * skips them.
+ */
 interface Passed {
   readonly owner: number;
   heap: OffsetHeap;
-  /** Of the heap's entries that are not stale. */
+  /** The offsets in `heap` whose jobs have not finished. The heap's other entries are stale. */
   readonly offsets: Set<number>;
 }
 
 export class KeyLine {
-  /** Has every job that is not known to be locked by the owner of `#passed`. */
+  /** The key's waiting jobs, except those that a search has found locked by one worker and moved to `#passed`. */
   readonly #rest = new OffsetHeap();
   #passed: Passed | undefined;
 
@@ -38,7 +42,7 @@ export class KeyLine {
     return offset;
   }
 
-  /** The job is no longer locked, but unfinished. */
+  /** Call when an unfinished job loses its lock, so that `firstOther` no longer skips it. */
   unlocked(offset: number, rank: number): void {
     if (this.#passed?.offsets.has(offset)) this.#rest.push(offset, rank);
   }
@@ -51,7 +55,10 @@ export class KeyLine {
     for (; heap.size > 0; heap.pop()) if (offsets.has(heap.first!)) passed.heap.push(heap.first!, heap.firstRank);
   }
 
-  /** The first offset that is neither stale nor locked by `owner`. */
+  /**
+   * The offset of the key's first job that still waits and is not locked by `owner`, as `kindOf`
+   * classifies them.
+   */
   firstOther(owner: number, kindOf: (offset: number) => "own" | "stale" | "other"): number | undefined {
     const rest = this.#rest;
     if (this.#passed?.owner !== owner) {

@@ -1,42 +1,63 @@
-// Order per key. A delivered job holds its key until it is finished; the key's other jobs are set
-// aside as they reach the front of the queue, and come back one at a time, or as a run for one worker.
+// Order per key: the jobs of one key run one after another, or as one batch at one worker.
 
 import { addCount } from "./counts.ts";
 import type { RuleIndex } from "./job-rules.ts";
 import type { Job, JobTable } from "./job-table.ts";
 import { KeyLine } from "./key-line.ts";
 
-/** One acquire that takes several jobs of each key. Its identity tells acquires apart. */
-export interface KeyRuns {
+/** Lets one acquire request lock several jobs of each ordered key. The object's identity tells requests apart. */
+export interface KeyBatching {
   readonly jobsPerKey: number;
 }
 
-/** The jobs of a key that may still join those that an acquire has just locked. */
-interface OpenRun {
-  readonly runs: KeyRuns;
+/** The state of a key while one acquire request is locking a batch of its jobs. */
+interface OpenBatch {
+  readonly keyBatching: KeyBatching;
   left: number;
-  /** The first job of the key that still waits. */
+  /**
+   * The rank (delivery order) of the key's first job that is still blocked. Only jobs before it may join
+   * the batch.
+   */
   readonly endRank: number;
 }
 
-/** Whether the job comes before the key's undelivered jobs. */
+/**
+ * Whether the job stays ahead of its key's undelivered jobs, because it was delivered or has been given
+ * that place.
+ */
 function hasPlace(job: Job | undefined): boolean {
-  return job !== undefined && (job.deliveryCount > 0 || job.isInRun);
+  return job !== undefined && (job.deliveryCount > 0 || job.keepsKeyPlace);
 }
 
+/**
+ * Keeps the jobs of each key in order. A key is *free*, or *held* by its first delivered job.
+ *
+ * The holder keeps the key until it is finished, also during a retry backoff, or the next job would
+ * overtake it. The key's other jobs are blocked when they reach the front of the queue, and are unblocked
+ * one at a time, or as a batch for one worker.
+ */
 export class KeyOrder {
   readonly #jobs: JobTable;
   readonly #rules: RuleIndex;
   readonly #unblock: (job: Job) => void;
   readonly #holders = new Map<number, number>();
-  /** Locked jobs per key. More than one only in a run, or if they were locked before the order was enabled. */
+  /**
+   * The number of locked jobs per key hash. It exceeds 1 only for a batch, or for locks from before
+   * ordering began.
+   */
   readonly #lockCounts = new Map<number, number>();
-  /** Revoked jobs per key that their workers may still be running. */
+  /** By key hash, the number of cancelled or purged jobs that their workers may still be running. */
   readonly #revokedCounts = new Map<number, number>();
-  /** Blocked jobs, and delivered jobs that do not hold their key. */
+  /**
+   * By key hash, the jobs behind the key's first job: blocked jobs, and later jobs that were already
+   * delivered.
+   */
   readonly #waiting = new Map<number, KeyLine>();
-  /** Any other event of the key closes its run, since the run could then skip a job. */
-  readonly #openRuns = new Map<number, OpenRun>();
+  /**
+   * By key hash, the batch that a request is locking. Any other change to the key closes it, or it could
+   * skip a job.
+   */
+  readonly #openBatches = new Map<number, OpenBatch>();
 
   /** @param unblock makes a blocked job ready. */
   constructor(jobs: JobTable, rules: RuleIndex, unblock: (job: Job) => void) {
@@ -45,7 +66,7 @@ export class KeyOrder {
     this.#unblock = unblock;
   }
 
-  /** Keys that have jobs waiting for their turn. */
+  /** The number of keys that have jobs waiting behind an earlier job. */
   get waitingKeys(): number {
     return this.#waiting.size;
   }
@@ -56,7 +77,7 @@ export class KeyOrder {
     return offset === undefined ? undefined : this.#jobs.get(offset);
   }
 
-  /** Registers a job that was loaded, or that predates the order. Call in offset order. */
+  /** Registers a job that was loaded, or that existed before ordering by key was enabled. Call in offset order. */
   adopt(job: Job): void {
     if (job.keyHash === 0 || !hasPlace(job)) return;
     if (job.state === "locked") addCount(this.#lockCounts, job.keyHash, 1);
@@ -65,13 +86,20 @@ export class KeyOrder {
   }
 
   /**
-   * Whether the job may be locked now. If not, the caller must mark it as blocked.
-   * @param ignoresLaterLocks whether the key's holder may be, while other jobs of the key are locked.
+   * Whether the order of the job's key lets it be locked now. If not, the caller must mark it as blocked.
+   * @param ignoresLaterLocks whether the key's first job may be locked while its later jobs are still
+   *   locked.
    */
-  admit(job: Job, runs: KeyRuns | undefined, ignoresLaterLocks: boolean): boolean {
-    const run = this.#openRuns.get(job.keyHash);
-    if (run !== undefined && run.runs === runs && run.left > 0 && this.#rules.rankOf(job) < run.endRank) return true;
-    this.#openRuns.delete(job.keyHash);
+  admit(job: Job, keyBatching: KeyBatching | undefined, ignoresLaterLocks: boolean): boolean {
+    const batch = this.#openBatches.get(job.keyHash);
+    if (
+      batch !== undefined &&
+      batch.keyBatching === keyBatching &&
+      batch.left > 0 &&
+      this.#rules.rankOf(job) < batch.endRank
+    )
+      return true;
+    this.#openBatches.delete(job.keyHash);
     const holder = this.#holders.get(job.keyHash);
     const awaitsLocks = this.#lockCounts.has(job.keyHash) && !(ignoresLaterLocks && holder === job.offset);
     if ((holder ?? job.offset) === job.offset && !awaitsLocks && !this.#revokedCounts.has(job.keyHash)) return true;
@@ -79,26 +107,26 @@ export class KeyOrder {
     return false;
   }
 
-  /** Keeps the key for an admitted job that cannot run now, so that no later one overtakes it. */
+  /** Gives the key to a job that is next in order but cannot run now, so that no later job overtakes it. */
   keepPlace(job: Job): void {
-    job.isInRun = true;
+    job.keepsKeyPlace = true;
     this.#jobs.put(job);
     this.#holders.set(job.keyHash, job.offset);
-    this.#openRuns.delete(job.keyHash);
+    this.#openBatches.delete(job.keyHash);
   }
 
-  locked(job: Job, runs: KeyRuns | undefined): void {
+  locked(job: Job, keyBatching: KeyBatching | undefined): void {
     const { keyHash, offset } = job;
     if (keyHash === 0) return;
     addCount(this.#lockCounts, keyHash, 1);
-    const run = this.#openRuns.get(keyHash);
-    if (run !== undefined) {
-      run.left -= 1;
+    const batch = this.#openBatches.get(keyHash);
+    if (batch !== undefined) {
+      batch.left -= 1;
       this.#wait(job);
       return;
     }
     this.#holders.set(keyHash, offset);
-    if (runs !== undefined) this.#openRun(job, runs);
+    if (keyBatching !== undefined) this.#openBatch(job, keyBatching);
   }
 
   /**
@@ -120,14 +148,17 @@ export class KeyOrder {
     return job?.state === "blocked" ? job : undefined;
   }
 
-  /** The job has kept its place since its lock expired, or is a `follower`. */
+  /**
+   * Counts a lock taken without `admit`: an expired lock that was renewed, or the lock of a job from
+   * `follower`.
+   */
   relocked({ keyHash }: Job): void {
     if (keyHash === 0) return;
-    this.#openRuns.delete(keyHash);
+    this.#openBatches.delete(keyHash);
     addCount(this.#lockCounts, keyHash, 1);
   }
 
-  /** No job of the key is admitted until `revocationEnded`. */
+  /** Blocks the key of a cancelled or purged job that may still be running, until `revocationEnded`. */
   revoked({ keyHash }: Job): void {
     if (keyHash !== 0) addCount(this.#revokedCounts, keyHash, 1);
   }
@@ -140,7 +171,7 @@ export class KeyOrder {
   /** Call after the table reflects that the job was unlocked or finished. */
   changed({ keyHash, offset }: Job, wasLocked: boolean): void {
     if (keyHash === 0) return;
-    this.#openRuns.delete(keyHash);
+    this.#openBatches.delete(keyHash);
     const job = this.#jobs.get(offset);
     if (wasLocked) addCount(this.#lockCounts, keyHash, -1);
     const waiting = this.#waiting.get(keyHash);
@@ -157,11 +188,14 @@ export class KeyOrder {
     else if (!hasPlace(next)) this.#wait(next);
   }
 
-  /** Makes the next waiting jobs ready, up to one that is in its backoff or still locked. */
-  #openRun({ keyHash, offset }: Job, runs: KeyRuns): void {
+  /**
+   * Unblocks the key's next jobs for the request that has locked its first, up to a delayed, dead or
+   * locked job.
+   */
+  #openBatch({ keyHash, offset }: Job, keyBatching: KeyBatching): void {
     const waiting = this.#waiting.get(keyHash);
     const placed = new Map<number, Job>();
-    for (let left = runs.jobsPerKey - 1; left > 0 && waiting?.size; waiting.pop()) {
+    for (let left = keyBatching.jobsPerKey - 1; left > 0 && waiting?.size; waiting.pop()) {
       const job = this.#jobs.get(waiting.first!);
       if (job?.state === "delayed" || job?.state === "dead") break;
       if (job?.state === "locked" && job.offset !== offset) break;
@@ -172,8 +206,8 @@ export class KeyOrder {
     }
     if (waiting?.size === 0) this.#waiting.delete(keyHash);
     const endRank = waiting?.firstRank ?? Number.POSITIVE_INFINITY;
-    this.#openRuns.set(keyHash, { runs, left: runs.jobsPerKey - 1, endRank });
-    // The run may end before it reaches them.
+    this.#openBatches.set(keyHash, { keyBatching, left: keyBatching.jobsPerKey - 1, endRank });
+    // The batch may end before it reaches these jobs.
     for (const job of placed.values()) this.#wait(job);
   }
 

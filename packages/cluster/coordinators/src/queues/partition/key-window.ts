@@ -10,13 +10,14 @@ const field = { time: 0, keyHash: 8 };
 const entryBytes = 12;
 const blockEntries = 128;
 const stepEntries = 4_096;
-/** The key hash of a delivery that was taken back. */
+/** The key hash that replaces the real one in a stored delivery that no longer counts against the rate limit. */
 const refunded = 0;
 
+/** The sliding window of the rate limit per key. It is stored, or each new leader would allow a fresh burst. */
 export class KeyWindow {
-  /** Its times ascend. */
+  /** The Unix time and key hash of each delivery in the rate limit's window, oldest first. */
   readonly log: BlockLog = new BlockLog(2, entryBytes, blockEntries);
-  /** 0 without a limit. */
+  /** The length of the rate limit's sliding window, or 0 if the queue has no rate limit per key. */
   intervalMs = 0;
   readonly #counts = new Map<number, number>();
 
@@ -24,7 +25,10 @@ export class KeyWindow {
     return this.log.size >= keyWindowDeliveriesMax;
   }
 
-  /** When the next delivery leaves the window; Infinity if it is empty. */
+  /**
+   * The Unix time at which the oldest delivery stops counting against the rate limit; Infinity if there
+   * is none.
+   */
   get nextExpiryMs(): number {
     return this.log.size === 0 ? Number.POSITIVE_INFINITY : this.#timeOf(this.log.start) + this.intervalMs;
   }
@@ -33,7 +37,10 @@ export class KeyWindow {
     return this.#counts.get(keyHash) ?? 0;
   }
 
-  /** @returns the delivery's number, for `refund`. */
+  /**
+   * Counts a delivery against its key's rate limit.
+   * @returns the delivery's number, for `refund`.
+   */
   add(keyHash: number, nowMs: number): number {
     const entry = this.log.append();
     const view = this.log.viewOf(entry);
@@ -50,7 +57,10 @@ export class KeyWindow {
     this.log.touch(entry);
   }
 
-  /** Drops up to a step's worth of deliveries that have left the window, and reports the key of each. */
+  /**
+   * Drops a bounded number of deliveries that are older than the rate limit's interval, and reports each
+   * one's key.
+   */
   advance(nowMs: number, onExpiry: (keyHash: number) => void): void {
     const { log } = this;
     // After a step back of the clock, deliveries from the future count from now.
@@ -70,7 +80,10 @@ export class KeyWindow {
     for (let entry = Math.max(end, this.log.start); entry < this.log.end; entry += 1) this.#count(entry, 1);
   }
 
-  /** @returns the entry's key hash. */
+  /**
+   * Adds `change` to the delivery count of the entry's key, unless the entry was refunded. Returns the
+   * key's hash.
+   */
   #count(entry: number, change: number): number {
     const keyHash = this.log.viewOf(entry).getInt32(this.log.positionOf(entry) + field.keyHash);
     if (keyHash !== refunded) addCount(this.#counts, keyHash, change);

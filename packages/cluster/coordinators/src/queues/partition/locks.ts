@@ -4,29 +4,38 @@ import { reservationLeaseMs } from "../limits.ts";
 import type { Instant } from "./instant.ts";
 import { OffsetMap } from "./offset-map.ts";
 
-/** Shared by the jobs that were locked together. */
+/** A worker's exclusive right to a job until a deadline. Jobs that were locked together share one object. */
 export interface Lock {
-  /** The hash of the member id. */
+  /** The hash of the member id that holds the lock, or `unknownOwner`. */
   readonly owner: number;
   readonly durationMs: number;
   readonly deadlineMs: number;
-  /** Set if the worker chose the duration. Only such a lock is stored with its times. */
+  /**
+   * The lock's deadline in Unix time, if the worker chose the duration. It is stored, so a new leader
+   * keeps it.
+   */
   readonly wallDeadlineMs: number | undefined;
   /** Set if the holder may be gone: the wall time at which the lock ends under any leader, unless it is renewed. */
   readonly orphanedUntilMs: number | undefined;
-  /** The job was delivered as a suspect without neighbours. Like `isLeaving`, it is not stored. */
+  /** Whether the job runs alone in its worker, so that an expiry is the job's own fault. This is not stored. */
   readonly isAlone: boolean;
-  /** The last renewal said that the worker is shutting down. */
+  /**
+   * Whether the last renewal said that the worker is shutting down, so that an expiry costs the job no
+   * attempt.
+   */
   readonly isLeaving: boolean;
-  /** The job is accepted, but an earlier one of its run is not. The lock does not expire. */
+  /**
+   * Whether the job is accepted but waits for an earlier job of its key to finish. Such a lock does not
+   * expire.
+   */
   readonly isAccepted: boolean;
 }
 
-/** Expiry scans all locks, so it runs at most this often, and less often for very many. */
+/** The shortest time between two searches for expired locks. Each search visits all locks of the partition. */
 const scanIntervalMs = 20;
 const scannedLocksPerMs = 500;
 
-/** @param chosenMs the worker's duration, which overrides the group's. */
+/** Creates a lock that starts now. It lasts `chosenMs` if the worker chose a duration, and otherwise `groupMs`. */
 export function newLock(owner: number, groupMs: number, chosenMs: number | undefined, now: Instant): Lock {
   const durationMs = chosenMs ?? groupMs;
   const wallDeadlineMs = chosenMs === undefined ? undefined : now.wallMs + chosenMs;
@@ -48,21 +57,38 @@ export function acceptedLock(owner: number): Lock {
   return { owner, ...times, orphanedUntilMs: undefined, isAlone: false, isLeaving: false, isAccepted: true };
 }
 
-/** No member id has this hash. */
+/**
+ * The owner of a lock whose worker is not known, so that any worker may acknowledge it. No member id
+ * hashes to 0.
+ */
 export const unknownOwner = 0;
 
-/** For a job that was reserved. A deposed leader may deliver it until its lease ends. */
-export function unclaimedLock(groupMs: number, now: Instant, owner: number = unknownOwner): Lock {
+/**
+ * Creates the lock for a job that the previous leader may have delivered without storing a lock. That
+ * leader can go on delivering until its lease ends, so the lock lasts `reservationLeaseMs` longer than
+ * usual.
+ */
+export function reservedLock(groupMs: number, now: Instant, owner: number = unknownOwner): Lock {
   const lock = newLock(owner, groupMs, undefined, now);
   return { ...lock, deadlineMs: lock.deadlineMs + reservationLeaseMs };
 }
 
-/** An orphaned lock lasts until the wall time `untilMs` and the end of a deposed leader's lease, but no longer than `lock`. */
+/**
+ * Fixes the deadline of a lock whose holder may be gone at the Unix time `untilMs`. The lock lasts at
+ * least `reservationLeaseMs` from now, in case a deposed leader is still delivering, but never longer
+ * than `lock`.
+ */
 export function orphanedLock(lock: Lock, untilMs: number, now: Instant): Lock {
   const leftMs = Math.max(untilMs - now.wallMs, reservationLeaseMs);
   return { ...lock, deadlineMs: Math.min(lock.deadlineMs, now.monotonicMs + leftMs), orphanedUntilMs: untilMs };
 }
 
+/**
+ * The locks of a queue partition, by offset. A lock ends at its deadline, unless its owner has a
+ * connection hold or its job is accepted and waits for an earlier job. A new leader normally restarts
+ * each lock. An *orphaned* lock, whose worker may be gone, has a stored deadline instead, so that
+ * repeated elections cannot strand its job.
+ */
 export class Locks {
   readonly #locks = new OffsetMap<Lock>();
   #nextScanMs = Number.POSITIVE_INFINITY;
@@ -71,7 +97,7 @@ export class Locks {
     return this.#locks.size;
   }
 
-  /** When `expired` should next be called. */
+  /** The monotonic time at which to call `expired` next; Infinity if no lock can expire. */
   get nextScanMs(): number {
     return this.#nextScanMs;
   }
@@ -84,7 +110,7 @@ export class Locks {
     return this.#locks.get(offset);
   }
 
-  /** @param owner undefined for the locks of all owners. */
+  /** The offsets of the jobs that `owner` has locked, or of all locked jobs if `owner` is undefined. */
   ownedBy(owner: number | undefined): number[] {
     const offsets: number[] = [];
     this.#locks.forEach((lock, offset) => {
@@ -98,7 +124,10 @@ export class Locks {
     this.#nextScanMs = Math.min(this.#nextScanMs, lock.deadlineMs);
   }
 
-  /** Without `chosenMs`, keeps the duration that the worker was told, even if the group's setting has changed. */
+  /**
+   * Restarts an existing lock, for `chosenMs` if given. Otherwise the lock keeps the duration that its
+   * worker was told, even if the group's setting has changed since.
+   */
   renew(offset: number, now: Instant, isLeaving: boolean, chosenMs: number | undefined): void {
     const { owner, durationMs, wallDeadlineMs, isAlone, isAccepted } = this.#locks.get(offset)!;
     if (isAccepted) return;
@@ -118,7 +147,10 @@ export class Locks {
     }
   }
 
-  /** Lets the owner's orphaned locks restart with the next leader again. @returns their offsets. */
+  /**
+   * Removes the fixed deadlines that `orphan` gave an owner's locks, because the owner is alive.
+   * @returns the offsets of the changed locks.
+   */
   adopt(owner: number): number[] {
     const offsets = this.ownedBy(owner).filter((offset) => this.#locks.get(offset)!.orphanedUntilMs !== undefined);
     for (const offset of offsets) this.add(offset, { ...this.#locks.get(offset)!, orphanedUntilMs: undefined });
@@ -126,9 +158,10 @@ export class Locks {
   }
 
   /**
-   * Ends the owner's locks one duration after `goneAtMs`, unless they end sooner.
+   * Gives the locks of an owner that may be gone a fixed deadline, which later leaders keep: one lock
+   * duration after `goneAtMs` (monotonic), unless they end sooner.
    * @param owner undefined for the locks of all owners.
-   * @returns the offsets of the locks that were not orphaned before.
+   * @returns the offsets of the changed locks.
    */
   orphan(owner: number | undefined, goneAtMs: number, now: Instant): number[] {
     return this.ownedBy(owner).filter((offset) => {
@@ -141,8 +174,8 @@ export class Locks {
   }
 
   /**
-   * The caller must delete these locks.
-   * @param holders owners whose locks do not expire.
+   * Returns the offsets of the locks whose deadlines have passed. The caller must delete these locks.
+   * @param holders the owners whose locks do not expire.
    */
   expired(nowMs: number, holders?: ReadonlySet<number>): number[] {
     const offsets: number[] = [];

@@ -4,44 +4,55 @@ import { jobPriorityMax, queueHeaders } from "@varve/model";
 import type { RecordHeader } from "@varve/record";
 import { malformed, type RecordRules } from "./record-rules.ts";
 
-/** The headers that a queue acts on. */
+/** The names of the record headers that a queue acts on, such as a job's delivery time, priority and id. */
 export const ruleHeaders: readonly string[] = Object.values(queueHeaders);
 
-/** What a queue needs to know of one record, or of consecutive ones that agree in it and have no rules. */
+/** The fields from which a job is made: of one record, or of `count` consecutive records that share them. */
 export interface JobSource {
   readonly offset: number;
   readonly count: number;
-  /** Milliseconds, or -1 for none. */
+  /** The record's timestamp in Unix milliseconds, or -1 for none. */
   readonly timestamp: number;
-  /** 0 without a key. */
+  /** The hash of the record's key, or 0 for a record without a key. */
   readonly keyHash: number;
-  /** Its headers among `ruleHeaders`. */
+  /** The record's headers that the queue acts on (`ruleHeaders`), such as a delivery time or a priority. */
   readonly rules: readonly RecordHeader[];
 }
 
 export interface NewJob {
   readonly offset: number;
-  /** How many equal jobs start at `offset`; 1 by default. Only jobs that are `isReservable` come in runs. */
+  /**
+   * How many identical jobs start at `offset`; 1 by default. A record with a queue header is always a
+   * single job.
+   */
   readonly count?: number;
   readonly keyHash: number;
   readonly dueMs: number;
   readonly isDelayed: boolean;
-  /** Set if the job is to be dead-lettered without a delivery. */
+  /** Why the job must be dead-lettered without a delivery, as for a malformed header; otherwise undefined. */
   readonly cause: string | undefined;
-  /** This and the next two are as in `Job`. */
+  /** The job's priority, 0 by default. Jobs with a higher priority are delivered first. */
   readonly priority?: number;
+  /** The Unix time from which the job is no longer delivered; 0 or absent for never. */
   readonly expiresMs?: number;
+  /** Whether the job's outcome is reported to the coordinator for lookups. */
   readonly isTracked?: boolean;
-  /** Set if the record names a time of delivery, even a past one. */
+  /** Whether the record names a delivery time that has already passed. A future time sets `isDelayed` instead. */
   readonly isTimed?: boolean;
-  /** Set if the record ends without becoming a job. */
+  /** Why the record is skipped instead of becoming a job, if it is. */
   readonly ending?: "deduplicated" | "filtered";
   readonly rules?: RecordRules;
-  /** Set if the job is tracked without an id, so that its admission is reported. */
+  /**
+   * Set if the job has no id, but the coordinator must keep its outcome: for its result, flow or
+   * deduplication id.
+   */
   readonly anonymous?: { readonly keepsResult: boolean };
 }
 
-/** A malformed header counts as absent, and sets `cause`. */
+/**
+ * A record's priority and expiry time. A malformed header leaves its value at 0, and sets `cause` to the
+ * error.
+ */
 export interface JobTraits {
   readonly priority: number;
   readonly expiresMs: number;
@@ -54,6 +65,8 @@ const quotedBytesMax = 40;
 const unixTime = /^\d{1,15}$/;
 
 /**
+ * Derives a job from a record's timestamp and headers. An invalid header sets `cause`, which dead-letters
+ * the job.
  * @param delayMsMax how long the topic keeps the record of a delayed job; Infinity if it has no limit.
  * @param hasTraits whether the cluster's feature level has priorities and expiry.
  */
@@ -84,8 +97,9 @@ export function toJob(source: JobSource, delayMsMax: number, nowMs: number, hasT
 }
 
 /**
- * Whether a reservation covers the job. Every leader must agree, so nothing that depends on a clock or the
- * ledger is covered. Nor is a priority, which changes the order of a key's jobs.
+ * Whether a job may be delivered before its lock is stored. The next leader must reach the same answer
+ * from the record alone, or it would not lock the job. That excludes whatever depends on a clock or on
+ * other jobs' ids. A priority is excluded too, since it changes the order of a key's jobs.
  */
 export function isReservable(job: NewJob): boolean {
   const { isDelayed, isTimed, expiresMs, isTracked, priority, cause, ending, rules } = job;

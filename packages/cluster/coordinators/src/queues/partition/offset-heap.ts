@@ -2,7 +2,7 @@
 
 export class OffsetHeap {
   readonly #offsets: number[] = [];
-  /** Parallel to `#offsets`. */
+  /** The sort key of each heap entry, at the same index as its offset in `#offsets`. */
   readonly #ranks: number[] = [];
 
   get size(): number {
@@ -13,7 +13,7 @@ export class OffsetHeap {
     return this.#offsets[0];
   }
 
-  /** Infinity if empty. */
+  /** The lowest sort key in the heap, or Infinity if the heap is empty. */
   get firstRank(): number {
     return this.#ranks[0] ?? Number.POSITIVE_INFINITY;
   }
@@ -54,7 +54,10 @@ export class OffsetHeap {
     return first;
   }
 
-  /** Removes up to `count` leaves, each in constant time. */
+  /**
+   * Removes up to `count` entries from the end of the heap's array, each in constant time, and passes
+   * them to `visit`.
+   */
   dropLast(count: number, visit: (offset: number, rank: number) => void): void {
     for (let left = Math.min(count, this.size); left > 0; left -= 1) visit(this.#offsets.pop()!, this.#ranks.pop()!);
   }

@@ -49,7 +49,7 @@ export class OffsetMap<Value extends object> {
     this.#emptied = page;
   }
 
-  /** In no particular order. `visit` may delete entries. */
+  /** Calls `visit` for each entry of the map, in no particular order. `visit` may delete entries. */
   forEach(visit: (value: Value, offset: number) => void): void {
     for (const { start, values } of this.#pages.values()) {
       for (let at = 0; at < pageOffsets; at += 1) if (values[at] !== undefined) visit(values[at]!, start + at);

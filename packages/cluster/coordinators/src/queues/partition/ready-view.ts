@@ -6,19 +6,30 @@ import type { Job, JobTable } from "./job-table.ts";
 import { OffsetHeap } from "./offset-heap.ts";
 
 const fillJobs = 4_096;
-/** A view that collects more starts again from the table. */
+/**
+ * The most candidate jobs that a filter's view holds. Beyond that it discards them, and scans the job
+ * table again.
+ */
 const candidatesMax = 4 * fillJobs;
 
+/**
+ * The ready jobs that one worker filter has not rejected yet. A cursor moves through the job table. A job
+ * that becomes ready behind the cursor must be passed to `offer`, or workers with this filter would never
+ * get it.
+ */
 export class ReadyView {
-  /** Undefined if the job's record must be read first. */
+  /** Tests a job against the worker's filter. Returns undefined if the job's record must be read first. */
   readonly accepts: (job: Job) => boolean | undefined;
-  /** By rank. Entries may be stale. */
+  /** The offsets of the jobs to test against the filter, in delivery order. Some may no longer be ready. */
   candidates: OffsetHeap = new OffsetHeap();
-  /** Every ready job below it has been a candidate. */
+  /** The offset at which the scan of the job table continues. Every ready job below it has been a candidate. */
   #cursor = 0;
-  /** Above the last job that became ready. */
+  /**
+   * The offset at which the scan of the job table can stop, as no ready job lies beyond; Infinity until
+   * it is known.
+   */
   #end = Number.POSITIVE_INFINITY;
-  /** Whether the urgent jobs above the cursor are among the candidates. */
+  /** Whether the jobs with a positive priority have been added to the candidates, ahead of the scan by offset. */
   #hasUrgent = false;
 
   constructor(accepts: (job: Job) => boolean | undefined) {
@@ -29,7 +40,10 @@ export class ReadyView {
     return this.candidates.size > 0 || this.#cursor < this.#end;
   }
 
-  /** A job has become ready. One that ranks below the cursor does not wait for the cursor to reach it. */
+  /**
+   * Tells the view that a job has become ready. The job is a candidate at once if the scan would find it
+   * too late.
+   */
   offer(offset: number, rank: number): void {
     if (offset >= this.#cursor) this.#end = Math.max(this.#end, offset + 1);
     if (offset >= this.#cursor && rank >= this.#cursor) return;
@@ -44,7 +58,10 @@ export class ReadyView {
     this.#hasUrgent = false;
   }
 
-  /** Adds the next jobs if the best candidate might not be the best job. @returns whether it did. */
+  /**
+   * Scans more of the job table for candidates, if an unscanned job could precede the best candidate.
+   * @returns whether it scanned.
+   */
   fill(table: JobTable, rules: RuleIndex): boolean {
     if (!this.#hasUrgent) {
       for (const job of table.urgent(fillJobs)) this.candidates.push(job.offset, rules.rankOf(job));

@@ -16,16 +16,19 @@ import type { RetryRules } from "./job-rules.ts";
 
 export interface RecordRules extends RetryRules {
   readonly deduplication?: { readonly key: string; readonly mode: DeduplicationMode } | undefined;
-  /** As in `JobRules`. */
+  /** The Unix time by which a debounced job is due, however often it is replaced. */
   readonly dueByMs?: number | undefined;
   readonly flow?: FlowNode | undefined;
-  /** Of a redrive: the offset of the job's first record. */
+  /** The offset of the job's first record, if this record is a dead letter that was sent back to the queue. */
   readonly origin?: number | undefined;
 }
 
 export interface RuleContext {
   readonly hash: (id: Uint8Array) => JobIdHash;
-  /** @returns the offset in an origin header, if the record is this queue's redrive within this partition. */
+  /**
+   * Parses an origin header into an offset, if the record is a dead letter sent back to this queue and
+   * partition.
+   */
   readonly originOf: (text: string) => number | undefined;
 }
 
@@ -48,7 +51,11 @@ const nameByHeader = new Map<string, (typeof names)[number]>(names.map((name) =>
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const noBytes = new Uint8Array(0);
 
-/** @returns the cause for a dead letter if a header is malformed, and undefined if the record has none of them. */
+/**
+ * Parses a record's retry, deduplication and flow headers.
+ * @returns the rules, an error message for the dead letter if a header is malformed, or undefined without
+ *   any.
+ */
 export function recordRulesOf(
   headers: readonly RecordHeader[],
   context: RuleContext,

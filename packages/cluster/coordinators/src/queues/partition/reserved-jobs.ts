@@ -4,13 +4,20 @@ import type { Job } from "./job-table.ts";
 import type { Lock } from "./locks.ts";
 import { isReservable, type NewJob } from "./new-job.ts";
 
+/**
+ * Decides, after a load, which newly read jobs start out locked because an earlier leader may have
+ * delivered them.
+ */
 export class ReservedJobs {
   readonly #end: number;
   readonly #lock: Lock;
-  /** With order per key, those of earlier unfinished jobs. Locking a later job would let it overtake them. */
+  /**
+   * The key hashes that have an earlier unfinished job, if the queue is ordered by key. A later job of
+   * such a key cannot have been delivered, and locking it would let it overtake the earlier job.
+   */
   readonly #busyKeys: Set<number> | undefined;
 
-  /** @param ordered the stored jobs, if they are ordered by key. */
+  /** @param ordered the queue's stored jobs if it is ordered by key, and otherwise undefined. */
   constructor(end: number, lock: Lock, ordered: Iterable<Job> | undefined) {
     this.#end = end;
     this.#lock = lock;
@@ -21,7 +28,10 @@ export class ReservedJobs {
     }
   }
 
-  /** Call for each new job, in the order of offsets. @returns its lock, if a worker may have it. */
+  /**
+   * Returns the lock for a newly read job if an earlier leader may have delivered it. Call for each job,
+   * in order.
+   */
   lockOf(job: NewJob, offset: number): Lock | undefined {
     const { keyHash, isDelayed, isTimed, priority = 0, cause, ending } = job;
     if (offset >= this.#end || (keyHash !== 0 && this.#busyKeys?.has(keyHash))) return undefined;

@@ -1,7 +1,7 @@
 // Jobs that were cancelled or purged while a worker had them. Such a job is finished, but its lock
 // stays, and with it the job's key, until the worker acknowledges the job or the lock expires.
 
-import type { Revocation } from "@varve/model";
+import { invariant, type Revocation } from "@varve/model";
 import { blockOf, type Job } from "./job-table.ts";
 import { type Lock, Locks } from "./locks.ts";
 
@@ -10,11 +10,16 @@ export interface RevokedJob {
   readonly ending: Revocation;
 }
 
+/**
+ * The jobs that were cancelled or purged while a worker ran them. Each keeps its lock until the worker
+ * stops, so that its key's next job does not run beside it. Invariant: a job is added once, or its key
+ * would never be freed.
+ */
 export class RevokedJobs {
   readonly locks: Locks = new Locks();
-  /** By block, then by offset. */
+  /** The cancelled or purged jobs that still have a lock, by state block number and then by offset. */
   readonly #blocks = new Map<number, Map<number, RevokedJob>>();
-  /** The offsets of the jobs whose workers have not been notified. */
+  /** The offsets of the cancelled or purged jobs whose workers have not been told yet. */
   readonly #unnotified = new Set<number>();
 
   get(offset: number): RevokedJob | undefined {
@@ -25,7 +30,7 @@ export class RevokedJobs {
     return this.#blocks.keys();
   }
 
-  /** In no particular order. */
+  /** The cancelled or purged jobs that still have a lock in one state block, in no particular order. */
   inBlock(block: number): RevokedJob[] {
     return [...(this.#blocks.get(block)?.values() ?? [])];
   }
@@ -33,12 +38,13 @@ export class RevokedJobs {
   add(revoked: RevokedJob, lock: Lock): void {
     const { offset } = revoked.job;
     const block = this.#blocks.get(blockOf(offset)) ?? new Map<number, RevokedJob>();
+    invariant(!block.has(offset), "a job was revoked twice");
     this.#blocks.set(blockOf(offset), block.set(offset, revoked));
     this.locks.add(offset, lock);
     this.#unnotified.add(offset);
   }
 
-  /** The job must exist. */
+  /** Forgets a cancelled or purged job and its lock. The job must have been added. */
   delete(offset: number): void {
     const block = this.#blocks.get(blockOf(offset))!;
     block.delete(offset);
@@ -47,7 +53,7 @@ export class RevokedJobs {
     this.#unnotified.delete(offset);
   }
 
-  /** Whether a job of this owner was revoked since the last call. */
+  /** Whether a job locked by this owner was cancelled or purged since the last call for the owner. */
   takeNotice(owner: number): boolean {
     const before = this.#unnotified.size;
     for (const offset of this.#unnotified) if (this.locks.ownerOf(offset) === owner) this.#unnotified.delete(offset);

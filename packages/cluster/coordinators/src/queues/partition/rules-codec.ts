@@ -16,7 +16,7 @@ const has = {
 const fields = Object.keys(has) as (keyof typeof has)[];
 const hasWait = { postponedUntilMs: 1, dueByMs: 2 } as const satisfies Record<keyof InheritedWaits, number>;
 const keyCharacters = 6;
-/** Beside a child's distance from its parent. */
+/** The bit that flags a child job as failed, in the 16 bits that store its offset relative to its parent. */
 const failedBit = 0x8000;
 
 export function writeRules(writer: ByteWriter, offset: number, rules: JobRules | undefined): void {
@@ -40,7 +40,11 @@ export function writeRules(writer: ByteWriter, offset: number, rules: JobRules |
     writer.int16((child - (origin ?? offset)) | (children.failed?.has(child) ? failedBit : 0));
 }
 
-/** @param advance consumes bytes, and returns where they start. @throws {RangeError} */
+/**
+ * Decodes a job's rules, as `writeRules` wrote them.
+ * @param advance consumes bytes of `view`, and returns where they start.
+ * @throws {RangeError} if the bytes are malformed.
+ */
 export function readRules(view: DataView, advance: (bytes: number) => number, offset: number): JobRules | undefined {
   const flags = view.getUint8(advance(1));
   if (flags === 0) return undefined;
@@ -78,7 +82,7 @@ export function writeWaits(writer: ByteWriter, { postponedUntilMs, dueByMs }: In
   if (dueByMs !== undefined) writer.float64(dueByMs);
 }
 
-/** Reads what `writeWaits` wrote, in the manner of `readRules`. */
+/** Decodes a job's postponement and debounce deadline. `advance` consumes bytes, and returns where they start. */
 export function readWaits(view: DataView, advance: (bytes: number) => number): InheritedWaits | undefined {
   const flags = view.getUint8(advance(1));
   if (flags === 0) return undefined;

@@ -1,16 +1,24 @@
 // A heap of offsets whose entries go stale. A sweep moves the live ones to a new heap in bounded steps,
 // and both heaps serve meanwhile. One run of consecutive offsets that are their own ranks is kept as a range.
 
+import { invariant } from "@varve/model";
 import { OffsetHeap } from "./offset-heap.ts";
 import { OffsetMap } from "./offset-map.ts";
 
 const stepEntries = 4_096;
-/** A sweep begins when most entries are stale, and at least this many. */
+/** The fewest stale entries for which the heap is rebuilt. They must also outnumber the live entries. */
 const staleEntriesMin = 1_024;
-/** The run is never swept, so this bounds its stale entries. */
+/** The most consecutive offsets that are kept as a range outside the heap. Stale offsets in it are never swept. */
 const runLengthMax = 16_384;
 const seen = {};
 
+/**
+ * A min-heap of offsets with lazy deletion. While *sweeping*, it moves its live entries to a new heap in
+ * bounded steps, and both heaps serve. One run of consecutive offsets is kept as a plain range.
+ *
+ * Invariant: several offsets are popped at once only from that range, or the heap would lose or repeat
+ * jobs.
+ */
 export class SweptHeap {
   readonly #isLive: (offset: number, rank: number) => boolean;
   #heap = new OffsetHeap();
@@ -30,12 +38,12 @@ export class SweptHeap {
     return this.leadingRun > 0 ? this.#runStart : this.#front.first;
   }
 
-  /** Infinity if empty. */
+  /** The lowest sort key in the heap, or Infinity if the heap is empty. */
   get firstRank(): number {
     return this.leadingRun > 0 ? this.#runStart : this.#front.firstRank;
   }
 
-  /** How many offsets of the run precede all other entries. */
+  /** How many consecutive offsets at the front of the heap are kept as a range, and so can be popped at once. */
   get leadingRun(): number {
     if (this.#runLength === 0 || this.size === this.#runLength) return this.#runLength;
     return Math.max(0, Math.min(this.#runLength, Math.ceil(this.#front.firstRank - this.#runStart)));
@@ -48,8 +56,9 @@ export class SweptHeap {
     else this.#heap.push(offset, rank);
   }
 
-  /** @param count more than 1 only within `leadingRun`. @returns the first offset. */
+  /** Removes the first `count` offsets, and returns the first. A `count` above 1 must not exceed `leadingRun`. */
   pop(count = 1): number | undefined {
+    invariant(count === 1 || count <= this.leadingRun, "offsets that are not consecutive were popped together");
     if (this.leadingRun === 0) return this.#front.pop();
     this.#runStart += count;
     this.#runLength -= count;
@@ -62,7 +71,10 @@ export class SweptHeap {
     this.#sweep = undefined;
   }
 
-  /** One step of dropping stale and repeated entries, if they are the majority. @param live an upper bound. */
+  /**
+   * Drops a bounded number of stale and repeated entries, if they are the majority.
+   * @param live an upper bound on the number of entries that are not stale.
+   */
   trim(live: number): void {
     if (live === 0 && this.size > 0) this.clear();
     if (this.#sweep === undefined) {

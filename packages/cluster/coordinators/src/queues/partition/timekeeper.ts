@@ -6,32 +6,41 @@ import type { JobStore } from "./job-store.ts";
 
 /** Without a request for this long, a partition is idle. */
 const idleAfterMs = 60_000;
-/** Smaller steps of the wall clock are ignored. */
+/** The smallest backward jump of the wall clock for which the due times of retries are corrected. */
 const clockStepMsMin = 1_000;
 
 export class Timekeeper {
   readonly #store: JobStore;
-  /** The last request, or else the first `advance`. */
+  /**
+   * When a worker last asked for jobs or, if none has since the queue was loaded, the time of the first
+   * `advance`.
+   */
   #usedAt: Instant | undefined;
-  /** Wall time less monotonic time, at the last `advance`. */
+  /** Wall time minus monotonic time at the last `advance`. A drop reveals that the wall clock was set back. */
   #wallOffsetMs: number | undefined;
 
   constructor(store: JobStore) {
     this.#store = store;
   }
 
-  /** Since a worker last asked for jobs. If the previous leader was still serving one, since the load. */
+  /**
+   * Milliseconds since a worker last asked for jobs. If the previous leader stored no such time, since
+   * the load.
+   */
   idleMs(now: Instant): number {
     return Math.max(0, now.wallMs - (this.#store.history.idleSinceMs || (this.#usedAt ?? now).wallMs));
   }
 
-  /** A worker has asked for jobs. */
+  /** Records that a worker has asked for jobs, so that the partition does not count as idle. */
   noteUse(now: Instant): void {
     this.#usedAt = now;
     if (this.#store.history.idleSinceMs !== 0) this.#store.record({ idleSinceMs: 0 });
   }
 
-  /** A job has begun a backoff. */
+  /**
+   * Stores when a retry backoff began, so that a new leader whose clock is behind does not prolong the
+   * backoff.
+   */
   noteBackoff({ wallMs }: Instant): void {
     if (wallMs - this.#store.history.backoffAtMs >= clockStepMsMin) this.#store.record({ backoffAtMs: wallMs });
   }

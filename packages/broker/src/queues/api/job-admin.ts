@@ -1,0 +1,106 @@
+// Lists, cancels, promotes and purges the jobs of a loaded queue partition, in bounded steps.
+
+import type {
+  JobChangeRequest,
+  JobChangeResult,
+  JobPage,
+  JobQuery,
+  JobSummary,
+  PurgeProgress,
+  PurgeRequest,
+} from "@varve/api";
+import { ClusterError, changedJobsMax, type Offset } from "@varve/model";
+import { type Clock, turn } from "@varve/runtime";
+import { isFromLaterPromotion } from "../../jobs/reused-offsets.ts";
+import { peekJobsMax } from "../limits.ts";
+import type { LoadedQueue } from "../loaded-queue.ts";
+
+/** Reads, or steps through the tracked jobs, in one call. */
+const stepsMax = 256;
+const listStepJobs = 4_096;
+/** A larger backlog is purged without reading it, if all of it goes. Its count then includes transaction markers. */
+const purgeReadJobsMax = 100_000;
+
+/** @throws {ClusterError} */
+export async function listJobs(
+  queue: LoadedQueue,
+  { fromOffset, limit, states, readsAhead, skipsHeld, finished }: JobQuery,
+  clock: Clock,
+): Promise<JobPage> {
+  const { jobs, source, place } = queue;
+  const wanted = Math.max(0, Math.min(limit, peekJobsMax));
+  if (finished) return { jobs: [], nextOffset: undefined, finished: jobs.finished(wanted) };
+  const isListed = ({ state, offset }: JobSummary) =>
+    (states.length === 0 || states.includes(state)) && !(skipsHeld && jobs.owners.isHeld(offset));
+  const listsUnread = states.length === 0 || states.some((state) => state !== "locked" && state !== "blocked");
+  const end = () => (listsUnread ? place.leadership.lastStableOffset : jobs.head.readOffset);
+  const found: JobSummary[] = [];
+  const aheadEnd = readsAhead ? place.leadership.lastStableOffset : 0;
+  let next: number = fromOffset;
+  for (let step = 0; step < stepsMax && found.length < wanted && next < end(); step += 1) {
+    if (step > 0) await turn(clock);
+    queue.advance();
+    if (jobs.head.readOffset < aheadEnd && queue.canReadAhead) await queue.scan({ isAhead: true });
+    else if (next < jobs.head.readOffset) {
+      const tracked = jobs.peek(next, states.length === 0 ? wanted : listStepJobs);
+      found.push(...tracked.filter(isListed));
+      next = tracked.length === 0 ? jobs.head.readOffset : tracked.at(-1)!.offset + 1;
+    } else {
+      const unread = await source.peekUnread(next);
+      found.push(...unread.jobs.filter(isListed).slice(0, wanted + 1));
+      next = unread.nextOffset;
+    }
+  }
+  const nextOffset = found[wanted]?.offset ?? (next < end() ? (next as Offset) : undefined);
+  return { jobs: found.slice(0, wanted), nextOffset };
+}
+
+/** @throws {ClusterError} INVALID_REQUEST, and as `LoadedQueue.readAhead`. */
+export async function changeJobs(
+  queue: LoadedQueue,
+  { offsets, action, leaderEpoch }: JobChangeRequest,
+): Promise<JobChangeResult[]> {
+  if (offsets.length > changedJobsMax)
+    throw new ClusterError("INVALID_REQUEST", `a request may change at most ${changedJobsMax} jobs`);
+  const { jobs, place } = queue;
+  if (offsets.some((offset) => isFromLaterPromotion(place, offset, leaderEpoch)))
+    throw new ClusterError("INVALID_RECORD_STATE", "the topic was promoted or restored during the call; repeat it");
+  const end = place.leadership.lastStableOffset;
+  await queue.readAhead(
+    offsets.reduce((last: number, offset) => (offset < end ? Math.max(last, offset + 1) : last), 0),
+  );
+  const { wallMs } = queue.advance();
+  return offsets.map((offset) => {
+    if (offset < jobs.head.readOffset) return jobs.edits.change(offset, action, wallMs);
+    return offset < end ? "unread" : "absent";
+  });
+}
+
+/** @throws {ClusterError} INVALID_REQUEST, and as `LoadedQueue.readAhead`. */
+export async function purgeJobs(queue: LoadedQueue, request: PurgeRequest, clock: Clock): Promise<PurgeProgress> {
+  const { states } = request;
+  if (states.length === 0) throw new ClusterError("INVALID_REQUEST", "a purge needs at least one state");
+  const { jobs, place } = queue;
+  const { lastStableOffset, leaderEpoch } = place.leadership;
+  const beforeOffset = Math.min(request.beforeOffset ?? lastStableOffset, lastStableOffset) as Offset;
+  const unreadStates = (["ready", "delayed"] as const).filter((state) => states.includes(state)).length;
+  let purged = 0;
+  let next = 0;
+  for (let reads = 0; ; await turn(clock)) {
+    queue.advance();
+    const step = jobs.edits.purge(states, next, beforeOffset);
+    purged += step.purged;
+    next = step.next;
+    const { readOffset } = jobs.head;
+    if (next < Math.min(readOffset, beforeOffset)) continue;
+    if (readOffset >= beforeOffset || unreadStates === 0) return { purged, beforeOffset, more: false };
+    if (unreadStates === 2 && beforeOffset - readOffset > purgeReadJobsMax) {
+      jobs.append([], beforeOffset, leaderEpoch);
+      jobs.edits.countPurged(beforeOffset - readOffset);
+      return { purged: purged + beforeOffset - readOffset, beforeOffset, more: false };
+    }
+    if (reads === stepsMax) return { purged, beforeOffset, more: true };
+    reads += 1;
+    await queue.readAhead(readOffset + 1);
+  }
+}

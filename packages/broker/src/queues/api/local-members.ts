@@ -1,0 +1,76 @@
+// Lists this node's gateways as members of the queues that they consume. One timer and one request per
+// coordinator serve them all.
+
+import type { QueueHeartbeatRequest } from "@varve/api";
+import { queueHeartbeatIntervalMs } from "@varve/coordinators";
+import { failureOf, featureLevels, type NodeId } from "@varve/model";
+import type { Timer } from "@varve/runtime";
+import type { QueueContext } from "../queue-context.ts";
+
+interface Listing {
+  readonly heartbeat: QueueHeartbeatRequest;
+  /** Its last heartbeat, which must not arrive after it has left. Never rejects. */
+  sent: Promise<unknown>;
+}
+
+export class LocalMembers {
+  readonly #context: QueueContext;
+  readonly #send: (heartbeat: QueueHeartbeatRequest, signal: AbortSignal) => Promise<unknown>;
+  readonly #listings = new Set<Listing>();
+  /** The coordinators that have not responded to the last round. */
+  readonly #busy = new Set<NodeId>();
+  #timer: Timer | undefined;
+
+  /** @param send one heartbeat. It creates the queue topic if needed. */
+  constructor(
+    context: QueueContext,
+    send: (heartbeat: QueueHeartbeatRequest, signal: AbortSignal) => Promise<unknown>,
+  ) {
+    this.#context = context;
+    this.#send = send;
+    context.signal.addEventListener("abort", () => this.#timer?.cancel());
+  }
+
+  /** As `BrokerQueueApi.listMember`. */
+  add(member: Omit<QueueHeartbeatRequest, "isLeaving">): () => Promise<void> {
+    const heartbeat = { ...member, isLeaving: false };
+    const listing: Listing = { heartbeat, sent: this.#sendOne(heartbeat) };
+    this.#listings.add(listing);
+    this.#schedule();
+    return async () => {
+      this.#listings.delete(listing);
+      await listing.sent;
+      await this.#sendOne({ ...member, isLeaving: true });
+    };
+  }
+
+  #sendOne(heartbeat: QueueHeartbeatRequest): Promise<unknown> {
+    return this.#send(heartbeat, AbortSignal.any([this.#context.signal])).catch(failureOf);
+  }
+
+  #schedule(): void {
+    if (this.#listings.size === 0 || this.#context.signal.aborted) return;
+    this.#timer ??= this.#context.broker.clock.setTimer(queueHeartbeatIntervalMs, () => {
+      this.#timer = undefined;
+      this.#sendAll();
+      this.#schedule();
+    });
+  }
+
+  #sendAll(): void {
+    const { router, broker } = this.#context;
+    const partitions = router.topic?.partitions;
+    const coordinatorOf = ({ heartbeat }: Listing) => partitions?.get(router.shardOf(heartbeat.groupId))?.leader;
+    const isBatched = broker.metadata.image.featureLevel >= featureLevels.queueOwners;
+    for (const [nodeId, listings] of Map.groupBy(this.#listings, coordinatorOf)) {
+      if (nodeId === undefined || this.#busy.has(nodeId)) continue;
+      const heartbeats = listings.map(({ heartbeat }) => heartbeat);
+      const sending = isBatched
+        ? router.toNode(nodeId, undefined, (peer, signal) => peer.queueHeartbeats(heartbeats, signal)).catch(failureOf)
+        : Promise.all(heartbeats.map((heartbeat) => this.#sendOne(heartbeat)));
+      const sent = sending.finally(() => this.#busy.delete(nodeId));
+      this.#busy.add(nodeId);
+      for (const listing of listings) listing.sent = sent;
+    }
+  }
+}

@@ -1,0 +1,114 @@
+// Serves the queue calls of other brokers, and this broker's own.
+
+import type { QueuePeerApi } from "@varve/api";
+import type { QueueShard } from "@varve/coordinators";
+import { ClusterError, failureOf, requireQueueConfigLevel } from "@varve/model";
+import type { ShardHost } from "../../coordinators/shard-host.ts";
+import { jobPeerApi } from "../../jobs/job-api.ts";
+import { awaitCurrentMetadata } from "../../metadata/read-barrier.ts";
+import { appendTicks } from "../../schedules/append-ticks.ts";
+import { findTicks } from "../../schedules/find-ticks.ts";
+import { LetterStore } from "../dead-letters/letter-store.ts";
+import { noUnusedPermits } from "../delivery/throttle.ts";
+import type { QueueMonitor } from "../monitoring/queue-monitor.ts";
+import { missingDeadLetterTopic } from "../monitoring/queue-problems.ts";
+import { queueStatuses } from "../monitoring/queue-statuses.ts";
+import { outcomeOf } from "../outcomes.ts";
+import type { QueueContext } from "../queue-context.ts";
+import type { QueueRegistry } from "../queue-registry.ts";
+import { unavailable } from "../queue-router.ts";
+import { withInherited } from "../state/inherited-config.ts";
+import { pushChange } from "./settings-push.ts";
+
+export function queuePeerApi(
+  context: QueueContext,
+  host: ShardHost<QueueShard>,
+  registry: QueueRegistry,
+  monitor: QueueMonitor,
+): QueuePeerApi {
+  const { broker, router } = context;
+  const letters = new LetterStore(broker);
+  const shardOf = (groupId: string) => host.shard(router.shardOf(groupId));
+
+  /** For requests that may respond without writing, which a deposed coordinator would still do. */
+  async function confirmed(shard: QueueShard, signal: AbortSignal): Promise<QueueShard> {
+    const failure = await awaitCurrentMetadata(broker, signal);
+    if (failure !== undefined) throw unavailable(failure);
+    return shard;
+  }
+
+  return {
+    ...jobPeerApi(context, host, registry),
+    async queueHeartbeat(request) {
+      const { groupId, topicNames } = request;
+      const shard = shardOf(groupId);
+      const missingTopic = missingDeadLetterTopic(
+        context,
+        shard.configOf(groupId).get("errors.deadletterqueue.topic.name"),
+      );
+      const { problems, ...response } = shard.heartbeat(request);
+      return { ...response, problems: [...monitor.problemsOf(groupId, topicNames), ...problems], missingTopic };
+    },
+    async queueHeartbeats(heartbeats) {
+      for (const heartbeat of heartbeats) {
+        try {
+          shardOf(heartbeat.groupId).heartbeat(heartbeat);
+        } catch (error) {
+          failureOf(error);
+        }
+      }
+    },
+    describeQueueConfig: async (groupId, signal) =>
+      withInherited(broker, await (await confirmed(shardOf(groupId), signal)).config(groupId)),
+    async alterQueueConfig(change, signal) {
+      const { groupId, set, unset } = change;
+      const shard = shardOf(groupId);
+      requireQueueConfigLevel(set, broker.metadata.image.featureLevel);
+      const before = shard.configOf(groupId);
+      const isReserved = shard.isReserved(groupId);
+      await shard.alterConfig(change);
+      // A waiting worker makes no write, so the change would not reach its leader.
+      if ([...set.keys(), ...unset].some((key) => before.get(key) !== shard.configOf(groupId).get(key)))
+        await pushChange(context, { groupId, topicIds: shard.topicIdsOf(groupId) }, isReserved, signal);
+    },
+    takeQueuePermits: async (groupId, wanted, unused = noUnusedPermits) =>
+      shardOf(groupId).takePermits(groupId, wanted, unused),
+    async describeQueue(groupId, signal) {
+      const { config, members, topicIds } = await (await confirmed(shardOf(groupId), signal)).describe(groupId);
+      const partitions = await queueStatuses(context, { groupId, topicIds }, signal);
+      return { groupId, config: withInherited(broker, config), members, partitions };
+    },
+    async deleteQueue(groupId, topicIds, ifOwner, signal) {
+      const shard = await confirmed(shardOf(groupId), signal);
+      const reserved = shard.isReserved(groupId) && { groupId, topicIds: topicIds ?? shard.topicIdsOf(groupId) };
+      await shard.delete(groupId, topicIds, ifOwner);
+      if (reserved) await pushChange(context, reserved, true, signal);
+    },
+    listShardQueues: async (partition, after) => host.shard(partition).list(after),
+    queueReaders: async (shard, id, includesStrict, signal) =>
+      (await confirmed(host.shard(shard), signal)).readers(id, includesStrict),
+
+    async loadQueueState(query, signal) {
+      const shard = shardOf(query.groupId);
+      // The leader may have learned of a new partition before this broker.
+      if (!broker.metadata.image.topics.get(query.id.topicId)?.partitions.has(query.id.partition))
+        await confirmed(shard, signal);
+      return shard.loadState(query).catch(async (error) => {
+        if (!(error instanceof ClusterError) || error.code !== "GROUP_ID_NOT_FOUND") throw error;
+        return (await confirmed(shard, signal)).loadState(query);
+      });
+    },
+    writeQueueState: (writes) =>
+      Promise.all(writes.map((write) => outcomeOf((async () => shardOf(write.groupId).writeState(write))()))),
+
+    queueStatus: (groupId, partitions) =>
+      Promise.all(partitions.map((id) => outcomeOf(registry.use(groupId, id, undefined, (queue) => queue.status())))),
+    resetQueue: (groupId, id, to, ifOwner) => registry.use(groupId, id, "latest", (queue) => queue.reset(to), ifOwner),
+    releaseReservation: (groupId, id, leaderEpoch, from) =>
+      registry.use(groupId, id, undefined, (queue) => queue.handover.returnReserved(leaderEpoch, from)),
+    appendTicks: (ticks, signal) => appendTicks(broker, ticks, signal),
+    findTicks: (query, signal) => findTicks(broker, query, signal),
+    appendDeadLetters: (id, batch) => letters.append(id, batch),
+    storeDeadLetters: (request, signal) => letters.store(request, signal),
+  };
+}

@@ -1,0 +1,224 @@
+// Copies a partition's dead jobs to the group's dead-letter topic, and only then finishes them.
+// Each job's target is stored before its letter is sent, so an attempt after a crash or a timeout
+// finds the letter there instead of writing a second one.
+
+import { type DeadJob, deadLetterHeaders, hashText, type JobQueue, type LetterTarget } from "@varve/coordinators";
+import { topicByName } from "@varve/metadata";
+import { ClusterError, failureOf, featureLevels, type PartitionId } from "@varve/model";
+import { BatchBuilder, decompressedBytesMax, type LogRecord } from "@varve/record";
+import { sleep, ThrottledLogger } from "@varve/runtime";
+import type { QueueContext, QueuePlace } from "../queue-context.ts";
+import { originPrefixOf } from "../reading/new-job-rules.ts";
+import type { QueueSource } from "../reading/queue-source.ts";
+
+const batchJobsMax = 1_000;
+const batchBytesTarget = 524_288;
+const retryBackoffMs = 1_000;
+const warningIntervalMs = 60_000;
+
+export class DeadLetters {
+  /** Why the last write failed, if it did. */
+  failure: string | undefined;
+  readonly #context: QueueContext;
+  readonly #place: QueuePlace;
+  readonly #jobs: JobQueue;
+  readonly #source: QueueSource;
+  readonly #commit: () => Promise<void>;
+  /**
+   * By offset, the limit that a job's dead letter exceeded even compressed. Compressing it on every
+   * retry would be costly.
+   */
+  readonly #oversized = new Map<number, string>();
+  #isRunning = false;
+  /** Since the last success. */
+  #failures = 0;
+  /** The partitions that new letters have tried since the last success. */
+  #triedPartitions = 0;
+  readonly #warnings: ThrottledLogger;
+
+  /** @param commit stores the queue's state and refreshes its settings. */
+  constructor(
+    context: QueueContext,
+    place: QueuePlace,
+    jobs: JobQueue,
+    source: QueueSource,
+    commit: () => Promise<void>,
+  ) {
+    this.#context = context;
+    this.#place = place;
+    const ports = { clock: context.broker.clock, logger: place.logger };
+    this.#warnings = new ThrottledLogger(ports, { intervalMs: warningIntervalMs });
+    this.#jobs = jobs;
+    this.#source = source;
+    this.#commit = commit;
+  }
+
+  /** Works in the background until no dead job is left, or the queue is unloaded. */
+  start(): void {
+    if (this.#isRunning || this.#jobs.counts.dead === 0) return;
+    this.#isRunning = true;
+    this.#run().catch(failureOf);
+  }
+
+  async #run(): Promise<void> {
+    for (;;) {
+      // After a failure, jobs go one at a time, in case a single record is to blame.
+      const dead = this.#jobs.dead.first(this.#failures > 0 ? 1 : batchJobsMax);
+      this.#isRunning = dead.length > 0;
+      // Stores what the last round finished, and keeps a deposed leader from writing dead letters.
+      await this.#commit();
+      if (dead.length === 0) return this.#oversized.clear();
+      try {
+        await this.#write(dead);
+        this.#failures = 0;
+        this.#triedPartitions = 0;
+        this.failure = undefined;
+      } catch (error) {
+        this.#place.signal.throwIfAborted();
+        this.#reportFailure(failureOf(error).message);
+        this.#postpone(dead[0]!);
+        await sleep(this.#context.broker.clock, retryBackoffMs, this.#place.signal);
+      }
+    }
+  }
+
+  /** Moves the job behind the others, and with it those that wait for the same partition. */
+  #postpone({ offset, target }: DeadJob): void {
+    if (target !== undefined) {
+      for (const other of this.#jobs.dead.first(batchJobsMax))
+        if (other.target?.partition === target.partition) this.#jobs.dead.postpone(other.offset);
+    }
+    this.#jobs.dead.postpone(offset);
+  }
+
+  /** Finishes some of `dead`, or continues the search for their letters. */
+  async #write(dead: readonly DeadJob[]): Promise<void> {
+    const { broker, router } = this.#context;
+    const { partition, signal } = this.#place;
+    const name = this.#jobs.settings["errors.deadletterqueue.topic.name"];
+    if (name === "") return this.#drop(dead, "the group has no dead-letter topic");
+    if (name === partition.topicName) return this.#drop(dead, "they are in the group's dead-letter topic already");
+    const topic = topicByName(broker.metadata.image, name);
+    if (topic === undefined)
+      throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `the dead-letter topic ${name} does not exist; create it`);
+    const bytesMax = topic.config["max.message.bytes"];
+    const topicHash = hashText(topic.topicId);
+    const sentTo = ({ target }: DeadJob) => (target?.topicHash === topicHash ? target.partition : undefined);
+    const earlierPartition = sentTo(dead[0]!);
+    const alike = dead.filter((job) => sentTo(job) === earlierPartition);
+    const { builder, offsets } = await this.#build(alike, bytesMax);
+    if (offsets.length === 0) return;
+    const batch = builder.sizeBytes <= bytesMax ? builder.finish() : this.#compress(builder, offsets[0]!, bytesMax);
+    // A letter that was never sent tries the next partition after a failure, in case this one is offline.
+    const index = earlierPartition ?? (partition.id.partition + this.#triedPartitions++) % topic.partitions.size;
+    const id = { topicId: topic.topicId, partition: index };
+    if (broker.metadata.image.featureLevel < featureLevels.jobHandovers) {
+      await router.toLeader(id, signal, (peer, within) => peer.appendDeadLetters(id, batch, within));
+      return this.#finish(offsets);
+    }
+    const earlier = alike.filter(({ offset }) => offsets.includes(offset)).map(({ target }) => target?.searchFrom ?? 0);
+    const searchFrom = earlierPartition === undefined ? await this.#chooseTarget(id, offsets) : Math.min(...earlier);
+    const letters = { id, batch, searchFrom };
+    const stored = await router.toLeader(id, signal, (peer, within) => peer.storeDeadLetters(letters, within));
+    this.#finish(stored.jobOffsets);
+    if (stored.searchedTo > searchFrom) this.#jobs.dead.setLetterTarget(offsets, targetOf(id, stored.searchedTo));
+  }
+
+  /** Stores the partition as the jobs' target. @returns an offset below which it cannot have their letters. */
+  async #chooseTarget(id: PartitionId, offsets: readonly number[]): Promise<number> {
+    const query = { id, batch: new Uint8Array(0), searchFrom: 0 };
+    const { searchedTo } = await this.#context.router.toLeader(id, this.#place.signal, (peer, within) =>
+      peer.storeDeadLetters(query, within),
+    );
+    this.#jobs.dead.setLetterTarget(offsets, targetOf(id, searchedTo));
+    await this.#commit();
+    return searchedTo;
+  }
+
+  #finish(offsets: readonly number[]): void {
+    const jobs = offsets.filter((offset) => this.#jobs.dead.finish(offset, "deadLettered")).length;
+    this.#context.metrics.jobs.add(jobs, { event: "dead-lettered" });
+  }
+
+  async #build(dead: readonly DeadJob[], bytesMax: number): Promise<{ builder: BatchBuilder; offsets: number[] }> {
+    const { clock, compression } = this.#context.broker;
+    const { groupId: group, partition } = this.#place;
+    const builder = new BatchBuilder(
+      { bytesTarget: Math.min(batchBytesTarget, bytesMax), bytesMax: decompressedBytesMax },
+      compression,
+    );
+    const offsets: number[] = [];
+    for (const job of dead) {
+      const record = await this.#recordOf(job.offset);
+      if (record === undefined) continue;
+      const origin = { topic: partition.topicName, partition: partition.id.partition, group };
+      const headers = deadLetterHeaders(record, {
+        ...origin,
+        originPrefix: originPrefixOf(partition.id),
+        attempts: job.deliveryCount,
+        error: job.cause,
+        stack: job.stack,
+      });
+      if (headers === undefined) this.#drop([job], "the dead-letter topics form a loop");
+      else if (this.#append(builder, clock.wallMs(), record, headers)) offsets.push(job.offset);
+      else break;
+    }
+    return { builder, offsets };
+  }
+
+  /** A job may have fitted its own topic only compressed. @param builder holds one record. */
+  #compress(builder: BatchBuilder, offset: number, bytesMax: number): Uint8Array {
+    const allowsAnyRatio = this.#context.broker.metadata.image.featureLevel >= featureLevels.anyCompressionRatio;
+    const limit = `${bytesMax} ${allowsAnyRatio}`;
+    if (this.#oversized.get(offset) !== limit) {
+      const batch = builder.finish({ codec: "gzip", uncompressedBytesMax: allowsAnyRatio ? bytesMax : undefined });
+      if (batch.length <= bytesMax) return batch;
+      this.#oversized.set(offset, limit);
+    }
+    throw new ClusterError(
+      "MESSAGE_TOO_LARGE",
+      `the dead letter of offset ${offset} exceeds the dead-letter topic's max.message.bytes`,
+    );
+  }
+
+  #append(
+    builder: BatchBuilder,
+    nowMs: number,
+    record: LogRecord,
+    headers: Parameters<BatchBuilder["append"]>[3],
+  ): boolean {
+    try {
+      return builder.append(nowMs, record.key, record.value, headers);
+    } catch (error) {
+      const { code } = failureOf(error);
+      throw new ClusterError(code, `the dead letter of offset ${record.offset} exceeds ${decompressedBytesMax} bytes`);
+    }
+  }
+
+  /** Undefined if the job is gone. */
+  async #recordOf(offset: number): Promise<LogRecord | undefined> {
+    for (let reads = 0; reads < 3 && this.#jobs.has(offset); reads += 1) {
+      const record = this.#source.cached(offset);
+      if (record !== undefined) return record;
+      await this.#source.fetch(offset);
+    }
+    return undefined;
+  }
+
+  #drop(dead: readonly DeadJob[], reason: string): void {
+    const jobs = dead.filter(({ offset }) => this.#jobs.dead.finish(offset, "dropped")).length;
+    this.#context.metrics.jobs.add(jobs, { event: "dropped" });
+    this.#warnings.warn("dropped failed jobs", { jobs, offset: dead[0]!.offset, cause: dead[0]!.cause, reason });
+  }
+
+  #reportFailure(reason: string): void {
+    this.#failures += 1;
+    this.failure = reason;
+    this.#context.metrics.deadLetterFailures.add(1);
+    this.#warnings.warn("cannot store dead letters; their jobs wait", { jobs: this.#jobs.counts.dead, reason });
+  }
+}
+
+function targetOf({ topicId, partition }: PartitionId, searchFrom: number): LetterTarget {
+  return { topicHash: hashText(topicId), partition, searchFrom };
+}

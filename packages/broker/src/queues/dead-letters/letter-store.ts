@@ -1,0 +1,143 @@
+// Serves `storeDeadLetters` on the leader of a dead-letter partition: appends a batch of letters unless
+// the log has one of them already.
+
+import type { LetterBatch, StoredLetters } from "@varve/api";
+import { type LetterIdentity, letterIdentityOf } from "@varve/coordinators";
+import { ClusterError, type Failure, failureOf, type Offset, type PartitionId, partitionKey } from "@varve/model";
+import type { Leadership, Partition } from "@varve/partition";
+import { batchSize, producerIdOf, readRecords } from "@varve/record";
+import { turn } from "@varve/runtime";
+import type { BrokerContext } from "../../context.ts";
+import { produce } from "../../handlers/produce.ts";
+
+const produceTimeoutMs = 15_000;
+const searchStepBytes = 262_144;
+/** A longer search takes several calls. */
+const searchStepsMax = 128;
+
+export class LetterStore {
+  readonly #broker: BrokerContext;
+  /** The last request of each queue partition for each dead-letter partition. It never rejects. */
+  readonly #lastRequests = new Map<string, Promise<unknown>>();
+
+  constructor(broker: BrokerContext) {
+    this.#broker = broker;
+  }
+
+  /** As `QueuePeerApi.appendDeadLetters`. */
+  async append(id: PartitionId, batch: Uint8Array, leaderEpoch?: number): Promise<void> {
+    const entries = [{ id, leaderEpoch, batch }];
+    const [result] = await produce(this.#broker, { acks: "all", timeoutMs: produceTimeoutMs, entries });
+    if (result!.kind === "failed") throw errorOf(result!.failure);
+  }
+
+  /** As `QueuePeerApi.storeDeadLetters`. */
+  async store({ id, batch: borrowed, searchFrom }: LetterBatch, signal: AbortSignal): Promise<StoredLetters> {
+    if (borrowed.length === 0) return { jobOffsets: [], searchedTo: this.#writableEnd(id) };
+    const request = { id, batch: new Uint8Array(borrowed), searchFrom };
+    const letters = this.#lettersIn(request.batch, 0);
+    if (letters.length === 0) throw new ClusterError("INVALID_RECORD", "the batch has no dead letter");
+    // A request of the queue's previous leader may still arrive. Each must see what the other has appended.
+    const key = `${partitionKey(id)} ${letters[0]!.queue}`;
+    const stored = Promise.resolve(this.#lastRequests.get(key)).then(() => this.#storeOnce(request, letters, signal));
+    const ended = stored.catch(() => {});
+    this.#lastRequests.set(key, ended);
+    try {
+      return await stored;
+    } finally {
+      if (this.#lastRequests.get(key) === ended) this.#lastRequests.delete(key);
+    }
+  }
+
+  /** Fails if an append would, since a job stays with the partition to which its letter was sent. */
+  #writableEnd(id: PartitionId): Offset {
+    const broker = this.#broker;
+    const { partition, leadership } = this.#led(id, undefined);
+    const failure =
+      leadership.tooFewInSync ?? broker.logs.rejectionOf("overflow") ?? broker.backlogRejection(partition);
+    if (failure !== undefined) throw errorOf(failure);
+    return leadership.highWatermark;
+  }
+
+  async #storeOnce(
+    { id, batch, searchFrom }: LetterBatch,
+    letters: readonly LetterIdentity[],
+    signal: AbortSignal,
+  ): Promise<StoredLetters> {
+    const { partition, leadership } = this.#led(id, undefined);
+    const { history, log, topicName } = partition;
+    const timestamps = new Map(letters.map(({ offset, timestamp }) => [offset, timestamp]));
+    const isWanted = ({ queue, offset, timestamp }: LetterIdentity) =>
+      queue === letters[0]!.queue && timestamps.get(offset) === timestamp;
+    const end = log.logEnd;
+    let from = Math.max(searchFrom, history.logStart) as Offset;
+    for (let step = 0; from < end; step += 1) {
+      if (step > 0) await turn(this.#broker.clock);
+      signal.throwIfAborted();
+      if (step >= searchStepsMax && from <= leadership.highWatermark) return { jobOffsets: [], searchedTo: from };
+      const read = await history.read(from, searchStepBytes, end);
+      // The log is truncated only under another leader.
+      this.#led(id, leadership.leaderEpoch);
+      // A second letter is better than a queue that waits for a repair.
+      if (read.kind === "damaged") {
+        from = read.resumeAt;
+        continue;
+      }
+      if (read.kind !== "batches" || read.nextOffset <= from)
+        throw new ClusterError("OFFSET_NOT_AVAILABLE", `cannot search ${topicName}-${id.partition} for dead letters`);
+      const found = read.chunks.flatMap((chunk) => this.#lettersInChunk(chunk)).filter(isWanted);
+      if (found.length > 0) {
+        await this.#committed(leadership, read.nextOffset, signal);
+        return { jobOffsets: found.map(({ offset }) => offset), searchedTo: searchFrom };
+      }
+      from = read.nextOffset;
+    }
+    signal.throwIfAborted();
+    await this.append(id, batch, leadership.leaderEpoch);
+    return { jobOffsets: letters.map(({ offset }) => offset), searchedTo: searchFrom };
+  }
+
+  #committed(leadership: Leadership, end: Offset, signal: AbortSignal): Promise<void> {
+    return new Promise((resolve, reject) => {
+      signal.throwIfAborted();
+      const abort = () => {
+        wait?.cancel();
+        reject(signal.reason);
+      };
+      signal.addEventListener("abort", abort);
+      const wait = leadership.whenCommitted(end, (failure) => {
+        signal.removeEventListener("abort", abort);
+        if (failure === undefined) resolve();
+        else reject(errorOf(failure));
+      });
+    });
+  }
+
+  #lettersInChunk(chunk: Uint8Array): LetterIdentity[] {
+    const batches: LetterIdentity[][] = [];
+    for (let at = 0; at < chunk.length; at += batchSize(chunk, at))
+      if (producerIdOf(chunk, at) < 0) batches.push(this.#lettersIn(chunk, at));
+    return batches.flat();
+  }
+
+  #lettersIn(bytes: Uint8Array, at: number): LetterIdentity[] {
+    try {
+      const records = [...readRecords(bytes, at, this.#broker.compression)];
+      return records.flatMap(({ headers }) => letterIdentityOf(headers) ?? []);
+    } catch (error) {
+      // An application may write to the topic too, and its malformed batch must not block the letters.
+      failureOf(error);
+      return [];
+    }
+  }
+
+  #led(id: PartitionId, leaderEpoch: number | undefined): { partition: Partition; leadership: Leadership } {
+    const led = this.#broker.partitions.led(id, leaderEpoch);
+    if (led.kind === "failed") throw errorOf(led.failure);
+    return led;
+  }
+}
+
+function errorOf({ code, message }: Failure): ClusterError {
+  return new ClusterError(code, message);
+}

@@ -1,0 +1,403 @@
+// Serves one acquire request, which is a consumer's credit for one response.
+
+import type { AcquiredJobs, AcquireRequest, Outcome } from "@varve/api";
+import { hashText, unknownOwner } from "@varve/coordinators";
+import { acquireRecordsMax, ClusterError, failureOf, invariant, type PartitionId } from "@varve/model";
+import { type Clock, runTask, type Timer } from "@varve/runtime";
+import { acquireBytesMax } from "../limits.ts";
+import type { LoadedQueue } from "../loaded-queue.ts";
+import { failed } from "../outcomes.ts";
+import { instant, type QueueContext } from "../queue-context.ts";
+import { isStale, type QueueRegistry } from "../queue-registry.ts";
+import type { LockedRange } from "../reading/record-run.ts";
+import { JobBatches } from "./job-batches.ts";
+import {
+  type AcquireBudget,
+  acquireFairly,
+  mayYield,
+  PartitionAcquire,
+  type RemoteWait,
+  rangeOf,
+} from "./partition-acquire.ts";
+import { addUnused, noUnusedPermits } from "./throttle.ts";
+
+/** One partition of an acquire request: the work on its queue, or the error that kept the queue from loading. */
+type RequestedPartition = PartitionAcquire | { readonly error: unknown };
+
+/**
+ * The unary call or subscription that an acquire request came from. After aborting or superseding the
+ * request, its owner must call `Dispatch.wake`.
+ */
+export interface CreditSource {
+  readonly signal: AbortSignal;
+  /**
+   * Whether a retry or a new subscription has replaced this request. It must then leave the member's
+   * locks alone.
+   */
+  readonly isSuperseded: () => boolean;
+  /** The id of the member whose locks this subscription keeps from expiring (a connection hold), if any. */
+  holderId?: string | undefined;
+  /** Called just before the dispatch's response settles, which can happen inside the dispatch's constructor. */
+  readonly ended?: (dispatch: Dispatch) => void;
+}
+
+/** The most log reads that one request spends looking for higher-priority jobs. The next request continues. */
+const lookAheadReadsMax = 64;
+const nextMicrotask = Promise.resolve();
+
+/**
+ * Serves one acquire request: locks jobs as soon as its partitions have any, and responds with their
+ * records. It goes through these steps, one at a time:
+ * 1. `#start` loads the queue of each partition.
+ * 2. `#choose` locks jobs. Without any, the request waits until `wake`, and chooses again.
+ * 3. `#limitRate` returns the jobs that exceed the queue's rate limit.
+ * 4. `#store` waits until the locks are durable, unless a reservation covers them. Otherwise the next
+ *   leader could give the same jobs to a second worker.
+ * 5. `#respond` settles `response`, or returns the jobs and starts over if they were chosen from outdated
+ *   state.
+ */
+export class Dispatch {
+  readonly response: Promise<readonly Outcome<AcquiredJobs>[]>;
+  /**
+   * Whether `response` has settled. Invariant: no job is locked afterwards, since no consumer would
+   * receive it.
+   */
+  isOver = false;
+  readonly #context: QueueContext;
+  readonly #clock: Clock;
+  readonly #registry: QueueRegistry;
+  readonly #request: AcquireRequest;
+  readonly #creditSource: CreditSource;
+  readonly #result = Promise.withResolvers<readonly Outcome<AcquiredJobs>[]>();
+  readonly #receivedMs: number;
+  readonly #remoteWait: RemoteWait = {};
+  readonly #budget: AcquireBudget = { records: 0, bytes: 0, acquired: 0, reads: 0 };
+  readonly #deadlineMs: number;
+  #parts: readonly RequestedPartition[] = [];
+  #acquires: readonly PartitionAcquire[] = [];
+  /**
+   * The monotonic time just before the response's jobs were locked. The consumer counts its lock time
+   * from here.
+   */
+  #chosenMs = 0;
+  #isRetry = false;
+  #isWaiting = false;
+  #isInterrupted = false;
+  #timer: Timer | undefined;
+  /** The step that runs next, when the pending wait or promise calls `#resume`. */
+  #step: (this: Dispatch) => void = this.#start;
+
+  /**
+   * Starts serving the request.
+   * @param request its `maxWaitMs` may be Infinity.
+   * @param ready if set, work begins only after this promise resolves, as when the state topic is being
+   *   created.
+   */
+  constructor(
+    context: QueueContext,
+    registry: QueueRegistry,
+    request: AcquireRequest,
+    creditSource: CreditSource,
+    ready: Promise<void> | undefined,
+  ) {
+    this.#context = context;
+    this.#clock = context.broker.clock;
+    this.#registry = registry;
+    this.#request = request;
+    this.#creditSource = creditSource;
+    this.response = this.#result.promise;
+    this.#receivedMs = this.#clock.monotonicMs();
+    this.#deadlineMs = this.#receivedMs + request.maxWaitMs;
+    if (ready === undefined) this.#resume();
+    else this.#after(ready, this.#start);
+  }
+
+  /** Stops the request from waiting: it responds with the jobs that are available now, or with none. */
+  interrupt(): void {
+    this.#isInterrupted = true;
+    this.wake();
+  }
+
+  /**
+   * Makes a waiting request look for jobs again, in a microtask, since the caller may be in the middle of
+   * a change.
+   */
+  readonly wake = (): void => {
+    if (!this.#isWaiting) return;
+    this.#isWaiting = false;
+    this.#timer?.cancel();
+    for (let at = 0; at < this.#acquires.length; at += 1) this.#acquires[at]!.queue.waiters.delete(this.wake);
+    this.#step = this.#choose;
+    void nextMicrotask.then(this.#resume);
+  };
+
+  readonly #resume = (): void => {
+    try {
+      this.#step();
+    } catch (error) {
+      this.#fail(error);
+    }
+  };
+
+  #after(work: Promise<unknown>, step: (this: Dispatch) => void): void {
+    this.#step = step;
+    work.then(this.#resume, (error) => this.#fail(error));
+  }
+
+  #fail(error: unknown): void {
+    for (const acquire of this.#acquires) acquire.close();
+    this.#end();
+    this.#result.reject(error);
+  }
+
+  #start(): void {
+    const found = this.#request.partitions.map(this.#startPartition, this);
+    if (!found.some(isLoading)) return this.#open(found as RequestedPartition[]);
+    this.#after(
+      Promise.all(found).then((parts) => (this.#parts = parts)),
+      () => this.#open(this.#parts),
+    );
+  }
+
+  #startPartition(id: PartitionId): RequestedPartition | Promise<RequestedPartition> {
+    const { groupId, from, ifOwner } = this.#request;
+    const queue = this.#registry.loaded(groupId, id, ifOwner);
+    if (queue !== undefined) return this.#acquireFrom(queue);
+    return this.#registry.get(groupId, id, from, ifOwner).then(this.#acquireFrom.bind(this), (error) => ({ error }));
+  }
+
+  #acquireFrom(queue: LoadedQueue): RequestedPartition {
+    const request = this.#request;
+    const { isSuperseded } = this.#creditSource;
+    try {
+      // Advancing first finds the locks that have expired since the queue's last tick.
+      queue.jobs.times.noteUse(queue.advance());
+      if (request.retry && !isSuperseded()) queue.jobs.returnAll(request.memberId, queue.advance());
+      return new PartitionAcquire(queue, request, this.#clock, isSuperseded, this.#remoteWait);
+    } catch (error) {
+      return { error };
+    }
+  }
+
+  #open(parts: readonly RequestedPartition[]): void {
+    this.#parts = parts;
+    this.#acquires = parts.every(isAcquire) ? parts : parts.filter(isAcquire);
+    this.#choose();
+  }
+
+  get #isCancelled(): boolean {
+    return this.#creditSource.signal.aborted || this.#creditSource.isSuperseded();
+  }
+
+  #choose(): void {
+    invariant(!this.isOver, "an acquire request locks jobs after its response");
+    const budget = this.#budget;
+    const request = this.#request;
+    this.#chosenMs = this.#clock.monotonicMs();
+    budget.acquired = 0;
+    if (this.#isCancelled || !this.#acquires.some(mayYield)) return this.#respondOrWait();
+    const limit = rateLimitOf(this.#acquires);
+    budget.records = Math.min(request.maxRecords, acquireRecordsMax, limit < 0 ? acquireRecordsMax : limit);
+    budget.bytes = Math.min(request.maxBytes, request.bytesMaxNow?.() ?? acquireBytesMax, acquireBytesMax);
+    budget.reads = lookAheadReadsMax;
+    const acquiring = runTask(acquireFairly(this.#acquires, budget));
+    if (acquiring instanceof Promise) this.#after(acquiring, this.#respondOrWait);
+    else this.#respondOrWait();
+  }
+
+  /** Moves on to the response if there is something to report or the wait is over. Otherwise waits for jobs. */
+  #respondOrWait(): void {
+    const acquires = this.#acquires;
+    const hasOutcome = this.#budget.acquired > 0 || this.#parts.some(hasErrorOrSuspects) || acquires.length === 0;
+    const waitMs =
+      hasOutcome || this.#isInterrupted || this.#isCancelled ? 0 : this.#deadlineMs - this.#clock.monotonicMs();
+    if (waitMs <= 0) return this.#limitRate();
+    for (let at = 0; at < acquires.length; at += 1) acquires[at]!.queue.changed();
+    if (acquires.some(mayYield)) {
+      this.#step = this.#choose;
+      return this.#clock.defer(this.#resume);
+    }
+    this.#isWaiting = true;
+    this.#timer = waitMs < Number.POSITIVE_INFINITY ? this.#clock.setTimer(waitMs, this.wake) : undefined;
+    for (let at = 0; at < acquires.length; at += 1) acquires[at]!.queue.waiters.set(this.wake, acquires[at]!.selection);
+  }
+
+  #limitRate(): void {
+    const { acquired } = this.#budget;
+    for (let at = 0; at < this.#acquires.length; at += 1) this.#acquires[at]!.close();
+    if (acquired === 0 || rateLimitOf(this.#acquires) < 0) return this.#store();
+    this.#after(this.#applyRateLimit(acquired), this.#store);
+  }
+
+  /**
+   * Waits for a state write before responding, unless a reservation covers all locked jobs.
+   *
+   * A deposed leader would wrongly report an empty queue, so an empty response waits for a write too. The
+   * exception is a request without a time limit that its consumer has withdrawn.
+   */
+  #store(): void {
+    const acquires = this.#acquires;
+    const isUnwanted = this.#isInterrupted && this.#request.maxWaitMs === Number.POSITIVE_INFINITY;
+    if (this.#budget.acquired === 0 ? isUnwanted : deliversUnstored(this.#request, acquires, this.#creditSource))
+      return this.#respond();
+    this.#after(
+      acquires.length === 1 ? acquires[0]!.commit() : Promise.all(acquires.map((acquire) => acquire.commit())),
+      this.#respond,
+    );
+  }
+
+  #respond(): void {
+    const { signal, isSuperseded } = this.#creditSource;
+    const acquires = this.#acquires;
+    if (isSuperseded()) throw signal.reason ?? new ClusterError("INVALID_REQUEST", "the member has sent a later retry");
+    const isDenied = this.#budget.acquired > 0 && !acquires.some(hasJobsOrError);
+    if (
+      signal.aborted ||
+      isDenied ||
+      acquires.some(isOutdated) ||
+      (!this.#isRetry && this.#parts.some(hasStaleQueue))
+    ) {
+      for (const acquire of acquires) acquire.withdraw();
+      signal.throwIfAborted();
+      this.#isRetry = true;
+      return this.#start();
+    }
+    const { storedCodecs = [], lockMs } = this.#request;
+    const batches = new JobBatches(this.#context.broker.compression, storedCodecs, this.#budget.bytes);
+    const waitedMs = Math.floor(this.#chosenMs - this.#receivedMs);
+    const timeMs = Math.ceil(this.#clock.wallMs() - (this.#clock.monotonicMs() - this.#chosenMs));
+    const outcomes = this.#parts.map((part) =>
+      isAcquire(part) && part.error === undefined
+        ? outcomeOf(part, batches, lockMs, waitedMs, timeMs)
+        : failed(failureOf(part.error)),
+    );
+    this.#end();
+    this.#result.resolve(outcomes);
+  }
+
+  /** Marks the request as over. A queue that gave it nothing may still have a job, so its next waiter is woken. */
+  #end(): void {
+    this.isOver = true;
+    this.#creditSource.ended?.(this);
+    for (let at = 0; at < this.#acquires.length; at += 1)
+      if (this.#acquires[at]!.acquired.length === 0) this.#acquires[at]!.queue.wakeNext();
+  }
+
+  /**
+   * Asks the coordinator for one rate-limit permit per locked job, and returns the jobs that get none to
+   * the queue.
+   */
+  async #applyRateLimit(wanted: number): Promise<void> {
+    const { router } = this.#context;
+    const { signal } = this.#creditSource;
+    const acquires = this.#acquires;
+    const { groupId } = acquires[0]!.queue.place;
+    const askedMs = this.#clock.monotonicMs();
+    try {
+      const permits = await router.toShard(router.shardOf(groupId), signal, (peer, within) => {
+        const unused = acquires.map(({ queue }) => queue.throttle.takeUnused()).reduce(addUnused, noUnusedPermits);
+        return peer.takeQueuePermits(groupId, wanted, unused, within);
+      });
+      for (const acquire of acquires) {
+        const { throttle, jobs } = acquire.queue;
+        acquire.returnJobs(permits.granted);
+        const intervalMs = jobs.settings["share.rate.limit.interval.ms"];
+        throttle.update(permits, acquire.acquired.map(rangeOf), intervalMs, askedMs, instant(this.#clock));
+      }
+    } catch (error) {
+      for (const acquire of acquires) {
+        acquire.returnJobs();
+        acquire.error ??= error;
+      }
+    }
+  }
+}
+
+function isAcquire(part: RequestedPartition): part is PartitionAcquire {
+  return part instanceof PartitionAcquire;
+}
+
+function isLoading(part: RequestedPartition | Promise<RequestedPartition>): boolean {
+  return part instanceof Promise;
+}
+
+function hasErrorOrSuspects(part: RequestedPartition): boolean {
+  return part.error !== undefined || (isAcquire(part) && part.hasSuspects);
+}
+
+function hasJobsOrError({ acquired, error }: PartitionAcquire): boolean {
+  return acquired.length > 0 || error !== undefined;
+}
+
+function hasStaleQueue({ error }: RequestedPartition): boolean {
+  return isStale(error);
+}
+
+/**
+ * Whether the queue's settings have changed since the jobs were chosen. The response to a state write
+ * brings new settings, and jobs chosen under the old ones could violate a new order, pause or limit.
+ */
+function isOutdated({ queue, settings }: PartitionAcquire): boolean {
+  return settings !== undefined && settings !== queue.jobs.settings;
+}
+
+/**
+ * Whether all jobs of the response may be sent before their locks are stored (see `Reservation`).
+ *
+ * After a crash, reserved jobs that were never delivered wait for their locks to expire, and later jobs
+ * overtake them. So only two kinds of consumer qualify. An SDK worker, recognized by its `concurrency`,
+ * accepts that reordering. A member with a connection hold avoids it by telling the next leader which
+ * jobs it has.
+ */
+function deliversUnstored(
+  request: AcquireRequest,
+  acquires: readonly PartitionAcquire[],
+  { holderId }: CreditSource,
+): boolean {
+  const { memberId, concurrency, lockMs, filter, follows, jobsPerKey = 1 } = request;
+  const isHolder = holderId === memberId;
+  if ((concurrency === undefined && !isHolder) || (lockMs ?? filter ?? follows) !== undefined || jobsPerKey > 1)
+    return false;
+  const owner = isHolder ? hashText(memberId) : unknownOwner;
+  let isCovered = true;
+  for (let at = 0; at < acquires.length; at += 1) {
+    const { queue, acquired } = acquires[at]!;
+    if (acquired.length > 0 && !queue.deliversUnstored(acquired, owner)) isCovered = false;
+  }
+  return isCovered;
+}
+
+/**
+ * The queue's rate limit in jobs per interval, or -1 for none. While a change spreads, the highest value
+ * counts.
+ */
+function rateLimitOf(acquires: readonly PartitionAcquire[]): number {
+  let limit = -1;
+  for (let at = 0; at < acquires.length; at += 1)
+    limit = Math.max(limit, acquires[at]!.queue.jobs.settings["share.rate.limit.jobs"]);
+  return limit;
+}
+
+function outcomeOf(
+  { queue, acquired, hasSuspects }: PartitionAcquire,
+  batches: JobBatches,
+  chosenLockMs: number | undefined,
+  waitedMs: number,
+  timeMs: number,
+): Outcome<AcquiredJobs> {
+  if (acquired.length > 1) acquired.sort((one, other) => one.firstOffset - other.firstOffset);
+  const records = acquired.length === 1 ? acquired[0]!.recordRuns : acquired.flatMap(recordsOf);
+  const chunks = records.length === 0 ? [] : batches.chunksOf(records, queue.place.leadership.leaderEpoch);
+  queue.delivered(acquired);
+  const { settings } = queue.jobs;
+  const lockMs = chosenLockMs ?? settings["share.record.lock.duration.ms"];
+  const deliveryLimit = settings["share.delivery.count.limit"];
+  return {
+    kind: "ok",
+    value: { ranges: acquired.map(rangeOf), chunks, lockMs, waitedMs, timeMs, hasSuspects, deliveryLimit },
+  };
+}
+
+function recordsOf({ recordRuns }: LockedRange): LockedRange["recordRuns"] {
+  return recordRuns;
+}

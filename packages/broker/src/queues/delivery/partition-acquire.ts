@@ -1,0 +1,348 @@
+// One partition's part of an acquire request: finds the best jobs for the worker, and locks them.
+
+import type { AcquiredRange, AcquireRequest } from "@varve/api";
+import { concurrencyMaxOf, hashText, type Instant, type Selection } from "@varve/coordinators";
+import { appended, failureOf, type Offset, type QueueSettings } from "@varve/model";
+import { type Clock, type Task, turn } from "@varve/runtime";
+import type { LoadedQueue } from "../loaded-queue.ts";
+import { instant } from "../queue-context.ts";
+import type { Reading } from "../reading/queue-source.ts";
+import type { LockedRange, RecordRun } from "../reading/record-run.ts";
+import type { SlowRead } from "../reading/slow-read.ts";
+
+/** What an acquire request may still add to its response. All its partitions deduct from the same budget. */
+export interface AcquireBudget {
+  records: number;
+  bytes: number;
+  /** The number of jobs that the request has locked so far. */
+  acquired: number;
+  /** The number of log reads left for finding unread jobs of a higher priority. */
+  reads: number;
+}
+
+/** The deadline until which one acquire request waits for object store reads, shared by all its partitions. */
+export interface RemoteWait {
+  /** The deadline in monotonic time. It is unset until the request's first read from the object store. */
+  untilMs?: number;
+}
+
+interface GrowingRange extends LockedRange {
+  lastOffset: Offset;
+  readonly recordRuns: RecordRun[];
+}
+
+/** The most log reads and index searches in one `lockJobs` call, so that a long search cannot delay a response. */
+const stepsMax = 16;
+/** How long reads from the object store may delay an acquire response, in total over its partitions. */
+const remoteWaitMsMax = 100;
+
+/**
+ * One partition's part of an acquire request: finds the best jobs for the consumer, and locks them.
+ *
+ * It collects jobs in `acquired` until `close`. Jobs that then go into no response must be given back
+ * with `returnJobs` or `withdraw`, or they would wait until their locks expire.
+ */
+export class PartitionAcquire {
+  readonly queue: LoadedQueue;
+  /** The jobs that this request has locked in the partition. */
+  acquired: GrowingRange[] = [];
+  /** Whether the response tells the worker to run fewer jobs at once, to isolate a job that may crash workers. */
+  hasSuspects = false;
+  /** The queue settings that were in force when the jobs were chosen. */
+  settings: QueueSettings | undefined;
+  error: unknown;
+  /** The priority of the partition's next job, as of the last `lookAhead`; -Infinity after an error. */
+  priority = 0;
+  readonly selection: Selection;
+  readonly #request: AcquireRequest;
+  readonly #clock: Clock;
+  readonly #isSuperseded: () => boolean;
+  readonly #remoteWait: RemoteWait;
+  /**
+   * The member's count in `LoadedQueue.listings` when the first job was locked. If the count has risen
+   * since, the member has listed the jobs it received, and the leader has already returned this request's
+   * jobs.
+   */
+  #listings = 0;
+  #isClosed = false;
+
+  /**
+   * Prepares to acquire from `queue`. Call `close` afterwards, to release the request's filter.
+   * @param isSuperseded whether a retry has replaced the request, which must then leave the member's
+   *   locks alone.
+   * @throws {ClusterError} if the filter is invalid, or too many different filters are in use.
+   */
+  constructor(
+    queue: LoadedQueue,
+    request: AcquireRequest,
+    clock: Clock,
+    isSuperseded: () => boolean,
+    remoteWait: RemoteWait,
+  ) {
+    const { filter, jobsPerKey = 1, follows, memberId } = request;
+    this.queue = queue;
+    this.#request = request;
+    this.#clock = clock;
+    this.#isSuperseded = isSuperseded;
+    this.#remoteWait = remoteWait;
+    this.selection = {
+      view: filter === undefined ? undefined : queue.filters.open(filter),
+      keyBatching: jobsPerKey > 1 ? { jobsPerKey } : undefined,
+      ignoresLaterLocks: request.ignoresLaterLocks,
+      follows: follows && {
+        owner: hashText(memberId),
+        offsets: follows
+          .filter(({ partition }) => partition === queue.place.partition.id.partition)
+          .map(({ offset }) => offset),
+      },
+    };
+  }
+
+  get hasWork(): boolean {
+    return this.queue.hasWork(this.selection);
+  }
+
+  close(): void {
+    const { filter } = this.#request;
+    if (filter !== undefined && !this.#isClosed) this.queue.filters.close(filter, this.#clock.monotonicMs());
+    this.#isClosed = true;
+  }
+
+  /** Reads the log while an unread job may have a higher priority than the next known job, and sets `priority`. */
+  *lookAhead(budget: AcquireBudget): Task<void> {
+    const { queue } = this;
+    this.settings ??= queue.jobs.settings;
+    try {
+      try {
+        for (let step = 0; budget.reads > 0 && queue.source.hasUnread; step += 1, budget.reads -= 1) {
+          if (step > 1) yield turn(this.#clock);
+          const reading = this.#readAhead();
+          if (reading === false) break;
+          if (reading !== undefined) yield reading;
+          if (queue.slowRead.isPending || queue.slowBacklogScan.isPending) break;
+        }
+      } catch (error) {
+        // The jobs before an unreadable record are still delivered.
+        failureOf(error);
+      }
+      this.priority = this.#nextPriority(queue.advance());
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  /** Stops acquiring from this partition. If jobs are locked already, they are delivered instead of the error. */
+  fail(error: unknown): void {
+    this.priority = Number.NEGATIVE_INFINITY;
+    if (this.acquired.length === 0) this.error = error;
+  }
+
+  /**
+   * Locks up to `count` jobs with a priority of at least `priorityMin`, and deducts them from the budget.
+   * @throws {ClusterError} if a read fails. The jobs locked until then stay in `acquired`.
+   */
+  *lockJobs(count: number, priorityMin: number, budget: AcquireBudget): Task<void> {
+    const { queue, selection } = this;
+    const { jobs, source } = queue;
+    const { memberId, lockMs, concurrency } = this.#request;
+    const lock = jobs.locker(memberId, selection, lockMs);
+    const recordsLeft = Math.max(0, budget.records - count);
+    for (let step = 0; step < stepsMax; step += 1) {
+      const now = queue.advance();
+      if (queue.isSuspended || this.#isSuperseded()) return;
+      let job = jobs.next(now, selection);
+      for (; job !== undefined; job = jobs.next(now, selection)) {
+        if (job.priority < priorityMin) return;
+        const cached = source.cachedRun(job.offset);
+        if (cached === undefined) break;
+        const alike = jobs.runLength(job, Math.min(budget.records - recordsLeft, cached.end - job.offset), selection);
+        const fitting = cached.countWithin(job.offset, alike, budget.bytes);
+        if (fitting === 0 && budget.acquired > 0) return;
+        const concurrencyMax = concurrencyMaxOf(job, jobs.settings, concurrency !== undefined);
+        const isAdmitted = this.#admit(concurrencyMax, budget);
+        if (this.hasSuspects) queue.suspectMs = now.monotonicMs;
+        if (!isAdmitted) return;
+        const isSuspect = concurrencyMax < Number.POSITIVE_INFINITY;
+        const run = cached.slice(job.offset, job.offset + (isSuspect ? 1 : Math.max(1, fitting)));
+        this.#add(run, lock(job, now, concurrencyMax === 1, run.count), budget.acquired);
+        budget.records -= run.count;
+        budget.bytes -= run.sizeBytes;
+        budget.acquired += run.count;
+        queue.lastServedMs = now.monotonicMs;
+        if (budget.records <= recordsLeft) return;
+      }
+      const offset = job?.offset;
+      if (offset === undefined && !this.hasWork) return;
+      if (step > 1) yield turn(this.#clock);
+      const reading = this.#readFor(offset);
+      if (reading !== undefined) yield reading;
+      if (queue.slowRead.isPending) return;
+    }
+  }
+
+  commit(): Promise<void> {
+    return this.queue.commit().catch((error) => {
+      this.error = error;
+    });
+  }
+
+  /** Gives back all locked jobs and their rate-limit permits, because no response will carry them. */
+  withdraw(): void {
+    for (const { firstOffset, lastOffset } of this.acquired)
+      this.queue.throttle.returned(firstOffset, lastOffset, true, this.#clock.monotonicMs());
+    this.returnJobs();
+  }
+
+  /**
+   * Unlocks jobs without counting their delivery. The request's first `kept` jobs, over all partitions,
+   * stay locked.
+   */
+  returnJobs(kept = 0): void {
+    const { queue } = this;
+    const ranges: AcquiredRange[] = [];
+    this.acquired = this.acquired.flatMap((run) => {
+      const end = (run.firstOffset + Math.max(0, kept - run.jobsBefore)) as Offset;
+      if (end > run.lastOffset) return run;
+      ranges.push({ ...rangeOf(run), firstOffset: end });
+      const recordRuns = run.recordRuns.flatMap((records) =>
+        records.offset < end ? records.slice(records.offset, end) : [],
+      );
+      return recordRuns.length === 0 ? [] : { ...run, lastOffset: (end - 1) as Offset, recordRuns };
+    });
+    if (queue.place.signal.aborted || ranges.length === 0 || this.#isSuperseded()) return;
+    // A later listing has returned the jobs. Returning them again could end their next delivery.
+    if (queue.listings.of(this.#request.memberId) !== this.#listings) return;
+    const now = instant(this.#clock);
+    for (const range of ranges)
+      queue.jobs.acknowledge(this.#request.memberId, { ...range, action: { kind: "return", isUnstarted: true } }, now);
+    queue.commit().catch(failureOf);
+  }
+
+  /** The priority of the job that would be locked next, or 0 if no such job has been read yet. */
+  #nextPriority(now: Instant): number {
+    return this.queue.jobs.next(now, this.selection)?.priority ?? 0;
+  }
+
+  /**
+   * Starts one read in search of a job with a higher priority than the next known job.
+   * @returns false if the unread records have no such job, or no more can be read.
+   */
+  #readAhead(): Reading | false {
+    const { queue } = this;
+    const { jobs, source } = queue;
+    const now = queue.advance();
+    if (queue.canScan && (!jobs.hasCandidates(now, this.selection.view) || this.#nextPriority(now) < 0))
+      return this.#read(queue.slowRead, () => queue.scan());
+    if (!queue.canReadAhead) return false;
+    if (jobs.head.readOffset < source.backlogScanner.priorityEnd)
+      return this.#read(queue.slowRead, () => queue.scan({ isAhead: true }));
+    return source.backlogScanner.hasUnread && this.#read(queue.slowBacklogScan, () => source.backlogScanner.step());
+  }
+
+  /**
+   * Reads the record of the job at `offset` into the cache. Without an offset, reads new jobs if none is
+   * ready.
+   */
+  #readFor(offset: number | undefined): Reading {
+    const { queue } = this;
+    if (offset !== undefined) return this.#read(queue.slowRead, () => queue.source.fetch(offset));
+    if (queue.jobs.hasCandidates(queue.advance(), this.selection.view) || !queue.canScan) return undefined;
+    return this.#read(queue.slowRead, () => queue.scan());
+  }
+
+  /**
+   * Starts a log read. If it may go to the object store, waits for it only until the request's shared
+   * deadline.
+   */
+  #read(slow: SlowRead, start: () => Reading): Reading {
+    const { config, log } = this.queue.place.partition;
+    if (!config["remote.storage.enable"] || this.queue.jobs.head.floor >= log.logStart) return start();
+    const nowMs = this.#clock.monotonicMs();
+    this.#remoteWait.untilMs ??= nowMs + remoteWaitMsMax;
+    return slow.run(async () => start(), Math.max(0, this.#remoteWait.untilMs - nowMs));
+  }
+
+  #add(run: RecordRun, deliveryCount: number, jobsBefore: number): void {
+    const last = this.acquired.at(-1);
+    if (last === undefined) this.#listings = this.queue.listings.of(this.#request.memberId);
+    const lastOffset = (run.end - 1) as Offset;
+    const isNext =
+      last?.deliveryCount === deliveryCount &&
+      last.lastOffset === run.offset - 1 &&
+      jobsBefore - last.jobsBefore === run.offset - last.firstOffset;
+    if (isNext) {
+      last.recordRuns.push(run);
+      last.lastOffset = lastOffset;
+    } else {
+      const firstOffset = run.offset as Offset;
+      this.acquired = appended(this.acquired, {
+        firstOffset,
+        lastOffset,
+        deliveryCount,
+        recordRuns: [run],
+        jobsBefore,
+      });
+    }
+  }
+
+  /**
+   * Decides whether a job can join the response, if its worker may run at most `concurrencyMax` jobs at
+   * once. That limit is finite for a job suspected of crashing workers. Admitting such a job shrinks the
+   * budget to match.
+   */
+  #admit(concurrencyMax: number, budget: AcquireBudget): boolean {
+    if (concurrencyMax === Number.POSITIVE_INFINITY) return true;
+    const { concurrency = 1 } = this.#request;
+    this.hasSuspects ||= concurrency === 1 || concurrencyMax < concurrency;
+    if (concurrencyMax < concurrency || concurrencyMax <= budget.acquired) return false;
+    budget.records = Math.min(budget.records, concurrencyMax - budget.acquired);
+    return true;
+  }
+}
+
+export function rangeOf({ firstOffset, lastOffset, deliveryCount }: LockedRange): AcquiredRange {
+  return { firstOffset, lastOffset, deliveryCount };
+}
+
+/**
+ * Locks jobs from a request's partitions, highest priority first. Within one priority each partition gets
+ * an equal share, beginning with the partition served longest ago. A second pass spends the rest of the
+ * budget.
+ */
+export function* acquireFairly(acquires: readonly PartitionAcquire[], budget: AcquireBudget): Task<void> {
+  let level = Number.POSITIVE_INFINITY;
+  for (let passes = 0, acquired = -1; budget.records > 0; passes += 1) {
+    const open =
+      acquires.length === 1 && mayYield(acquires[0]!) ? acquires : acquires.filter(mayYield).sort(byLastService);
+    let priority = Number.NEGATIVE_INFINITY;
+    let sharers = 0;
+    for (let at = 0; at < open.length; at += 1) {
+      yield* open[at]!.lookAhead(budget);
+      const own = open[at]!.priority;
+      if (own >= priority) sharers = own > priority ? 1 : sharers + 1;
+      priority = Math.max(priority, own);
+    }
+    if (priority === Number.NEGATIVE_INFINITY) return;
+    if (priority < level) passes = 0;
+    else if (passes === 2 || acquired === budget.acquired) return;
+    level = Math.min(level, priority);
+    acquired = budget.acquired;
+    for (let at = 0; at < open.length && budget.records > 0; at += 1) {
+      if (open[at]!.priority !== priority) continue;
+      try {
+        yield* open[at]!.lockJobs(Math.ceil(budget.records / sharers--), priority, budget);
+      } catch (error) {
+        open[at]!.fail(error);
+      }
+    }
+  }
+}
+
+function byLastService(one: PartitionAcquire, other: PartitionAcquire): number {
+  return one.queue.lastServedMs - other.queue.lastServedMs;
+}
+
+/** Whether acquiring from this partition may yield a job, or a new error, without waiting. */
+export function mayYield(acquire: PartitionAcquire): boolean {
+  return acquire.error === undefined && (acquire.queue.place.signal.aborted || acquire.hasWork);
+}

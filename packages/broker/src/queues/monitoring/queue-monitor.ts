@@ -1,0 +1,248 @@
+// Polls the leaders for the state of the groups that this broker coordinates, so that gauges, health
+// and heartbeats have it also when no worker is connected. An idle group is left alone: one request
+// per leader for all log ends tells when it has jobs again.
+
+import type { QueueProblem } from "@varve/api";
+import type { QueueShard, StoredQueue } from "@varve/coordinators";
+import { type PartitionId, partitionKey } from "@varve/model";
+import { type Metrics, sleep, TimeSlicer } from "@varve/runtime";
+import type { BoundsCache } from "../../group-lag/bounds-cache.ts";
+import type { LocalFinding } from "../../health/health-sources.ts";
+import { UnattendedQueues } from "../../health/unattended-queues.ts";
+import type { QueueContext } from "../queue-context.ts";
+import { overdueProblem } from "./queue-problems.ts";
+import { queueStatuses } from "./queue-statuses.ts";
+
+interface TopicReport {
+  readonly labels: { readonly group: string; readonly topic: string };
+  /** NaN if a partition's status is unknown: a partial sum would hide a backlog. */
+  depth: number;
+  oldestAgeMs: number;
+  /** The first of each kind. */
+  readonly problems: QueueProblem[];
+}
+
+interface HostedQueue {
+  readonly shard: QueueShard;
+  readonly queue: StoredQueue;
+}
+
+const refreshIntervalMs = 5_000;
+const concurrentGroups = 32;
+/** The others have a finding of their own, from the partition's leader or the transaction's coordinator. */
+const healthKinds: readonly QueueProblem["kind"][] = [
+  "dead-letters",
+  "job-ids",
+  "retention-near",
+  "jobs-removed",
+  "lock-limit",
+  "suspects",
+  "failing-jobs",
+  "failed-children",
+  "key-window",
+  "no-handler",
+];
+const workerKinds: readonly QueueProblem["kind"][] = [
+  "dead-letters",
+  "job-ids",
+  "open-transaction",
+  "lock-limit",
+  "paused",
+  "key-window",
+  "no-handler",
+];
+
+export class QueueMonitor {
+  readonly #context: QueueContext;
+  readonly #shards: () => readonly QueueShard[];
+  readonly #bounds: BoundsCache;
+  readonly #unattended: UnattendedQueues;
+  /** By group. */
+  #reports = new Map<string, readonly TopicReport[]>();
+  /** For the groups with members, their progress and pause before the last poll. */
+  #fingerprints = new Map<string, string>();
+
+  constructor(context: QueueContext, shards: () => readonly QueueShard[], bounds: BoundsCache) {
+    this.#context = context;
+    this.#shards = shards;
+    this.#bounds = bounds;
+    this.#unattended = new UnattendedQueues(context.broker);
+  }
+
+  /** Registers the gauges and keeps the reports current. Rejects when the broker shuts down. */
+  async run(metrics: Metrics): Promise<void> {
+    const { broker, retention, signal } = this.#context;
+    const gauge = (name: `varve_${string}`, help: string, value: (of: TopicReport) => number) =>
+      metrics.gauge({ name, help, labels: ["group", "topic"] }, () =>
+        this.#all()
+          .filter(({ depth }) => !Number.isNaN(depth))
+          .map((of) => ({ labels: of.labels, value: value(of) }))
+          .sort((one, other) => other.value - one.value),
+      );
+    gauge("varve_queue_depth", "Unfinished jobs of a queue group in a topic.", ({ depth }) => depth);
+    gauge(
+      "varve_queue_oldest_age_seconds",
+      "How long the oldest unfinished job has been due.",
+      ({ oldestAgeMs }) => oldestAgeMs / 1_000,
+    );
+    metrics.gauge(
+      {
+        name: "varve_queue_overdue_bytes",
+        help: "Size of the partitions that keep expired or superseded records for unfinished jobs.",
+      },
+      () =>
+        [...new Set([...retention.holds()].map(({ partition }) => partition))].reduce(
+          (sum, { log }) => sum + log.byteLength,
+          0,
+        ),
+    );
+    metrics.gauge(
+      {
+        name: "varve_queue_unattended_jobs",
+        help: "Ready jobs of a queue that has had no worker for two minutes.",
+        labels: ["group", "topic"],
+      },
+      () => this.#unattended.series(),
+    );
+    for (;;) {
+      await sleep(broker.clock, refreshIntervalMs, signal);
+      await this.#refresh();
+    }
+  }
+
+  /** What keeps the jobs of a worker waiting. */
+  problemsOf(groupId: string, topicNames: readonly string[]): QueueProblem[] {
+    const reports = this.#reports.get(groupId)?.filter(({ labels }) => topicNames.includes(labels.topic)) ?? [];
+    return reports.flatMap(({ problems }) => problems.filter(({ kind }) => workerKinds.includes(kind)));
+  }
+
+  /** Warnings only: one queue's trouble must not hold up an operator who waits for a healthy cluster. */
+  *findings(): Iterable<LocalFinding> {
+    const { retention } = this.#context;
+    const finding = (problem: QueueProblem, group: string, topic: string): LocalFinding => ({
+      ...problem,
+      kind: `queue-${problem.kind}`,
+      severity: "warning",
+      resources: [
+        { type: "group", name: group },
+        { type: "topic", name: topic },
+      ],
+    });
+    const { failure } = retention;
+    if (failure !== undefined) {
+      const what = `retention has stopped, because a queue coordinator does not respond: ${failure.message}`;
+      yield {
+        kind: "retention-stopped",
+        severity: "warning",
+        what,
+        next: "it resumes when __share_group_state is available",
+        resources: [],
+      };
+    }
+    for (const kind of healthKinds) {
+      for (const { labels, problems } of this.#all()) {
+        yield* problems
+          .filter((problem) => problem.kind === kind)
+          .map((problem) => finding(problem, labels.group, labels.topic));
+      }
+    }
+    const largestFirst = [...retention.holds()].sort(
+      (one, other) => other.partition.log.byteLength - one.partition.log.byteLength,
+    );
+    for (const hold of largestFirst) yield finding(overdueProblem(hold), hold.groupId, hold.partition.topicName);
+    yield* this.#unattended.findings();
+  }
+
+  #all(): TopicReport[] {
+    return [...this.#reports.values()].flat();
+  }
+
+  async #refresh(): Promise<void> {
+    const { broker, signal } = this.#context;
+    const slicer = new TimeSlicer(broker.clock);
+    const polled: HostedQueue[] = [];
+    const idle: HostedQueue[] = [];
+    const watched = new Map<string, PartitionId>();
+    const fingerprints = new Map<string, string>();
+    for (const shard of this.#shards()) {
+      for (const queue of shard.queues()) {
+        if (slicer.shouldYield) await slicer.yieldNow();
+        // A queue whose workers keep it empty can still have problems.
+        const fingerprint = shard.hasMembers(queue.groupId) ? this.#fingerprintOf(shard, queue) : undefined;
+        if (fingerprint !== undefined) fingerprints.set(queue.groupId, fingerprint);
+        if (
+          (fingerprint !== undefined && fingerprint !== this.#fingerprints.get(queue.groupId)) ||
+          !this.#wasEmpty(queue)
+        ) {
+          polled.push({ shard, queue });
+          continue;
+        }
+        idle.push({ shard, queue });
+        for (const id of this.#partitionsOf(queue)) watched.set(partitionKey(id), id);
+      }
+    }
+    await this.#bounds.refresh(watched, signal);
+    const next = new Map<string, readonly TopicReport[]>();
+    for (const { shard, queue } of idle) {
+      if (slicer.shouldYield) await slicer.yieldNow();
+      const isFinished = (id: PartitionId) =>
+        shard.startOf(queue.groupId, id) >= (this.#bounds.get(id)?.highWatermark ?? Number.POSITIVE_INFINITY);
+      if (this.#partitionsOf(queue).every(isFinished)) next.set(queue.groupId, this.#reports.get(queue.groupId)!);
+      else polled.push({ shard, queue });
+    }
+    while (polled.length > 0) {
+      await Promise.all(
+        polled.splice(0, concurrentGroups).map(async (one) => next.set(one.queue.groupId, await this.#poll(one))),
+      );
+    }
+    this.#reports = next;
+    this.#fingerprints = fingerprints;
+    this.#unattended.endPass();
+  }
+
+  #fingerprintOf(shard: QueueShard, queue: StoredQueue): string {
+    const starts = this.#partitionsOf(queue).map((id) => shard.startOf(queue.groupId, id));
+    return `${starts} ${shard.configOf(queue.groupId).get("share.paused")}`;
+  }
+
+  #wasEmpty({ groupId, topicIds }: StoredQueue): boolean {
+    const reports = this.#reports.get(groupId);
+    return (
+      reports?.length === topicIds.length &&
+      reports.every(({ depth, problems }) => depth === 0 && problems.length === 0)
+    );
+  }
+
+  #partitionsOf({ topicIds }: StoredQueue): PartitionId[] {
+    const { topics } = this.#context.broker.metadata.image;
+    return topicIds.flatMap((topicId) =>
+      [...(topics.get(topicId)?.partitions.keys() ?? [])].map((partition) => ({ topicId, partition })),
+    );
+  }
+
+  async #poll({ shard, queue }: HostedQueue): Promise<TopicReport[]> {
+    const topics = new Map<string, TopicReport>();
+    const partitions = await queueStatuses(this.#context, queue);
+    if (!shard.hasMembers(queue.groupId))
+      this.#unattended.observe(queue.groupId, shard.configOf(queue.groupId), partitions);
+    for (const { topicName, status } of partitions) {
+      const report = topics.get(topicName) ?? {
+        labels: { group: queue.groupId, topic: topicName },
+        depth: 0,
+        oldestAgeMs: 0,
+        problems: [],
+      };
+      topics.set(topicName, report);
+      if (status.kind === "ok") {
+        report.depth += status.value.depth;
+        report.oldestAgeMs = Math.max(report.oldestAgeMs, status.value.oldestAgeMs);
+        report.problems.push(
+          ...status.value.problems.filter(({ kind }) => !report.problems.some((known) => known.kind === kind)),
+        );
+      } else if (status.failure.code !== "GROUP_ID_NOT_FOUND") {
+        report.depth = Number.NaN;
+      }
+    }
+    return [...topics.values()];
+  }
+}

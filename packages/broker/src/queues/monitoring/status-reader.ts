@@ -1,0 +1,116 @@
+// Builds a loaded queue partition's status, and reads as much of the log as that needs.
+
+import type { QueuePartitionStatus } from "@varve/api";
+import type { Instant, JobQueue, Selection } from "@varve/coordinators";
+import { comparedTextOf, failureOf, workerHeaders } from "@varve/model";
+import { turn } from "@varve/runtime";
+import type { JobTracker } from "../../jobs/job-tracker.ts";
+import type { DeadLetters } from "../dead-letters/dead-letters.ts";
+import type { Throttle } from "../delivery/throttle.ts";
+import type { QueueContext, QueuePlace } from "../queue-context.ts";
+import type { BackgroundReader } from "../reading/background-reader.ts";
+import type { QueueSource, Reading } from "../reading/queue-source.ts";
+import { queueProblems } from "./queue-problems.ts";
+
+/** The members of `LoadedQueue` that it uses. */
+export interface DescribedQueue {
+  readonly place: QueuePlace;
+  readonly jobs: JobQueue;
+  readonly source: QueueSource;
+  readonly tracker: JobTracker;
+  readonly throttle: Throttle;
+  readonly canScan: boolean;
+  readonly canReadAhead: boolean;
+  readonly lastServedMs: number;
+  readonly suspectMs: number;
+  readonly isSuspended: boolean;
+  readonly waiters: ReadonlyMap<unknown, Selection>;
+  hasWork(selection: Selection): boolean;
+  advance(): Instant;
+  scan(options?: { readonly isAhead: boolean }): Reading;
+}
+
+/** Reads in one call, so that a long search does not hold back a response. */
+const stepsMax = 16;
+/** Outlasts the restart of a worker. */
+const unhandledMsMin = 10_000;
+const quotedBytesMax = 100;
+
+export class StatusReader {
+  readonly #context: QueueContext;
+  readonly #queue: DescribedQueue;
+  readonly #deadLetters: DeadLetters;
+  readonly #filterReader: BackgroundReader;
+  /** Since when a status has found records held back at this offset (monotonic). */
+  #heldAt: { readonly offset: number; readonly sinceMs: number } | undefined;
+
+  constructor(context: QueueContext, queue: DescribedQueue, deadLetters: DeadLetters, filterReader: BackgroundReader) {
+    this.#context = context;
+    this.#queue = queue;
+    this.#deadLetters = deadLetters;
+    this.#filterReader = filterReader;
+  }
+
+  /** Reads ahead until a job is due, and through those that have expired, because only a record tells its age. */
+  async read(): Promise<QueuePartitionStatus> {
+    for (let step = 0; step < stepsMax; step += 1) {
+      const read = this.#nextRead();
+      if (read === undefined) break;
+      // The rest of the status is most needed when the log is unreadable.
+      await read().catch(failureOf);
+      await turn(this.#context.broker.clock);
+    }
+    const unhandledName = this.#queue.waiters.size > 0 ? await this.#unhandledName(this.#queue.advance()) : undefined;
+    const now = this.#queue.advance();
+    // The monitor asks for the status of every queue that has unread records.
+    this.#filterReader.start();
+    const { place, jobs, source, tracker, throttle, suspectMs, lastServedMs } = this.#queue;
+    const { highWatermark, lastStableOffset } = place.leadership;
+    const heldBack = Math.max(0, highWatermark - Math.max(lastStableOffset, jobs.head.readOffset));
+    if (heldBack === 0) this.#heldAt = undefined;
+    else if (this.#heldAt?.offset !== lastStableOffset)
+      this.#heldAt = { offset: lastStableOffset, sinceMs: now.monotonicMs };
+    const heldBackMs = Math.floor(now.monotonicMs - (this.#heldAt?.sinceMs ?? now.monotonicMs));
+    const counted = jobs.status(highWatermark, now);
+    const status = { ...counted, heldBack, oldestAgeMs: Math.max(counted.oldestAgeMs, heldBackMs) };
+    const problems = queueProblems(this.#context, {
+      place,
+      jobs,
+      status,
+      deadLetterFailure: this.#deadLetters.failure,
+      readFailure: source.readFailure,
+      unhandledName,
+      heldBackMs,
+      throttledMs: throttle.waitMs(now),
+      sinceSuspectMs: now.monotonicMs - suspectMs,
+      sinceServedMs: now.monotonicMs - lastServedMs,
+      now,
+    });
+    return { ...status, problems: [...problems, ...tracker.problems], lastError: jobs.failures?.lastCause ?? "" };
+  }
+
+  /** The name of the first ready job, if it has long been due while workers wait that have no handler for it. */
+  async #unhandledName(now: Instant): Promise<string | undefined> {
+    const queue = this.#queue;
+    const { jobs, source, waiters } = queue;
+    if (jobs.settings["share.policy"] === "workers" || queue.isSuspended) return undefined;
+    if ([...waiters.values()].some((selection) => selection.view === undefined || queue.hasWork(selection)))
+      return undefined;
+    const job = jobs.next(now);
+    if (job === undefined || now.wallMs - job.dueMs < unhandledMsMin) return undefined;
+    if (source.cachedRun(job.offset) === undefined) await (async () => source.fetch(job.offset))().catch(failureOf);
+    const name = source.cached(job.offset)?.headers.findLast(({ key }) => key === workerHeaders.name)?.value;
+    return name ? comparedTextOf(name.subarray(0, quotedBytesMax)) : undefined;
+  }
+
+  #nextRead(): (() => Promise<void>) | undefined {
+    const queue = this.#queue;
+    const { jobs, source } = queue;
+    const now = queue.advance();
+    if (!jobs.hasCandidates(now) && queue.canScan) return async () => queue.scan();
+    if (!queue.canReadAhead) return undefined;
+    if (jobs.head.readOffset < source.backlogScanner.expiredEnd(now.wallMs))
+      return async () => queue.scan({ isAhead: true });
+    return source.backlogScanner.hasUnread ? () => source.backlogScanner.step() : undefined;
+  }
+}

@@ -1,0 +1,241 @@
+// Reads one step's worth of a partition's committed records, and groups them into runs.
+
+import { hashBytes, ruleHeaders } from "@varve/coordinators";
+import {
+  appended,
+  ClusterError,
+  type Compression,
+  type Failure,
+  failureOf,
+  type Offset,
+  runAtOnce,
+  type Steps,
+} from "@varve/model";
+import type { Leadership, Partition } from "@varve/partition";
+import {
+  attributesOf,
+  baseOffsetOf,
+  batchSize,
+  CommittedFilter,
+  codecOf,
+  lastOffsetOf,
+  leaderEpochOf,
+  maxTimestampOf,
+  OversizedRecordError,
+  type RecordHeader,
+  RecordReader,
+} from "@varve/record";
+import { type Clock, runInSteps } from "@varve/runtime";
+import { unreadable } from "../../handlers/unreadable.ts";
+import { jobBytesMax, jobHeadersMax } from "../limits.ts";
+import { type EncodedRecords, type RecordDefect, RecordRun, type StoredBatch } from "./record-run.ts";
+
+export interface CommittedRecords {
+  /** The records from the requested offset up to `nextOffset`, without transaction markers and aborted data. */
+  readonly runs: readonly RecordRun[];
+  readonly nextOffset: number;
+  /** An upper bound on the leader epochs of the batches below `nextOffset`. */
+  readonly leaderEpoch: number;
+  /** An upper bound on the memory that the returned records keep alive. */
+  readonly bytes: number;
+  /** The error message, if the offsets from the requested one up to `nextOffset` are permanently unreadable. */
+  readonly corruption?: string;
+}
+
+/** Stands in for an unreadable record: an empty value, and no key or headers. */
+const emptyRecord = Uint8Array.of(12, 0, 0, 0, 1, 0, 0);
+const noRules: readonly RecordHeader[] = [];
+const unverified = { verify: false };
+const readBytes = 262_144;
+/** Decoding stops at the first batch boundary after this much memory. */
+const decodedBytesTarget = 1_048_576;
+/** Decoding stops inside a batch whose records take this much memory. Resuming decompresses it again. */
+const batchBytesMax = 16_777_216;
+/** The largest uncompressed size of a batch that is sent to a worker as stored. A worker decodes it in one go. */
+const storedRecordsBytesMax = 4_194_304;
+/** The memory counted per record beside its bytes. It assumes the worst case of one `RecordRun` per record. */
+export const recordOverheadBytes = 400;
+export const headerOverheadBytes = 200;
+
+/**
+ * Reads a bounded amount of committed records from the offset `from`. The result is empty at the end of
+ * the log and below its start. The call is synchronous if the records are in memory.
+ * @param clock if given, decompressing a large batch yields to the event loop between steps.
+ * @throws {ClusterError} KAFKA_STORAGE_ERROR, also for corruption that another replica can repair.
+ */
+export function readCommittedRecords(
+  partition: Partition,
+  leadership: Leadership,
+  from: number,
+  compression: Compression,
+  clock?: Clock,
+): CommittedRecords | Promise<CommittedRecords> {
+  const read = partition.readCommitted(leadership, from as Offset, readBytes);
+  return read instanceof Promise
+    ? read.catch(unreadable).then((loaded) => recordsOf(loaded, leadership, from, compression, clock))
+    : recordsOf(read, leadership, from, compression, clock);
+}
+
+/** As `readCommittedRecords`, but reads up to `below`, so the runs include the records of open transactions. */
+export async function readUnabortedRecords(
+  partition: Partition,
+  leadership: Leadership,
+  from: number,
+  below: Offset,
+  compression: Compression,
+  clock: Clock,
+): Promise<CommittedRecords> {
+  const read = partition.history.readCommitted(from as Offset, readBytes, below);
+  return recordsOf(await Promise.resolve(read).catch(unreadable), leadership, from, compression, clock);
+}
+
+function recordsOf(
+  read: Awaited<ReturnType<Partition["readCommitted"]>> | Failure,
+  leadership: Leadership,
+  from: number,
+  compression: Compression,
+  clock: Clock | undefined,
+): CommittedRecords | Promise<CommittedRecords> {
+  if ("code" in read) throw new ClusterError(read.code, read.message);
+  const { leaderEpoch } = leadership;
+  if (read.kind === "out-of-range") return { runs: [], nextOffset: from, leaderEpoch, bytes: 0 };
+  if (read.kind === "damaged") {
+    if (leadership.replicas.length > 1) throw new ClusterError("KAFKA_STORAGE_ERROR", read.error.message);
+    const nextOffset = Math.min(read.resumeAt, leadership.lastStableOffset);
+    return { runs: [], nextOffset, leaderEpoch, bytes: 0, corruption: read.error.message };
+  }
+  const scanner = new RunScanner(new RecordReader(compression), from, leaderEpoch, read.byteLength);
+  const steps = scanner.scan(read.chunks, new CommittedFilter(read.aborted));
+  return clock === undefined ? runAtOnce(steps) : runInSteps(clock, steps);
+}
+
+class RunScanner {
+  readonly #reader: RecordReader;
+  readonly #result: { runs: RecordRun[]; nextOffset: number; leaderEpoch: number; bytes: number };
+  /** The value of `#result.bytes` at which the scan stops in the middle of the current batch. */
+  #bytesMax = 0;
+  #records: EncodedRecords | undefined;
+  /** The latest run of records, unless it has a queue header or a defect and so cannot be extended. */
+  #open: RecordRun | undefined;
+
+  constructor(reader: RecordReader, from: number, leaderEpoch: number, bytes: number) {
+    this.#reader = reader;
+    this.#result = { runs: [], nextOffset: from, leaderEpoch, bytes };
+  }
+
+  *scan(chunks: readonly Uint8Array[], filter: CommittedFilter): Steps<CommittedRecords> {
+    const result = this.#result;
+    for (let index = 0; index < chunks.length; index += 1) {
+      const chunk = chunks[index]!;
+      for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
+        this.#bytesMax = result.bytes + batchBytesMax;
+        if (!filter.drops(chunk, at)) {
+          const size = batchSize(chunk, at);
+          const batch = {
+            bytes: size === chunk.length ? chunk : chunk.subarray(at, at + size),
+            recordsBytes: undefined,
+          };
+          for (let isFirst = true; !this.#scanPiece(batch, isFirst); isFirst = false) yield;
+          this.#reader.close();
+        }
+        if (!this.#isFull) result.nextOffset = lastOffsetOf(chunk, at) + 1;
+        result.leaderEpoch = leaderEpochOf(chunk, at);
+        if (result.bytes >= decodedBytesTarget) return result;
+      }
+    }
+    return result;
+  }
+
+  get #isFull(): boolean {
+    return this.#result.bytes >= this.#bytesMax;
+  }
+
+  /**
+   * Adds the records of a batch, or of the next decompressed piece of a large batch, to the result.
+   * @returns true if the batch is done, or the scan has reached its memory limit.
+   */
+  #scanPiece(batch: StoredBatch, isFirst: boolean): boolean {
+    const reader = this.#reader;
+    const { bytes } = batch;
+    try {
+      // The log verifies checksums when it appends a batch and when it reads one from disk.
+      if (isFirst) reader.open(bytes, 0, unverified);
+      else if (reader.needsWindow) reader.nextWindow();
+      while (!reader.needsWindow) {
+        if (!reader.next()) {
+          if (reader.decompressedBytes <= storedRecordsBytesMax) batch.recordsBytes = reader.decompressedBytes;
+          return true;
+        }
+        if (this.#addCurrent(batch)) return true;
+      }
+      return false;
+    } catch (error) {
+      const { nextOffset } = this.#result;
+      if (error instanceof OversizedRecordError)
+        return error.offset >= nextOffset && this.#addUnreadable(batch, error.offset, error.message);
+      const { code, message } = failureOf(error);
+      if (code === "UNSUPPORTED_COMPRESSION_TYPE") throw error;
+      let offset = Math.max(nextOffset, baseOffsetOf(bytes, 0));
+      while (offset <= lastOffsetOf(bytes, 0) && !this.#addUnreadable(batch, offset, message)) offset += 1;
+      return true;
+    }
+  }
+
+  /**
+   * Adds the reader's current record to the result.
+   * @returns whether the scan has reached its memory limit.
+   */
+  #addCurrent(batch: StoredBatch): boolean {
+    const reader = this.#reader;
+    const { offset, window, keyAt, keyLength, headerCount } = reader;
+    if (offset < this.#result.nextOffset) return false;
+    if (this.#records?.bytes !== window) {
+      // A record keeps its whole decompressed buffer alive.
+      const isCompressed = codecOf(attributesOf(batch.bytes, 0)) !== "none";
+      if (isCompressed && window.buffer !== this.#records?.bytes.buffer) this.#result.bytes += window.buffer.byteLength;
+      this.#records = { batch, bytes: window, bounds: [reader.recordAt, reader.recordEnd] };
+      this.#open = undefined;
+    } else this.#records.bounds.push(reader.recordEnd);
+    const index = this.#records.bounds.length - 2;
+    const keyHash = keyLength < 0 ? 0 : hashBytes(window, keyAt, keyAt + keyLength);
+    const defect = defectOf(headerCount, reader.recordEnd - reader.recordAt);
+    const rules = headerCount === 0 || headerCount > jobHeadersMax ? noRules : reader.headers(ruleHeaders);
+    const isPlain = rules.length === 0 && defect === undefined;
+    const open = this.#open;
+    if (isPlain && open?.end === offset && open.timestamp === reader.timestamp && open.keyHash === keyHash)
+      open.count += 1;
+    else {
+      const run = new RecordRun(this.#records, index, { offset, timestamp: reader.timestamp, keyHash, rules }, defect);
+      this.#result.runs = appended(this.#result.runs, run);
+      this.#open = isPlain ? run : undefined;
+    }
+    return this.#count(offset, rules.length);
+  }
+
+  /**
+   * Adds a placeholder for a record that cannot be decoded, so that its job is dead-lettered.
+   * @returns whether the scan has reached its memory limit.
+   */
+  #addUnreadable(batch: StoredBatch, offset: number, problem: string): boolean {
+    const records = { batch, bytes: emptyRecord, bounds: [0, emptyRecord.length] };
+    const first = { offset, timestamp: maxTimestampOf(batch.bytes, 0), keyHash: 0, rules: noRules };
+    const defect = { cause: `the record cannot be read: ${problem}`, isOpaque: true };
+    this.#result.runs.push(new RecordRun(records, 0, first, defect));
+    return this.#count(offset, 0);
+  }
+
+  #count(offset: number, rules: number): boolean {
+    this.#result.nextOffset = offset + 1;
+    this.#result.bytes += recordOverheadBytes + rules * headerOverheadBytes;
+    return this.#isFull;
+  }
+}
+
+function defectOf(headerCount: number, sizeBytes: number): RecordDefect | undefined {
+  if (headerCount > jobHeadersMax) {
+    const cause = `the record has ${headerCount} headers, which are left out here; the limit is ${jobHeadersMax}`;
+    return { cause, isOpaque: true };
+  }
+  if (sizeBytes <= jobBytesMax) return undefined;
+  return { cause: `the record exceeds ${jobBytesMax} bytes when it is decompressed`, isOpaque: false };
+}

@@ -1,0 +1,280 @@
+// The log side of a queue partition: turns new records into jobs, finds the records of old ones, and
+// reports the jobs whose records are gone.
+
+import type { JobSummary } from "@varve/api";
+import { type JobQueue, type NewJob, summaryOf, toJob } from "@varve/coordinators";
+import {
+  compileJobFilter,
+  failureOf,
+  featureLevels,
+  type JobPredicate,
+  type JobTag,
+  tagOfJobFilter,
+} from "@varve/model";
+import type { LogRecord } from "@varve/record";
+import { awaited, runTask, type Task } from "@varve/runtime";
+import type { JobTracker } from "../../jobs/job-tracker.ts";
+import { delayLimitsOf } from "../api/job-topic.ts";
+import type { LossCause } from "../monitoring/queue-metrics.ts";
+import type { QueueContext, QueuePlace } from "../queue-context.ts";
+import type { Reservation } from "../state/reservation.ts";
+import { BacklogScanner } from "./backlog-scanner.ts";
+import { readCommittedRecords } from "./committed-records.ts";
+import { hasRedriveMark, withoutForeignCopies } from "./foreign-copies.ts";
+import { NewJobRules, wholeFlowsCount } from "./new-job-rules.ts";
+import type { RecordCache } from "./record-cache.ts";
+import type { RecordRun } from "./record-run.ts";
+import { isCommon, type TaggedRecords } from "./tagged-reads.ts";
+
+/** The compiled form of the group's `share.filter` setting, which selects the records that become its jobs. */
+interface Filter {
+  readonly text: string;
+  readonly matches?: JobPredicate;
+  readonly tag?: JobTag | undefined;
+}
+
+/** The result of starting a log read: a promise if it must wait, or undefined if it completed synchronously. */
+export type Reading = Promise<void> | undefined;
+
+/**
+ * Reads one partition's log for one queue. It is idle, or has one read in progress that all callers
+ * share.
+ *
+ * A reset, a purge or retention can move the read position during a read. The read's records are then
+ * discarded, since adding them would create jobs twice or revive dropped ones.
+ */
+export class QueueSource {
+  readonly backlogScanner: BacklogScanner;
+  readonly #context: QueueContext;
+  readonly #place: QueuePlace;
+  readonly #jobs: JobQueue;
+  readonly #cache: RecordCache;
+  readonly #tracker: JobTracker;
+  readonly #reservation: Reservation;
+  readonly #rules: NewJobRules;
+  #reading: Reading;
+  #failedRead: { readonly from: number; readonly message: string } | undefined;
+  #compiled: Filter = { text: "" };
+
+  constructor(
+    context: QueueContext,
+    place: QueuePlace,
+    jobs: JobQueue,
+    cache: RecordCache,
+    tracker: JobTracker,
+    reservation: Reservation,
+  ) {
+    this.#reservation = reservation;
+    this.#context = context;
+    this.#place = place;
+    this.#jobs = jobs;
+    this.#cache = cache;
+    this.#tracker = tracker;
+    this.#rules = new NewJobRules(place);
+    this.backlogScanner = new BacklogScanner(
+      context,
+      place,
+      () => jobs.head.readOffset,
+      () => this.#filter.tag,
+    );
+  }
+
+  get hasUnread(): boolean {
+    return this.#jobs.head.readOffset < this.#place.leadership.lastStableOffset;
+  }
+
+  /** The error message of the last failed log read, while the queue still needs the record at that offset. */
+  get readFailure(): string | undefined {
+    const { from = -1, message } = this.#failedRead ?? {};
+    const isNeeded = from === this.#jobs.head.readOffset || this.#jobs.has(from);
+    return isNeeded && from >= this.#place.partition.history.logStart ? message : undefined;
+  }
+
+  /** The longest delay for which the topic keeps a job's record; Infinity if the topic does not delete by age. */
+  get delayMsMax(): number {
+    const { featureLevel } = this.#context.broker.metadata.image;
+    return delayLimitsOf(this.#place.partition.config, featureLevel).delayMsMax ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** The cached run of consecutive records that includes `offset`, or undefined if the record must be read. */
+  cachedRun(offset: number): RecordRun | undefined {
+    return this.#cache.get(offset);
+  }
+
+  /** Decodes a job's record, if it is in memory. */
+  cached(offset: number): LogRecord | undefined {
+    return this.#cache.get(offset)?.record(offset);
+  }
+
+  /** Drops the jobs that retention or DeleteRecords removed. */
+  followLogStart(): void {
+    const { partition, leadership } = this.#place;
+    const { logStart } = partition.history;
+    if (logStart <= this.#jobs.head.floor) return;
+    this.reportLoss(
+      this.#jobs.dropBelow(logStart, leadership.leaderEpoch),
+      "deleted",
+      `the log now starts at offset ${logStart}`,
+    );
+  }
+
+  reportLoss(jobs: number, cause: LossCause, reason: string): void {
+    if (jobs === 0) return;
+    this.#context.metrics.lost.add(jobs, { cause });
+    // Compaction removes superseded records by design.
+    this.#jobs.noteRemoved(jobs, cause === "compacted" ? undefined : this.#context.broker.clock.wallMs());
+    this.#place.logger[cause === "compacted" ? "debug" : "warn"]("queue lost unfinished jobs", { jobs, cause, reason });
+  }
+
+  /**
+   * Turns the next log read into jobs. If another read is in progress, only waits for that read.
+   * @param options.isAhead whether earlier jobs still wait. Then only records with a positive priority
+   *   are cached.
+   * @throws {ClusterError} if the log cannot be read.
+   */
+  scan({ isAhead = false }: { readonly isAhead?: boolean } = {}): Reading {
+    return this.#reading ?? this.#start(this.#scan(this.#jobs.head.readOffset, isAhead));
+  }
+
+  /**
+   * Reads the record of the job at `offset` into the cache, or ends the job if its record is gone. If
+   * another read is in progress, only waits for that read, so the caller must check the cache again.
+   * @throws {ClusterError} if the log cannot be read.
+   */
+  fetch(offset: number): Reading {
+    return this.#reading ?? this.#start(this.#fetch(offset));
+  }
+
+  /** Previews the jobs in one read of unread records from the offset `from`, without adding them to the queue. */
+  async peekUnread(from: number): Promise<{ readonly jobs: JobSummary[]; readonly nextOffset: number }> {
+    const { runs, nextOffset } = await this.#readRuns(from, this.#filter.tag);
+    this.#place.signal.throwIfAborted();
+    const nowMs = this.#context.broker.clock.wallMs();
+    const added = this.#toJobs(runs.flatMap((run) => run.split()));
+    const jobs = added.flatMap(({ isDelayed, cause, ending, priority = 0, expiresMs = 0, ...job }) => {
+      if (ending !== undefined || (expiresMs > 0 && expiresMs <= nowMs)) return [];
+      const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
+      return summaryOf({ ...job, state, deliveryCount: 0, priority, expiresMs });
+    });
+    return { jobs, nextOffset: Math.max(nextOffset, this.#place.partition.history.logStart) };
+  }
+
+  get #filter(): Filter {
+    const text = this.#jobs.settings["share.filter"];
+    if (text !== this.#compiled.text) {
+      // The scanner has seen only the records that matched the old filter.
+      if (this.#compiled.tag !== undefined) this.backlogScanner.restart();
+      this.#compiled = text === "" ? { text } : { text, matches: compileJobFilter(text), tag: tagOfJobFilter(text) };
+    }
+    return this.#compiled;
+  }
+
+  /**
+   * Derives one new job from each run of records, and marks the jobs that the group's filter excludes.
+   * @param runs each must be a single record if the group has a filter.
+   * @param areTagged whether `TaggedReads` has already selected the records by the filter's header value.
+   */
+  #toJobs(runs: readonly RecordRun[], areTagged = false): NewJob[] {
+    const { clock, metadata } = this.#context.broker;
+    const { delayMsMax } = this;
+    const nowMs = clock.wallMs();
+    const hasTraits = metadata.image.featureLevel >= featureLevels.jobs;
+    const hasRules = metadata.image.featureLevel >= featureLevels.jobRules;
+    const { matches } = this.#filter;
+    return runs.map((run) => {
+      const plain = toJob(run, delayMsMax, nowMs, hasTraits);
+      const checked = run.defect === undefined ? plain : { ...plain, isDelayed: false, cause: run.defect.cause };
+      const job = hasRules && run.rules.length > 0 ? this.#rules.addTo(checked, run, nowMs) : checked;
+      return matches === undefined || run.defect?.isOpaque || (areTagged && !isCommon(run)) || matches(run.record())
+        ? job
+        : { ...job, ending: "filtered" };
+    });
+  }
+
+  #start(task: Task<void>): Reading {
+    const reading = runTask(task);
+    if (!(reading instanceof Promise)) return undefined;
+    this.#reading = reading.finally(() => {
+      this.#reading = undefined;
+    });
+    return this.#reading;
+  }
+
+  *#scan(from: number, isAhead: boolean): Task<void> {
+    const { tag } = this.#filter;
+    const read = yield* this.#read(from, tag);
+    const { leaderEpoch, bytes, corruption, skipped = 0 } = read;
+    let { nextOffset } = read;
+    if (this.#jobs.head.readOffset !== from || nextOffset <= from) return;
+    if (tag !== undefined && tag !== this.#filter.tag) return;
+    let runs = this.#filter.matches === undefined ? read.runs : read.runs.flatMap((run) => run.split());
+    const found = this.#toJobs(runs, tag !== undefined);
+    const count = wholeFlowsCount(found);
+    if (count < found.length) {
+      nextOffset = found[count]!.offset;
+      found.length = count;
+      runs = runs.slice(0, count);
+    }
+    const claimed = this.#tracker.claim(runs, found);
+    const jobs = claimed instanceof Promise ? yield* awaited(claimed) : claimed;
+    if (jobs === undefined || this.#jobs.head.readOffset !== from) return;
+    const isSoon = isAhead ? isUrgent : isDue;
+    const soon = jobs.every(isSoon) ? runs : runs.filter((_, at) => isSoon(jobs[at]!));
+    this.#reservation.exclude(jobs);
+    this.#jobs.append(jobs, nextOffset, leaderEpoch);
+    this.#jobs.countFiltered(skipped);
+    this.#cache.add(soon, bytes);
+    if (corruption !== undefined) this.reportLoss(nextOffset - from, "corrupt", corruption);
+  }
+
+  *#fetch(offset: number): Task<void> {
+    const { tag } = this.#filter;
+    const found = yield* this.#read(offset, tag);
+    // The job may date from an earlier filter.
+    const isComplete = tag === undefined || found.runs[0]?.offset === offset;
+    const { runs, nextOffset, bytes, corruption } = isComplete ? found : yield* this.#read(offset, undefined);
+    this.#cache.add(runs, bytes, (cached) => this.#jobs.has(cached));
+    if (nextOffset <= offset || runs[0]?.offset === offset) return;
+    const gone = this.#jobs.finishRange(offset, runs[0]?.offset ?? nextOffset);
+    const cause = corruption === undefined ? "compacted" : "corrupt";
+    this.reportLoss(gone, cause, corruption ?? `offset ${offset} has no record`);
+  }
+
+  /** Reads committed records from the offset `from`, and remembers a failure for the queue's status. */
+  *#read(from: number, tag: JobTag | undefined): Task<TaggedRecords> {
+    let read: TaggedRecords;
+    try {
+      const reading = this.#readRuns(from, tag);
+      read = reading instanceof Promise ? yield* awaited(reading) : reading;
+    } catch (error) {
+      this.#failedRead = { from, message: failureOf(error).message };
+      throw error;
+    }
+    this.#place.signal.throwIfAborted();
+    if (this.#failedRead?.from === from) this.#failedRead = undefined;
+    this.followLogStart();
+    return read;
+  }
+
+  #readRuns(from: number, tag: JobTag | undefined): TaggedRecords | Promise<TaggedRecords> {
+    const { partition, leadership } = this.#place;
+    const { clock, compression } = this.#context.broker;
+    const reading =
+      tag === undefined
+        ? readCommittedRecords(partition, leadership, from, compression, clock)
+        : this.#context.taggedReads.read(this.#place, from, tag);
+    return reading instanceof Promise ? reading.then((read) => this.#ownOf(read)) : this.#ownOf(reading);
+  }
+
+  #ownOf(read: TaggedRecords): TaggedRecords | Promise<TaggedRecords> {
+    return read.runs.some(hasRedriveMark) ? runTask(withoutForeignCopies(this.#context, this.#place, read)) : read;
+  }
+}
+
+function isDue({ isDelayed, ending }: NewJob): boolean {
+  return !isDelayed && ending === undefined;
+}
+
+function isUrgent(job: NewJob): boolean {
+  return isDue(job) && (job.priority ?? 0) > 0;
+}

@@ -1,0 +1,198 @@
+// Reads a partition once for all groups whose filter is one header's value or item, as with temporary AMQP queues. Each
+// group takes its own records from an index, so N groups on a topic do not each decode the records of all N.
+
+import { comparedTextOf, type JobTag, listedItemsOf, queueHeaders } from "@varve/model";
+import type { Leadership, Partition } from "@varve/partition";
+import type { Timer } from "@varve/runtime";
+import type { BrokerContext } from "../../context.ts";
+import { taggedReadBytesMax } from "../limits.ts";
+import {
+  type CommittedRecords,
+  headerOverheadBytes,
+  readCommittedRecords,
+  recordOverheadBytes,
+} from "./committed-records.ts";
+import type { RecordRun } from "./record-run.ts";
+
+/** The members of `QueuePlace` that it uses. */
+interface Place {
+  readonly partition: Partition;
+  readonly leadership: Leadership;
+  readonly signal: AbortSignal;
+}
+
+export interface TaggedRecords extends CommittedRecords {
+  /** The records in the range that are left out, since they have another tag. */
+  readonly skipped?: number;
+}
+
+/** A page's records by the value of one header. */
+interface Index {
+  readonly byValue: Map<string, RecordRun[]>;
+  /** Those that every group must see, whatever its filter. */
+  readonly common: RecordRun[];
+}
+
+/** Each of its runs is one record. */
+interface Page extends CommittedRecords {
+  readonly from: number;
+  /** By header, and by whether it is read as a list. */
+  readonly indexes: Map<string, Index>;
+}
+
+interface PartitionPages {
+  /** Ascending by `from`. They may overlap. */
+  readonly pages: Page[];
+  /** By offset. */
+  readonly reading: Map<number, Promise<Page>>;
+}
+
+const pagesMax = 4_096;
+const indexesPerPageMax = 4;
+/** A page is dropped after one or two of these. */
+const sweepMs = 10_000;
+/** A read ends with the page that brings a group this much, so that the records of many groups fit in the cache. */
+const groupBytesTarget = 65_536;
+
+export class TaggedReads {
+  readonly #broker: Pick<BrokerContext, "clock" | "compression">;
+  /** Committed records do not change under one leader. */
+  readonly #partitions = new WeakMap<Leadership, PartitionPages>();
+  /** Oldest first, each with its partition's list. */
+  readonly #pages = new Map<Page, Page[]>();
+  #bytes = 0;
+  #sweep: Timer | undefined;
+
+  /** @param signal aborts at shutdown. */
+  constructor(broker: Pick<BrokerContext, "clock" | "compression">, signal: AbortSignal) {
+    this.#broker = broker;
+    signal.addEventListener("abort", () => this.#sweep?.cancel());
+  }
+
+  /** As `readCommittedRecords`, for the records with the tag and those that no filter can judge. */
+  async read(place: Place, from: number, tag: JobTag): Promise<TaggedRecords> {
+    const { leadership } = place;
+    const partition: PartitionPages = this.#partitions.get(leadership) ?? { pages: [], reading: new Map() };
+    this.#partitions.set(leadership, partition);
+    const first = pageAt(partition.pages, from) ?? (await this.#load(place, partition, from));
+    if (!isReusable(first)) return first;
+    const result = { runs: [] as RecordRun[], nextOffset: from, leaderEpoch: 0, bytes: 0, skipped: 0 };
+    for (let page: Page | undefined = first; page !== undefined; page = pageAt(partition.pages, result.nextOffset)) {
+      const own = recordsOf(page, tag, result.nextOffset);
+      // A few records must not keep a whole page in memory.
+      const isCopied = 2 * own.length <= page.runs.length;
+      for (const record of own) result.runs.push(isCopied ? record.copy() : record);
+      result.bytes += isCopied ? own.reduce((sum, record) => sum + memoryOf(record), 0) : page.bytes;
+      const earlier = countWhile(page.runs, ({ offset }) => offset < result.nextOffset);
+      result.skipped += page.runs.length - earlier - own.length;
+      result.nextOffset = page.nextOffset;
+      result.leaderEpoch = page.leaderEpoch;
+      if (result.bytes >= groupBytesTarget) break;
+    }
+    return result;
+  }
+
+  #load(place: Place, { pages, reading }: PartitionPages, from: number): Promise<Page> {
+    const { clock, compression } = this.#broker;
+    const start = async () => readCommittedRecords(place.partition, place.leadership, from, compression, clock);
+    const loading =
+      reading.get(from) ??
+      start()
+        .then((read) => {
+          const page: Page = { ...read, runs: read.runs.flatMap((run) => run.split()), from, indexes: new Map() };
+          if (isReusable(page) && !place.signal.aborted) this.#add(page, pages);
+          return page;
+        })
+        .finally(() => reading.delete(from));
+    reading.set(from, loading);
+    return loading;
+  }
+
+  #add(page: Page, pages: Page[]): void {
+    pages.splice(
+      countWhile(pages, ({ from }) => from <= page.from),
+      0,
+      page,
+    );
+    this.#pages.set(page, pages);
+    this.#bytes += page.bytes;
+    for (const oldest of this.#pages.keys()) {
+      if (oldest === page || (this.#bytes <= taggedReadBytesMax && this.#pages.size <= pagesMax)) break;
+      this.#evict(oldest);
+    }
+    this.#sweepLater();
+  }
+
+  #evict(page: Page): void {
+    const pages = this.#pages.get(page)!;
+    pages.splice(pages.indexOf(page), 1);
+    this.#pages.delete(page);
+    this.#bytes -= page.bytes;
+  }
+
+  #sweepLater(): void {
+    if (this.#sweep !== undefined || this.#pages.size === 0) return;
+    const old = new WeakSet(this.#pages.keys());
+    this.#sweep = this.#broker.clock.setTimer(sweepMs, () => {
+      this.#sweep = undefined;
+      for (const page of this.#pages.keys()) if (old.has(page)) this.#evict(page);
+      this.#sweepLater();
+    });
+  }
+}
+
+function isReusable({ from, nextOffset, corruption }: Page): boolean {
+  return nextOffset > from && corruption === undefined;
+}
+
+function pageAt(pages: readonly Page[], offset: number): Page | undefined {
+  const page = pages[countWhile(pages, ({ from }) => from <= offset) - 1];
+  return page !== undefined && offset < page.nextOffset ? page : undefined;
+}
+
+/** The length of the prefix for which `holds` is true. It must be false for the rest. */
+function countWhile<Item>(items: readonly Item[], holds: (item: Item) => boolean): number {
+  let low = 0;
+  for (let high = items.length; low < high; ) {
+    const middle = (low + high) >>> 1;
+    if (holds(items[middle]!)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+function recordsOf({ runs, indexes }: Page, tag: JobTag, from: number): RecordRun[] {
+  const key = `${tag.isListed} ${tag.header}`;
+  const index = indexes.get(key) ?? indexOf(runs, tag);
+  if (indexes.size < indexesPerPageMax) indexes.set(key, index);
+  const own = index.byValue.get(tag.value) ?? [];
+  const all =
+    index.common.length === 0 ? own : [...own, ...index.common].sort((one, other) => one.offset - other.offset);
+  return all.slice(countWhile(all, ({ offset }) => offset < from));
+}
+
+function indexOf(runs: readonly RecordRun[], { header, isListed }: JobTag): Index {
+  const index: Index = { byValue: new Map(), common: [] };
+  for (const run of runs) {
+    const bytes = run.record().headers.findLast(({ key }) => key === header)?.value ?? null;
+    if (isCommon(run)) index.common.push(run);
+    else if (bytes !== null) {
+      const text = comparedTextOf(bytes);
+      for (const value of isListed ? listedItemsOf(text) : [text]) {
+        const same = index.byValue.get(value);
+        if (same === undefined) index.byValue.set(value, [run]);
+        else if (same.at(-1) !== run) same.push(run);
+      }
+    }
+  }
+  return index;
+}
+
+/** An unreadable record is dead in every group, and a tracked job has a status in every group. */
+export function isCommon({ defect, rules }: RecordRun): boolean {
+  return defect?.isOpaque || rules.some(({ key }) => key === queueHeaders.jobId || key === queueHeaders.keepResult);
+}
+
+function memoryOf({ sizeBytes, rules }: RecordRun): number {
+  return sizeBytes + recordOverheadBytes + rules.length * headerOverheadBytes;
+}

@@ -1,0 +1,69 @@
+// Keeps the records of a topic that no queue reads yet, while a job in it is due later than its
+// retention allows. The sender asks for the hold, which is a catalog entry that expires.
+
+import type { CatalogApi, CatalogTable } from "@varve/api";
+import { topicByName } from "@varve/metadata";
+import { catalogTopicName, type TopicId } from "@varve/model";
+import type { Partition } from "@varve/partition";
+import type { BrokerContext } from "../../context.ts";
+import type { LocalFinding } from "../../health/health-sources.ts";
+
+/** By topic id. The value is empty. */
+const table: CatalogTable = { name: "retention-holds", shardBy: "table", entriesMax: 100_000, bytesMax: 16_777_216 };
+
+export class DelayHolds {
+  readonly #broker: BrokerContext;
+  readonly #catalog: CatalogApi;
+  /** The partitions whose last retention check met a hold, with its end. */
+  readonly #held = new Map<Partition, number>();
+
+  constructor(broker: BrokerContext, catalog: CatalogApi) {
+    this.#broker = broker;
+    this.#catalog = catalog;
+  }
+
+  get mayExist(): boolean {
+    return topicByName(this.#broker.metadata.image, catalogTopicName) !== undefined;
+  }
+
+  /** Never shortens a hold. @throws as `CatalogApi.write` */
+  async extend(topicId: TopicId, untilMs: number, signal: AbortSignal): Promise<void> {
+    let current = this.mayExist ? await this.#catalog.get(table, topicId, signal) : undefined;
+    while ((current?.expiresAtMs ?? 0) < untilMs) {
+      const entry = { key: topicId, value: new Uint8Array(), expiresAtMs: untilMs, ifVersion: current?.version ?? 0 };
+      const result = await this.#catalog.write(table, [{ kind: "put", ...entry }], signal);
+      if (result.kind === "written") return;
+      current = result.current;
+    }
+  }
+
+  /** For a partition without queues whose retention is due. @throws as `CatalogApi.get` */
+  async holds(partition: Partition, signal: AbortSignal): Promise<boolean> {
+    const entry = this.mayExist ? await this.#catalog.get(table, partition.id.topicId, signal) : undefined;
+    if (entry !== undefined) this.#held.set(partition, entry.expiresAtMs!);
+    return entry !== undefined;
+  }
+
+  /** Retention no longer waits for a hold on the partition. */
+  forget(partition: Partition): void {
+    this.#held.delete(partition);
+  }
+
+  *findings(): Iterable<LocalFinding> {
+    const nowMs = this.#broker.clock.wallMs();
+    const topics = new Map<string, number>();
+    for (const [partition, untilMs] of this.#held) {
+      if (partition.role !== "leader" || untilMs <= nowMs) this.#held.delete(partition);
+      else topics.set(partition.topicName, untilMs);
+    }
+    for (const [name, untilMs] of topics) {
+      yield {
+        kind: "queue-missing",
+        severity: "warning",
+        what: `topic ${name} keeps expired records for up to ${Math.ceil((untilMs - nowMs) / 3_600_000)} more hours, because it has delayed jobs and no queue reads it`,
+        next: "start a worker or run `varve queue create`; retention.strict=true gives the jobs up",
+        resources: [{ type: "topic", name }],
+      };
+    }
+  }
+}

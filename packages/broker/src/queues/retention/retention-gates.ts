@@ -1,0 +1,209 @@
+// Keeps retention by age, and a size limit or compaction that a topic has only by default, from removing
+// unfinished jobs. Before a leader removes records, it asks every queue coordinator how far its
+// groups have come. Followers remove only what their leader has removed.
+
+import type { CatalogApi, QueueReader } from "@varve/api";
+import type { ExpiryGate } from "@varve/log";
+import { tornRangeOf } from "@varve/metadata";
+import { type Failure, failureOf, featureLevels, type Offset, offsetZero, type PartitionId } from "@varve/model";
+import type { Partition } from "@varve/partition";
+import { baseOffsetOf } from "@varve/record";
+import type { BrokerContext } from "../../context.ts";
+import { isInternal } from "../../coordinators/internal-topic.ts";
+import type { QueueRouter } from "../queue-router.ts";
+import { BacklogGuard, hasDefaultLimit } from "./backlog-guard.ts";
+import { DelayHolds } from "./delay-holds.ts";
+
+/** A group that keeps records which their topic's config would remove. */
+export interface RetentionHold {
+  readonly partition: Partition;
+  readonly groupId: string;
+  /** The topic setting that waits for the group. */
+  readonly key: "retention.ms" | "retention.bytes" | "cleanup.policy";
+}
+
+/** The outcome of a partition's last check. */
+interface Check {
+  readonly wanted: Offset;
+  /** How far the log was compacted then. */
+  readonly cleanedOffset: Offset;
+  readonly behind: readonly QueueReader[];
+  /** Those of `behind` that health warns of. */
+  readonly reported: readonly QueueReader[];
+}
+
+/** After a coordinator has failed to respond, no other partition waits for it for this long. */
+const retryAfterMs = 10_000;
+
+export class RetentionGates {
+  readonly delays: DelayHolds;
+  readonly backlogs: BacklogGuard;
+  readonly #broker: BrokerContext;
+  readonly #router: QueueRouter;
+  readonly #signal: AbortSignal;
+  /** Only checks that found a group behind. */
+  readonly #expiries = new Map<Partition, Check>();
+  readonly #compactions = new Map<Partition, Check>();
+  #outage: { readonly failure: Failure; readonly atMs: number } | undefined;
+
+  constructor(broker: BrokerContext, router: QueueRouter, catalog: CatalogApi, signal: AbortSignal) {
+    this.delays = new DelayHolds(broker, catalog);
+    this.backlogs = new BacklogGuard(broker, (partition) => this.#holdersOf(partition), signal);
+    this.#broker = broker;
+    this.#router = router;
+    this.#signal = signal;
+  }
+
+  /** Why retention has stopped on this broker, if it has. */
+  get failure(): Failure | undefined {
+    const { clock, settings } = this.#broker;
+    const ageMsMax = retryAfterMs + 2 * settings["log.retention.check.interval.ms"];
+    return this.#outage !== undefined && clock.monotonicMs() - this.#outage.atMs < ageMsMax
+      ? this.#outage.failure
+      : undefined;
+  }
+
+  /** Whether retention by age waits for the partition's queues. */
+  protects({ config }: Partition): boolean {
+    return !config["retention.strict"] && this.#broker.metadata.image.featureLevel >= featureLevels.queueRetention;
+  }
+
+  /** Whether retention by size waits too. It does unless the topic's owner has set the limit. */
+  protectsFromSize(partition: Partition): boolean {
+    if (hasDefaultLimit(partition)) return true;
+    const topic = this.#broker.metadata.image.topics.get(partition.id.topicId);
+    return this.protects(partition) && topic?.configTexts.has("retention.bytes") === false;
+  }
+
+  gateOf(id: PartitionId): ExpiryGate | undefined {
+    const { partitions, metadata } = this.#broker;
+    const partition = partitions.get(id);
+    // A partition exists before its image is published, and that image may hold the queue topic.
+    if (partition === undefined || !metadata.image.topics.has(id.topicId)) return async () => offsetZero;
+    // A mirror deletes only what its source has deleted.
+    if (partition.config["mirror.name"] !== "") return Object.assign(async () => offsetZero, { limitsSize: true });
+    if (
+      (this.#mayHaveQueues(partition) || this.delays.mayExist) &&
+      (this.protects(partition) || hasDefaultLimit(partition)) &&
+      !isInternal(metadata.image, partition.topicName)
+    ) {
+      this.backlogs.watch(partition);
+      const limitsSize = this.protectsFromSize(partition);
+      return Object.assign((wanted: Offset) => this.#limit(this.#expiries, partition, wanted), { limitsSize });
+    }
+    this.#expiries.delete(partition);
+    this.delays.forget(partition);
+    return undefined;
+  }
+
+  /** Implements `CompactionGate`. Compaction waits for queues unless the topic's own policy asks for it. */
+  compactionLimit(id: PartitionId, wanted: Offset): Offset | Promise<Offset> {
+    const partition = this.#broker.partitions.get(id);
+    // A forced promotion would truncate the range, and need the versions that its records replace.
+    if (tornRangeOf(this.#broker.metadata.image, id) !== undefined) return offsetZero;
+    if (this.#compactsByChoice(id)) return wanted;
+    if (partition === undefined || !this.#broker.metadata.image.topics.has(id.topicId)) return offsetZero;
+    return this.#mayHaveQueues(partition) ? this.#limit(this.#compactions, partition, wanted) : wanted;
+  }
+
+  /** The hold on expired records of a group that is now at `startOffset`, if it has one. */
+  holdOf(partition: Partition, groupId: string, startOffset: number): RetentionHold | undefined {
+    const isBehind = startOffset < (this.#expiries.get(partition)?.wanted ?? 0);
+    return isBehind ? { partition, groupId, key: this.#exceededLimit(partition) } : undefined;
+  }
+
+  *holds(): Iterable<RetentionHold> {
+    for (const [partition, { reported }] of this.#expiries) {
+      if (partition.role !== "leader") this.#expiries.delete(partition);
+      else yield* reported.map(({ groupId }) => ({ partition, groupId, key: this.#exceededLimit(partition) }));
+    }
+    for (const [partition, { reported, wanted, cleanedOffset }] of this.#compactions) {
+      // The gate is asked only while a pass is due, so it may never learn that the wait is over.
+      const { role, config, log, id } = partition;
+      const isInherited = config["cleanup.policy"].includes("compact") && !this.#compactsByChoice(id);
+      const hasAdvanced = log.logStart >= wanted || log.cleaning.cleanedOffset !== cleanedOffset;
+      if (role !== "leader" || !isInherited || hasAdvanced) this.#compactions.delete(partition);
+      else yield* reported.map(({ groupId }): RetentionHold => ({ partition, groupId, key: "cleanup.policy" }));
+    }
+  }
+
+  #compactsByChoice({ topicId }: PartitionId): boolean {
+    const policy = this.#broker.metadata.image.topics.get(topicId)?.configTexts.get("cleanup.policy");
+    return policy?.includes("compact") === true;
+  }
+
+  /** A follower may not have heard of the first queue yet. */
+  #mayHaveQueues({ role }: Partition): boolean {
+    return this.#router.topic !== undefined || role !== "leader";
+  }
+
+  #exceededLimit(partition: Partition): RetentionHold["key"] {
+    const bytesMax = partition.config["retention.bytes"];
+    const isLarge = bytesMax >= 0 && partition.log.byteLength > bytesMax && this.protectsFromSize(partition);
+    return isLarge ? "retention.bytes" : "retention.ms";
+  }
+
+  async #limit(checks: Map<Partition, Check>, partition: Partition, wanted: Offset): Promise<Offset> {
+    const isDue = partition.role === "leader" && wanted > partition.history.logStart;
+    const readers = isDue ? await this.#readersOf(partition, wanted, checks === this.#expiries) : undefined;
+    const behind = readers?.filter(({ startOffset }) => startOffset < wanted) ?? [];
+    // Compaction is due as soon as a segment closes, when even a busy group is still behind.
+    const before = new Map(checks.get(partition)?.behind.map(({ groupId, startOffset }) => [groupId, startOffset]));
+    const isStalled = ({ groupId, startOffset }: QueueReader) => before.get(groupId) === startOffset;
+    const reported = checks === this.#compactions ? behind.filter(isStalled) : behind;
+    if (behind.length === 0) checks.delete(partition);
+    else checks.set(partition, { wanted, cleanedOffset: partition.log.cleaning.cleanedOffset, behind, reported });
+    return readers === undefined
+      ? offsetZero
+      : (behind.reduce((least: number, { startOffset }) => Math.min(least, startOffset), wanted) as Offset);
+  }
+
+  async #holdersOf(partition: Partition): Promise<readonly QueueReader[] | undefined> {
+    const { end } = partition.log.oldestSegment;
+    const readers = await this.#readersOf(partition, end, true);
+    return readers?.filter(({ startOffset }) => startOffset < end);
+  }
+
+  /**
+   * The queues that a removal below `wanted` waits for, each with the first offset that it keeps.
+   * Undefined unless every coordinator responds, and while delayed jobs wait for their first queue.
+   */
+  async #readersOf(partition: Partition, wanted: Offset, isExpiry: boolean): Promise<QueueReader[] | undefined> {
+    const { clock } = this.#broker;
+    if (this.#outage !== undefined && clock.monotonicMs() < this.#outage.atMs + retryAfterMs) return undefined;
+    const readers: QueueReader[] = [];
+    const sizeOnly: QueueReader[] = [];
+    const isStrict = isExpiry && !this.protects(partition);
+    try {
+      const shards = [...(this.#router.topic?.partitions.keys() ?? [])];
+      const all = await Promise.all(shards.map((shard) => this.#router.readers(shard, partition.id, this.#signal)));
+      for (const reader of all.flat()) (reader.isTemporary || isStrict ? sizeOnly : readers).push(reader);
+      const mayBeHeld = isExpiry && !isStrict && readers.length === 0;
+      const isHeld = mayBeHeld && (await this.delays.holds(partition, this.#signal));
+      if (isExpiry && !isHeld) this.delays.forget(partition);
+      this.#outage = undefined;
+      if (isHeld) return undefined;
+    } catch (error) {
+      this.#outage = { failure: failureOf(error), atMs: clock.monotonicMs() };
+      return undefined;
+    }
+    if (!isExpiry || !hasDefaultLimit(partition) || sizeOnly.length === 0) return readers;
+    const expiredEnd = await this.#expiredEnd(partition, wanted);
+    for (const { groupId, startOffset } of sizeOnly)
+      readers.push({ groupId, startOffset: Math.max(startOffset, expiredEnd) as Offset });
+    return readers;
+  }
+
+  /** Where the records that are past `retention.ms` end, up to `end`. An unreadable log keeps its records. */
+  async #expiredEnd({ config, history }: Partition, end: Offset): Promise<number> {
+    if (config["retention.ms"] < 0) return 0;
+    try {
+      const kept = await history.findByTime(this.#broker.clock.wallMs() - config["retention.ms"], end);
+      if (kept === undefined) return end;
+      return kept.kind === "batches" ? baseOffsetOf(kept.chunks[0]!, 0) : history.logStart;
+    } catch (error) {
+      failureOf(error);
+      return 0;
+    }
+  }
+}

@@ -1,0 +1,99 @@
+// Passes a reservation from one load of a queue partition to the next. The next load locks the jobs
+// that may have been delivered, and the previous one frees those that were not.
+
+import { type Instant, type JobQueue, unknownOwner } from "@varve/coordinators";
+import { failureOf, featureLevels, type Offset } from "@varve/model";
+import { awaitCurrentMetadata } from "../../metadata/read-barrier.ts";
+import { instant, type QueueContext, type QueuePlace } from "../queue-context.ts";
+import { isLeaderMoving } from "../queue-router.ts";
+import type { Reservation } from "./reservation.ts";
+import type { StateWriter } from "./state-writer.ts";
+
+/** The members of `LoadedQueue` that `ReservationHandover` uses. */
+interface ReservingQueue {
+  readonly place: QueuePlace;
+  readonly jobs: JobQueue;
+  advance(): Instant;
+  readAhead(end: number): Promise<boolean>;
+  commit(): Promise<void>;
+}
+
+/**
+ * Passes a `Reservation` from one load of a queue partition to the next.
+ *
+ * The new load calls `lockReserved` before it serves any request, or a running job could go to a second
+ * worker. The old load calls `end` or `release`. If it cannot, undelivered jobs only wait longer, until
+ * their locks expire.
+ */
+export class ReservationHandover {
+  readonly #context: QueueContext;
+  readonly #queue: ReservingQueue;
+  readonly #reservation: Reservation;
+  readonly #writer: StateWriter;
+
+  constructor(context: QueueContext, queue: ReservingQueue, reservation: Reservation, writer: StateWriter) {
+    this.#context = context;
+    this.#queue = queue;
+    this.#reservation = reservation;
+    this.#writer = writer;
+  }
+
+  /** Locks the jobs that the stored reservation covers, so that their workers can acknowledge them. */
+  async lockReserved(): Promise<void> {
+    const end = this.#reservation.inherit();
+    const { jobs } = this.#queue;
+    const { clock } = this.#context.broker;
+    const owner = jobs.history.reservedOwner;
+    jobs.lockReserved(end, owner, instant(clock));
+    jobs.reserve(end > jobs.head.readOffset ? end : 0, owner);
+    if (end > jobs.head.readOffset) await this.#queue.readAhead(end).catch(failureOf);
+    // A later read locks the rest, after their owner may have said which jobs it has. Such locks must expire.
+    jobs.lockReserved(end, unknownOwner, instant(clock));
+  }
+
+  /**
+   * Unlocks the reserved jobs from the offset `from` on, which the leader of `leaderEpoch` reports it
+   * never delivered. Only the direct predecessor's report counts, since a leader in between may have
+   * delivered them.
+   */
+  returnReserved(leaderEpoch: number, from: number): void {
+    if (leaderEpoch + 1 !== this.#queue.place.leadership.leaderEpoch) return;
+    const end = this.#reservation.predecessorsEnd;
+    this.#queue.jobs.returnAll(undefined, this.#queue.advance(), (offset) => offset < from || offset >= end);
+  }
+
+  /** Stores the state without a reservation, so that no job waits after a restart. */
+  async end(): Promise<void> {
+    this.#reservation.withdraw();
+    if (this.#queue.jobs.history.reservedEnd > 0 || !this.#writer.isKnown) await this.#queue.commit();
+  }
+
+  /**
+   * Frees the reserved jobs that were never delivered, after the queue was unloaded. Shrinks the stored
+   * reservation with a last write or, if the next leader has loaded the state already, tells that leader
+   * where deliveries ended.
+   */
+  async release(): Promise<void> {
+    const { writes, router, broker, signal } = this.#context;
+    const { groupId, partition, leadership } = this.#queue.place;
+    if (!this.#reservation.isOpen && this.#writer.isKnown) return;
+    const { loads } = this.#reservation;
+    await this.#writer.commit().catch(failureOf);
+    if (signal.aborted || broker.metadata.image.featureLevel < featureLevels.queueReservations) return;
+    if (this.#writer.isKnown) {
+      if (!this.#reservation.isOpen) return;
+      const blocks = [this.#queue.jobs.lastHeadWithReservation(this.#reservation.neededEnd)];
+      const write = { groupId, id: partition.id, stateEpoch: this.#writer.stateEpoch, blocks };
+      if (await writes.write(write, signal).catch((error) => void failureOf(error))) return;
+    }
+    if (partition.leaderEpoch === leadership.leaderEpoch) await awaitCurrentMetadata(broker, signal);
+    // A later load here may have delivered more.
+    if (partition.leaderEpoch === leadership.leaderEpoch || loads !== this.#reservation.loads) return;
+    const from = Math.max(this.#reservation.neededEnd, this.#writer.durableReadOffset) as Offset;
+    await router.retrying(isLeaderMoving, signal, () =>
+      router.toLeader(partition.id, signal, (peer, within) =>
+        peer.releaseReservation(groupId, partition.id, leadership.leaderEpoch, from, within),
+      ),
+    );
+  }
+}

@@ -1,0 +1,293 @@
+// The reservation, which lets a leader deliver new jobs before their locks are stored.
+// docs/internals/queue-message.md lists the checks of each rule.
+
+import { isReservable, type JobQueue, type NewJob, reservationLeaseMs, unknownOwner } from "@varve/coordinators";
+import { invariant, type QueueSettings } from "@varve/model";
+import type { Leadership } from "@varve/partition";
+import type { QueuePlace } from "../queue-context.ts";
+import type { LockedRange } from "../reading/record-run.ts";
+
+/**
+ * How many offsets beyond the read position a state write reserves for delivery without a stored lock. It
+ * also bounds how many undelivered jobs must wait for a lock to expire after a crash.
+ */
+const reservedOffsets = 1_024;
+
+const limitKeys = [
+  "share.rate.limit.jobs",
+  "share.partition.concurrency",
+  "share.key.concurrency",
+  "share.key.rate.limit.jobs",
+] as const;
+
+/**
+ * What the leader of a partition has delivered before storing the locks. It is kept per leader epoch, so
+ * that a leader which unloads and reloads a queue still knows what it has delivered.
+ */
+interface UnstoredDeliveries {
+  /** By group id, the offset after the last delivered job whose lock may not be stored yet. */
+  readonly ends: Map<string, number>;
+  /**
+   * The lowest offset that this leader has ever delivered without a stored lock, in any group; Infinity
+   * if none.
+   */
+  first: number;
+  /** How many times this leader has loaded a queue of the partition, over all groups. */
+  loads: number;
+}
+
+const unstoredByLeadership = new WeakMap<Leadership, UnstoredDeliveries>();
+
+/**
+ * The reservation that one state write carries. `Reservation.prepare` returns it, and `stored` makes it
+ * usable.
+ */
+export interface ReservingWrite {
+  /** The queue's read position in the write. The reserved offsets start here. */
+  readonly readOffset: number;
+  /** The offset after the newly reserved offsets, or 0 if the write reserves none. */
+  readonly end: number;
+  /** The hash of the member id that the offsets are reserved for, or `unknownOwner` for any SDK worker. */
+  readonly owner: number;
+  readonly history: JobQueue["history"];
+  /** The monotonic time at which the write was sent. The reservation's lease counts from here. */
+  readonly sentMs: number;
+}
+
+/**
+ * Lets a leader deliver new jobs without first waiting for their locks to be stored.
+ *
+ * If a leader delivered a job and crashed before storing its lock, the next leader would give the running
+ * job to a second worker. Storing each lock first prevents that, but adds a replicated write to each
+ * job's latency. So while consumers keep the queue empty, every state write also announces in advance:
+ * "the jobs from the read position up to `reservedEnd` may have been delivered". The next load of the
+ * state treats these jobs as locked (`ReservationHandover`). The real locks follow in the next write, a
+ * few milliseconds later. The price is that after a crash, a reserved job that no consumer received waits
+ * until its lock expires.
+ *
+ * A reservation goes through these states:
+ * 1. *None.* Each delivery waits for a write.
+ * 2. *Wanted.* An eligible consumer has locked jobs (`covers` returned false).
+ * 3. *In flight.* A write that found no job waiting carries the reservation (`prepare`).
+ * 4. *Usable.* That write is durable (`stored`), and `covers` returns true for new jobs in the range.
+ *   Each later write moves the range forward and renews the lease, or removes the reservation if jobs are
+ *   waiting.
+ * 5. *Lapsed.* No eligible consumer has come for a lease's duration (`hasLapsed`). A write removes it.
+ *
+ * A leader that writes nothing cannot notice that it is deposed. So it uses a reservation only for a
+ * lease of `reservationLeaseMs` from sending the write, and the next leader adds that time to the locks
+ * it assumes.
+ */
+export class Reservation {
+  readonly #jobs: JobQueue;
+  readonly #groupId: string;
+  readonly #unstored: UnstoredDeliveries;
+  /** The first offset of this leader's epoch. No earlier leader can have delivered a record at or above it. */
+  readonly #epochStart: number;
+  /** Who may receive the reserved jobs: the hash of one member id, or `unknownOwner` for any SDK worker. */
+  #owner: number = unknownOwner;
+  /**
+   * The first offset that may be delivered without a stored lock. The next load might find an earlier job
+   * stored as ready, or not treat it as reserved. It is Infinity from a reset of the queue until the next
+   * write.
+   */
+  #usableFrom = 0;
+  /**
+   * The offset after the last that may be delivered without a stored lock.
+   *
+   * Invariant: both the durable state and any write in flight reserve [#usableFrom, #usableEnd) for
+   * `#owner`, since a crash may leave either one. So the range shrinks when a write is sent, and grows
+   * only once it is durable.
+   */
+  #usableEnd = 0;
+  /** The monotonic time from which the reservation must not be used, since another leader may have taken over. */
+  #leaseEndMs = 0;
+  /**
+   * The queue's counters as of the last durable write. Every finished job replaces the counters object,
+   * so if the queue has another object now, the end of some job may not be stored yet.
+   */
+  #storedHistory: JobQueue["history"] | undefined;
+  /** The monotonic time until which state writes reserve offsets. Each eligible delivery extends it. */
+  #wantedUntilMs = 0;
+  /** The lock owner of the latest eligible delivery, for whom the next state write reserves offsets. */
+  #wantedOwner: number = unknownOwner;
+  /**
+   * The offset after the jobs that an earlier load of the queue may have delivered without storing their
+   * locks. Each write keeps them reserved until they are stored as locked, in case this leader crashes
+   * too. Then it is 0.
+   */
+  #inheritedEnd = 0;
+
+  constructor(jobs: JobQueue, { groupId, leadership }: QueuePlace) {
+    this.#jobs = jobs;
+    this.#groupId = groupId;
+    this.#epochStart = leadership.epochStart;
+    this.#unstored = unstoredByLeadership.get(leadership) ?? {
+      ends: new Map(),
+      first: Number.POSITIVE_INFINITY,
+      loads: 0,
+    };
+    unstoredByLeadership.set(leadership, this.#unstored);
+    this.#unstored.loads += 1;
+  }
+
+  /**
+   * Whether the queue's state reserves offsets that no consumer has received, which a crash would lock
+   * needlessly.
+   */
+  get isOpen(): boolean {
+    return this.#jobs.history.reservedEnd > this.neededEnd;
+  }
+
+  /**
+   * The lowest end offset that a reservation can have and still cover every delivery whose lock may not
+   * be stored.
+   */
+  get neededEnd(): number {
+    return Math.max(this.#inheritedEnd, this.#unstored.ends.get(this.#groupId) ?? 0);
+  }
+
+  /** How many times this leader has loaded a queue of the partition, over all groups. */
+  get loads(): number {
+    return this.#unstored.loads;
+  }
+
+  /**
+   * The offset below which only an earlier leader, and not this one, can have delivered jobs without
+   * stored locks.
+   */
+  get predecessorsEnd(): number {
+    return Math.min(this.#epochStart, this.#unstored.first);
+  }
+
+  /**
+   * Takes over the reservation in the state that was just loaded. Only records from before this leader's
+   * epoch, and records that this leader delivered before a reload, can be with a consumer.
+   * @returns the offset below which unread jobs must be treated as locked.
+   */
+  inherit(): number {
+    this.#inheritedEnd = Math.min(this.#jobs.history.reservedEnd, Math.max(this.#epochStart, this.neededEnd));
+    return this.#inheritedEnd;
+  }
+
+  /** Makes the reservation unusable after a reset of the queue, until a later state write is durable. */
+  reset(): void {
+    this.#unstored.ends.delete(this.#groupId);
+    this.#inheritedEnd = 0;
+    this.#usableFrom = Number.POSITIVE_INFINITY;
+  }
+
+  /**
+   * Call with newly read jobs. The next load would not lock a job that fails `isReservable`, such as a
+   * delayed one, so this moves the start of the usable offsets past the last such job.
+   */
+  exclude(jobs: readonly NewJob[]): void {
+    this.#usableFrom = Math.max(this.#usableFrom, (jobs.findLast((job) => !isReservable(job))?.offset ?? -1) + 1);
+  }
+
+  /**
+   * Takes all jobs read so far out of the reservation. Call when a state write is requested: it may store
+   * these jobs as ready, or they may have been returned by another consumer, and a reservation covers
+   * only unread jobs.
+   */
+  excludeRead(): void {
+    this.#usableFrom = Math.max(this.#usableFrom, this.#jobs.head.readOffset);
+  }
+
+  /**
+   * Decides whether newly locked jobs may be delivered before their locks are stored, and if so records
+   * that they were. Unless the queue's settings rule reservations out, it also asks the next write to
+   * reserve for this owner.
+   * @param owner the hash of the member id if the member has a connection hold, or `unknownOwner` for an
+   *   SDK worker.
+   * @param nowMs monotonic time.
+   */
+  covers(ranges: readonly LockedRange[], owner: number, nowMs: number): boolean {
+    const { settings, history } = this.#jobs;
+    // Gateways' filtered queues share a topic. Each record for another queue would land in this queue's
+    // reserved offsets, and cost a write.
+    if (!allowsReservation(settings) || (owner !== unknownOwner && settings["share.filter"] !== "")) return false;
+    this.#wantedUntilMs = nowMs + reservationLeaseMs;
+    this.#wantedOwner = owner;
+    if (nowMs >= this.#leaseEndMs || owner !== this.#owner) return false;
+    // If the previous job of a key has finished only in memory, a crash would run it again after this
+    // one.
+    if (settings["share.order"] === "key" && history !== this.#storedHistory && ranges.some(hasKey)) return false;
+    let end = this.#unstored.ends.get(this.#groupId) ?? 0;
+    for (let at = 0; at < ranges.length; at += 1) {
+      const { firstOffset, lastOffset, deliveryCount } = ranges[at]!;
+      end = Math.max(end, lastOffset + 1);
+      if (deliveryCount > 1 || firstOffset < this.#usableFrom || end > this.#usableEnd) return false;
+      this.#unstored.first = Math.min(this.#unstored.first, firstOffset);
+    }
+    invariant(end <= history.reservedEnd, "a job without a stored lock lies beyond the reservation");
+    invariant(owner === history.reservedOwner, "a job without a stored lock is reserved for another owner");
+    this.#unstored.ends.set(this.#groupId, end);
+    return true;
+  }
+
+  /** Keeps the next state write from reserving new offsets, unless another delivery calls `covers` before it. */
+  withdraw(): void {
+    this.#wantedUntilMs = 0;
+  }
+
+  /**
+   * Whether offsets are still reserved although no consumer has wanted them lately, so a write should
+   * free them.
+   */
+  hasLapsed(nowMs: number): boolean {
+    return this.isOpen && nowMs >= this.#wantedUntilMs;
+  }
+
+  /**
+   * Puts the reservation into the queue's state, just before that state is encoded for a write.
+   * @param isDrained whether no job is waiting. A backlog is never reserved, since a crash would leave it
+   *   locked.
+   * @returns what to pass to `stored` once the write is durable.
+   */
+  prepare(isDrained: boolean, nowMs: number): ReservingWrite {
+    const { readOffset } = this.#jobs.head;
+    const isInherited = this.#inheritedEnd > readOffset;
+    const owner = isInherited ? this.#jobs.history.reservedOwner : this.#wantedOwner;
+    const isWanted = isDrained && nowMs < this.#wantedUntilMs && allowsReservation(this.#jobs.settings);
+    const end = isWanted ? readOffset + reservedOffsets : 0;
+    this.#jobs.reserve(Math.max(end, isInherited ? this.#inheritedEnd : 0), owner);
+    // The durable reservation is of no use if it predates a reset, or if this write changes its owner.
+    this.#usableEnd =
+      this.#usableFrom === Number.POSITIVE_INFINITY || owner !== this.#owner ? 0 : Math.min(this.#usableEnd, end);
+    this.#usableFrom = readOffset;
+    return { readOffset, end, owner, history: this.#jobs.history, sentMs: nowMs };
+  }
+
+  /**
+   * Makes the reservation of a durable write usable, and starts its lease. Do not call this for a write
+   * without changes: that appends nothing to the coordinator's log, so a deposed coordinator could have
+   * confirmed it.
+   */
+  stored({ readOffset, end, owner, history, sentMs }: ReservingWrite): void {
+    this.#owner = owner;
+    this.#storedHistory = history;
+    this.#usableEnd = end;
+    this.#leaseEndMs = sentMs + reservationLeaseMs;
+    if (this.#inheritedEnd <= readOffset) this.#inheritedEnd = 0;
+    if (this.#unstored.ends.get(this.#groupId)! <= readOffset) this.#unstored.ends.delete(this.#groupId);
+  }
+}
+
+function hasKey({ recordRuns }: LockedRange): boolean {
+  return recordRuns.some(({ keyHash }) => keyHash !== 0);
+}
+
+/**
+ * Whether a queue's settings allow delivering jobs before their locks are stored. They do not if expired
+ * locks count as attempts, since a crash would charge jobs that were never delivered. Nor do they with
+ * paused keys or limits on rate or concurrency, which the next leader can enforce only if it knows every
+ * delivery.
+ */
+function allowsReservation(settings: QueueSettings): boolean {
+  return (
+    settings["share.lock.expiry"] !== "count" &&
+    settings["share.paused.keys"] === "" &&
+    limitKeys.every((key) => settings[key] < 0)
+  );
+}

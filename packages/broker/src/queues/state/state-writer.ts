@@ -1,0 +1,115 @@
+// Writes the changes of one loaded queue partition to its coordinator.
+
+import type { QueueConfig } from "@varve/api";
+import type { JobQueue } from "@varve/coordinators";
+import { featureLevels } from "@varve/model";
+import { takeJobChanges } from "../../jobs/job-changes.ts";
+import type { JobTracker } from "../../jobs/job-tracker.ts";
+import { instant, type QueueContext, type QueuePlace } from "../queue-context.ts";
+import { GroupCommit } from "./group-commit.ts";
+import type { Reservation } from "./reservation.ts";
+import { takeWrite } from "./state-writes.ts";
+
+/** The members of `LoadedQueue` that `StateWriter` uses. */
+interface WrittenQueue {
+  readonly place: QueuePlace;
+  readonly jobs: JobQueue;
+  readonly tracker: JobTracker;
+  readonly source: { readonly hasUnread: boolean };
+}
+
+export interface StateWriterOptions {
+  readonly stateEpoch: number;
+  /** Applies the group's current settings, which the coordinator returns for every state write. */
+  configure(config: QueueConfig): void;
+  unload(reason: unknown): void;
+}
+
+/**
+ * Stores one loaded queue partition's changes at its coordinator. It is *idle*, *writing* or *failed*.
+ *
+ * A write carries only what has changed since the previous write. After a failure the leader cannot tell
+ * what is stored, and a further write could leave a gap that loses jobs. So a failure unloads the queue,
+ * and the next request loads the stored state again.
+ */
+export class StateWriter {
+  /** The fencing token that the coordinator gave this load. It rejects writes that carry an older one. */
+  readonly stateEpoch: number;
+  /** The monotonic time by which to write the state although no request waits for that; otherwise Infinity. */
+  dueMs: number = Number.POSITIVE_INFINITY;
+  /** Whether the leader knows exactly what the coordinator has stored: not during a write, or after a failed one. */
+  isKnown = true;
+  /** The queue's read position as of the last state write that succeeded. */
+  durableReadOffset = 0;
+  readonly #context: QueueContext;
+  readonly #queue: WrittenQueue;
+  readonly #reservation: Reservation;
+  readonly #options: StateWriterOptions;
+  readonly #commits: GroupCommit;
+  /** The queue's read position as of the last state write that was sent. */
+  #sentReadOffset = 0;
+
+  constructor(context: QueueContext, queue: WrittenQueue, reservation: Reservation, options: StateWriterOptions) {
+    this.stateEpoch = options.stateEpoch;
+    this.#context = context;
+    this.#queue = queue;
+    this.#reservation = reservation;
+    this.#options = options;
+    this.#commits = new GroupCommit(context.broker.clock, () => this.#write());
+  }
+
+  /** How many offsets the queue has read since the last state write was sent. */
+  get unsentRecords(): number {
+    return this.#queue.jobs.head.readOffset - this.#sentReadOffset;
+  }
+
+  /** Takes the queue's current read position as the stored one. Call once the queue has loaded. */
+  loaded(): void {
+    this.#sentReadOffset = this.#queue.jobs.head.readOffset;
+    this.durableReadOffset = this.#sentReadOffset;
+  }
+
+  /** Resolves when all changes so far are durable. If the queue is unloaded, rejects after the write in flight. */
+  commit(): Promise<void> {
+    return this.#commits.commit();
+  }
+
+  async #write(): Promise<void> {
+    const { place, jobs, source, tracker } = this.#queue;
+    const { groupId, partition, signal } = place;
+    signal.throwIfAborted();
+    enableStoredForms(jobs, this.#context.broker.metadata.image.featureLevel);
+    this.#sentReadOffset = jobs.head.readOffset;
+    const now = instant(this.#context.broker.clock);
+    const isDrained = !source.hasUnread && !jobs.hasCandidates(now);
+    const reserving = this.#reservation.prepare(isDrained, now.monotonicMs);
+    const changes = jobs.takeChanges();
+    const hasBlocks = changes.length > 0;
+    this.dueMs = Number.POSITIVE_INFINITY;
+    this.isKnown = false;
+    const jobChanges = tracker.takeChanges();
+    try {
+      do {
+        // A job's outcome is stored no later than the block that drops the job, or a crash could lose its result.
+        const reported = jobChanges.length > 0 && { changes: takeJobChanges(jobChanges) };
+        const blocks = jobChanges.length > 0 ? [] : takeWrite(changes);
+        const write = { groupId, id: partition.id, stateEpoch: this.stateEpoch, blocks, ...reported };
+        this.#options.configure(await this.#context.writes.write(write, signal));
+      } while (changes.length + jobChanges.length > 0);
+    } catch (error) {
+      this.#options.unload(error);
+      throw signal.reason;
+    }
+    this.isKnown = true;
+    this.durableReadOffset = this.#sentReadOffset;
+    if (hasBlocks) this.#reservation.stored(reserving);
+  }
+}
+
+/** Lets the queue store the fields that every broker at the cluster's feature level can read. */
+function enableStoredForms(jobs: JobQueue, featureLevel: number): void {
+  if (featureLevel >= featureLevels.jobs) jobs.storeAllCounters();
+  if (featureLevel >= featureLevels.jobHandovers) jobs.storeRevokedJobs();
+  if (featureLevel >= featureLevels.orphanedLocks) jobs.storeHolders();
+  if (featureLevel >= featureLevels.inheritedWaits) jobs.storeWaits();
+}
