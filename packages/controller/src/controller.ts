@@ -13,8 +13,8 @@ import {
   balanceConfigTable,
   ClusterError,
   defaults,
-  InvariantError,
   type NodeId,
+  rethrowInvariantError,
   supportedFeatureLevels,
 } from "@varve/model";
 import type { Ports } from "@varve/runtime";
@@ -273,8 +273,4 @@ function until(promise: Promise<void>, signal: AbortSignal): Promise<void> {
     signal.addEventListener("abort", abandon, { once: true });
     promise.then(resolve, reject).finally(() => signal.removeEventListener("abort", abandon));
   });
-}
-
-function rethrowInvariantError(error: unknown): void {
-  if (error instanceof InvariantError) throw error;
 }

@@ -72,3 +72,13 @@ export function failureOf(error: unknown): Failure {
   const { code, message, details } = error;
   return details === undefined ? { code, message } : { code, message, details };
 }
+
+/** Converts a failure value to an error that can be thrown. */
+export function errorOf({ code, message }: Failure): ClusterError {
+  return new ClusterError(code, message);
+}
+
+/** Throws the failure as a `ClusterError`, if there is one. */
+export function throwIfFailed(failure: Failure | undefined): void {
+  if (failure !== undefined) throw errorOf(failure);
+}

@@ -30,3 +30,8 @@ export class CorruptionError extends Error {
 export function invariant(condition: boolean, message: string | (() => string)): asserts condition {
   if (!condition) throw new InvariantError(typeof message === "string" ? message : message());
 }
+
+/** Rethrows a failed assertion, which must end the process, and ignores any other error. */
+export function rethrowInvariantError(error: unknown): void {
+  if (error instanceof InvariantError) throw error;
+}

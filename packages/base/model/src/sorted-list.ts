@@ -71,7 +71,8 @@ export class SortedList<Item> {
   }
 }
 
-function countWhile<Item>(items: readonly Item[], isBefore: (item: Item) => boolean): number {
+/** Counts the leading items for which `isBefore` holds, by binary search. It must be false for all later items. */
+export function countWhile<Item>(items: readonly Item[], isBefore: (item: Item) => boolean): number {
   let low = 0;
   for (let high = items.length; low < high; ) {
     const middle = (low + high) >>> 1;

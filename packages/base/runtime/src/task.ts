@@ -10,15 +10,6 @@ export function runTask<Result>(task: Task<Result>): Result | Promise<Result> {
   return first.done === true ? first.value : finishTask(task, first.value);
 }
 
-/** Like an async function: an error always rejects the promise. */
-export function promiseOf<Result>(task: Task<Result>): Promise<Result> {
-  try {
-    return Promise.resolve(runTask(task));
-  } catch (error) {
-    return Promise.reject(error);
-  }
-}
-
 /** `yield* awaited(promise)` is a task's `await promise`. */
 export function* awaited<Value>(promise: Promise<Value>): Task<Value> {
   return (yield promise) as Value;

@@ -100,12 +100,6 @@ export class Scheduler {
     return this.#heap[0]?.timeMs;
   }
 
-  /** Advances to `timeMs` unless an event is due earlier. */
-  idleUntil(timeMs: number): void {
-    const next = this.nextMs;
-    if (timeMs > this.#nowMs && (next === undefined || next >= timeMs)) this.#nowMs = timeMs;
-  }
-
   #wasQuiet = false;
 
   /**

@@ -10,7 +10,7 @@ import type {
   ScheduleTiming,
 } from "@varve/api";
 import { topicByName } from "@varve/metadata";
-import { ClusterError, type Failure, featureLevels, requireFeature, scheduleLimits } from "@varve/model";
+import { ClusterError, featureLevels, requireFeature, scheduleLimits, throwIfFailed } from "@varve/model";
 import { BatchBuilder } from "@varve/record";
 import { TimeSlicer } from "@varve/runtime";
 import { rejectInternal } from "../coordinators/internal-topic.ts";
@@ -311,8 +311,4 @@ function ownedByOther(name: string, remedy: string): ClusterError {
 
 function notFound(name: string): ClusterError {
   return new ClusterError("RESOURCE_NOT_FOUND", `there is no schedule ${name}`);
-}
-
-function throwIfFailed(failure: Failure | undefined): void {
-  if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
 }

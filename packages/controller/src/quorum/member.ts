@@ -2,7 +2,7 @@
 // `Ready`: sync one batch, send the messages, deliver committed entries.
 
 import type { PeerIdentity, PeerStream, PeerStreamEvents, QuorumDescription } from "@varve/api";
-import { ClusterError, InvariantError, invariant, type NodeId } from "@varve/model";
+import { ClusterError, InvariantError, invariant, type NodeId, rethrowInvariantError } from "@varve/model";
 import type { Message, Raft, Ready } from "@varve/raft";
 import { type Timer, untilAborted } from "@varve/runtime";
 import type { LogSnapshot, MetadataLogListener, ProposalOutcome } from "../metadata-log.ts";
@@ -382,8 +382,4 @@ export class QuorumMember implements Quorum {
 
 function notLeading(): ClusterError {
   return new ClusterError("NOT_CONTROLLER", "this node is not the active controller");
-}
-
-function rethrowInvariantError(error: unknown): void {
-  if (error instanceof InvariantError) throw error;
 }

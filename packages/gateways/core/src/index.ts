@@ -71,6 +71,5 @@ export { encodeRecords } from "./records/schema-encoding.ts";
 export type { Delivery } from "./records/send.ts";
 export { parseTraceContext } from "./records/trace-context.ts";
 export { formatTime } from "./rfc3339.ts";
-export { countWhile } from "./subscriptions/chunk.ts";
 export * from "./subscriptions/index.ts";
 export * from "./topic-names.ts";

@@ -3,12 +3,12 @@
 
 import {
   type AclOperation,
-  ClusterError,
   clusterResource,
   type Failure,
   hashedName,
   legalNamesOf,
   subjectProtocolNames,
+  throwIfFailed,
   topicNameProblem,
 } from "@varve/model";
 import type { BusCaller } from "./bus/contract.ts";
@@ -88,10 +88,6 @@ export function checkNamedTopic(
 /** An AMQP queue also takes the group of its topic's name, which `create` on the cluster does not cover. */
 function createsAnyTopic({ session }: BusCaller, { protocol }: ClientName): boolean {
   return protocol !== "amqp" && session.permissions.isGranted("create", clusterResource);
-}
-
-function throwIfFailed(denial: Failure | undefined): void {
-  if (denial !== undefined) throw new ClusterError(denial.code, denial.message);
 }
 
 /** The key that a registry's table has while one of its entries has created or adopted the topic. A stored form. */

@@ -5,7 +5,7 @@ import {
   type AclResource,
   ClusterError,
   clusterResource,
-  type Failure,
+  throwIfFailed,
   toFailure,
 } from "@varve/model";
 import type { Permissions } from "@varve/security";
@@ -85,8 +85,4 @@ export class Access {
 
 function resourceOf(subject: string): AclResource {
   return { type: "topic", name: subject.replace(/(?<=.)-(key|value)$/, "") };
-}
-
-function throwIfFailed(failure: Failure | undefined): void {
-  if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
 }

@@ -71,11 +71,6 @@ export class FileContent {
     return this.#cached.size;
   }
 
-  /** The length after a power loss that drops all unsynced changes. */
-  get durableSize(): number {
-    return this.#durable.size;
-  }
-
   /** Whether any change is unsynced. */
   get isDirty(): boolean {
     return this.#pending.length > 0;

@@ -1,13 +1,14 @@
 // The simulated network: hosts, listeners, connection handshakes and fault injection.
 
-import type {
-  ConnectOptions,
-  ListenOptions,
-  MessageConnection,
-  MessageNetwork,
-  TcpEvents,
-  TcpNetwork,
-  TcpSocket,
+import {
+  type ConnectOptions,
+  type ListenOptions,
+  type MessageConnection,
+  type MessageNetwork,
+  splitAddress,
+  type TcpEvents,
+  type TcpNetwork,
+  type TcpSocket,
 } from "@varve/runtime";
 import { type Death, type Incarnation, never } from "../incarnation.ts";
 import { quiet } from "../scheduler.ts";
@@ -165,7 +166,7 @@ export class SimNetwork {
   ): Promise<Bound> {
     if (!incarnation.alive) return never();
     if (tls !== undefined) throw new Error(`cannot listen on ${requested}: ${noTls}`);
-    const parsed = parse(requested);
+    const parsed = splitAddress(requested);
     const port = parsed.port === 0 ? ++this.#lastPort : parsed.port;
     const address = `${parsed.host}:${port}`;
     await new Promise<void>((resolve) => {
@@ -243,7 +244,7 @@ export class SimNetwork {
         if (listener instanceof Listener) return undefined;
         return () => {
           if (signal.aborted) return;
-          const isListening = () => target.listeners.get(parse(address).port) === listener;
+          const isListening = () => target.listeners.get(splitAddress(address).port) === listener;
           if (!isListening()) return failed("connection refused");
           signal.removeEventListener("abort", abort);
           const socket = new SimSocket(
@@ -267,7 +268,7 @@ export class SimNetwork {
     onSyn: OnSyn,
   ): void {
     const { scheduler } = this.links;
-    const parsed = parse(address);
+    const parsed = splitAddress(address);
     const isLocal = loopbacks.includes(parsed.host);
     const target = isLocal ? host : this.#hosts.get(parsed.host);
     const startMs = scheduler.nowMs;
@@ -289,7 +290,8 @@ export class SimNetwork {
     const receiveSyn = (): unknown => {
       if (target === undefined || !target.isPowered) return quiet;
       const listener = target.listeners.get(parsed.port);
-      const isReachable = listener !== undefined && (isLocal || !loopbacks.includes(parse(listener.address).host));
+      const isReachable =
+        listener !== undefined && (isLocal || !loopbacks.includes(splitAddress(listener.address).host));
       const isRefused = target !== host && this.links.refuses(host.name, target.name);
       const isAccepted = isReachable && !isRefused;
       if (isAccepted) onSynAck ??= onSyn(target, listener, peer);
@@ -310,12 +312,6 @@ export class SimNetwork {
     };
     attempt();
   }
-}
-
-/** Splits `host:port`, removing IPv6 brackets. */
-function parse(address: string): { readonly host: string; readonly port: number } {
-  const colon = address.lastIndexOf(":");
-  return { host: address.slice(0, colon).replace(/^\[|\]$/g, ""), port: Number(address.slice(colon + 1)) };
 }
 
 function canBind(host: SimHost, name: string): boolean {

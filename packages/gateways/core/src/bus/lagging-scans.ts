@@ -1,6 +1,6 @@
 // The scans behind a partition's live one: their merging, and their turns to run and to read.
 
-import { countWhile } from "../subscriptions/chunk.ts";
+import { countWhile } from "@varve/model";
 import { Matcher, type Scan, type Track } from "./track.ts";
 
 /** Catch-up reads per partition. More would overlap, and an offline partition would fill the node's queue. */

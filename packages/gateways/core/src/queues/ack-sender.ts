@@ -1,11 +1,11 @@
 // Sends the acks of a node's jobs in one queue to their leaders, in batches, and retries until each is stored.
 
 import type { JobSubscription } from "@varve/api";
-import { ClusterError, type Failure, invariant } from "@varve/model";
+import { ClusterError, errorOf, type Failure, invariant } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 import { gatewayRequestMs } from "../limits.ts";
 import { ackActionOf, acknowledgeAll, type HeldJob, type HeldList, isRequeued } from "./held-job.ts";
-import { errorOf, isOutage, type LeaderLink } from "./leader-link.ts";
+import { isOutage, type LeaderLink } from "./leader-link.ts";
 
 export interface AckSenderOptions {
   readonly clock: Clock;

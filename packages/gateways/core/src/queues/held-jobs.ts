@@ -2,7 +2,7 @@
 
 import { type AcquiredJobs, type JobAction, type JobSubscription, receivedOf } from "@varve/api";
 import type { RawJobs } from "@varve/client";
-import { ClusterError, type Failure, type NodeId, type PartitionId } from "@varve/model";
+import { ClusterError, errorOf, type Failure, type NodeId, type PartitionId } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 import type { ClusterView } from "../cluster-view.ts";
 import { shuttingDown } from "../node-client.ts";
@@ -17,7 +17,7 @@ import {
   type ReceivedJob,
   type Stored,
 } from "./held-job.ts";
-import { errorOf, isOutage, LeaderLink, type LinkOwner } from "./leader-link.ts";
+import { isOutage, LeaderLink, type LinkOwner } from "./leader-link.ts";
 
 export interface HoldingNode {
   readonly ports: GatewayPorts;

@@ -2,11 +2,11 @@
 // the others has standing credit for all of it, so several may respond at once, and the surplus must go back.
 
 import type { AcquiredJobs, AcquireRequest, JobSubscription, Outcome } from "@varve/api";
-import { acquireRecordsMax, type ClusterError, failureOf, invariant } from "@varve/model";
+import { acquireRecordsMax, type ClusterError, errorOf, failureOf, invariant } from "@varve/model";
 import type { GatewayPorts } from "../options.ts";
 import type { ReceivedJob } from "./held-job.ts";
 import type { AttachedReader, HeldJobs } from "./held-jobs.ts";
-import { errorOf, isOutage, type LeaderLink } from "./leader-link.ts";
+import { isOutage, type LeaderLink } from "./leader-link.ts";
 
 export type JobSelection = Pick<AcquireRequest, "filter" | "follows">;
 

@@ -2,7 +2,7 @@
 // has, so that no job stays locked without a holder, and none is overtaken because its response was lost.
 
 import type { JobSubscription, Outcome } from "@varve/api";
-import { ClusterError, type Failure, failureOf, invariant, type NodeId, type PartitionId } from "@varve/model";
+import { type ClusterError, errorOf, failureOf, invariant, type NodeId, type PartitionId } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 
 /** What a `LeaderLink` needs from the object that tracks the node's locked jobs in the queue. */
@@ -180,8 +180,4 @@ export class LeaderLink {
 /** Whether a retry may succeed once the cluster has recovered. */
 export function isOutage({ code, retriable }: ClusterError): boolean {
   return retriable || code === "BROKER_NOT_AVAILABLE";
-}
-
-export function errorOf({ code, message }: Failure): ClusterError {
-  return new ClusterError(code, message);
 }

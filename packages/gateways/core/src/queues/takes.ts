@@ -3,7 +3,7 @@
 
 import type { JobAction } from "@varve/api";
 import type { JobLocation, RawJobs, TakenJob, TakeOptions } from "@varve/client";
-import { ClusterError, type Failure } from "@varve/model";
+import { type Failure, throwIfFailed } from "@varve/model";
 import type { Session } from "@varve/security";
 import { actingClient } from "../acting-client.ts";
 import type { Gateway } from "../gateway.ts";
@@ -29,7 +29,7 @@ export async function takeJobs(
   topic: string,
   request: TakeRequest,
 ): Promise<Take> {
-  throwIfDenied(denialOf(caller, groupId, topic));
+  throwIfFailed(denialOf(caller, groupId, topic));
   const client = await actingClient(gateway, caller.principal, [topic], request.stopWaiting);
   const raw = client.varve.raw.jobs;
   try {
@@ -93,7 +93,7 @@ async function takeAsNode(
   // A short wait would end before the jobs that are there already have been locked.
   let jobs = await poll(nowMs);
   if (jobs.length === 0 && request.waitMs > 0 && isAllowed()) jobs = await poll(nowMs + request.waitMs);
-  if (jobs.length === 0 && !isAllowed()) throwIfDenied(denialOf(caller, groupId, topic));
+  if (jobs.length === 0 && !isAllowed()) throwIfFailed(denialOf(caller, groupId, topic));
   return jobs;
 }
 
@@ -116,8 +116,4 @@ function denialOf({ permissions }: Worker, groupId: string, topic: string): Fail
     permissions.check("read", { type: "topic", name: topic }) ??
     permissions.check("describe", { type: "topic", name: topic })
   );
-}
-
-function throwIfDenied(denial: Failure | undefined): void {
-  if (denial !== undefined) throw new ClusterError(denial.code, denial.message);
 }

@@ -1,7 +1,8 @@
 // Keeps recently read chunks within a memory budget, and finds them by offset.
 
+import { countWhile } from "@varve/model";
 import type { Clock } from "@varve/runtime";
-import { type Chunk, countWhile } from "./chunk.ts";
+import type { Chunk } from "./chunk.ts";
 import { streamCacheMs } from "./limits.ts";
 
 /** One partition of a subscribed topic. */

@@ -2,6 +2,7 @@
 
 import type { ConsumedBatch, ConsumerRecord, DecodedRecord } from "@varve/client";
 import { DamagedRecordsError } from "@varve/client";
+import { countWhile } from "@varve/model";
 import type { RecordFilter } from "@varve/replay";
 import { type Clock, TimeSlicer } from "@varve/runtime";
 import { sizeOf } from "../reading/scan.ts";
@@ -132,15 +133,4 @@ export async function* chunksOf(fetched: ConsumedBatch, clock: Clock): AsyncGene
     chunk = new Chunk(error.from, error.resumeAt, "corruption");
   }
   yield chunk;
-}
-
-/** By binary search. `isBefore` must hold for a prefix of the items. */
-export function countWhile<Item>(items: readonly Item[], isBefore: (item: Item) => boolean): number {
-  let low = 0;
-  for (let high = items.length; low < high; ) {
-    const middle = (low + high) >>> 1;
-    if (isBefore(items[middle]!)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

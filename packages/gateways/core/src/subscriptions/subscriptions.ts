@@ -2,6 +2,7 @@
 
 import { ClusterError } from "@varve/model";
 import { FairPool, holderOf } from "../fairness/fair-pool.ts";
+import { shuttingDown } from "../node-client.ts";
 import type { Decoders } from "../reading/decoders.ts";
 import type { Subscriber, SubscriptionQuery } from "./contract.ts";
 import { Feeds, type FeedsOptions } from "./feeds.ts";
@@ -112,8 +113,4 @@ export class Subscriptions {
     this.#following?.[Symbol.dispose]();
     this.#following = undefined;
   }
-}
-
-function shuttingDown(): ClusterError {
-  return new ClusterError("BROKER_NOT_AVAILABLE", "this node is shutting down");
 }

@@ -1,7 +1,6 @@
 // A reader, or any consumer that is not durable: reads the log in order, and stores nothing.
 
-import { countWhile } from "@varve/gateway";
-import { ClusterError } from "@varve/model";
+import { ClusterError, countWhile } from "@varve/model";
 import { type Timer, TimeSlicer } from "@varve/runtime";
 import type { Client, Disconnect } from "../client.ts";
 import type { LedPartition } from "../led-partition.ts";

@@ -6,8 +6,10 @@ import {
   type Compression,
   isTransactionalProducerId,
   type Offset,
+  readInt16,
   readInt32,
   readInt64,
+  writeInt16,
   writeInt32,
   writeInt64,
 } from "@varve/model";
@@ -288,13 +290,4 @@ function popBatch(producer: Producer): [number, number, number, number] | undefi
   const lastSequence = producer.lastSequences.pop();
   if (lastSequence === undefined) return undefined;
   return [lastSequence, producer.lastOffsets.pop()!, producer.offsetDeltas.pop()!, producer.timestampsMs.pop()!];
-}
-
-function readInt16(bytes: Uint8Array, at: number): number {
-  return ((bytes[at]! << 24) >> 16) | bytes[at + 1]!;
-}
-
-function writeInt16(into: Uint8Array, at: number, value: number): void {
-  into[at] = value >>> 8;
-  into[at + 1] = value;
 }

@@ -2,7 +2,7 @@
 // opened-stream.ts and accepted-stream.ts.
 
 import type { FollowerMessage, LeaderMessage, MetadataUpdate } from "@varve/api";
-import { ClusterError, type Failure, invariant } from "@varve/model";
+import { type ClusterError, errorOf, type Failure, invariant } from "@varve/model";
 import {
   callerMessage,
   metadataMethod,
@@ -86,7 +86,7 @@ const contentUp: Pick<StreamKind<Uint8Array, never>, "encodeUp" | "decodeUp"> = 
   },
   decodeUp: (bytes) => {
     const { content, failure } = callerMessage.decode(bytes);
-    return failure === null ? content : toError(toFailure(failure));
+    return failure === null ? content : errorOf(toFailure(failure));
   },
 };
 
@@ -95,7 +95,7 @@ const nothingUp: Pick<StreamKind<never, never>, "encodeUp" | "decodeUp"> = {
   decodeUp: (bytes) => {
     const { failure } = callerMessage.decode(bytes);
     if (failure === null) throw invalidRequest("this stream accepts no messages after the Hello");
-    return toError(toFailure(failure));
+    return errorOf(toFailure(failure));
   },
 };
 
@@ -135,8 +135,4 @@ function checkContent({ length }: Uint8Array): void {
 
 function encoded(message: Uint8Array): EncodedMessage {
   return { message, byteLength: message.length };
-}
-
-function toError({ code, message }: Failure): ClusterError {
-  return new ClusterError(code, message);
 }
