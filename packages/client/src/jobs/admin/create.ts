@@ -12,7 +12,7 @@ import { settingsOf } from "../settings/option-settings.ts";
 import type { WorkOptions, workBounds } from "../settings/work-options.ts";
 import { topicNames } from "../worker/queue-worker.ts";
 
-/** The options of `work` that belong to the group. */
+/** The options of `admin.queues.create`: the topics, and the options of `work` that apply to the whole queue. */
 export interface CreateQueueOptions
   extends Omit<WorkOptions, "group" | "onError" | "clientId" | keyof typeof workBounds> {
   readonly topics: string | readonly string[];
@@ -30,7 +30,7 @@ export async function createQueue(context: ClientContext, groupId: string, optio
   if (settings.isNew && start === "earliest") await warnOfEarlierRecords(context, groupId, topics, signal);
 }
 
-/** Fixes where the queue starts in these partitions, unless it has started there. */
+/** Stores the queue's start offset in each of these partitions, unless it already has one there. */
 export async function startQueue(
   context: ClientContext,
   groupId: string,

@@ -10,7 +10,7 @@ import { deadLetterTopicKey, describeQueue, ownTopicKey } from "../queue-state/d
 import { purge } from "./purge.ts";
 
 export interface EmptyOptions extends CallOptions {
-  /** Allows topics that no queue object has created for this queue. Their other readers lose the records too. */
+  /** Empties the queue even if `varve.queue` did not create its topics. Their other readers lose the records too. */
   readonly force?: boolean | undefined;
 }
 

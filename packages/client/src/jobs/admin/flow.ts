@@ -9,11 +9,12 @@ import type { JobLookups } from "../handles/job-lookups.ts";
 import type { JobPosition, JobRef, JobStatus } from "../handles/job-status.ts";
 import { recordsAt } from "../listing/peek.ts";
 
+/** One job of a flow, which is a tree of jobs whose parents wait for their children, with its descendants. */
 export interface FlowStatus {
   readonly name: string | undefined;
-  /** Where the job was added. After a redrive, its status has another position. */
+  /** Where the job was first added. If it was redriven from the dead-letter topic, `status.position` differs. */
   readonly position: JobPosition;
-  /** Without its result and log. */
+  /** The job's current status, without its result and log lines. */
   readonly status: JobStatus;
   readonly children: readonly FlowStatus[];
 }

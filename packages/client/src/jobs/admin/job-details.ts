@@ -8,12 +8,19 @@ import type { JobLookups } from "../handles/job-lookups.ts";
 import { type JobRef, type JobStatus, withLetter } from "../handles/job-status.ts";
 import type { PeekedJob } from "../listing/peek.ts";
 
+/** A job's status together with its record, as `admin.queues.describeJob` returns it. */
 export interface JobDetails extends JobStatus {
-  /** While the job is unfinished or an outstanding dead letter, and the caller may read it. */
+  /**
+   * The job's record, or its dead letter if that is neither redriven nor discarded. Undefined for other
+   * finished jobs, and if the caller may not read the record.
+   */
   readonly job: PeekedJob | undefined;
 }
 
-/** In the other states a job has no dead letter, which would take a pass over their topic to find. */
+/**
+ * The states in which a finished job may have a dead letter. Other states skip the search, which scans
+ * the dead-letter topic.
+ */
 const mayHaveLetter: readonly JobStatus["state"][] = ["deadLettered", "expired", "finished", "unknown"];
 
 export async function describeJob(

@@ -18,7 +18,11 @@ export interface PausedKey {
   readonly untilMs: number | undefined;
 }
 
-/** The duration of a pause as a request has it, where 0 would resume the key. @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Checks the options of `pauseKey`, and returns the pause's length, or undefined for no end. The length
+ * is at least 1 ms, because 0 in a request would resume the key.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function pauseMsOf(options: PauseKeyOptions): number | undefined {
   checkNames("pauseKey", options, ["delayMs", "signal"]);
   const { delayMs } = options;
@@ -30,7 +34,10 @@ export function pauseMsOf(options: PauseKeyOptions): number | undefined {
   );
 }
 
-/** Pauses a key for `pauseMs`, or without end. 0 resumes it. */
+/**
+ * Pauses the delivery of a queue's jobs with one key for `pauseMs`. Undefined pauses without end, and 0
+ * resumes the key.
+ */
 export async function setKeyPause(
   { brokers }: ClientContext,
   groupId: string,

@@ -30,7 +30,11 @@ export const pruneBounds: Record<"idleMs", Bounds> = {
   },
 };
 
-/** An error rather than a warning: without its misspelt `topics` or `dryRun`, a call would do more than was meant. */
+/**
+ * Rejects unknown options of an `admin.queues` call. With only a warning, a misspelt `topics` or
+ * `dryRun` would make the call change more than was meant.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function rejectUnknown<Options extends CallOptions>(
   call: string,
   options: Options,

@@ -9,21 +9,24 @@ import { deadLetterTopicKey, describeQueue, type QueueState } from "../queue-sta
 import { gatewaysUsing } from "../queue-state/gateway-queues.ts";
 
 export interface PruneOptions extends CallOptions {
-  /** Only queues whose id starts with it. */
+  /** Prunes only the queues whose group id starts with this text. */
   readonly prefix?: string | undefined;
-  /** Only queues that no worker has asked for jobs for this long. Default one day. */
+  /** Prunes only the queues from which no worker has requested jobs for this long. Default one day. */
   readonly idleMs?: number | undefined;
-  /** Also queues that have unfinished jobs. */
+  /** Also prunes queues that have unfinished jobs. Default false. */
   readonly withJobs?: boolean | undefined;
-  /** Only lists them. */
+  /** Lists the queues that would be pruned, and deletes nothing. */
   readonly dryRun?: boolean | undefined;
 }
 
 export interface PrunedQueue {
   readonly groupId: string;
-  /** Its unfinished jobs. */
+  /** How many unfinished jobs the pruned queue had. */
   readonly depth: number;
-  /** Deleted with the queue. Undefined if the topic has records, another name than `dlq.<group>`, or other users. */
+  /**
+   * The dead-letter topic that was deleted with the queue. Undefined if the topic was kept, because it
+   * has records, is used by another queue, or is not named `dlq.<group>`.
+   */
   readonly deadLetterTopic: string | undefined;
 }
 
@@ -59,7 +62,10 @@ export async function prune(
   });
 }
 
-/** A queue that reads no topic has no idle time, and may have been prepared for its workers. It takes `idleMs` 0. */
+/**
+ * Whether a queue is idle enough to be pruned. A queue that reads no topic yet may have been set up for
+ * future workers, so it is pruned only with `idleMs: 0`.
+ */
 function isUnused(queue: QueueState, { idleMs, withJobs }: PruneOptions & { idleMs: number }): boolean {
   const { members, partitions } = queue;
   const isIdle = partitions.every(
@@ -86,7 +92,7 @@ async function isEmpty(context: ClientContext, name: string, signal: AbortSignal
   return ranges.length > 0 && ranges.every(({ start, end }) => start === end);
 }
 
-/** Undefined if the queue is gone, or a worker has joined it. */
+/** Resolves as `call` does, or with undefined if the call failed because the queue is gone or has a worker. */
 function unlessChanged<T>(call: Promise<T>): Promise<T | undefined> {
   return call.catch((error: unknown) => {
     if (!["GROUP_ID_NOT_FOUND", "NON_EMPTY_GROUP"].includes(toFailure(error).code)) throw error;

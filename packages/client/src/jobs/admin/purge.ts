@@ -10,14 +10,14 @@ import { describeQueue, partitionsIn, type QueuePartition, type QueueScope } fro
 import { callQueueLeader } from "../queue-state/leader-call.ts";
 
 export interface PurgeOptions extends QueueScope {
-  /** Only the jobs in these states. "ready" includes the blocked ones. Default: all. */
+  /** Purges only the jobs in these states. "ready" includes "blocked". Default: all unfinished jobs. */
   readonly states?: readonly JobState[] | undefined;
 }
 
 export interface PurgedPartition extends TopicPartition {
-  /** Where the group continues. */
+  /** The queue's start offset in this partition after the purge. */
   readonly startOffset: Offset;
-  /** With `states`, how many jobs were dropped. */
+  /** How many jobs the purge dropped in this partition. Set only if the call gave `states`. */
   readonly purged?: number;
 }
 

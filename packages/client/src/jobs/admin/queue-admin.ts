@@ -60,24 +60,29 @@ import { checkStates, pageOptions, peekBounds, pruneBounds, redriveBounds, rejec
 import { type PrunedQueue, type PruneOptions, prune } from "./prune.ts";
 import { type PurgedPartition, type PurgeOptions, purge } from "./purge.ts";
 
+/** A queue's settings, workers, partitions and job counts, as `describe` returns them. */
 export interface QueueDetails extends QueueState, QueueOverview {}
 
 export interface ListQueuesOptions extends CallOptions {
-  /** Adds each queue's `QueueOverview`, unless the caller may not see it or the list has taken 10 s. */
+  /**
+   * Adds each queue's job counts, pause state and rate limit. They are missing for queues that the
+   * caller may not describe, or that were not reached within 10 s.
+   */
   readonly counts?: boolean | undefined;
 }
 
 export interface ListedQueue extends QueueSummary, Partial<QueueOverview> {}
 
-/** What `Admin` provides for dead-letter topics. */
+/** The admin calls by which `QueueAdmin` creates and deletes dead-letter topics. */
 interface TopicAdmin {
   createTopic(spec: TopicSpec, options: CallOptions): Promise<unknown>;
   deleteTopic(name: string, options: CallOptions): Promise<unknown>;
 }
 
 /**
- * A queue is a share group, named by its group id. Calls about an unknown one throw GROUP_ID_NOT_FOUND,
- * except `config` and `configure`. A change is sent once; its `ChangeError` says whether it may have applied.
+ * Inspects and manages queues, as `varve.admin.queues`. A queue is a share group, named by its group id.
+ * Calls about an unknown queue throw GROUP_ID_NOT_FOUND, except `create`, `config` and `configure`. A
+ * change is sent once; its `ChangeError` says whether it may have applied.
  */
 export class QueueAdmin {
   readonly #context: ClientContext;
@@ -107,7 +112,10 @@ export class QueueAdmin {
     return counts ? this.#overviews.addTo(listed, signal) : listed;
   }
 
-  /** Settings, workers, and the counts of the partitions in the scope. The count of dead letters ignores the scope. */
+  /**
+   * Returns a queue's settings, workers and job counts. `topics` and `partitions` narrow the counts,
+   * except that of dead letters.
+   */
   async describe(groupId: string, options: WithTopicRefs<QueueScope> = {}): Promise<QueueDetails> {
     const queue = await describeQueue(this.#context, groupId, options.signal);
     const scoped = { ...queue, partitions: partitionsIn(queue, withTopicNames<QueueScope>(options)) };
@@ -115,8 +123,8 @@ export class QueueAdmin {
   }
 
   /**
-   * Does what a queue's first worker does, without taking a job: stores the settings, and fixes where
-   * the queue starts in each topic. From then on retention keeps its jobs. It may be repeated.
+   * Creates a queue before its first worker starts: stores its settings and its start offsets. From then
+   * on retention keeps its unfinished jobs. The call is safe to repeat.
    */
   async create(
     groupId: string,
@@ -128,16 +136,23 @@ export class QueueAdmin {
     await createQueue(this.#context, groupId, { ...shared, topics: topicNames(topics) });
   }
 
-  /** No worker gets a job until `resume`. Running jobs finish, and prefetched ones may start within 250 ms. */
+  /**
+   * Pauses a queue, so that no worker gets a job until `resume`. Running jobs finish, and prefetched
+   * jobs may still start within 250 ms.
+   */
   pause(groupId: string, options: CallOptions = {}): Promise<void> {
     return this.#configureKnown(groupId, { set: { "share.paused": "true" } }, options);
   }
 
+  /** Lets a paused queue deliver jobs again. */
   resume(groupId: string, options: CallOptions = {}): Promise<void> {
     return this.#configureKnown(groupId, { unset: ["share.paused"] }, options);
   }
 
-  /** Delivers no more jobs with this key. A longer pause of the key stays. Needs feature level 7. */
+  /**
+   * Stops the delivery of jobs with this key, for `delayMs` or until `resumeKey`. It never shortens an
+   * existing pause. Needs feature level 7.
+   */
   async pauseKey(groupId: string, key: string, options: PauseKeyOptions = {}): Promise<void> {
     await setKeyPause(this.#context, groupId, key, pauseMsOf(options), options.signal);
   }
@@ -147,19 +162,22 @@ export class QueueAdmin {
     return setKeyPause(this.#context, groupId, key, 0, signal);
   }
 
-  /** False removes the limit. */
+  /** Limits how many jobs a queue delivers per interval, to all workers together. `false` removes the limit. */
   async setRateLimit(groupId: string, limit: RateLimit | false, options: CallOptions = {}): Promise<void> {
     await this.#configureKnown(groupId, { set: Object.fromEntries(rateLimitSettings(limit)) }, options);
   }
 
-  /** A mistyped id must not create a queue, while the real one goes on running. */
+  /**
+   * Changes the settings of a queue that must exist. `configure` alone would create a queue for a
+   * mistyped id, and leave the intended queue unchanged.
+   */
   async #configureKnown(groupId: string, changes: ConfigChanges, { signal }: CallOptions): Promise<void> {
     if (Object.keys(await this.config(groupId, { signal })).length === 0)
       await describeQueue(this.#context, groupId, signal);
     await this.configure(groupId, changes, { signal });
   }
 
-  /** The settings that were set. An unknown queue has none. */
+  /** Returns the settings that are stored for a queue, without defaults. An unknown queue has none. */
   async config(groupId: string, { signal }: CallOptions = {}): Promise<Readonly<Record<string, string>>> {
     const what = `reading the settings of queue ${groupId}`;
     return Object.fromEntries(
@@ -172,7 +190,8 @@ export class QueueAdmin {
   }
 
   /**
-   * Creates the queue, and a dead-letter topic that `changes` names, if needed.
+   * Sets or resets a queue's settings. Creates the queue if needed, and any dead-letter topic that
+   * `changes` names.
    * @throws {ClusterError} INVALID_CONFIG
    */
   async configure(groupId: string, changes: ConfigChanges, options: ChangeOptions = {}): Promise<void> {
@@ -219,7 +238,10 @@ export class QueueAdmin {
     return listFinished(this.#context, await describeQueue(this.#context, groupId, options.signal), page);
   }
 
-  /** The whole flow that a job belongs to, from its root. Undefined if it is in none, or its records are deleted. */
+  /**
+   * Describes the whole flow (tree of parent and child jobs) that a job belongs to. Undefined if the job
+   * is in no flow, or the flow's records are deleted.
+   */
   async describeFlow(
     groupId: string,
     ref: WithTopicRef<JobRef>,
@@ -230,7 +252,7 @@ export class QueueAdmin {
     return describeFlow(this.#jobs, groupId, withTopicName(ref), options.signal);
   }
 
-  /** As `varve.job(groupId, ref).status()`, with the job's record, or its dead letter and stack. */
+  /** Returns one job's status together with its record, or with its dead letter and error stack. */
   async describeJob(groupId: string, ref: WithTopicRef<JobRef>, options: DeadLetterOptions = {}): Promise<JobDetails> {
     rejectUnknown("describeJob", options, ["deadLetterTopic"]);
     this.#jobs ??= new JobLookups(this.#context);
@@ -238,8 +260,8 @@ export class QueueAdmin {
   }
 
   /**
-   * A page of the dead letters that are neither redriven nor discarded. This and the next four calls also
-   * take the group of `run` or a pipeline.
+   * Lists a page of the dead letters that are neither redriven nor discarded.
+   * @param groupId a queue, or the consumer group of `run` or a pipeline.
    * @throws {ClusterError} INVALID_CONFIG if the queue has no dead-letter topic.
    */
   async deadLetters(groupId: string, options: WithTopicRefs<ListDeadLettersOptions> = {}): Promise<JobList> {
@@ -248,22 +270,31 @@ export class QueueAdmin {
     return listDeadLetters(this.#context, await findOwner(this.#context, groupId, options), page);
   }
 
-  /** Groups the first 1,000 outstanding dead letters, or 16 MiB of them, by their error. */
+  /**
+   * Groups the dead letters that are neither redriven nor discarded by their error. Reads at most 1,000,
+   * or 16 MiB.
+   * @param groupId a queue, or the consumer group of `run` or a pipeline.
+   */
   async deadLetterErrors(groupId: string, options: DeadLetterOptions = {}): Promise<DeadLetterErrors> {
     rejectUnknown("deadLetterErrors", options, ["deadLetterTopic"]);
     const { jobs, next } = await this.deadLetters(groupId, { ...options, limit: peekedJobsMax, maxBytes: 16_777_216 });
     return { errors: groupByError(jobs), isComplete: next === undefined };
   }
 
+  /**
+   * Counts the dead letters that are neither redriven nor discarded.
+   * @param groupId a queue, or the consumer group of `run` or a pipeline.
+   */
   async countDeadLetters(groupId: string, options: DeadLetterOptions = {}): Promise<DeadLetterCount> {
     rejectUnknown("countDeadLetters", options, ["deadLetterTopic"]);
     return this.#overviews.letters.count(await findOwner(this.#context, groupId, options), options.signal);
   }
 
   /**
-   * Puts dead letters back as new jobs: the chosen ones, or all up to where their topic ends now. Callers
-   * take turns, and the consumer group `<groupId>.redrive` holds the progress, so no letter is put back
-   * twice unless a caller fails between the copy and the commit.
+   * Copies dead letters back to their topics as new jobs: those in `letters`, or all that exist now. One
+   * caller runs at a time, and the consumer group `<groupId>.redrive` holds the progress. So no dead
+   * letter is put back twice, unless a caller fails between the copy and the commit.
+   * @param groupId a queue, or the consumer group of `run` or a pipeline.
    */
   async redrive(groupId: string, options: RedriveOptions = {}): Promise<RedriveResult> {
     rejectUnknown("redrive", options, ["limit", "dryRun", "skipOrphans", "letters", "deadLetterTopic"]);
@@ -271,7 +302,11 @@ export class QueueAdmin {
     return redrive(this.#context, await findOwner(this.#context, groupId, options), { ...options, limit });
   }
 
-  /** Settles dead letters without running them again. Their records stay in the dead-letter topic. */
+  /**
+   * Marks dead letters as handled without running them again. Their records stay in the dead-letter
+   * topic.
+   * @param groupId a queue, or the consumer group of `run` or a pipeline.
+   */
   async discard(
     groupId: string,
     letters: readonly LetterPosition[] | "all",
@@ -288,7 +323,10 @@ export class QueueAdmin {
     return discard(this.#context, await findOwner(this.#context, groupId, options), chosen);
   }
 
-  /** The first page of `jobs` or `deadLetters`. */
+  /**
+   * Lists a queue's first unfinished jobs, or with `deadLetters` its first dead letters. Locks and
+   * changes nothing.
+   */
   async peek(groupId: string, options: WithTopicRefs<PeekOptions> = {}): Promise<readonly PeekedJob[]> {
     rejectUnknown("peek", options, ["limit", "maxBytes", "deadLetters", "topics", "partitions"]);
     const { deadLetters, ...page } = options;
@@ -315,8 +353,10 @@ export class QueueAdmin {
   }
 
   /**
-   * Forgets the queue's settings and which jobs it has finished. With `topics`, forgets only the jobs of those.
-   * @throws {ClusterError} NON_EMPTY_GROUP; INVALID_REQUEST for a queue of SQS or Pub/Sub, unless `force` is set.
+   * Deletes a queue: its settings, and its record of which jobs are finished. The topics stay. With
+   * `topics`, deletes only the queue's state in those topics.
+   * @throws {ClusterError} NON_EMPTY_GROUP; INVALID_REQUEST for a queue of SQS or Pub/Sub, unless
+   * `force` is set.
    */
   async delete(
     groupId: string,

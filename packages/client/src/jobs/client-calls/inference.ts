@@ -9,7 +9,10 @@ import type { TypedJob, TypedRecord } from "../../log/typed/typed-record.ts";
 import type { RequestHandler } from "../request-reply/request-server.ts";
 import type { WorkControls } from "../settings/work-options.ts";
 
-/** The job of a topic. For a list, a union that `job.topic` discriminates. */
+/**
+ * The type of the jobs that `work` delivers for topic `T`. For a list of topics, a union that
+ * `job.topic` discriminates.
+ */
 export type JobOf<T> = unknown extends T
   ? Job
   : T extends Topic
@@ -18,7 +21,10 @@ export type JobOf<T> = unknown extends T
       ? JobOf<Item>
       : Job & { readonly topic: T };
 
-/** What a `work` handler returns: anything, or with a `result` schema its input, or nothing after an ack. */
+/**
+ * What a `work` handler for topic `T` may return. With a `result` schema, that is the schema's input, or
+ * nothing if the handler acknowledges the job itself.
+ */
 export type WorkReturn<T> = unknown extends T
   ? unknown
   : T extends { readonly result: infer Result extends Topic }
@@ -34,14 +40,17 @@ export type ServeReturn<T> = unknown extends T
     ? Returned<InputOf<Reply>>
     : ReturnType<RequestHandler>;
 
-/** What `request` resolves to. */
+/**
+ * The reply record that `request` resolves to for topic `T`. Its value is typed if the topic has a
+ * `reply` schema.
+ */
 export type ReplyOf<T> = unknown extends T
   ? ConsumerRecord
   : T extends { readonly reply: infer Reply extends Topic }
     ? TypedRecord<OutputOf<Reply>>
     : ConsumerRecord;
 
-/** A `JobStream` of typed topics. */
+/** The async iterable of decoded jobs that `work` returns for typed topics when it has no handler. */
 export interface TypedJobStream<Item> extends AsyncIterable<Item>, AsyncDisposable, WorkControls {}
 
 // biome-ignore lint/suspicious/noConfusingVoidType: a handler without a return statement returns null

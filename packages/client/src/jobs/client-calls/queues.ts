@@ -16,9 +16,12 @@ import type { JobHandler, JobStream, QueueRun, WorkOptions } from "../settings/w
 import { runHandlers } from "../worker/handler-lanes.ts";
 import { JobLoop, loopConcurrency } from "../worker/job-loop.ts";
 import { type QueueObjectWorker, QueueWorker } from "../worker/queue-worker.ts";
-import { SuspectTurns } from "../worker/suspect-turns.ts";
+import { SuspectLock } from "../worker/suspect-lock.ts";
 
-/** The short lock lets another server respond in time if one dies. */
+/**
+ * The default settings of a queue that `serve` creates. The short lock lets another server respond in
+ * time if one dies.
+ */
 const newServeGroup: Settings = {
   "share.retry.backoff.ms": "100",
   "share.record.lock.duration.ms": "5000",
@@ -26,13 +29,17 @@ const newServeGroup: Settings = {
 };
 const serveConcurrency = 16;
 
+/**
+ * Implements one client's `work`, `serve`, `request` and `delayed`, and tracks its open workers so that
+ * closing the client can wait for them.
+ */
 export class Queues {
   readonly workers: Set<QueueWorker> = new Set();
   readonly requester: Requester;
   readonly #context: ClientContext;
   readonly #send: Send;
   readonly #checks: JobChecks;
-  readonly #turns = new SuspectTurns();
+  readonly #suspectLock = new SuspectLock();
 
   constructor(context: ClientContext, send: Send) {
     this.#context = context;
@@ -41,7 +48,10 @@ export class Queues {
     this.requester = new Requester(context, send);
   }
 
-  /** @returns a copy of the record with its job options as headers. @throws as `prepareJobs` and `JobChecks.check` */
+  /**
+   * Returns a copy of the record with its job options as headers.
+   * @throws {ClusterError} if an option is invalid, or the cluster or topic cannot honour it.
+   */
   async prepare(topic: string, record: ProducerRecord, options: JobOptions & CallOptions): Promise<ProducerRecord> {
     if (!hasJobOptions(options) && !hasOwnJobOptions(record))
       throw new ClusterError("INVALID_CONFIG", "give either delayMs or deliverAt, or another job option");
@@ -50,7 +60,11 @@ export class Queues {
     return jobs[0]!.record;
   }
 
-  /** @throws {ClusterError} for invalid options. */
+  /**
+   * Starts a worker that calls `handler` for each job. Without a handler, returns an async iterable of
+   * jobs.
+   * @throws {ClusterError} for invalid options.
+   */
   work(
     topics: string | readonly string[],
     options: WorkOptions,
@@ -66,7 +80,7 @@ export class Queues {
       context: this.#context,
       topics,
       workers: this.workers,
-      turns: this.#turns,
+      suspectLock: this.#suspectLock,
       newGroup: newWorkGroup,
       queueObject,
     };
@@ -75,7 +89,10 @@ export class Queues {
     return new JobLoop(new QueueWorker({ ...shared, options: { ...options, concurrency }, isLoop: true }));
   }
 
-  /** @throws {ClusterError} for invalid options. */
+  /**
+   * Starts a worker that replies to the requests in `topic`.
+   * @throws {ClusterError} for invalid options.
+   */
   serve(topic: string, handler: RequestHandler, options: ServeOptions): QueueRun {
     if (typeof topic !== "string" || typeof handler !== "function")
       throw new ClusterError("INVALID_CONFIG", "serve takes a topic, a handler function and optionally options");
@@ -88,8 +105,8 @@ export class Queues {
       topics: topic,
       options: { ...options, group, concurrency },
       workers: this.workers,
-      // Callers have deadlines, and a suspect of this client may be among them.
-      turns: new SuspectTurns(),
+      // A server must not pause while another worker isolates a job: that job may be waiting for its reply.
+      suspectLock: new SuspectLock(),
       isLoop: false,
       newGroup: newServeGroup,
       prepare: (signal) => createReplyTopic(context, topic, "write", signal),

@@ -10,7 +10,10 @@ import type { TopicReader } from "../../log/typed/topic-reader.ts";
 import type { RequestHandler } from "../request-reply/request-server.ts";
 import type { JobHandler, JobStream, WorkOptions } from "../settings/work-options.ts";
 
-/** Rejects invalid jobs, which dead-letters them, and reports them. */
+/**
+ * Decodes a worker's jobs with their topics' schemas. An invalid job never reaches the handler: it is
+ * rejected, which dead-letters it, and reported.
+ */
 export class JobDecoder {
   readonly #reader: TopicReader;
   readonly #options: WorkOptions;
@@ -31,7 +34,7 @@ export class JobDecoder {
       );
   }
 
-  /** Replaces the iterator of this one stream. */
+  /** Changes a job stream in place, so that it yields decoded jobs and rejects invalid ones. */
   wrapStream(stream: JobStream): JobStream {
     const jobs = stream[Symbol.asyncIterator].bind(stream);
     const read = async (job: Job) => {
@@ -78,7 +81,10 @@ export class JobDecoder {
   }
 }
 
-/** An invalid request or reply becomes an error reply, like any error of the handler. */
+/**
+ * Wraps a `serve` handler to decode its requests and encode its replies. A value that fails its schema
+ * becomes an error reply, like any error of the handler.
+ */
 export function decodingServer(reader: TopicReader | undefined, handler: RequestHandler): RequestHandler {
   if (reader === undefined || typeof handler !== "function") return handler;
   return async (request, context) => {

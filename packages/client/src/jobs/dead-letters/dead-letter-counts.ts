@@ -8,38 +8,52 @@ import { batchesOf, isLetterOf, type LetterPartition, unsettledPartitions } from
 import { OffsetSet } from "./offset-set.ts";
 
 export interface DeadLetterCount {
-  /** Neither redriven nor discarded. */
+  /** How many dead letters are neither redriven nor discarded. */
   readonly count: number;
   /** False if `count` is an upper bound: not all of the topic has been read yet, or the caller may not read it. */
   readonly isExact: boolean;
 }
 
-/** The group's letters among the offsets from `from` to below `to`. */
-interface Index {
+/**
+ * Which offsets of one dead-letter partition hold a group's dead letters (`own`), within the range that
+ * has been read: from `from` to below `to`.
+ */
+interface LetterIndex {
   readonly from: number;
   to: number;
   readonly own: OffsetSet;
 }
 
-/** The bytes that several counts may still read between them. */
+/** How many more bytes may be read to count dead letters. The counts for a list of queues share one budget. */
 export interface ReadBudget {
   bytes: number;
 }
 
-/** What one count reads. The next one continues there. */
+/** About how many bytes one count reads from a dead-letter topic. The next count continues where it stopped. */
 const readBytesMax = 4_194_304;
-/** Bounds the memory of all indexes. Each counts as one range more than it has. */
+/**
+ * How many offset ranges the cached indexes of dead letters may hold before the cache is cleared. Each
+ * index also counts as one range.
+ */
 const rangesMax = 200_000;
-/** Counting does not need the read permission, and every denial is audited. */
+/**
+ * How long counting skips a dead-letter topic after a read was denied, since each denial adds to the
+ * audit log. The count is an upper bound meanwhile.
+ */
 const deniedMs = 600_000;
 const noOffsets = new OffsetSet();
 
+/**
+ * Counts the dead letters that are neither redriven nor discarded. A dead-letter topic may be shared, so
+ * this reads its records once and caches which offsets belong to each group. Each cached index covers
+ * one unbroken range, and unread offsets count as dead letters, so a count is never too low.
+ */
 export class DeadLetterCounts {
   readonly #context: ClientContext;
-  readonly #indexes = new Map<string, Index>();
-  /** By topic, until when it is not read (monotonic). */
+  readonly #indexes = new Map<string, LetterIndex>();
+  /** By dead-letter topic whose read was denied, when it may be tried again, on the monotonic clock. */
   readonly #denials = new Map<string, number>();
-  /** At least the size of `#indexes` and `#denials`, in ranges. */
+  /** An upper bound on the cache's size: the number of indexes plus their offset ranges. */
   #size = 0;
 
   constructor(context: ClientContext) {
@@ -58,7 +72,7 @@ export class DeadLetterCounts {
     return { count: known + unread, isExact: unread === 0 };
   }
 
-  #indexOf(groupId: string, { topicId, partition, settled: { floor } }: LetterPartition): Index {
+  #indexOf(groupId: string, { topicId, partition, settled: { floor } }: LetterPartition): LetterIndex {
     if (this.#size >= rangesMax) {
       this.#indexes.clear();
       this.#denials.clear();
@@ -74,7 +88,7 @@ export class DeadLetterCounts {
   }
 
   async #extend(
-    index: Index,
+    index: LetterIndex,
     groupId: string,
     part: LetterPartition,
     budgets: readonly ReadBudget[],

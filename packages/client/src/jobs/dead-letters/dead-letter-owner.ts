@@ -10,30 +10,46 @@ import { gatewayOf } from "../queue-state/gateway-queues.ts";
 
 export interface DeadLetterOptions extends CallOptions {
   /**
-   * Defaults to a queue's setting. For the group of `run` or a pipeline, give its `deadLetter`, unless
-   * that is `dlq.<group>` or an earlier redrive or discard has named it.
+   * The topic that holds the dead letters. Default: the queue's setting. For the consumer group of `run`
+   * or a pipeline, pass its `deadLetter` option, unless that is `dlq.<group>` or an earlier redrive or
+   * discard has named it.
    */
   readonly deadLetterTopic?: string | undefined;
 }
 
+/**
+ * A queue or consumer group that has dead letters, with the topic that holds them and the topics that
+ * they came from.
+ */
 export interface DeadLetterOwner {
   readonly kind: "queue" | "group";
   readonly groupId: string;
   readonly deadLetterTopic: string;
-  /** Of the topics that the owner reads. */
+  /** The partitions of the topics that the queue or group reads. A redrive writes only to these topics. */
   readonly sources: readonly IdentifiedPartition[];
-  /** Its dead letters are messages of another SQS queue, which settles them. None is outstanding here. */
+  /**
+   * Whether this is an SQS queue. Its dead letters are messages of another SQS queue, so the SDK neither
+   * lists nor redrives them.
+   */
   readonly isSqs?: boolean;
 }
 
-/** The consumer group whose offsets say which dead letters are settled. @throws {ClusterError} INVALID_GROUP_ID */
+/**
+ * The id of the consumer group whose offsets record which of a queue's dead letters are redriven or
+ * discarded.
+ * @throws {ClusterError} INVALID_GROUP_ID if that id would be too long.
+ */
 export function progressGroupOf(groupId: string): string {
   const lengthMax = groupIdLengthMax - redriveProgressSuffix.length;
   if (groupId.length <= lengthMax) return groupId + redriveProgressSuffix;
   throw new ClusterError("INVALID_GROUP_ID", `a redrive needs a group id of at most ${lengthMax} characters`);
 }
 
-/** @throws {ClusterError} GROUP_ID_NOT_FOUND; INVALID_CONFIG if a queue has no dead-letter topic. */
+/**
+ * Finds the queue or consumer group with this id, with its dead-letter topic and the topics that it
+ * reads.
+ * @throws {ClusterError} GROUP_ID_NOT_FOUND; INVALID_CONFIG if a queue has no dead-letter topic.
+ */
 export async function findOwner(
   context: ClientContext,
   groupId: string,
@@ -50,7 +66,10 @@ export async function findOwner(
   throw new ClusterError("GROUP_ID_NOT_FOUND", `queue group ${groupId} does not exist`);
 }
 
-/** @throws {ClusterError} INVALID_CONFIG if the queue has no dead-letter topic. */
+/**
+ * Takes a queue's dead-letter topic and source partitions from its description.
+ * @throws {ClusterError} INVALID_CONFIG if the queue has no dead-letter topic.
+ */
 export function queueOwner(
   { groupId, config, partitions }: QueueState,
   deadLetterTopic: string | undefined = config[deadLetterTopicKey],

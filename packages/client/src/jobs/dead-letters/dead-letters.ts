@@ -17,16 +17,19 @@ import type { JobPosition } from "../queue-state/job-position.ts";
 import { type DeadLetterOwner, progressGroupOf } from "./dead-letter-owner.ts";
 import { OffsetSet } from "./offset-set.ts";
 
-/** A partition of a dead-letter topic, as one group sees it. */
+/** A partition of a dead-letter topic, with one group's progress in redriving or discarding its records. */
 export interface LetterPartition extends PartitionRange {
-  /** The offsets that hold no outstanding dead letter of the group, as far as is known. */
+  /**
+   * The offsets that the group need not read again: redriven, discarded, deleted, or known to hold no
+   * dead letter of the group.
+   */
   readonly settled: OffsetSet;
 }
 
-/** Most readers stop early. */
+/** How far a reader of dead letters fetches ahead. It is small because most readers stop after one page. */
 const prefetchBytes = 1_048_576;
 
-/** A header that was added to a dead letter. */
+/** Reads one of the headers in which a dead letter says where its record came from and why it failed. */
 export function originOf(
   letter: ConsumerRecord,
   field: "topic" | "partition" | "offset" | "group" | "attempts" | "error" | "stack",
@@ -34,7 +37,7 @@ export function originOf(
   return letter.header(deadLetterHeaderPrefix + field);
 }
 
-/** Where the failed record was. Undefined if the headers do not say. */
+/** The position of the failed record that a dead letter was made from. Undefined if its headers do not say. */
 export function originPositionOf(letter: ConsumerRecord): JobPosition | undefined {
   const topic = originOf(letter, "topic");
   const [partition, offset] = [Number(originOf(letter, "partition")), Number(originOf(letter, "offset"))];
@@ -44,7 +47,8 @@ export function originPositionOf(letter: ConsumerRecord): JobPosition | undefine
 }
 
 /**
- * The partitions that have unsettled offsets now, in order.
+ * Lists the dead-letter partitions that may hold records which the group has neither redriven nor
+ * discarded, in partition order.
  * @param isStable first waits for the end of a transaction that an interrupted redrive has left open.
  */
 export async function unsettledPartitions(
@@ -96,7 +100,10 @@ export async function* batchesOf(
   }
 }
 
-/** A dead-letter topic may also hold the letters of other groups, and those that a gateway settles. */
+/**
+ * Whether a record is a dead letter that this group may redrive. The topic may also hold dead letters of
+ * other groups, and some that the AMQP gateway routes itself.
+ */
 export function isLetterOf(letter: ConsumerRecord, groupId: string): boolean {
   return originOf(letter, "group") === groupId && !isRelayed(groupId, letter.topic, originOf(letter, "topic"));
 }
@@ -105,7 +112,10 @@ export function isOutstanding(letter: ConsumerRecord, groupId: string, { settled
   return letter.offset < end && !settled.has(letter.offset) && isLetterOf(letter, groupId);
 }
 
-/** By partition and offset, starting behind `after`. */
+/**
+ * Yields a group's dead letters that are neither redriven nor discarded, by partition and offset,
+ * starting after the position `after`.
+ */
 export async function* outstandingLetters(
   context: ClientContext,
   owner: DeadLetterOwner,

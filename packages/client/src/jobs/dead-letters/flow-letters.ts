@@ -10,14 +10,15 @@ import { type OffsetSet, offsetsByPartition } from "./offset-set.ts";
 interface FlowLetter {
   readonly partition: number;
   readonly offset: number;
-  /** The topic id, partition and offset of its flow's root. */
+  /** Identifies the flow of this dead letter's job, by the topic id, partition and offset of the flow's root job. */
   readonly flow: string;
   readonly node: FlowNode;
 }
 
 /**
- * @param chosen offsets by partition, as is the result.
- * @returns the outstanding letters of the children that the chosen jobs need, and of those that these need.
+ * Finds the dead letters of the failed descendants without which the chosen parent jobs cannot run.
+ * @param chosen the offsets of the dead letters to redrive, by partition.
+ * @returns the offsets of the descendants' dead letters, by partition.
  */
 export async function neededLetters(
   context: ClientContext,

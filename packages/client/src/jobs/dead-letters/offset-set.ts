@@ -1,17 +1,24 @@
 // A set of offsets as sorted ranges, with a text form that fits the metadata of a committed offset.
 
-/** `to` is exclusive. */
+/** The offsets from `from` up to, but not including, `to`. */
 type Range = readonly [from: number, to: number];
 
 const prefix = "settled:";
 const digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 const digitBits = 6;
 
+/**
+ * A growing set of offsets, stored as ranges. The ranges stay sorted and never touch, because lookups
+ * use binary search and the text form cannot express an empty gap.
+ */
 export class OffsetSet {
-  /** Ascending, with a gap between any two. */
+  /** The set's offset ranges in ascending order, with a gap between any two. */
   readonly #ranges: Range[] = [];
 
-  /** The inverse of `floor` and `encode`. Text that another tool has written adds nothing. */
+  /**
+   * Rebuilds a set from its `floor` and the text that `encode` returned. Text in another format gives
+   * just the offsets below `floor`.
+   */
   static decode(floor: number, text: string): OffsetSet {
     const set = new OffsetSet();
     set.add(0, floor);
@@ -67,7 +74,10 @@ export class OffsetSet {
     return absent;
   }
 
-  /** The lengths of the gaps and ranges above `floor`, in Elias gamma code, as base64url digits. */
+  /**
+   * Encodes the part of the set above `floor` as text for an offset commit's metadata: the lengths of
+   * its gaps and ranges, in Elias gamma code, as base64url digits.
+   */
   encode(): string {
     const gamma = (length: number) => "0".repeat(length.toString(2).length - 1) + length.toString(2);
     let offset = this.floor;

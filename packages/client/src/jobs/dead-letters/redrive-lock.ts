@@ -14,24 +14,34 @@ import type { LetterPartition } from "./dead-letters.ts";
 export const sessionTimeoutMs = 20_000;
 const leaveMs = 2_000;
 
-/** By client and progress group, the end of the last call, so that a client's own calls need not poll. */
-const turns = new WeakMap<ClientContext, Map<string, Promise<unknown>>>();
+/**
+ * By client and group, a promise for the end of the latest redrive or discard. A client's own calls
+ * queue on it instead of polling the coordinator for the lock.
+ */
+const latestCalls = new WeakMap<ClientContext, Map<string, Promise<unknown>>>();
 
-/** @param transaction the producer whose open transaction the commit joins. */
+/**
+ * Commits which dead letters of a partition are redriven or discarded.
+ * @param transaction the producer whose open transaction the commit joins.
+ */
 export type CommitProgress = (signal: AbortSignal, transaction?: TransactionalProducer) => Promise<void>;
 
 export interface RedriveLock {
   /** Aborts when another caller may have the lock. */
   readonly signal: AbortSignal;
   /**
-   * Call this before acting on the letters.
-   * @returns a function that stores the partition's `settled` as it is now.
+   * Checks that the lock is held and that the partition's progress can be stored. Call this before
+   * writing copies of dead letters, or they could be left unrecorded.
+   * @returns a function that commits the partition's `settled` offsets as they are now.
    * @throws {ClusterError} if the lock is lost, or the progress is too large to store.
    */
   prepare(partition: LetterPartition): CommitProgress;
 }
 
-/** @throws {ClusterError} UNRELEASED_INSTANCE_ID if another caller keeps the lock for long. */
+/**
+ * Runs `work` while no other caller in the cluster may redrive or discard the group's dead letters.
+ * @throws {ClusterError} UNRELEASED_INSTANCE_ID if another caller keeps the lock for long.
+ */
 export async function withRedriveLock<T>(
   context: ClientContext,
   owner: DeadLetterOwner,
@@ -39,8 +49,8 @@ export async function withRedriveLock<T>(
   work: (lock: RedriveLock) => Promise<T>,
 ): Promise<T> {
   const groupId = progressGroupOf(owner.groupId);
-  const own = turns.get(context) ?? new Map<string, Promise<unknown>>();
-  turns.set(context, own);
+  const own = latestCalls.get(context) ?? new Map<string, Promise<unknown>>();
+  latestCalls.set(context, own);
   const earlier = own.get(groupId) ?? Promise.resolve();
   const result = abandonable(earlier, signal).then(() => hold(context, owner, signal, work));
   const ended: Promise<unknown> = Promise.allSettled([earlier, result]).then(

@@ -19,13 +19,27 @@ export interface Copy {
   readonly record: ProducerRecord;
 }
 
-/** A job may have fitted its topic only compressed, or only without the headers that a redrive adds. */
+/**
+ * The codec of redriven jobs. Uncompressed, and with the headers that a redrive adds, a job might exceed
+ * its topic's size limit.
+ */
 const compression = "gzip";
-/** The transaction of a caller that has died ends when its lock does. */
+/**
+ * The timeout of a redrive's transaction. It equals that of the redrive lock, so both end together if
+ * the caller dies.
+ */
 const timeoutMs = sessionTimeoutMs;
-/** A redrive needed no transaction in earlier releases, so it goes on without one after these. */
+/**
+ * The errors after which a redrive goes on without a transaction. Earlier releases used none, so their
+ * users may lack the permission.
+ */
 const deniedCodes: readonly ErrorCode[] = ["TRANSACTIONAL_ID_AUTHORIZATION_FAILED", "INVALID_TRANSACTION_TIMEOUT"];
 
+/**
+ * Writes the copies of redriven dead letters, and commits the redrive's progress. A crash after an early
+ * commit would lose jobs, so the commit follows the copies, or for a pipeline shares their transaction.
+ * Transactions are untried, in use, or denied for the rest of the call.
+ */
 export class RedriveWriter {
   readonly #context: ClientContext;
   readonly #owner: DeadLetterOwner;
@@ -37,7 +51,10 @@ export class RedriveWriter {
     this.#owner = owner;
   }
 
-  /** @param source has the letters of the copies. */
+  /**
+   * Writes copies of dead letters to their original topics, and then commits the progress.
+   * @param source the batch that held the dead letters, which shows whether a pipeline wrote them.
+   */
   async store(
     copies: readonly Copy[],
     source: ConsumedBatch,
@@ -65,7 +82,7 @@ export class RedriveWriter {
     await commit(signal);
   }
 
-  /** Never rejects. */
+  /** Closes the redrive's producers without waiting for unacknowledged copies. Never rejects. */
   async close(): Promise<void> {
     await this.#producer?.close({ signal: AbortSignal.abort() }).catch(() => {});
     if (this.#transactions === undefined || this.#transactions === "denied") return;
@@ -73,7 +90,10 @@ export class RedriveWriter {
     await this.#transactions.idle.catch(() => {});
   }
 
-  /** @returns undefined if the caller may not use the transactional id. */
+  /**
+   * Initializes the redrive's transactional producer.
+   * @returns undefined, after one warning, if the cluster denies the transactional id or its timeout.
+   */
   async #begin(signal: AbortSignal): Promise<TransactionalProducer | undefined> {
     if (this.#transactions === "denied") return undefined;
     const context = this.#context;
@@ -100,7 +120,10 @@ export class RedriveWriter {
   }
 }
 
-/** Only a pipeline writes its dead letters in transactions. */
+/**
+ * Whether a pipeline wrote any of these dead letters, as shown by a transactional batch: no other writer
+ * of dead letters uses transactions.
+ */
 function isFromPipeline({ bytes }: ConsumedBatch): boolean {
   for (let at = 0; at < bytes.length; at += batchSize(bytes, at))
     if (isTransactional(attributesOf(bytes, at))) return true;

@@ -23,16 +23,16 @@ export interface LetterPosition {
 }
 
 export interface DiscardOptions extends DeadLetterOptions {
-  /** Stops after this many. The next call continues there. Default: no limit. */
+  /** The most dead letters to redrive or discard. The next call continues with the rest. Default: no limit. */
   readonly limit?: number | undefined;
-  /** Only counts. */
+  /** Counts the dead letters that the call would affect, and changes nothing. */
   readonly dryRun?: boolean | undefined;
 }
 
 export interface RedriveOptions extends DiscardOptions {
   /**
-   * Only these, and the failed children that a flow's parent among them needs. One that is not outstanding, perhaps
-   * because another caller was first, is not counted.
+   * Redrives only the dead letters at these positions, and the failed children that any parent job among
+   * them needs. Dead letters that are already redriven or discarded are skipped.
    */
   readonly letters?: readonly LetterPosition[] | undefined;
   /**
@@ -44,26 +44,32 @@ export interface RedriveOptions extends DiscardOptions {
 
 export interface RedriveResult {
   readonly deadLetterTopic: string;
-  /** Jobs that were put back, or with `dryRun` would be. */
+  /** How many jobs were put back, or with `dryRun` would be. */
   readonly redriven: number;
-  /** Records of other groups in the same topic. */
+  /** How many records in the dead-letter topic were skipped because they belong to other groups. */
   readonly skipped: number;
-  /** Passed over because of `skipOrphans`. */
+  /** How many dead letters `skipOrphans` skipped, because the queue no longer reads their original topic. */
   readonly orphans: number;
-  /** The redriven jobs that had a deduplication id, and so may run after a newer job with it. Absent if none had. */
+  /**
+   * How many redriven jobs had a deduplication id, and so may run after a newer job with that id. Absent
+   * if none had.
+   */
   readonly maybeOutdated?: number;
-  /** `limit` stopped the redrive before the end. */
+  /** Whether dead letters remain because the redrive stopped at its `limit`. */
   readonly more: boolean;
 }
 
 export interface DiscardResult {
   readonly deadLetterTopic: string;
   readonly discarded: number;
-  /** `limit` stopped the call before the end. */
+  /** Whether dead letters remain because the discard stopped at its `limit`. */
   readonly more: boolean;
 }
 
-/** How long an aborted call waits for copies that it has sent, so that it can record them. */
+/**
+ * How long an aborted redrive waits for the jobs that it has already sent, so that it can commit them
+ * and no later redrive repeats them.
+ */
 const graceMs = 5_000;
 
 export async function redrive(
@@ -71,7 +77,7 @@ export async function redrive(
   owner: DeadLetterOwner,
   options: RedriveOptions,
 ): Promise<RedriveResult> {
-  const { count, deduplicationId, ...result } = await new Settlement(context, owner, "redrive", options).run();
+  const { count, deduplicationId, ...result } = await new DeadLetterPass(context, owner, "redrive", options).run();
   if (deduplicationId !== undefined) {
     const jobs = `redriven jobs that had a deduplication id (${result.maybeOutdated}, such as ${JSON.stringify(deduplicationId)})`;
     const advice = "if their data may be outdated, add each again with its current data";
@@ -87,7 +93,7 @@ export async function discard(
   owner: DeadLetterOwner,
   options: Omit<RedriveOptions, "skipOrphans">,
 ): Promise<DiscardResult> {
-  const { count, more } = await new Settlement(context, owner, "discard", options).run();
+  const { count, more } = await new DeadLetterPass(context, owner, "discard", options).run();
   return { deadLetterTopic: owner.deadLetterTopic, discarded: count, more };
 }
 
@@ -97,19 +103,26 @@ interface Tally {
   orphans: number;
   more: boolean;
   maybeOutdated?: number;
-  /** The former deduplication id of the first letter that `maybeOutdated` counts. */
+  /** A deduplication id of a redriven job, as an example for the warning that such jobs may be outdated. */
   deduplicationId?: string;
 }
 
-/** One call's pass over the dead-letter topic. */
-class Settlement {
+/**
+ * One redrive's or discard's pass over a dead-letter topic. Two callers with the same progress would
+ * copy the same dead letters. So a pass that changes anything takes the lock, reads the progress again,
+ * and then copies and commits batch by batch.
+ */
+class DeadLetterPass {
   readonly #context: ClientContext;
   readonly #owner: DeadLetterOwner;
   readonly #action: "redrive" | "discard";
   readonly #options: RedriveOptions;
-  /** By partition. Undefined chooses all. */
+  /** The offsets of the dead letters that the caller has chosen, by partition. Undefined chooses all. */
   readonly #chosen: ReadonlyMap<number, OffsetSet> | undefined;
-  /** Headers are not proof of origin, so they must not direct the caller's writes to any other topic. */
+  /**
+   * The ids of the topics that the group reads, by name. A dead letter's headers could be forged, so a
+   * redrive writes to no other topic.
+   */
   readonly #topicIds: ReadonlyMap<string, TopicId>;
   readonly #sources: ReadonlySet<string>;
   readonly #tally: Tally = { count: 0, skipped: 0, orphans: 0, more: false };
@@ -219,7 +232,10 @@ class Settlement {
     }
   }
 
-  /** A new job, due at once and without expiry, that the topic's other queues, groups and pipelines skip. */
+  /**
+   * Makes the record that puts a dead letter back: a new job without delay or expiry, marked so that the
+   * topic's other queues, groups and pipelines skip it.
+   */
   #copyOf(letter: ConsumerRecord): Copy {
     const topic = originOf(letter, "topic")!;
     const { key, value } = letter;
@@ -237,7 +253,10 @@ class Settlement {
   }
 }
 
-/** @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Checks the positions in a `letters` option, and groups their offsets by partition.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 function byPartition(letters: readonly LetterPosition[], deadLetterTopic: string): ReadonlyMap<number, OffsetSet> {
   const invalid = (problem: string) =>
     new ClusterError("INVALID_CONFIG", `${problem}; letters lists { partition, offset } in ${deadLetterTopic}`);

@@ -5,10 +5,17 @@ import { ClusterError } from "@varve/model";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { isTopicGone } from "./job-status.ts";
 
-/** A lookup that took longer may have waited for a job of the old topic, and must not go on with its successor. */
+/**
+ * A job lookup that finds its topic deleted is repeated in a recreated topic only if it ended within
+ * this time. A slower lookup may have been waiting for a job of the old topic.
+ */
 const rejectionMsMax = 1_000;
 
-/** @param lookUp takes the topic's id from the metadata cache. */
+/**
+ * Runs a job lookup, and repeats it once if it used the cached id of a topic that has since been
+ * recreated.
+ * @param lookUp must take the topic's id from the metadata cache.
+ */
 export async function inCurrentTopic<Job extends JobDescription | undefined>(
   { metadata, brokers, ports }: ClientContext,
   topic: string | undefined,

@@ -1,4 +1,5 @@
-// Identifies a job by its dead letter, once the log no longer shows whether a promotion has lost its record.
+// Identifies a job by its dead letter, once its record is deleted and the log cannot show whether a failover to a
+// mirror lost it.
 
 import type { ClientContext } from "../../connection/client-context.ts";
 import { listPositions } from "../../connection/routing/list-positions.ts";

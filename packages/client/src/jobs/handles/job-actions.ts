@@ -16,7 +16,11 @@ import { type JobPosition, printPosition } from "../queue-state/job-position.ts"
 import { callQueueLeader } from "../queue-state/leader-call.ts";
 import { isTopicGone } from "./job-status.ts";
 
-/** An id finds only a dead letter: the one from `origin`, or else the newest. `foundInEpoch` is a lookup's leader epoch. */
+/**
+ * The job that a cancel, retry or discard acts on. A position may carry the leader epoch in which a
+ * lookup found the job. An id matches only dead letters: the one that came from `origin`, or else the
+ * newest.
+ */
 export type JobTarget =
   | (JobPosition & { readonly foundInEpoch?: number | undefined })
   | { readonly jobId: string; readonly origin?: JobPosition | undefined };
@@ -26,12 +30,19 @@ export interface CancelOptions extends DeadLetterOptions {
   readonly force?: boolean | undefined;
 }
 
+/** What a job's `cancel`, `retry` or `discard` did. "promoted" means that a delayed job is now due. */
 export type JobChange =
   | { readonly changed: true; readonly outcome: "cancelled" | "promoted" | "redriven" | "discarded" }
-  /** The state in which the call does not apply. "unknown" is as in `JobStatus`. */
+  /**
+   * The call changed nothing, because the job is in the state `outcome`. "unknown" means that the queue
+   * has no such job.
+   */
   | { readonly changed: false; readonly outcome: JobState | "dead-lettered" | "finished" | "unknown" };
 
-/** Undefined if the job is finished, and has no outstanding dead letter. */
+/**
+ * Reads an unfinished job's record, or else its dead letter. Undefined if the job is finished and has no
+ * dead letter left to redrive.
+ */
 export async function findJob(
   context: ClientContext,
   groupId: string,
@@ -44,7 +55,10 @@ export async function findJob(
   return letter && peekedLetter(letter);
 }
 
-/** Undefined also if the caller may not read the queue's dead letters, or their topic does not exist. */
+/**
+ * Finds a job's dead letter that is neither redriven nor discarded. Undefined if there is none, the
+ * dead-letter topic is missing, or the caller may not read it.
+ */
 export async function findLetter(
   context: ClientContext,
   groupId: string,
@@ -89,7 +103,7 @@ export async function retryJob(
   return redriven > 0 ? { changed: true, outcome: "redriven" } : { changed: false, outcome };
 }
 
-/** Settles the job's dead letter without running it again. */
+/** Marks a job's dead letter as handled, without running the job again. */
 export async function discardJob(
   context: ClientContext,
   groupId: string,
@@ -116,7 +130,11 @@ async function findUnfinished(
     return job.record.offset === target.offset ? job : undefined;
 }
 
-/** False for a consumer group. @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION */
+/**
+ * Whether `groupId` is a queue that reads the job's partition. False if no queue has that id, as for a
+ * consumer group.
+ * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION if the queue exists but does not read the partition.
+ */
 async function isInQueue(
   context: ClientContext,
   groupId: string,
@@ -184,7 +202,10 @@ function ifNoDeadLetterTopic(error: unknown): undefined {
   if (!(error instanceof ClusterError && error.code === "INVALID_CONFIG")) throw error;
 }
 
-/** The id of a queue can be too long for the group that tracks its dead letters. */
+/**
+ * Swallows the errors which mean that no dead letters can be listed: their topic is gone, or the queue's
+ * id is too long to name the group that tracks them.
+ */
 function ifNoLetters(error: unknown): undefined {
   const isAbsent = error instanceof ClusterError && (isTopicGone(error) || error.code === "INVALID_GROUP_ID");
   if (!isAbsent) throw error;

@@ -40,21 +40,30 @@ import {
 } from "./job-status.ts";
 
 export interface ResultOptions<Result = unknown> extends CallOptions {
-  /** Then throws REQUEST_TIMED_OUT, and the job stays in the queue. Default: no limit. */
+  /**
+   * How long to wait for the result before throwing REQUEST_TIMED_OUT. The job stays in its queue.
+   * Default: no limit.
+   */
   readonly timeoutMs?: number | undefined;
-  /** Gets the job's latest progress. It may skip values. If it throws, so does `result`. */
+  /**
+   * Called with the job's latest progress; quick updates may be skipped. If the callback throws,
+   * `result` rejects with that error.
+   */
   readonly onProgress?: ((progress: unknown) => void) | undefined;
   /** Checks or converts the result, for example with a schema's `parse`. */
   readonly parse?: ((result: unknown) => Result | Promise<Result>) | undefined;
 }
 
-/** The longest delay of a timer. */
+/** The largest `timeoutMs` of `result`, which is the longest delay that a JavaScript timer supports. */
 const timeoutMsMax = 2_147_483_647;
 const lookupBackoffMs = 500;
-/** How long before its timeout a wait asks whether the queue is paused, so that the error can say so. */
+/** How long before its timeout `result` checks whether the queue is paused, so that the timeout error can say so. */
 const pauseCheckMs = 1_000;
 
-/** @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Checks that the argument of `result` is an object, and not for example a bare timeout.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 function checkResultOptions(options: unknown): void {
   if (typeof options === "object" && options !== null) return;
   const problem = `result takes options such as { timeoutMs: 500 }, not ${describeValue(options)}`;
@@ -72,10 +81,14 @@ export interface JobHandleOptions {
   readonly isTracked?: boolean;
 }
 
-/** Holds no resources, and sends nothing until a method is called. */
+/**
+ * Refers to one job of a queue, to read its status, await its result, or cancel or retry it. A handle
+ * holds no resources, and sends nothing until a method is called.
+ */
 export class JobHandle<Result = unknown> {
+  /** The group id of the job's queue. */
   readonly group: string;
-  /** The same as `id`, under the name that `send` and its receipts use. */
+  /** The job's id, under the name that `send` and its receipts use. Always equal to `id`. */
   readonly jobId: string | undefined;
   readonly #lookups: JobLookups;
   readonly #format: ValueFormat | undefined;
@@ -84,7 +97,10 @@ export class JobHandle<Result = unknown> {
   readonly #timestamp: number | undefined;
   readonly #leaderEpoch: number | undefined;
 
-  /** @throws {ClusterError} INVALID_GROUP_ID or INVALID_REQUEST */
+  /**
+   * Checks the queue's name and the job reference. Applications call `varve.job` or `queue.job` instead.
+   * @throws {ClusterError} INVALID_GROUP_ID or INVALID_REQUEST
+   */
   constructor(lookups: JobLookups, group: string, ref: JobRef, { format, isTracked = false }: JobHandleOptions = {}) {
     if (typeof group !== "string") throw invalidRef("the first argument is not the name of a queue");
     validateGroupId(group);
@@ -100,7 +116,10 @@ export class JobHandle<Result = unknown> {
     return this.jobId;
   }
 
-  /** Internal: the status without a search for a dead letter, and where to find the job unless it is lost. */
+  /**
+   * For the SDK's own use: looks up a job's status without searching the dead letters. `target` says
+   * where a change must be applied, and is undefined if the log has lost the job.
+   */
   static async locate(
     handle: JobHandle,
     signal: AbortSignal | undefined,
@@ -122,13 +141,14 @@ export class JobHandle<Result = unknown> {
   }
 
   /**
-   * Covers every send that was acknowledged before the call, with or without workers.
-   * @throws {ClusterError} GROUP_ID_NOT_FOUND if the queue does not exist or reads only other topics, and
-   * for an id if it reads none yet.
+   * Looks up the job's current state, progress and result. Finds any job whose send was acknowledged
+   * before this call, even if no worker runs.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND if the queue does not exist or reads only other topics;
+   * for a lookup by id, also if it reads no topic yet.
    */
   async status({ signal }: CallOptions = {}): Promise<JobStatus<Result>> {
     const job = await this.#describe(signal);
-    const status = (await this.#orLetter(toStatus(job), signal)) as JobStatus<Result>;
+    const status = (await this.#withDeadLetter(toStatus(job), signal)) as JobStatus<Result>;
     if (status.result === undefined || this.#format === undefined) return status;
     try {
       return { ...status, result: (await decodeStoredResult(this.#format, job.result)) as Result };
@@ -154,7 +174,12 @@ export class JobHandle<Result = unknown> {
     const timers = timeoutMs === undefined ? [] : this.#abortAfter(timeoutMs, timeout);
     try {
       const signal = options.signal === undefined ? timeout.signal : AbortSignal.any([timeout.signal, options.signal]);
-      const job = await inCurrentTopic(context, this.#position?.topic, () => this.#ending(onProgress, signal), signal);
+      const job = await inCurrentTopic(
+        context,
+        this.#position?.topic,
+        () => this.#awaitEnd(onProgress, signal),
+        signal,
+      );
       if (job === undefined)
         throw new JobError(this.#name, {
           ...unknownStatus,
@@ -162,7 +187,7 @@ export class JobHandle<Result = unknown> {
           isFinished: true,
           position: this.#position,
         });
-      const status = await this.#patiently(() => this.#orLetter(toStatus(job), signal), signal);
+      const status = await this.#retryThroughOutages(() => this.#withDeadLetter(toStatus(job), signal), signal);
       if (job.state !== "accepted" || !job.keepsResult || status.resultError !== undefined)
         throw new JobError(this.#name, status);
       const result = this.#format === undefined ? status.result : await decodeStoredResult(this.#format, job.result);
@@ -182,7 +207,7 @@ export class JobHandle<Result = unknown> {
     return this.#change(retryJob, options);
   }
 
-  /** Settles the job's dead letter without running it again. */
+  /** Marks the job's dead letter as handled, without running the job again. */
   async discard(options: DeadLetterOptions = {}): Promise<JobChange> {
     return this.#change(discardJob, options);
   }
@@ -220,18 +245,24 @@ export class JobHandle<Result = unknown> {
     return this.#lookups.describe({ ...(await this.#lookup(signal)), leaderEpoch: undefined }, signal);
   }
 
-  async #orLetter(status: JobStatus, signal: AbortSignal | undefined): Promise<JobStatus> {
+  async #withDeadLetter(status: JobStatus, signal: AbortSignal | undefined): Promise<JobStatus> {
     if (!isForgotten(status) || this.#isLost(status)) return status;
     const letter = await findLetter(this.#lookups.context, this.group, this.#letterTarget, signal);
     return letter === undefined ? status : withLetter(status, letter);
   }
 
-  /** A receipt must match in both, since a later job may have its id, or its position in a new topic. */
+  /**
+   * What identifies this job's dead letter. If both id and position are known, both must match: a later
+   * job may reuse the id, or the position in a recreated topic.
+   */
   get #letterTarget(): JobTarget {
     return this.jobId === undefined ? this.#position! : { jobId: this.jobId, origin: this.#position };
   }
 
-  /** A receipt's id may be generated, so its position comes first. */
+  /**
+   * Names the job in error messages. The position comes first, since the id may be a generated one that
+   * the user has never seen.
+   */
   get #name(): string {
     const id = JSON.stringify(this.jobId);
     if (this.#position === undefined) return `job ${id} of queue ${this.group}`;
@@ -255,13 +286,17 @@ export class JobHandle<Result = unknown> {
     ];
   }
 
-  /** @returns undefined if the queue has been deleted. */
-  async #ending(onProgress: ResultOptions["onProgress"], signal: AbortSignal): Promise<JobDescription | undefined> {
-    const lookup = await this.#patiently(() => this.#lookup(signal), signal);
+  /**
+   * Waits until the job has ended, and follows it to the job that replaced it or to its redriven copy.
+   * @returns undefined if the queue has been deleted.
+   */
+  async #awaitEnd(onProgress: ResultOptions["onProgress"], signal: AbortSignal): Promise<JobDescription | undefined> {
+    const lookup = await this.#retryThroughOutages(() => this.#lookup(signal), signal);
     const isOwn = (position: JobLookup["position"]) => isSame(position, lookup.position);
     const describe = (position: JobLookup["position"]) =>
       this.#lookups.describe({ ...lookup, position, checksTimestamp: isOwn(position) }, signal);
-    let job = lookup.position === undefined ? await this.#patiently(() => describe(undefined), signal) : undefined;
+    let job =
+      lookup.position === undefined ? await this.#retryThroughOutages(() => describe(undefined), signal) : undefined;
     let position = lookup.position ?? job?.position;
     let seenMs = 0;
     let foundInEpoch = lookup.leaderEpoch;
@@ -281,10 +316,11 @@ export class JobHandle<Result = unknown> {
       job = await this.#lookups.watcherOf(this.group).next(awaited, job !== undefined, signal);
       if (job === undefined || (this.#isLost(job) && !hasMoved)) return job;
       if (hasMoved) {
-        const own = await this.#patiently(() => describe(lookup.position).catch(ignoreMissingGroup), signal);
+        const own = await this.#retryThroughOutages(() => describe(lookup.position).catch(ignoreMissingGroup), signal);
         if (own !== undefined && this.#isLost(own)) return own;
         if (own !== undefined && this.#isLost(job)) {
-          // A promotion lies between. An epoch that has just failed would fail again at once.
+          // A failover to a mirror lies between the two records. An epoch that has just failed would fail again at
+          // once.
           foundInEpoch = own.leaderEpoch === foundInEpoch ? undefined : own.leaderEpoch;
           job = own;
           continue;
@@ -297,14 +333,17 @@ export class JobHandle<Result = unknown> {
       }
       // Only a lookup finds a redrive that is still unread, or the original of a forgotten duplicate.
       if (job.state === "deadLettered" || (lookup.jobId !== "" && job.state === "unknown")) {
-        const latest = await this.#patiently(() => describe(position).catch(ignoreMissingGroup), signal);
+        const latest = await this.#retryThroughOutages(() => describe(position).catch(ignoreMissingGroup), signal);
         if (latest !== undefined && (job.state === "deadLettered" || !isSame(latest.position, position))) job = latest;
       }
     }
   }
 
-  /** Retries through outages, and until the queue exists. */
-  async #patiently<T>(attempt: () => Promise<T>, signal: AbortSignal): Promise<T> {
+  /**
+   * Repeats `attempt` through outages and until the queue exists. Only a lasting error or the signal
+   * ends the retries.
+   */
+  async #retryThroughOutages<T>(attempt: () => Promise<T>, signal: AbortSignal): Promise<T> {
     const { brokers, ports, waits } = this.#lookups.context;
     const wait = waits.track(`the client is waiting for the result of a job of queue ${this.group}`);
     for (;;) {
@@ -341,7 +380,10 @@ export class JobHandle<Result = unknown> {
   }
 }
 
-/** A change by position also works for a consumer group, and for a caller or a cluster that cannot look jobs up. */
+/**
+ * Swallows a job lookup's lasting errors. A change by position must still work where lookups do not: for
+ * a consumer group, an older cluster, or a caller without the permission.
+ */
 function ifNoLookup(error: unknown): undefined {
   if (!(error instanceof ClusterError) || (isTransient(error) && !isTopicGone(error))) throw error;
 }

@@ -9,9 +9,14 @@ import { describeQueue } from "../queue-state/describe.ts";
 import { explainUnsupported, isUnfinished, type JobPosition } from "./job-status.ts";
 import { JobWatcher } from "./job-watcher.ts";
 
-/** Leaves most of a connection's streams to other calls. */
+/** How many job lookups a client runs at once. The limit leaves most of a connection's streams to other calls. */
 const lookupsMax = 32;
 
+/**
+ * Looks up single jobs for all handles of one client. A lookup waits for one of `lookupsMax` slots, and
+ * then runs. It gives up its slot while it waits for an open transaction, since that transaction may
+ * need a lookup of its own and would deadlock.
+ */
 export class JobLookups {
   readonly context: ClientContext;
   readonly #watchers = new Map<string, JobWatcher>();
@@ -29,27 +34,30 @@ export class JobLookups {
     return watcher;
   }
 
-  /** @throws as `Brokers.lookUp`. */
+  /**
+   * Asks any broker for one job's state, with retries for up to `requestTimeoutMs`.
+   * @throws {ClusterError} UNSUPPORTED_VERSION if the cluster is too old for job lookups.
+   */
   async describe(lookup: JobLookup, signal: AbortSignal | undefined): Promise<JobDescription> {
-    await this.#takeTurn(signal);
-    let hasTurn = true;
-    const endTurn = () => {
-      if (!hasTurn) return;
-      hasTurn = false;
+    await this.#acquireSlot(signal);
+    let hasSlot = true;
+    const releaseSlot = () => {
+      if (!hasSlot) return;
+      hasSlot = false;
       const [next] = this.#waiting;
       if (next === undefined) this.#running -= 1;
       else next();
     };
     const call: BrokerCall<JobDescription> = ({ jobs }, within) =>
       jobs.describeJob(lookup, within).catch((error: unknown) => {
-        // The transaction that this lookup waits for may itself be waiting for a turn.
-        if (error instanceof ClusterError && error.code === "UNSTABLE_OFFSET_COMMIT") endTurn();
+        // The transaction that this lookup waits for may itself be waiting for a slot.
+        if (error instanceof ClusterError && error.code === "UNSTABLE_OFFSET_COMMIT") releaseSlot();
         throw error;
       });
     const { brokers } = this.context;
     const attempt = async (within: AbortSignal) => {
-      if (!hasTurn) await this.#takeTurn(within);
-      hasTurn = true;
+      if (!hasSlot) await this.#acquireSlot(within);
+      hasSlot = true;
       return (await brokers.callAny(call, within)).value;
     };
     try {
@@ -57,14 +65,15 @@ export class JobLookups {
     } catch (error) {
       throw explainUnsupported(error);
     } finally {
-      endTurn();
+      releaseSlot();
     }
   }
 
   /**
-   * Waits until all these jobs of one topic have ended, and follows their redrives.
-   * @param leaderEpoch an epoch in which the log held the jobs. Those that it has lost since are "unknown".
-   * @returns undefined in place of each if the queue is deleted.
+   * Waits until all these jobs of one topic have ended, and follows any that are redriven.
+   * @param leaderEpoch an epoch in which the log held the jobs. Jobs that the log has lost since are
+   * "unknown".
+   * @returns each job's final state, or undefined for each if the queue is deleted.
    */
   async endingsOf(
     groupId: string,
@@ -94,7 +103,7 @@ export class JobLookups {
     );
   }
 
-  /** False if the queue cannot be described. Concurrent calls share a request. */
+  /** Whether the queue is paused; false if it cannot be described. Concurrent calls share one request. */
   isPaused(groupId: string): Promise<boolean> {
     const check =
       this.#pauseChecks.get(groupId) ??
@@ -108,7 +117,7 @@ export class JobLookups {
     return check;
   }
 
-  async #takeTurn(signal: AbortSignal | undefined): Promise<void> {
+  async #acquireSlot(signal: AbortSignal | undefined): Promise<void> {
     signal?.throwIfAborted();
     if (this.#running < lookupsMax) {
       this.#running += 1;

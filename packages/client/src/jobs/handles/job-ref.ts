@@ -4,6 +4,11 @@ import { ClusterError, jobIdBytesMax, type Offset, validateTopicName } from "@va
 import { describeValue } from "../../base/errors/describe-value.ts";
 import type { JobPosition, JobRef } from "./job-status.ts";
 
+/**
+ * Splits a job reference into its id, position, record timestamp and leader epoch. At least the id or
+ * the position is set.
+ * @throws {ClusterError} INVALID_REQUEST for a malformed reference.
+ */
 export function parseRef(
   ref: JobRef,
 ): [

@@ -5,6 +5,7 @@ import { ClusterError, featureLevels, type Offset } from "@varve/model";
 import { decodeProgress, decodeResult, type StoredResult } from "../../log/job-records/job-values.ts";
 import type { PeekedJob } from "../listing/peek.ts";
 
+/** Where a job's record is stored. */
 export interface JobPosition {
   readonly topic: string;
   readonly partition: number;
@@ -15,12 +16,15 @@ export interface JobPosition {
 export interface SavedJobRef extends JobPosition {
   /** The timestamp of the job's record. */
   readonly timestamp: number;
-  /** A leader epoch in which the topic held the job. */
+  /**
+   * A leader epoch in which the partition held the job. It lets a broker detect that a later failover
+   * has lost the job.
+   */
   readonly leaderEpoch?: number | undefined;
   readonly jobId?: string | undefined;
 }
 
-/** A job id, the receipt of a send, a position or a job. */
+/** Names one job: by its id, by the receipt of its send, by its position, or by the `Job` itself. */
 export type JobRef =
   | string
   | { readonly jobId: string }
@@ -31,36 +35,50 @@ export type JobRef =
       readonly jobId?: string | undefined;
       /** The record's timestamp. It tells this job from others that have the same id, or later get its offset. */
       readonly timestamp?: number | undefined;
-      /** A leader epoch in which the topic held the job. */
+      /**
+       * A leader epoch in which the partition held the job. It lets a broker detect that a later
+       * failover has lost the job.
+       */
       readonly leaderEpoch?: number | undefined;
     };
 
 export interface JobStatus<Result = unknown> {
   /**
-   * "finished": the job has left the queue, but had no id or ended too long ago to tell how.
-   * "unknown": the queue has no such job.
+   * The job's current state, or how it ended. "finished": the job has left the queue, but had no id or
+   * ended too long ago to tell how. "unknown": the queue has no such job.
    */
   readonly state: JobState | JobEnding | "finished" | "unknown";
   /** Whether the job has left the queue. */
   readonly isFinished: boolean;
-  /** Undefined for an unknown id, and for a lost job whose offset holds another record. */
+  /**
+   * Where the job's record is. Undefined for an unknown id, and if the log has lost the job and another
+   * record has its offset.
+   */
   readonly position: JobPosition | undefined;
   readonly deliveryCount: number;
-  /** When a delayed job is due. */
+  /** When a delayed job is due, in milliseconds since the Unix epoch. */
   readonly dueTimeMs: number | undefined;
-  /** This and `priority` are known while the job is unfinished. */
+  /** When the job expires, in milliseconds since the Unix epoch. Known only while the job is unfinished. */
   readonly expiryTimeMs: number | undefined;
+  /** The job's priority; higher ones run first. Known only while the job is unfinished. */
   readonly priority: number | undefined;
   /** The last value that a handler passed to `job.progress`. */
   readonly progress: unknown;
+  /** When the job ended, in milliseconds since the Unix epoch, if known. */
   readonly endTimeMs: number | undefined;
   /** Why the last delivery of a dead-lettered or dropped job failed. */
   readonly error: string | undefined;
   /** What the handler returned, if the job was sent with `keepResult`. */
   readonly result: Result | undefined;
-  /** Why such a job has no result although it was accepted. */
+  /**
+   * Why a job that succeeded has no result, for example because its return value was too large or failed
+   * its schema.
+   */
   readonly resultError: string | undefined;
-  /** The job that ran in place of a deduplicated one, while it is known. */
+  /**
+   * If this job was skipped as a duplicate, the position of the job that ran in its place, while the
+   * queue remembers it.
+   */
   readonly duplicateOf: JobPosition | undefined;
   /** The lines from `job.log`, each with its time. Absent if there are none. */
   readonly log?: readonly string[];
@@ -109,12 +127,12 @@ export const unknownStatus: JobStatus = {
   duplicateOf: undefined,
 };
 
-/** Whether the queue has neither the job nor its ending. */
+/** Whether the queue knows nothing of the job's fate: it neither holds the job nor remembers how it ended. */
 export function isForgotten({ state }: JobStatus): boolean {
   return state === "unknown" || state === "finished";
 }
 
-/** An outstanding dead letter outlasts the ending that the queue keeps. */
+/** Fills in a job's status from its dead letter, which may outlast the queue's own memory of how the job ended. */
 export function withLetter(status: JobStatus, { origin, deliveryCount, error, record }: PeekedJob): JobStatus {
   const ending = { state: "deadLettered", isFinished: true, endTimeMs: record.timestamp } as const;
   return { ...status, ...ending, position: origin as JobStatus["position"], deliveryCount, error };
@@ -124,14 +142,20 @@ function toPosition(position: JobDescription["position"]): JobPosition | undefin
   return position && { topic: position.topicName, partition: position.id.partition, offset: position.offset };
 }
 
-/** A job has ended without a result, or is unknown. Waiting longer does not help. */
+/**
+ * Thrown when a job's result is awaited, but the job has ended without one or is unknown. Waiting longer
+ * does not help.
+ */
 export class JobError extends Error {
   override readonly name = "JobError";
-  /** With "accepted", the job succeeded and only its result is missing. */
+  /** How the job ended. "accepted" means that it succeeded, and only its result is missing. */
   readonly state: JobStatus["state"];
   readonly status: JobStatus;
 
-  /** @param subject as in `job "a" of queue mailer`. */
+  /**
+   * Words the error from the job's status.
+   * @param subject starts the message, as in `job "a" of queue mailer`.
+   */
   constructor(subject: string, status: JobStatus) {
     super(`${subject} ${explain(status)}`);
     this.state = status.state;
@@ -164,14 +188,20 @@ function explain({ state, deliveryCount, error = "the cause is no longer kept", 
   }
 }
 
-/** An older broker only says that it lacks the method. */
+/**
+ * Adds the required feature level to a job lookup's UNSUPPORTED_VERSION, since an older broker only says
+ * that it lacks the method. Other errors are returned unchanged.
+ */
 export function explainUnsupported(error: unknown): unknown {
   if (!(error instanceof ClusterError) || error.code !== "UNSUPPORTED_VERSION") return error;
   const message = `looking up a job needs brokers at feature level ${featureLevels.jobs}: ${error.message}`;
   return new ClusterError(error.code, message, { cause: error });
 }
 
-/** A broker catches up with the controller before it rejects a topic id here, so a retry cannot help. */
+/**
+ * Whether a job call failed because its topic does not exist. A retry cannot help, since the broker
+ * catches up with the controller before it reports this.
+ */
 export function isTopicGone({ code }: ClusterError): boolean {
   return code === "UNKNOWN_TOPIC_ID" || code === "UNKNOWN_TOPIC_OR_PARTITION";
 }

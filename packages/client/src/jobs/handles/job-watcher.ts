@@ -10,9 +10,13 @@ import { isTransient } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { explainUnsupported, isTopicGone } from "./job-status.ts";
 
+/** One caller's wait for a job's end or progress. */
 interface Watch {
   readonly job: AwaitedJob;
-  /** Whether the queue has been seen to read the job's topic. */
+  /**
+   * Whether the queue has been seen to read the job's topic. If it later does not, it was deleted rather
+   * than not yet created.
+   */
   wasStarted: boolean;
   readonly resolve: (job: JobDescription | undefined) => void;
   readonly reject: (error: unknown) => void;
@@ -24,17 +28,30 @@ interface Poll {
   readonly controller: AbortController;
 }
 
-/** With this many polls that have capacity left, new waits replace the smallest and take over its jobs. */
+/**
+ * How many long polls may be less than half full. At this number the smallest is cancelled, and its jobs
+ * join the poll for the newly awaited jobs.
+ */
 const partialPollsMax = 4;
-/** After this much more than its wait, a poll is given up, since its broker may hang. */
+/**
+ * How long past its maximum wait a long poll may go without a response before it is retried, since its
+ * broker may hang.
+ */
 const overdueMs = 5_000;
 
+/**
+ * Waits for the jobs of one queue to end or report progress, through a few shared long polls to the
+ * coordinator.
+ *
+ * A wait is pending, part of exactly one poll, or settled. When a poll ends or is replaced, its
+ * unsettled waits become pending again; otherwise their callers would hang.
+ */
 export class JobWatcher {
   readonly #context: ClientContext;
   readonly #groupId: string;
   readonly #backoff: Backoff;
   readonly #wait: Wait;
-  /** Those that no poll covers. */
+  /** The waits that are not part of any long poll yet. */
   readonly #pending = new Set<Watch>();
   readonly #polls = new Set<Poll>();
   #coordinatorId: NodeId | undefined;
@@ -71,7 +88,8 @@ export class JobWatcher {
   }
 
   /**
-   * One poll, outside the shared ones. It retries through outages.
+   * Sends one long poll for these jobs alone, and retries it through outages.
+   * @param untilRead responds once the queue has read a job, without waiting for the job to end.
    * @throws {ClusterError} that a retry cannot fix; the signal's reason.
    */
   poll(jobs: readonly AwaitedJob[], untilRead: boolean, signal: AbortSignal): Promise<AwaitJobsResponse> {
@@ -96,7 +114,7 @@ export class JobWatcher {
     this.#isScheduled = false;
   }
 
-  /** Makes the poll's remaining watches pending again. */
+  /** Cancels a long poll, and schedules a new one for the jobs that it was still waiting for. */
   #end(poll: Poll): void {
     if (!this.#polls.delete(poll)) return;
     poll.controller.abort(new DOMException("the poll was replaced", "AbortError"));

@@ -12,19 +12,25 @@ import { partitionsIn, type QueueState } from "../queue-state/describe.ts";
 import { callQueueLeader } from "../queue-state/leader-call.ts";
 import { type Limits, namedAs, type PageOptions, recordsAt } from "./peek.ts";
 
-/** `describeJob` with its record has its result, error and log. */
+/**
+ * A job in a queue's history of finished jobs. For its result, error and log, pass its `record` to
+ * `describeJob`.
+ */
 export interface FinishedJob {
   readonly record: ConsumerRecord;
   readonly state: JobEnding;
   readonly deliveryCount: number;
   readonly endTimeMs: number;
-  /** Of its last attempt. Undefined if it never ran, or its worker was not that of a queue object. */
+  /**
+   * How long the job's last attempt ran. Undefined if it never ran, or its worker was not started by
+   * `queue.work`.
+   */
   readonly durationMs: number | undefined;
   readonly id: string | undefined;
   readonly name?: string | undefined;
 }
 
-/** Leaves out the jobs whose records are deleted. */
+/** Lists a queue's latest finished jobs, newest first. Jobs whose records are deleted are left out. */
 export async function listFinished(
   context: ClientContext,
   queue: QueueState,

@@ -4,21 +4,28 @@ import type { LetterPosition } from "../dead-letters/redrive.ts";
 import type { PeekedJob } from "./peek.ts";
 
 export interface DeadLetterError {
-  /** Where the letters differ in a number or an id, it has "…". */
+  /**
+   * The first line of the error that these dead letters share. If their texts differ, numbers and ids
+   * are replaced by "…".
+   */
   readonly error: string;
+  /** When the newest dead letter with this error was written, in milliseconds since the Unix epoch. */
   readonly lastTimeMs: number;
-  /** As `redrive` and `discard` take them. */
+  /** The positions of the dead letters with this error, in the form that `redrive` and `discard` take. */
   readonly letters: readonly LetterPosition[];
 }
 
 export interface DeadLetterErrors {
-  /** The most frequent first. */
+  /** The distinct errors of the dead letters, the most frequent first. */
   readonly errors: readonly DeadLetterError[];
-  /** False if there are more dead letters than one page holds. */
+  /** Whether all dead letters were read. False if there are more than 1,000, or more than 16 MiB. */
   readonly isComplete: boolean;
 }
 
-/** A word with a digit, such as an id, a port or a duration. */
+/**
+ * Matches the words of an error message that vary between jobs: any with a digit, such as an id, a port
+ * or a duration.
+ */
 const variable = /[\w-]{0,40}\d[\w-]*/g;
 const errorLengthMax = 300;
 

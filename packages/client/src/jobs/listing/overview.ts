@@ -24,11 +24,17 @@ const summed = [
   "filtered",
 ] as const;
 
-/** The sums of the partitions' statuses. All but the first three count from the queue's start. */
+/**
+ * A queue's job counts, summed over its partitions. `depth` (unfinished jobs), `locked` and `delayed`
+ * are current numbers; the other sums are totals since the queue started.
+ */
 export interface QueueCounts extends Readonly<Record<(typeof summed)[number], number>> {
-  /** False if a partition gave no status, and is left out. */
+  /** Whether the counts cover every partition. False if a partition's leader gave no status. */
   readonly isComplete: boolean;
-  /** Those that are neither redriven nor discarded. Undefined if their topic is missing, hidden or slow to respond. */
+  /**
+   * How many dead letters are neither redriven nor discarded. Undefined if their topic is missing,
+   * hidden from the caller or slow to respond.
+   */
   readonly deadLetters: number | undefined;
   /** False if `deadLetters` is an upper bound: the topic is large and partly unread, or the caller may not read it. */
   readonly isDeadLettersExact: boolean;
@@ -40,12 +46,22 @@ export interface QueueOverview {
   readonly rateLimit: { readonly jobs: number; readonly intervalMs: number } | undefined;
 }
 
-/** An unavailable dead-letter topic must not hide the rest. */
+/**
+ * The time limit for counting one queue's dead letters, so that an unavailable dead-letter topic does
+ * not hold up its other counts.
+ */
 const countMsMax = 1_500;
-/** The same in a list, which is not polled, and so can wait for a busy node. */
+/**
+ * The time limit for counting each queue's dead letters in a list of queues. Lists are not polled, so
+ * they can wait longer for a busy node.
+ */
 const listedCountMsMax = 5_000;
-/** What a list of any length spends on counts. Queues that share a dead-letter topic each read it. */
+/** The total time that a list of queues may spend on job counts, however many queues it has. */
 const listMsMax = 10_000;
+/**
+ * The total bytes that a list of queues may read to count dead letters. Queues that share a dead-letter
+ * topic each read it.
+ */
 const listBytesMax = 33_554_432;
 
 export class Overviews {

@@ -16,61 +16,71 @@ import { type JobPosition, parseCursor, printPosition } from "../queue-state/job
 import { callQueueLeader } from "../queue-state/leader-call.ts";
 
 export interface PageOptions extends QueueScope {
-  /** 1 to `peekedJobsMax`. Default 10. */
+  /** The most jobs in one page, from 1 to 1,000. Default 10. */
   readonly limit?: number | undefined;
-  /** Stops with the job whose key, value and headers bring the total to this size. Default: no limit. */
+  /**
+   * Ends the page with the job whose key, value and headers bring the total to this many bytes. Default:
+   * no limit.
+   */
   readonly maxBytes?: number | undefined;
-  /** The `next` of the previous page. */
+  /** The cursor at which to continue the list: the `next` of the previous page. */
   readonly after?: string | undefined;
 }
 
 export interface ListJobsOptions extends PageOptions {
-  /** Default: all. */
+  /** Lists only the jobs in these states. Default: all unfinished jobs. */
   readonly states?: readonly JobState[] | undefined;
 }
 
-/** The scope selects by the dead letters' origin. */
+/**
+ * The options for listing dead letters. `topics` and `partitions` select by where the failed jobs were,
+ * not by the dead-letter topic.
+ */
 export interface ListDeadLettersOptions extends PageOptions, DeadLetterOptions {}
 
 export interface PeekOptions extends Omit<PageOptions, "after"> {
-  /** Shows the dead letters that a redrive would put back. The scope then selects by their origin. */
+  /**
+   * Lists dead letters instead of unfinished jobs. `topics` and `partitions` then select by where the
+   * failed jobs were.
+   */
   readonly deadLetters?: boolean | undefined;
 }
 
+/** An unfinished job or a dead letter, as a list shows it without locking it. */
 export interface PeekedJob {
-  /** Of a dead letter: the record in the dead-letter topic. */
+  /** The job's record. For a dead letter, this is the record in the dead-letter topic. */
   readonly record: ConsumerRecord;
   readonly state: JobState | "dead-lettered";
   readonly deliveryCount: number;
-  /** When a delayed job is due. */
+  /** When a delayed job is due, in milliseconds since the Unix epoch. */
   readonly dueTimeMs: number | undefined;
   /** Why a dead letter's last delivery failed. */
   readonly error: string | undefined;
-  /** That error's name, stack and causes, if known. */
+  /** The name, stack and causes of the error that dead-lettered the job, if known. */
   readonly stack?: string | undefined;
-  /** Where a dead letter's job was. */
+  /** For a dead letter, the position of the failed job in its original topic. */
   readonly origin?: JobPosition | undefined;
   readonly id?: string | undefined;
-  /** The name that a queue object gave it. */
+  /** The job's name, as given to `queue.add`. */
   readonly name?: string | undefined;
   readonly priority?: number | undefined;
-  /** Milliseconds since the Unix epoch. */
+  /** When the job expires, in milliseconds since the Unix epoch. */
   readonly expiresAtMs?: number | undefined;
 }
 
 export interface JobList {
   readonly jobs: readonly PeekedJob[];
-  /** The `after` of the next page; undefined on the last. */
+  /** The cursor to pass as `after` for the next page. Undefined on the last page. */
   readonly next: string | undefined;
 }
 
 export type Limits = { readonly limit: number; readonly maxBytes: number };
 
-/** Jobs, with their records, that one page holds. */
+/** The most jobs or dead letters that one page of a list may hold. */
 export const peekedJobsMax = 1_000;
 export const jobStates: readonly JobState[] = ["ready", "locked", "delayed", "blocked", "dead"];
 
-/** Partition by partition, lowest offset first. */
+/** Lists a page of a queue's unfinished jobs with their records, partition by partition, lowest offset first. */
 export function listJobs(
   context: ClientContext,
   queue: QueueState,
@@ -132,7 +142,10 @@ export function peekedLetter(letter: ConsumerRecord): PeekedJob {
   };
 }
 
-/** @param query its `limit` applies to each request. */
+/**
+ * Yields one partition's unfinished jobs with their records, from `query.fromOffset` on. `query.limit`
+ * bounds each request, not the total.
+ */
 export async function* unfinishedJobs(
   context: ClientContext,
   partition: TopicPartition,
@@ -146,7 +159,10 @@ export async function* unfinishedJobs(
   }
 }
 
-/** Undefined if the queue has not read the partition. */
+/**
+ * Asks a partition's leader for a page of unfinished jobs, without their records. Undefined if the queue
+ * has not read the partition.
+ */
 export function summariesOf(
   context: ClientContext,
   partition: TopicPartition,
@@ -173,7 +189,7 @@ export function summariesOf(
   ).catch(ignoreMissingGroup);
 }
 
-/** Leaves out jobs whose record has just been deleted. */
+/** Fetches the record of each listed job. Jobs whose records have been deleted meanwhile are left out. */
 export async function* withRecords(
   context: ClientContext,
   partition: TopicPartition,
@@ -196,7 +212,10 @@ export function namedAs(record: ConsumerRecord): { readonly name?: string } {
   return name === undefined ? {} : { name };
 }
 
-/** Each item with a copy of its record, unless that is deleted. @param items by ascending offset. */
+/**
+ * Yields each item with a copy of the record at its offset, and skips items whose records are deleted.
+ * @param items sorted by ascending offset.
+ */
 export async function* recordsAt<Item extends { readonly offset: Offset }>(
   context: ClientContext,
   { topic, partition }: TopicPartition,
@@ -222,7 +241,7 @@ export async function* recordsAt<Item extends { readonly offset: Offset }>(
   }
 }
 
-/** A copy, since each record would otherwise keep its whole fetch response in memory. */
+/** Copies a record's bytes, so that keeping the record does not keep its whole fetch response in memory. */
 function detached({
   topic,
   partition,

@@ -1,4 +1,4 @@
-// The handles of a queue object's jobs.
+// The handle of a job that a queue object has just added.
 
 import type { ValueFormat } from "../../log/typed/values.ts";
 import { JobHandle } from "../handles/job-handle.ts";
@@ -9,6 +9,10 @@ import type { AddedFlow, AddedJob } from "./queue-options.ts";
 const leaderEpochMax = 2 ** 31 - 1;
 const noChildren: readonly AddedFlow[] = [];
 
+/**
+ * The handle that `queue.add` and `queue.addFlow` return. It also tells where the job was stored, and
+ * what deduplication did with it.
+ */
 export class AddedJobHandle extends JobHandle implements AddedFlow {
   readonly position: JobPosition;
   readonly outcome: AddedJob["outcome"];

@@ -10,38 +10,49 @@ import type { AddedJob } from "./queue-options.ts";
 
 type Outcome = AddedJob["outcome"];
 
-interface Question {
+interface OutcomeLookup {
   readonly offset: Offset;
   readonly resolve: (outcome: Outcome) => void;
 }
 
-/** The job is stored, so its sender does not wait out an outage of the coordinator. */
+/**
+ * How long `add` waits to learn whether its job was a duplicate. The job is already stored, so in a
+ * longer outage the outcome is reported as "unknown".
+ */
 const waitMsMax = 10_000;
 
+/**
+ * Asks a queue whether new jobs were added, or dropped, held or swapped in by deduplication. A lookup is
+ * waiting for its batch, in flight, or resolved. It never fails, because a caller would take an error
+ * for a failed add and send the stored job again.
+ */
 export class Admissions {
   readonly #lookups: JobLookups;
   readonly #queue: string;
-  readonly #questions: Question[] = [];
+  readonly #pending: OutcomeLookup[] = [];
 
   constructor(lookups: JobLookups, queue: string) {
     this.#lookups = lookups;
     this.#queue = queue;
   }
 
-  /** Never rejects. */
+  /**
+   * Resolves with what deduplication did with the new job at this offset, or "unknown" if the queue does
+   * not say in time. Never rejects.
+   */
   of(offset: Offset): Promise<Outcome> {
-    if (this.#questions.length === 0) this.#lookups.context.ports.clock.defer(() => this.#flush());
-    return new Promise((resolve) => this.#questions.push({ offset, resolve }));
+    if (this.#pending.length === 0) this.#lookups.context.ports.clock.defer(() => this.#flush());
+    return new Promise((resolve) => this.#pending.push({ offset, resolve }));
   }
 
   #flush(): void {
-    while (this.#questions.length > 0) void this.#ask(this.#questions.splice(0, awaitedJobsMax));
+    while (this.#pending.length > 0) void this.#ask(this.#pending.splice(0, awaitedJobsMax));
   }
 
-  async #ask(questions: Question[]): Promise<void> {
+  async #ask(pending: OutcomeLookup[]): Promise<void> {
     const { brokers, metadata, ports } = this.#lookups.context;
     const watcher = this.#lookups.watcherOf(this.#queue);
-    let open = questions;
+    let open = pending;
     try {
       await withDeadline(ports.clock, waitMsMax, "reading new jobs", undefined, async (deadline) => {
         const signal = AbortSignal.any([deadline, brokers.signal]);

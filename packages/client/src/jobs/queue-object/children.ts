@@ -10,7 +10,7 @@ import { JobError, toStatus, unknownStatus } from "../handles/job-status.ts";
 import type { JobKinds } from "./job-kinds.ts";
 import type { AnyJobs, ChildJob } from "./queue-options.ts";
 
-/** The errors of `childrenOf` for results that this worker's schemas reject. */
+/** The errors that `childrenOf` has thrown because this worker's schema rejected a child job's result. */
 const invalidResults = new WeakSet<Error>();
 const causesMax = 8;
 
@@ -21,7 +21,11 @@ export function invalidChildResultIn(thrown: unknown): Error | undefined {
   return undefined;
 }
 
-/** @throws {JobError}; {InvalidValueError}. */
+/**
+ * Reads how each child of a parent job has ended, with its decoded result.
+ * @throws {JobError} if a result is missing, or a child has failed and the parent may not continue.
+ * @throws {InvalidValueError} if this worker's schema rejects a result.
+ */
 export async function childrenOf(lookups: JobLookups, kinds: JobKinds, parent: Job): Promise<ChildJob<AnyJobs>[]> {
   const node = parseFlowNode(textOf(parent, queueHeaders.flow) ?? "");
   if (node === undefined || node.children.length === 0) return [];

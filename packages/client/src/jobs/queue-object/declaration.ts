@@ -37,13 +37,21 @@ export const policyNames: readonly (keyof QueuePolicy)[] = [
   "keepFinished",
 ];
 
-/** The settings that a policy decides, by stating or omitting them. */
+/** The queue settings that a `QueuePolicy` controls. `queue.update` resets each one that the policy omits. */
 const policyKeys = (Object.keys(queueConfigTable) as QueueConfigKey[]).filter((key) =>
   /^share\.(retry|rate|key|order|record|delivery|expired|dedup|result|history|partition\.concurrency)/.test(key),
 );
 const newQueue: Settings = { ...newWorkGroup, "share.history.jobs": "1000" };
 
+/**
+ * Creates a queue object's topic and group on first use, and stores its policy.
+ *
+ * The queue is unchecked, being declared, or declared; a failure or a suspected deletion makes it
+ * unchecked again. Concurrent callers share one attempt. A declared policy is replaced only by `update`,
+ * or two versions of an application would overwrite each other's at every start.
+ */
 export class Declaration {
+  /** Whether the queue is known to exist, so that an add need not wait for `ensure`. */
   isDone = false;
   readonly #context: ClientContext;
   readonly #name: string;
@@ -51,11 +59,17 @@ export class Declaration {
   #isUpdating = false;
   /** The cluster's feature level when the queue was last declared. */
   #featureLevel = 0;
-  /** Until the queue's settings have it. */
+  /**
+   * The id of the topic that this client has created for the queue, kept until the queue's settings
+   * record it as their own.
+   */
   #createdTopicId: TopicId | undefined;
   #declaring: Promise<void> | undefined;
 
-  /** @throws {ClusterError} INVALID_CONFIG */
+  /**
+   * Checks the queue's policy, without contacting the cluster.
+   * @throws {ClusterError} INVALID_CONFIG
+   */
   constructor(context: ClientContext, name: string, policy: QueuePolicy) {
     this.#context = context;
     this.#name = name;
@@ -63,7 +77,10 @@ export class Declaration {
     this.#settings(this.#policy);
   }
 
-  /** Callers share one attempt. After a failure, the next call tries again. */
+  /**
+   * Creates the queue and stores its policy, unless that is done. Concurrent callers share one attempt,
+   * and after a failure the next call tries again.
+   */
   ensure(): Promise<void> {
     const { brokers, ports, requestTimeoutMs } = this.#context;
     this.#declaring ??= withDeadline(
@@ -84,31 +101,37 @@ export class Declaration {
     return this.#declaring;
   }
 
-  /** Whether the cluster is known to honour the longest wait of a debounce. */
-  get hasLongestWaits(): boolean {
+  /** Whether the cluster is known to support the job option `deduplication.maxWaitMs`. */
+  get supportsMaxWait(): boolean {
     return this.#featureLevel >= featureLevels.inheritedWaits;
   }
 
-  /** As `ensure`, for a job with a longest wait. @throws {ClusterError} UNSUPPORTED_VERSION */
-  async requireLongestWaits(): Promise<void> {
+  /**
+   * Creates the queue if needed, and checks that the cluster supports `deduplication.maxWaitMs`.
+   * @throws {ClusterError} UNSUPPORTED_VERSION
+   */
+  async requireMaxWaitSupport(): Promise<void> {
     // The level may have risen.
-    if (!this.hasLongestWaits) this.doubt();
+    if (!this.supportsMaxWait) this.invalidate();
     await this.ensure();
     requireFeature("deduplication.maxWaitMs", featureLevels.inheritedWaits, this.#featureLevel);
   }
 
-  /** The next use creates the queue again. */
+  /** Forgets that the queue exists, so that its next use creates it again. */
   forget(): void {
     this.isDone = false;
     this.#declaring = undefined;
   }
 
-  /** Another client may have deleted the queue. The next use checks that, unless a check is under way. */
-  doubt(): void {
+  /**
+   * Makes the next use check that the queue still exists, since another client may have deleted it. A
+   * check that is under way is kept.
+   */
+  invalidate(): void {
     if (this.isDone) this.forget();
   }
 
-  /** Replaces the stored policy with this one. */
+  /** Replaces the queue's stored policy with the one that this queue object was created with. */
   async update(admin: QueueAdmin, signal: AbortSignal | undefined): Promise<void> {
     const set = {
       ...newQueue,
@@ -117,7 +140,7 @@ export class Declaration {
       "share.policy": "declared",
     };
     this.#isUpdating = true;
-    this.doubt();
+    this.invalidate();
     await abandonable(this.ensure(), signal).finally(() => {
       this.#isUpdating = false;
     });
@@ -179,7 +202,10 @@ export class Declaration {
   }
 }
 
-/** The settings that a policy states. @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Translates the options that a queue's policy sets into queue settings.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function policySettings(policy: QueuePolicy): Map<QueueConfigKey, string> {
   const { concurrency, perKey = {}, keepFinished } = policy;
   checkRetry(policy.retry);

@@ -11,14 +11,23 @@ import { dataOf } from "./listed-jobs.ts";
 import { type JobCalls, QueueJob } from "./queue-job.ts";
 import type { AddOptions, AnyJobs, JobDefinitions, QueueOptions } from "./queue-options.ts";
 
-/** What `defineQueue` returns, and `varve.queue` and `fakeJob` take. */
+/**
+ * A queue's name, job schemas and policy, without a client. `defineQueue` returns it, and `varve.queue`
+ * and `fakeJob` take it.
+ */
 export class QueueDefinition<Jobs extends JobDefinitions = AnyJobs> {
   readonly name: string;
   readonly options: QueueOptions<Jobs>;
-  /** @internal */
+  /**
+   * The checked schemas and options of each job name.
+   * @internal
+   */
   readonly kinds: JobKinds;
 
-  /** @internal */
+  /**
+   * Checks the queue's name, jobs and policy. Applications call `defineQueue` instead.
+   * @internal
+   */
   constructor(name: string, options: QueueOptions<Jobs>) {
     if (typeof name !== "string") throw new ClusterError("INVALID_CONFIG", "queue takes a name, and then options");
     validateTopicName(name);
@@ -30,12 +39,18 @@ export class QueueDefinition<Jobs extends JobDefinitions = AnyJobs> {
     policySettings(options);
   }
 
-  /** Makes the record that `add` would send, for a fake job. @internal */
+  /**
+   * Makes the record that `queue.add` would send, for the test helper `fakeJob`.
+   * @internal
+   */
   async encode(name: string, data: unknown, options: AddOptions): Promise<JobRecord> {
     return jobRecordOf(this.kinds, this.kinds.get(name), data, options);
   }
 
-  /** Makes what a handler would get, for a fake job. @internal */
+  /**
+   * Decodes a job as a worker would for its handler, for the test helper `fakeJob`.
+   * @internal
+   */
   async decode(job: Job, calls: JobCalls): Promise<QueueJob> {
     return new QueueJob(job, nameOf(job)!, await dataOf(this.kinds, job), calls);
   }

@@ -5,9 +5,10 @@ import { andThen, type MaybePromise } from "../../base/async/maybe-promise.ts";
 import { checkNames } from "../../base/options/option-names.ts";
 import { checkChoice } from "../../log/group/group-options.ts";
 import type { JobKind, JobKinds } from "./job-kinds.ts";
-import { flowJobOptionNames, type JobRecord, jobRecordOf, observed } from "./job-records.ts";
+import { flowJobOptionNames, type JobRecord, jobRecordOf, markHandled } from "./job-records.ts";
 import type { AnyJobs, Flow, FlowJob } from "./queue-options.ts";
 
+/** One job of a flattened tree of jobs. `parent` and `children` are indexes into the flat list. */
 export interface FlatJob {
   readonly kind: JobKind;
   readonly job: FlowJob<AnyJobs>;
@@ -18,7 +19,10 @@ export interface FlatJob {
 const fieldNames = ["name", "data", "children", "onChildFailure", ...flowJobOptionNames];
 const rootFieldNames = [...fieldNames, "id"];
 
-/** Breadth first. @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Checks a tree of jobs and lists them breadth first, so that each parent precedes its children.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function flatten(kinds: JobKinds, flow: Flow<AnyJobs>): FlatJob[] {
   const jobs: FlatJob[] = [];
   const add = (job: FlowJob<AnyJobs>, parent: number | undefined) => {
@@ -39,7 +43,11 @@ export function flatten(kinds: JobKinds, flow: Flow<AnyJobs>): FlatJob[] {
   return jobs;
 }
 
-/** @throws as `jobRecordOf` */
+/**
+ * Encodes each job of a flow as a record whose headers link it to its parent and children. A child
+ * without a priority inherits its parent's.
+ * @throws {ClusterError} INVALID_CONFIG; {InvalidValueError} for invalid data.
+ */
 export function flowRecordsOf(kinds: JobKinds, jobs: readonly FlatJob[]): MaybePromise<JobRecord>[] {
   // An urgent parent would otherwise wait behind the whole backlog, for its children.
   const priorities: (number | undefined)[] = [];
@@ -49,7 +57,7 @@ export function flowRecordsOf(kinds: JobKinds, jobs: readonly FlatJob[]): MaybeP
     const node = { index, size: jobs.length, parent, onChildFailure: job.onChildFailure ?? "wait", children };
     const links: [string, string][] = [[queueHeaders.flow, printFlowNode(node)]];
     if (children.length > 0) links.push([workerHeaders.childNames, children.map((at) => jobs[at]!.kind.name).join()]);
-    return observed(
+    return markHandled(
       andThen(jobRecordOf(kinds, kind, job.data, { ...job, priority }, index), (record) => ({
         ...record,
         headers: record.headers.concat(links),

@@ -12,25 +12,36 @@ import type { RawLog } from "../../log/producer/raw-log.ts";
 import { type WholeBatch, wholeBatchOf } from "../../log/producer/whole-batch.ts";
 import { jobPartition } from "./job-records.ts";
 
-/** Within the default `max.message.bytes`. */
+/**
+ * The size limit of a flow (a tree of jobs). A flow is stored as one batch, which must fit the default
+ * `max.message.bytes`.
+ */
 export const flowBytesMax = 1_000_000;
-/** Keeps a producer's sequence an int32. */
+/** The sequence number after which the sender gets a new producer id, so that sequences stay within an int32. */
 const sequenceMax = 2 ** 30;
 
 interface WaitingFlow extends PromiseWithResolvers<StoredFlow>, WholeBatch {}
 
 export interface StoredFlow {
-  /** Of its root. */
+  /** The offset of the flow's root job. Its other jobs follow at consecutive offsets. */
   readonly offset: Offset;
   readonly timestamp: number;
 }
 
+/**
+ * Writes flows (trees of jobs) to a queue's topic. A partly stored flow would leave a parent waiting
+ * forever, so each flow goes whole into one batch. The sender is idle or has one batch in flight, which
+ * keeps its sequence numbers in order.
+ */
 export class FlowSender {
   readonly #context: ClientContext;
   readonly #raw: RawLog;
   readonly #topic: string;
   readonly #waiting: WaitingFlow[] = [];
-  /** Undefined after a failure, since the next sequence is then in doubt. */
+  /**
+   * The idempotent producer's identity and next sequence number. It is dropped after a failed write,
+   * since the broker may or may not have advanced the sequence.
+   */
   #producer: (ProducerIdentity & { sequence: number; usedMs: number }) | undefined;
   #isSending = false;
 
@@ -52,7 +63,11 @@ export class FlowSender {
     return { records, bytes };
   }
 
-  /** @throws as `check` and `RawLog.append`. */
+  /**
+   * Stores a flow's records at consecutive offsets, all or none.
+   * @throws {ClusterError} INVALID_RECORD or MESSAGE_TOO_LARGE; or the error of the write, after which
+   * the flow may be stored.
+   */
   send(flow: readonly ProducerRecord[]): Promise<StoredFlow> {
     const waiting = { ...Promise.withResolvers<StoredFlow>(), ...this.check(flow) };
     this.#waiting.push(waiting);
@@ -73,7 +88,10 @@ export class FlowSender {
     this.#isSending = false;
   }
 
-  /** Never rejects. */
+  /**
+   * Writes these flows as one batch, or one by one if that is too large, and settles each flow's
+   * promise. Never rejects.
+   */
   async #store(flows: readonly WaitingFlow[]): Promise<void> {
     const timestamp = this.#context.ports.clock.wallMs();
     try {

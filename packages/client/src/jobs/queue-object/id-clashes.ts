@@ -8,19 +8,26 @@ import type { QueueHost } from "./queue-host.ts";
 import type { AddedJob } from "./queue-options.ts";
 
 const rememberedIdsMax = 10_000;
-/** Finding the job of another sender takes several requests, so each job name does it at most this often. */
+/**
+ * The shortest time, per job name, between two searches for the job that a duplicate collided with. Each
+ * search takes several requests, and only serves a warning.
+ */
 const lookupIntervalMs = 10_000;
-/** A job that was just replaced is looked for among this many of the latest finished ones. */
+/** How many of the latest finished jobs are searched for the job that a new one has replaced. */
 const searchedJobs = 50;
 
+/**
+ * Warns when jobs with different names share an id, so that one silently drops or replaces the other. It
+ * checks until its one warning, remembers a bounded number of ids, and never delays an add.
+ */
 export class IdClashes {
   readonly #host: QueueHost;
   readonly #queue: string;
-  /** By option and id, the name of this sender's latest job. */
+  /** For each job id and deduplication id, the name of the latest job that this queue object added with it. */
   readonly #names = { id: new Map<string, string>(), "deduplication id": new Map<string, string>() };
-  /** By job name, when the next lookup may start (monotonic). */
+  /** By job name, when the next search for a colliding job may start, on the monotonic clock. */
   readonly #lookupsMs = new Map<string, number>();
-  /** False after the warning, which is given once. */
+  /** Whether new jobs are still checked for shared ids. False once the single warning has been emitted. */
   #isChecking = true;
 
   constructor(host: QueueHost, queue: string) {
@@ -28,7 +35,10 @@ export class IdClashes {
     this.#queue = queue;
   }
 
-  /** Checks a new job. @param added undefined in a transaction, where the job has no outcome yet. */
+  /**
+   * Warns if a new job's id or deduplication id collides with that of a job with another name.
+   * @param added undefined in a transaction, where the job has no outcome yet.
+   */
   check({ kind: { name }, options }: NewJob, added: AddedJob | undefined): void {
     const id = options.id ?? options.deduplication?.id;
     if (id === undefined || !this.#isChecking) return;

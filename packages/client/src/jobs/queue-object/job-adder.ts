@@ -16,13 +16,23 @@ import type { Declaration } from "./declaration.ts";
 import type { FlatJob } from "./flow-records.ts";
 import { FlowSender, type StoredFlow } from "./flow-sender.ts";
 import type { IdClashes } from "./id-clashes.ts";
-import { hasLongestWait, type JobRecord, jobPartition, type NewJob } from "./job-records.ts";
+import { hasMaxWait, type JobRecord, jobPartition, type NewJob } from "./job-records.ts";
 import type { QueueHost } from "./queue-host.ts";
 import type { AddedFlow, AddedJob } from "./queue-options.ts";
 
-/** A broker that recognizes a repeated batch may no longer know its offset. No job is at this one. */
+/**
+ * Stands in for the offset of a stored job when the broker recognized a resent batch but no longer knew
+ * its offset. No real job has this offset.
+ */
 const unknownOffset = Number.MAX_SAFE_INTEGER as Offset;
 
+/**
+ * Adds the jobs and flows of one queue object outside transactions.
+ *
+ * An add waits for its encoding and for the queue to exist, is sent, and then learns whether it was a
+ * duplicate. Adds leave the first step in call order, or an older job could replace a newer one with the
+ * same deduplication id.
+ */
 export class JobAdder {
   readonly #host: QueueHost;
   readonly #name: string;
@@ -51,14 +61,16 @@ export class JobAdder {
     this.#host.adds.begin();
     try {
       const gate =
-        !this.#declaration.hasLongestWaits && jobs.some(hasLongestWait) && this.#declaration.requireLongestWaits();
+        !this.#declaration.supportsMaxWait && jobs.some(hasMaxWait) && this.#declaration.requireMaxWaitSupport();
       const gated = gate ? records.map((record) => gate.then(() => record)) : records;
       const receipts = await this.#store(gated, signal, (ready, sends) =>
         this.#host.send(this.#name, ready, signal, sends),
       );
-      const isJudged = ({ options }: NewJob) => (options.id ?? options.deduplication) !== undefined;
-      const outcomes = jobs.some(isJudged)
-        ? await Promise.all(jobs.map((job, at) => (isJudged(job) ? this.#outcomeOf(receipts[at]!.offset) : "added")))
+      const mayBeDuplicate = ({ options }: NewJob) => (options.id ?? options.deduplication) !== undefined;
+      const outcomes = jobs.some(mayBeDuplicate)
+        ? await Promise.all(
+            jobs.map((job, at) => (mayBeDuplicate(job) ? this.#outcomeOf(receipts[at]!.offset) : "added")),
+          )
         : undefined;
       return receipts.map((receipt, at) => {
         const stored =
@@ -114,8 +126,9 @@ export class JobAdder {
   }
 
   /**
-   * As `#passInOrder`. If another client has deleted the queue, creates it and passes the records on once more.
-   * @param pass lists in `sends` the records that succeed or fail apart from the others.
+   * Sends records through `pass`, in call order. If another client has deleted the queue and none of the
+   * records was stored, creates the queue again and retries once.
+   * @param pass must add to `sends` the promise of each record that can succeed or fail by itself.
    */
   async #store<T>(
     records: readonly MaybePromise<JobRecord>[],
@@ -127,7 +140,7 @@ export class JobAdder {
       return await this.#passInOrder(records, signal, (ready) => pass(ready, sends));
     } catch (error) {
       if (!(error instanceof ClusterError && isTopicGone(error))) throw error;
-      this.#declaration.doubt();
+      this.#declaration.invalidate();
       // Records that waited for buffer space may reach the queue's successor, which must not get them twice.
       const noneStored = Promise.allSettled(sends).then((results) => {
         if (results.some(({ status }) => status === "fulfilled")) throw error;

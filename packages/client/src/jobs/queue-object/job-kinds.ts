@@ -13,31 +13,42 @@ import type { AttemptOptions, JobDefinition, JobDefinitions } from "./queue-opti
 
 export type Header = readonly [key: string, value: string];
 
+/** The checked schemas and options of all jobs with one name. */
 export interface JobKind {
   readonly name: string;
   readonly data: ValueFormat;
   readonly result: ValueFormat | undefined;
-  /** Whether what its handler returns is kept. */
+  /** Whether the return value of this job name's handler is stored as the job's result. */
   readonly hasResult: boolean;
   readonly options: JobDefinition;
-  /** Those of a job without options of its own. */
+  /** The record headers for a job of this name that sets no `retry` or `timeoutMs` of its own. */
   readonly headers: readonly Header[];
 }
 
 const anySchema: StandardSchema = { "~standard": { version: 1, vendor: "varve", validate: (value) => ({ value }) } };
 const nameSyntax = /^[\w.:/-]{1,100}$/;
-/** A worker sends its names in a filter. */
+/**
+ * The most characters that a queue's job names may take as a JSON list. A worker sends them in a filter,
+ * whose length is limited.
+ */
 const namesLengthMax = jobFilterLengthMax - 200;
-/** Bounds the memory of a queue that takes any name. */
+/** How many job names are cached for a queue that accepts any name. The limit bounds its memory. */
 const cachedKindsMax = 1_000;
 
+/**
+ * The job names of one queue with their schemas and options. The names are either fixed by the `jobs`
+ * option, or defined on first use.
+ */
 export class JobKinds {
-  /** Undefined if the queue takes any name. */
+  /** The job names that the queue defines. Undefined if it accepts any name. */
   readonly names: readonly string[] | undefined;
   readonly #queue: string;
   readonly #kinds = new Map<string, JobKind>();
 
-  /** @throws {ClusterError} INVALID_CONFIG */
+  /**
+   * Checks a queue's `jobs` option. Without definitions, any job name is accepted.
+   * @throws {ClusterError} INVALID_CONFIG
+   */
   constructor(queue: string, definitions: JobDefinitions | undefined) {
     this.#queue = queue;
     if (definitions === undefined) return;
@@ -54,7 +65,10 @@ export class JobKinds {
     }
   }
 
-  /** @throws {ClusterError} INVALID_CONFIG for an unknown name. */
+  /**
+   * Returns the schemas and options of a job name.
+   * @throws {ClusterError} INVALID_CONFIG for an unknown or malformed name.
+   */
   get(name: string): JobKind {
     const known = this.#kinds.get(name);
     if (known !== undefined) return known;
@@ -67,7 +81,10 @@ export class JobKinds {
     return kind;
   }
 
-  /** Undefined also for a name that a newer version of the application has added. */
+  /**
+   * The result schema of a job name. Undefined if it has none, or if only a newer version of the
+   * application knows the name.
+   */
   resultFormatOf(name: string): ValueFormat | undefined {
     return this.#kinds.get(name)?.result;
   }
@@ -108,7 +125,11 @@ export function checkRetry(retry: AttemptOptions["retry"]): void {
   if (retry !== undefined) checkNames("retry", retry, ["attempts", "backoffMs", "backoffMsMax"]);
 }
 
-/** @param own override the name's options field by field. @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Builds the record headers that carry a job's name, retry options and timeout.
+ * @param own the job's options, which override those in `shared` field by field.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function headersOf(name: string, shared: JobDefinition, own: AttemptOptions = {}): Header[] {
   const headers = new Map<string, string>([
     [workerHeaders.name, name],

@@ -21,17 +21,20 @@ export interface NewJob {
   readonly options: AddOptions;
 }
 
-/** The jobs of one call, each with its record. */
+/** The jobs of one `add`, `addBulk` or `addFlow` call, and their records in the same order. */
 export interface NewJobs {
   readonly jobs: readonly NewJob[];
   readonly records: readonly MaybePromise<JobRecord>[];
 }
 
-export function hasLongestWait({ options }: NewJob): boolean {
+export function hasMaxWait({ options }: NewJob): boolean {
   return options.deduplication?.maxWaitMs !== undefined;
 }
 
-/** All jobs are in one partition, whose leader can therefore apply every rule of the queue by itself. */
+/**
+ * The partition to which a queue object adds all jobs. With one partition, a single leader can enforce
+ * every limit of the queue.
+ */
 export const jobPartition = 0;
 
 export const flowJobOptionNames = [
@@ -51,8 +54,9 @@ const storedModes = { drop: "drop", replace: "replace", debounce: "keepLast", ke
 const encoder = new TextEncoder();
 
 /**
- * It stays synchronous unless the schema is not.
- * @param index of the job in a list, for errors.
+ * Validates a job's data and options, and encodes them as a record. Returns a promise only if the schema
+ * is async.
+ * @param index the job's place in a list, for error messages.
  * @throws {ClusterError} INVALID_CONFIG; {InvalidValueError}
  */
 export function jobRecordOf(
@@ -69,7 +73,7 @@ export function jobRecordOf(
   if (deduplication !== undefined) headers = headers.concat(deduplicationHeaders(kinds, deduplication, options));
   if ((options.id ?? null) !== null) checkId(kinds, "id", options.id!);
   const jobOptions = jobOptionsOf(options);
-  return observed(
+  return markHandled(
     andThen(encodeValue(kind.data, data ?? null), (value) => {
       if (value instanceof Rejection) throw new InvalidValueError(kind.data.name, value, index);
       return {
@@ -83,13 +87,20 @@ export function jobRecordOf(
   );
 }
 
-/** A later job of the same call may throw, and then nothing awaits this record. */
-export function observed(record: MaybePromise<JobRecord>): MaybePromise<JobRecord> {
+/**
+ * Keeps a record's promise from becoming an unhandled rejection. If a later job of the same call throws,
+ * nothing awaits this record.
+ */
+export function markHandled(record: MaybePromise<JobRecord>): MaybePromise<JobRecord> {
   if (record instanceof Promise) record.catch(() => {});
   return record;
 }
 
-/** The jobs of one deduplication id must keep their order, so all take the producer's path for job options. */
+/**
+ * Picks the options of `add` that the producer turns into headers, or undefined if there are none. A
+ * record without job options may overtake one with them, so a job with a deduplication id always gets an
+ * object.
+ */
 function jobOptionsOf(options: AddOptions): JobOptions | undefined {
   const { id: jobId, priority, delayMs, deliverAt, expiresInMs, expiresAt, deduplication } = options;
   if ((jobId ?? priority ?? delayMs ?? deliverAt ?? expiresInMs ?? expiresAt ?? deduplication) === undefined)

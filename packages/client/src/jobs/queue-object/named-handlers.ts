@@ -21,12 +21,18 @@ interface NamedHandler {
   readonly kind: JobKind;
   readonly handler: (job: QueueJob) => unknown;
   /**
-   * The handler has failed on a child's invalid result. From then on the worker checks the results first, or each
-   * delivery of a waiting parent would repeat the handler's first steps and use up the rate limit.
+   * Whether to validate the children's results before calling this handler. Set once the handler has
+   * failed on an invalid result: each redelivery of the parent would otherwise repeat the handler's
+   * first steps and use up the rate limit.
    */
   checksChildren?: boolean;
 }
 
+/**
+ * Decodes each job of a queue object, and calls the handler for the job's name. Data that passed the
+ * sender's schema but fails this worker's is postponed for another worker, so that a rolling deploy does
+ * not dead-letter it.
+ */
 export class NamedHandlers {
   readonly selection: JobSelectionOptions;
   readonly keys: WorkerKeys;
@@ -107,7 +113,7 @@ export class NamedHandlers {
   }
 }
 
-/** No attempt could succeed. Throwing afterwards only reports the error. */
+/** Dead-letters a job that no retry could fix, and then throws the error so that the worker reports it. */
 async function reject(job: Job, error: Error): Promise<never> {
   await job.reject(error);
   throw error;

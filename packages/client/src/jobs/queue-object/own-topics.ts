@@ -8,8 +8,10 @@ import { deadLetterTopicKey, ownTopicKey } from "../queue-state/describe.ts";
 import type { QueueHost } from "./queue-host.ts";
 
 /**
- * The queue's topic, and its default dead-letter topic unless another queue uses that too.
- * @throws {ClusterError} INVALID_CONFIG if the queue did not create its topic; NON_EMPTY_GROUP.
+ * Lists the topics that `queue.delete` removes: the queue's topic, and `dlq.<name>` unless another queue
+ * uses that too.
+ * @throws {ClusterError} INVALID_CONFIG if the queue did not create its topic; NON_EMPTY_GROUP if it has
+ * workers.
  */
 export async function topicsToDelete(
   admin: QueueHost["admin"],

@@ -9,28 +9,35 @@ import { pausableKeyOf } from "./worker-keys.ts";
 
 declare const endedBrand: unique symbol;
 
-/** A handler that has ended its job itself returns this in place of a result. */
+/**
+ * What `job.postpone`, `release`, `reject` and `pauseKey` resolve with. A handler returns it in place of
+ * a result.
+ */
 export interface JobEnded {
   readonly [endedBrand]: true;
 }
 
 export const jobEnded = {} as JobEnded;
 
-/** The calls of a job that need more than its lock. A worker or a fake supplies them. */
+/** The operations of a `QueueJob` that need a client. A worker supplies them, or in tests `fakeJob`. */
 export interface JobCalls {
   children(job: Job): Promise<unknown>;
   pauseKey(job: Job, key: string, delayMs: number): Promise<void>;
 }
 
+/** The job that a handler of `queue.work` receives, with its name and validated data. */
 export class QueueJob<Jobs = AnyJobs, Name extends JobName<Jobs> = JobName<Jobs>> {
   readonly name: Name;
-  /** The output of its schema. */
+  /** The job's data, as parsed by the schema of its name. */
   readonly data: JobData<Jobs[Name]>;
-  /** Its record, with the key, headers and timestamp. */
+  /** The job's underlying record, with its key, headers and timestamp. */
   readonly raw: Job;
   readonly #calls: JobCalls;
 
-  /** @internal */
+  /**
+   * Wraps a delivered job with its decoded data. Only workers and `fakeJob` call this.
+   * @internal
+   */
   constructor(raw: Job, name: Name, data: JobData<Jobs[Name]>, calls: JobCalls) {
     this.name = name;
     this.data = data;
@@ -38,7 +45,7 @@ export class QueueJob<Jobs = AnyJobs, Name extends JobName<Jobs> = JobName<Jobs>
     this.#calls = calls;
   }
 
-  /** The `id` that it was added with. */
+  /** The `id` option that the job was added with, if any. */
   get id(): string | undefined {
     return this.raw.id;
   }
@@ -55,7 +62,10 @@ export class QueueJob<Jobs = AnyJobs, Name extends JobName<Jobs> = JobName<Jobs>
     return { ...position, timestamp, leaderEpoch, ...(id !== undefined && { jobId: id }) };
   }
 
-  /** 1 at first. It rises after a failed attempt and after a crash, but not after `postpone`. */
+  /**
+   * The number of this delivery, starting at 1. It rises after a failed attempt or a worker's crash, but
+   * not after `postpone`.
+   */
   get deliveryCount(): number {
     return this.raw.deliveryCount;
   }
@@ -65,20 +75,28 @@ export class QueueJob<Jobs = AnyJobs, Name extends JobName<Jobs> = JobName<Jobs>
     return this.raw.signal;
   }
 
-  /** As `Job.progress`. */
+  /**
+   * Shows `value` in the job's status and to a sender that awaits the result. Returns at once. A value
+   * that is not JSON of at most 4,096 bytes is dropped with a warning.
+   */
   progress(value: unknown): void {
     this.raw.progress(value);
   }
 
-  /** Adds a line of up to 2,000 characters to the job's log, which keeps the latest 16,384. It returns at once. */
+  /**
+   * Adds a line of up to 2,000 characters to the job's log, which keeps the latest 16,384 characters.
+   * Returns at once.
+   */
   log(message: string): void {
     Job.lockOf(this.raw).reportLog?.(String(message));
   }
 
   /**
-   * How its children have ended, in the order in which they were added.
-   * @throws {JobError} if a result is missing, or a child has failed although the flow does not continue without it.
-   * @throws {InvalidValueError} if this worker's schema rejects a result. Uncaught, it leaves the job to other workers.
+   * Returns the state and result of each child of this job, in the order in which they were added.
+   * @throws {JobError} if a result is missing, or a child has failed and `onChildFailure` is not
+   * "continue".
+   * @throws {InvalidValueError} if this worker's schema rejects a result. Uncaught, it leaves the job to
+   * other workers.
    */
   children(): Promise<ChildJob<Jobs>[]> {
     return this.#calls.children(this.raw) as Promise<ChildJob<Jobs>[]>;
@@ -100,7 +118,7 @@ export class QueueJob<Jobs = AnyJobs, Name extends JobName<Jobs> = JobName<Jobs>
     return jobEnded;
   }
 
-  /** Fails this attempt, as throwing does, and may choose the wait before the next. */
+  /** Fails this attempt, as throwing does. `delayMs` replaces the backoff before the next attempt. */
   async release(options?: ReleaseOptions): Promise<JobEnded> {
     await this.raw.release(options);
     return jobEnded;
@@ -115,7 +133,7 @@ export class QueueJob<Jobs = AnyJobs, Name extends JobName<Jobs> = JobName<Jobs>
 
 type Returned<Definition> = JobOutput<Definition> | JobEnded;
 
-/** By job name. The worker leaves the jobs of other names to other workers. */
+/** A worker's handler for each job name. Jobs whose names have no handler are left to other workers. */
 export type JobHandlers<Jobs> = {
   readonly [Name in JobName<Jobs>]?: (
     job: QueueJob<Jobs, Name>,

@@ -13,24 +13,27 @@ import type { JobList, PeekedJob } from "../listing/peek.ts";
 import type { ScheduleRules, ScheduleTimes } from "../schedules/definition.ts";
 import type { JobRetryOptions, RateLimit, WorkOptions } from "../settings/work-options.ts";
 
-/** Options of one job, or of all jobs of one name. They replace the queue's and the worker's. */
+/**
+ * The retry and timeout options of one job, or of all jobs with one name. They override the queue's and
+ * the worker's.
+ */
 export interface AttemptOptions {
   readonly retry?: JobRetryOptions | undefined;
-  /** An attempt fails after this long. Default: the worker's. */
+  /** How long the handler may run before the attempt fails. Default: the worker's `timeoutMs`. */
   readonly timeoutMs?: number | undefined;
 }
 
 export interface JobDefinition extends AttemptOptions {
-  /** Without it, the jobs have any JSON, or nothing. */
+  /** The schema of the jobs' data. Without a schema, the data may be any JSON or be left out. */
   readonly data?: StandardSchema | undefined;
-  /** Without it, what the handler returns is not kept. */
+  /** The schema of the handler's return value. Without a schema, the return value is not kept. */
   readonly result?: StandardSchema | undefined;
 }
 
-/** By job name, the schema of its data or a whole definition. */
+/** A queue's `jobs` option: for each job name, the schema of its data or a full `JobDefinition`. */
 export type JobDefinitions = Readonly<Record<string, StandardSchema | JobDefinition>>;
 
-/** Of a queue without `jobs`: any name, with any JSON as its data and result. */
+/** The job types of a queue without a `jobs` option: any name, with any JSON as data and result. */
 export type AnyJobs = Readonly<Record<string, { readonly result: StandardSchema }>>;
 
 type SharedPolicy = Pick<
@@ -45,19 +48,23 @@ type SharedPolicy = Pick<
   | "resultRetentionMs"
 >;
 
-/** The broker enforces it for all workers. The first client that uses the queue with a policy stores it. */
+/**
+ * A queue's limits and retry rules, which the broker enforces for all workers. The first client that
+ * uses the queue with a policy stores it, and `queue.update` replaces it.
+ */
 export interface QueuePolicy extends SharedPolicy {
-  /** Jobs that run at once, in all workers together. Default: no limit. */
+  /** The most jobs that run at once, in all workers together. Default: no limit. */
   readonly concurrency?: number | undefined;
-  /** Limits for the jobs of each `key`. Jobs without a key have none. */
+  /** Concurrency and rate limits that apply separately to the jobs of each `key`. Jobs without a key are exempt. */
   readonly perKey?:
     | { readonly concurrency?: number | undefined; readonly rateLimit?: RateLimit | undefined }
     | undefined;
-  /** How many of the latest finished jobs are listed, up to 10,000. Default 1,000. */
+  /** How many of the latest finished jobs `queue.finished` can list, up to 10,000. Default 1,000. */
   readonly keepFinished?: number | undefined;
 }
 
 export interface QueueOptions<Jobs extends JobDefinitions = AnyJobs> extends QueuePolicy {
+  /** The queue's job names, each with its schemas. Default: any name, with any JSON. */
   readonly jobs?: Jobs | undefined;
 }
 
@@ -72,21 +79,25 @@ type Input<Schema, Otherwise> = Schema extends StandardSchema<infer Value, unkno
 type Output<Schema, Otherwise> = Schema extends StandardSchema<unknown, infer Value> ? Value : Otherwise;
 
 export type JobName<Jobs> = keyof Jobs & string;
-/** What `add` takes. */
+/** The type of the data that `queue.add` takes for a job definition: the input of its data schema. */
 export type JobInput<Definition> = Input<SchemaOf<Definition, "data">, unknown>;
-/** What a handler gets. */
+/** The type of `job.data` in a handler: the output of the definition's data schema. */
 export type JobData<Definition> = Output<SchemaOf<Definition, "data">, unknown>;
-/** What `result` resolves with. */
+/** The type that a job handle's `result` resolves with: the output of the definition's result schema. */
 export type JobResultOf<Definition> = Output<SchemaOf<Definition, "result">, undefined>;
 
 export interface Deduplication {
-  /** 1 to 255 bytes. Jobs with one id never run at the same time. */
+  /**
+   * The id by which jobs count as duplicates, of 1 to 255 bytes. Jobs with the same id never run at the
+   * same time.
+   */
   readonly id: string;
   /**
-   * While a job with this id is unfinished:
+   * What happens to a new job while another with the same deduplication id is unfinished:
    * - "drop" skips the new job. This is the default.
-   * - "replace" gives a waiting job's place and time to the new job. Behind a running job, it keeps its own.
-   * - "keepLast" replaces a waiting job too, and keeps the new job's own time.
+   * - "replace" gives a waiting job's place and due time to the new job. Behind a running job, the new
+   * job keeps its own.
+   * - "keepLast" also replaces a waiting job, but keeps the new job's own due time.
    * - "debounce" is "keepLast" with a `delayMs`, so each job restarts the delay.
    */
   readonly mode?: "drop" | "replace" | "debounce" | "keepLast" | undefined;
@@ -98,14 +109,18 @@ export interface Deduplication {
 }
 
 export interface FlowJobOptions extends AttemptOptions, Omit<JobOptions, "jobId" | "keepResult"> {
-  /** What `perKey` and `orderBy` go by, such as a customer. */
+  /** The job's record key, such as a customer id. The queue's `perKey` limits and `orderBy` group jobs by it. */
   readonly key?: RecordField | undefined;
   readonly headers?: Readonly<Record<string, RecordField>> | undefined;
 }
 
 export interface AddOptions extends FlowJobOptions {
-  /** Names the job. It is dropped if one with this id is unfinished, or was added within `deduplicationWindowMs`. */
+  /**
+   * The job's id, by which `queue.job` finds it. The job is dropped if another with this id is
+   * unfinished, or was added within `deduplicationWindowMs`.
+   */
   readonly id?: string | undefined;
+  /** Drops, replaces or debounces jobs that share a deduplication id. It cannot be combined with `id`. */
   readonly deduplication?: Deduplication | undefined;
 }
 
@@ -117,7 +132,7 @@ type Named<Jobs, NameField extends string> = {
 
 export type JobToAdd<Jobs> = Named<Jobs, "name"> & AddOptions;
 
-/** The `tx` of `varve.transaction`, or of the handler of any pipeline. */
+/** A transaction in which jobs can be added: the `tx` of `varve.transaction`, or of a pipeline's handler. */
 export interface JobTransaction {
   readonly signal: AbortSignal;
   readonly send: (topic: never, records: never) => unknown;
@@ -158,11 +173,17 @@ export type AddArguments<Definition> =
 export type FlowJob<Jobs> = Named<Jobs, "name"> &
   FlowJobOptions & {
     readonly children?: readonly FlowJob<Jobs>[] | undefined;
-    /** When a child fails for good: wait for it to be retried (the default), fail too, or continue without it. */
+    /**
+     * What this job does when a child fails for good: wait for the child to be retried (the default),
+     * fail too, or continue without it.
+     */
     readonly onChildFailure?: ChildFailureRule | undefined;
   };
 
-/** With an `id`, a repeated flow is dropped as a whole. */
+/**
+ * A tree of jobs in which each parent runs after its children. If the root has an `id`, a duplicate flow
+ * is dropped as a whole.
+ */
 export type Flow<Jobs> = FlowJob<Jobs> & Pick<AddOptions, "id">;
 
 export interface AddedJob<Result = unknown> extends JobHandle<Result> {
@@ -171,8 +192,12 @@ export interface AddedJob<Result = unknown> extends JobHandle<Result> {
   /** Where the job's record is. After a failover or a restore, another job may be there. */
   readonly position: JobPosition;
   /**
-   * "replaced": it took a waiting job's place. "held": it waits for a running job with its deduplication id.
-   * "unknown": it is stored, but the queue has not said what it did with it.
+   * What deduplication did with the new job:
+   * - "added": it is queued as usual.
+   * - "dropped": it was a duplicate, and will not run.
+   * - "replaced": it took a waiting job's place.
+   * - "held": it waits for a running job with its deduplication id.
+   * - "unknown": it is stored, but the queue has not reported its outcome.
    */
   readonly outcome: JobAdmission | "unknown";
 }
@@ -181,7 +206,10 @@ export interface AddedFlow<Result = unknown> extends AddedJob<Result> {
   readonly children: readonly AddedFlow[];
 }
 
-/** How one child has ended. Only with `onChildFailure: "continue"` can it have failed. */
+/**
+ * The result or error of one child job, as `job.children` returns it. A parent sees failed children only
+ * with `onChildFailure: "continue"`.
+ */
 export type ChildJob<Jobs> = {
   [Name in JobName<Jobs>]: { readonly name: Name; readonly position: JobPosition } & (
     | { readonly state: "accepted"; readonly result: JobResultOf<Jobs[Name]>; readonly error?: undefined }
@@ -189,14 +217,17 @@ export type ChildJob<Jobs> = {
   );
 }[JobName<Jobs>];
 
-/** What a handler returns as its result. */
+/** The type that a handler must return: the input of the definition's result schema. */
 export type JobOutput<Definition> = Input<SchemaOf<Definition, "result">, unknown>;
 
 export interface QueueWorkOptions
   extends Pick<WorkOptions, "prefetch" | "closeTimeoutMs" | "signal" | "onError" | "clientId"> {
-  /** Jobs that this worker runs at once. Default 1. */
+  /** The most jobs that this worker runs at once. Default 1. */
   readonly concurrency?: number | undefined;
-  /** For jobs without a timeout of their own. Default 300,000. */
+  /**
+   * How long a handler may run before its attempt fails, for jobs without a timeout of their own.
+   * Default 300,000.
+   */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -206,8 +237,8 @@ export type QueueSchedule<Jobs> = Named<Jobs, "job"> &
   Pick<FlowJobOptions, "key" | "headers" | "retry" | "timeoutMs">;
 
 export interface JobCounts extends QueueCounts {
-  /** Unfinished jobs that are neither running nor delayed. It includes `blocked`. */
+  /** How many unfinished jobs are neither running nor delayed. This includes the `blocked` jobs. */
   readonly waiting: number;
-  /** Those known to wait for their key, their children or a job with their deduplication id. */
+  /** How many jobs are known to wait for their key, their children, or a job with the same deduplication id. */
   readonly blocked: number;
 }

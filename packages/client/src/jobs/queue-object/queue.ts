@@ -55,11 +55,11 @@ import { TransactionAdder } from "./transaction-adder.ts";
 type Page = Omit<PageOptions, "topics" | "partitions">;
 type AnyCall = CallOptions & { readonly tx?: JobTransaction | undefined };
 
-/** The `jobs` of a queue or of its definition. */
+/** The type of the `jobs` option of a `Queue` or a `QueueDefinition`. */
 export type JobsOf<Source> =
   Source extends QueueDefinition<infer Jobs> ? Jobs : Source extends Queue<infer Jobs> ? Jobs : never;
 
-/** What a handler of a queue or of its definition gets, as in `QueueJobOf<typeof mail, "welcome">`. */
+/** The type of the job that a queue's handler gets for one job name, as in `QueueJobOf<typeof mail, "welcome">`. */
 export type QueueJobOf<Source, Name extends keyof JobsOf<Source> & string> = QueueJob<JobsOf<Source>, Name>;
 
 const callNames = ["signal", "tx"];
@@ -68,12 +68,16 @@ const listedJobNames = ["name", "data", ...addOptionNames];
 const workOptionNames = ["concurrency", "timeoutMs", "prefetch", "closeTimeoutMs", "signal", "onError", "clientId"];
 
 /**
- * It holds no resources. Its first use creates a topic and a group of its name. See docs/queues.md.
- * An unknown option is an error.
+ * A job queue with typed job names, as `varve.queue` returns it. Its first use creates a topic and a
+ * group of its name. It holds no resources, and an unknown option is an error. See docs/queues.md.
  */
 export class Queue<Jobs extends JobDefinitions = AnyJobs> {
   readonly name: string;
-  /** The definition, for `fakeJob`. With `Jobs` in its type, a typed queue would not be assignable to `Queue`. @internal */
+  /**
+   * The queue's definition, for `fakeJob`. Its type omits `Jobs`, or a typed queue would not be
+   * assignable to `Queue`.
+   * @internal
+   */
   readonly definition: QueueDefinition<JobDefinitions>;
   readonly #host: QueueHost;
   readonly #kinds: JobKinds;
@@ -81,7 +85,10 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
   readonly #adder: JobAdder;
   readonly #transactions: TransactionAdder;
 
-  /** Made by `varve.queue`. @internal */
+  /**
+   * Binds a queue's definition to a client. Applications call `varve.queue` instead.
+   * @internal
+   */
   constructor(host: QueueHost, definition: QueueDefinition<Jobs>) {
     const { name, kinds, options } = definition;
     const clashes = new IdClashes(host, name);
@@ -94,12 +101,15 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
     this.#transactions = new TransactionAdder(host, name, this.#declaration, clashes);
   }
 
-  /** Creates the queue now, as any other call would. */
+  /** Creates the queue's topic and group now, if needed. Otherwise its first use does that. */
   ready({ signal }: CallOptions = {}): Promise<void> {
     return abandonable(this.#declaration.ensure(), signal);
   }
 
-  /** Replaces the stored policy with this object's, for all workers. A pause stays. */
+  /**
+   * Replaces the queue's stored limits and retry rules with this object's options, for all workers. A
+   * paused queue stays paused.
+   */
   update({ signal }: CallOptions = {}): Promise<void> {
     return this.#declaration.update(this.#host.admin.queues, signal);
   }
@@ -116,8 +126,10 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
     options: AddOptions & InTransaction,
   ): Promise<void>;
   /**
-   * Resolves once the job is on disk, and if it has an id or a deduplication id, once the queue has judged it.
-   * @throws {InvalidValueError}; {ClusterError} INVALID_CONFIG; as `Varve.send`.
+   * Adds a job, and resolves with its handle once the job is on disk. With an id or a deduplication id,
+   * it also waits to learn whether the job was a duplicate.
+   * @throws {InvalidValueError} for invalid data; {ClusterError} INVALID_CONFIG; the errors of
+   * `Varve.send`.
    */
   add<Name extends keyof Jobs & string>(
     name: Name,
@@ -136,9 +148,15 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
     return this.#addNow(encode, options).then(([added]) => added);
   }
 
-  /** Adds jobs as part of a transaction, as `add` does. */
+  /**
+   * Adds several jobs as part of a transaction. The queue sees them only after the commit, so there are
+   * no handles.
+   */
   addBulk(list: readonly JobToAdd<Jobs>[], call: InTransaction): Promise<void>;
-  /** Adds no job if one is invalid. After any other error, some may be stored. */
+  /**
+   * Adds several jobs, and resolves with a handle for each. If any job is invalid, none is added. After
+   * any other error, some may be stored.
+   */
   addBulk(list: readonly JobToAdd<Jobs>[], call?: AddCallOptions): Promise<AddedJob[]>;
   addBulk(list: unknown, call: AnyCall = {}): Promise<unknown> {
     const encode = (): NewJobs => {
@@ -154,7 +172,10 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
     return call?.tx === undefined ? this.#addNow(encode, call) : this.#transactions.add(call.tx, "list", encode);
   }
 
-  /** Adds a flow as part of a transaction, as `add` does. */
+  /**
+   * Adds a tree of jobs as part of a transaction. The queue sees it only after the commit, so there is
+   * no handle.
+   */
   addFlow(flow: Flow<Jobs>, options: InTransaction): Promise<void>;
   /** Adds a tree of up to 1,000 jobs and 1 MB, whole or not at all. Each parent runs after its children. */
   addFlow<Name extends keyof Jobs & string>(
@@ -189,76 +210,87 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
     const { timeoutMs, ...rest } = options;
     const { handle, selection, keys } = new NamedHandlers(this.#host, this.#kinds, handlers);
     const declare = (signal: AbortSignal) => {
-      this.#declaration.doubt();
+      this.#declaration.invalidate();
       return this.ready({ signal });
     };
     const workOptions = { ...rest, group: this.name, processingTimeoutMs: checkTimeoutMs(timeoutMs) };
     return this.#host.queues.work(this.name, workOptions, handle, {
       declare,
       selection,
-      isLimited: keys.isLimited,
+      blocksOtherJobs: keys.blocksOtherJobs,
     }) as QueueRun;
   }
 
-  /** One job, by its id, its `ref` or its position. With its name, the result is checked and typed. */
+  /** Returns a handle for one job, by its id, its saved `ref` or its position. */
   job(ref: JobRef): JobHandle;
+  /** Returns a handle for one job, whose result is validated and typed by the result schema of `name`. */
   job<Name extends keyof Jobs & string>(ref: JobRef, name: Name): JobHandle<JobResultOf<Jobs[Name]>>;
   job(ref: JobRef, name?: string): JobHandle {
     const format = name === undefined ? undefined : this.#kinds.get(name).result;
     return new JobHandle(this.#host.lookups, this.name, ref, { format, isTracked: true });
   }
 
-  /** The state of each job in the flow of this one. Undefined if it is in none. */
+  /** Describes every job in the flow (tree of jobs) that this job belongs to. Undefined if the job is in no flow. */
   flow(ref: JobRef, options: CallOptions = {}): Promise<FlowStatus | undefined> {
     return this.#manage(options, (admin) => admin.describeFlow(this.name, ref, options));
   }
 
+  /** Counts the queue's jobs by state, and its dead letters. */
   async counts(options: CallOptions = {}): Promise<JobCounts> {
     const { counts, partitions } = await this.describe(options);
     const blocked = partitions.reduce((sum, { status }) => sum + (status?.blocked ?? 0), 0);
     return { ...counts, waiting: counts.depth - counts.locked - counts.delayed, blocked };
   }
 
-  /** Its settings, workers and counts, and what holds it up. */
+  /** Returns the queue's settings, workers and job counts, and the status of its partition. */
   describe(options: CallOptions = {}): Promise<QueueDetails> {
     return this.#manage(options, (admin) => admin.describe(this.name, options));
   }
 
-  /** A page of unfinished jobs. This and the next calls are as in `QueueAdmin`. */
+  /** Lists a page of unfinished jobs with their decoded data, oldest first. Locks and changes nothing. */
   jobs(
     options: Page & { readonly states?: readonly JobState[] | undefined } = {},
   ): Promise<QueueJobList<ListedData<Jobs>>> {
     return this.#list(options, (admin) => admin.jobs(this.name, options));
   }
 
+  /** Lists the latest finished jobs with their decoded data, newest first. The queue keeps up to `keepFinished`. */
   async finished(options: Omit<Page, "after"> = {}): Promise<readonly (FinishedJob & ListedData<Jobs>)[]> {
     const jobs = await this.#manage(options, (admin) => admin.finished(this.name, options));
     return withData<Jobs, FinishedJob>(this.#kinds, jobs);
   }
 
+  /** Lists a page of the dead letters that are neither redriven nor discarded, with their decoded data. */
   deadLetters(options: Page = {}): Promise<QueueJobList<ListedData<Jobs>>> {
     return this.#list(options, (admin) => admin.deadLetters(this.name, options));
   }
 
+  /** Puts dead letters back into the queue as new jobs: those in `letters`, or all. */
   redrive(
     options: CallOptions & { readonly letters?: readonly LetterPosition[]; readonly limit?: number } = {},
   ): Promise<RedriveResult> {
     return this.#manage(options, (admin) => admin.redrive(this.name, options));
   }
 
+  /** Marks dead letters as handled without running them again. Their records stay in the dead-letter topic. */
   discard(letters: readonly LetterPosition[] | "all", options: CallOptions = {}): Promise<DiscardResult> {
     return this.#manage(options, (admin) => admin.discard(this.name, letters, options));
   }
 
+  /** Stops the delivery of jobs to all workers until `resume`. Running jobs finish. */
   pause(options: CallOptions = {}): Promise<void> {
     return this.#manage(options, (admin) => admin.pause(this.name, options));
   }
 
+  /** Lets a paused queue deliver jobs again. */
   resume(options: CallOptions = {}): Promise<void> {
     return this.#manage(options, (admin) => admin.resume(this.name, options));
   }
 
-  /** Delivers no more jobs with this key, while the others go on. A longer pause of the key stays. Needs feature level 7. */
+  /**
+   * Stops the delivery of jobs with this key, for `delayMs` or until `resumeKey`. It never shortens an
+   * existing pause. Needs feature level 7.
+   */
   pauseKey(key: string, options: PauseKeyOptions = {}): Promise<void> {
     return this.#manage(options, (admin) => admin.pauseKey(this.name, key, options));
   }
@@ -274,6 +306,7 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
     return pausedKeysOf(config, this.#host.context.ports.clock.wallMs());
   }
 
+  /** Drops the unfinished jobs in `states`, or all of them. Their records stay in the topic. */
   async purge(options: CallOptions & { readonly states?: readonly JobState[] | undefined } = {}): Promise<void> {
     await this.#manage(options, (admin) => admin.purge(this.name, options));
   }
@@ -309,7 +342,7 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
       throw this.#kinds.invalid('schedule takes a name and options, as in { everyMs: 60_000, job: "sync" }');
     const { job, data, key, headers, retry, timeoutMs, ...rules } = schedule as QueueSchedule<AnyJobs>;
     const record = await jobRecordOf(this.#kinds, this.#kinds.get(job), data, { key, headers, retry, timeoutMs });
-    this.#declaration.doubt();
+    this.#declaration.invalidate();
     await this.ready(options);
     const stored = {
       ...rules,
@@ -319,12 +352,18 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
     return this.#host.admin.schedules.upsert(this.#scheduleName(name), stored, options);
   }
 
-  /** @throws {ClusterError} RESOURCE_NOT_FOUND */
+  /**
+   * Deletes one of this queue's schedules. Jobs that it has already added stay.
+   * @throws {ClusterError} RESOURCE_NOT_FOUND
+   */
   async unschedule(name: string, options: CallOptions = {}): Promise<void> {
     await this.#host.admin.schedules.delete(this.#scheduleName(name), options);
   }
 
-  /** Elsewhere, such as in `varve schedule ls`, their names start with the queue's and a colon. */
+  /**
+   * Lists this queue's schedules under the names given to `schedule`. Elsewhere, as in `varve schedule
+   * ls`, they are named `<queue>:<name>`.
+   */
   async schedules({ signal }: CallOptions = {}): Promise<Schedule[]> {
     const prefix = this.#scheduleName("");
     const found: Schedule[] = [];
@@ -369,7 +408,7 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
     return call(queues).catch(async (error: unknown) => {
       // Another client has deleted the queue. The group goes last, so that deletion is complete.
       ignoreMissingGroup(error);
-      this.#declaration.doubt();
+      this.#declaration.invalidate();
       await this.ready({ signal: options.signal });
       return call(queues);
     });

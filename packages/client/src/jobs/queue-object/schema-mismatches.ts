@@ -8,9 +8,17 @@ const warningIntervalMs = 300_000;
 const delayMsMin = 500;
 const delayMsMax = 30_000;
 
+/**
+ * Postpones the jobs whose data or child results this worker's schemas reject, so that a worker of
+ * another version can run them. The delay grows while mismatches continue, or such jobs would circle
+ * rapidly. Five minutes without a mismatch reset it.
+ */
 export class SchemaMismatches {
   readonly #context: ClientContext;
-  /** When the current series of mismatches began (monotonic). The delays grow from then on. */
+  /**
+   * When the current series of schema mismatches began, on the monotonic clock. Postponements get longer
+   * as the series ages.
+   */
   #firstSeenMs = 0;
   #lastSeenMs = Number.NEGATIVE_INFINITY;
   #warnedMs = Number.NEGATIVE_INFINITY;
@@ -19,7 +27,10 @@ export class SchemaMismatches {
     this.#context = context;
   }
 
-  /** Postpones the job. If no handler has started it, it does not count against a rate limit. */
+  /**
+   * Postpones a job that this worker's schema rejects, and warns at most every five minutes. With
+   * `isUnstarted`, the delivery does not count against a rate limit.
+   */
   leave(job: Job, error: Error, { isUnstarted }: { readonly isUnstarted: boolean }): Promise<void> {
     const { clock, entropy } = this.#context.ports;
     const nowMs = clock.monotonicMs();

@@ -1,5 +1,5 @@
 // Adds the jobs and flows of one queue object to transactions. Once the queue is known to exist, an add makes no
-// request of its own, and the queue judges the jobs when it reads them after the commit.
+// request of its own, and the queue deduplicates the jobs when it reads them after the commit.
 
 import { ClusterError } from "@varve/model";
 import { Backoff } from "@varve/runtime";
@@ -19,7 +19,7 @@ import { isTopicGone } from "../handles/job-status.ts";
 import type { Declaration } from "./declaration.ts";
 import { FlowSender } from "./flow-sender.ts";
 import type { IdClashes } from "./id-clashes.ts";
-import { hasLongestWait, type JobRecord, type NewJobs } from "./job-records.ts";
+import { hasMaxWait, type JobRecord, type NewJobs } from "./job-records.ts";
 import type { QueueHost } from "./queue-host.ts";
 import type { JobTransaction } from "./queue-options.ts";
 
@@ -30,7 +30,7 @@ export class TransactionAdder {
   readonly #clashes: IdClashes;
   readonly #checks: JobChecks;
   readonly #flows: FlowSender;
-  /** The signals of the transactions that have added jobs. */
+  /** The abort signals of the transactions that have added jobs, so that each gets only one listener. */
   readonly #watched = new WeakSet<AbortSignal>();
 
   constructor({ context, raw }: QueueHost, name: string, declaration: Declaration, clashes: IdClashes) {
@@ -42,7 +42,10 @@ export class TransactionAdder {
     this.#flows = new FlowSender(context, raw, name);
   }
 
-  /** Adds the jobs that `encode` returns. If that or any check throws, the transaction or the handler's attempt fails. */
+  /**
+   * Adds the jobs that `encode` returns to a transaction. If encoding or a check throws, the transaction
+   * fails, or in a pipeline the handler's attempt.
+   */
   add(tx: JobTransaction, shape: "list" | "flow", encode: () => NewJobs): Promise<void> {
     const prepare = () => {
       const { jobs, records } = encode();
@@ -50,7 +53,7 @@ export class TransactionAdder {
       const encoded = records.some((record) => record instanceof Promise)
         ? Promise.all(records)
         : (records as JobRecord[]);
-      const checked = andThen(encoded, (ready) => this.#check(ready, jobs.some(hasLongestWait), tx.signal));
+      const checked = andThen(encoded, (ready) => this.#check(ready, jobs.some(hasMaxWait), tx.signal));
       return andThen(checked, (ready) => {
         if (shape === "flow") this.#flows.check(ready);
         for (const job of jobs) this.#clashes.check(job, undefined);
@@ -60,33 +63,39 @@ export class TransactionAdder {
     return sendPrepared(this.#context, tx, this.#name, prepare, shape === "flow" ? wholeSend : undefined);
   }
 
-  /** If the transaction fails because another client has deleted the queue, its repetition creates the queue again. */
+  /**
+   * Watches for a transaction that aborts because another client has deleted the queue, so that its
+   * retry creates the queue again.
+   */
   #watch(signal: AbortSignal): void {
     if (this.#watched.has(signal)) return;
     this.#watched.add(signal);
     onAbort(signal, () => {
       const cause: unknown = signal.reason;
       if (!(cause instanceof ClusterError && isTopicGone(cause))) return;
-      this.#declaration.doubt();
+      this.#declaration.invalidate();
       if (cause instanceof DeliveryError && cause.topic === this.#name) markRepeatable(cause);
     });
   }
 
-  /** Turns job options into headers here, because the producer would fail a pipeline's whole transaction for a bad one. */
+  /**
+   * Turns job options into headers, and makes sure that the queue exists and supports them. If this were
+   * left to the producer, one bad option would fail a pipeline's whole transaction.
+   */
   #check(given: readonly JobRecord[], hasWait: boolean, signal: AbortSignal): MaybePromise<ProducerRecord[]> {
     const context = this.#context;
     const declaration = this.#declaration;
     const jobs = prepareJobs(context, given, {});
     const records = jobs.map(({ record }) => record);
-    if (declaration.isDone && (!hasWait || declaration.hasLongestWaits) && this.#checks.passes(this.#name, jobs))
+    if (declaration.isDone && (!hasWait || declaration.supportsMaxWait) && this.#checks.passes(this.#name, jobs))
       return records;
     // An outage is no fault of a pipeline's record, so it ends the transaction by its timeout, and costs no attempt.
     const backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
     return retryIndefinitely(context, backoff, signal, async () => {
-      await abandonable(hasWait ? declaration.requireLongestWaits() : declaration.ensure(), signal);
+      await abandonable(hasWait ? declaration.requireMaxWaitSupport() : declaration.ensure(), signal);
       await this.#checks.check(this.#name, jobs, signal).catch(async (error: unknown) => {
         if (!(error instanceof ClusterError && isTopicGone(error))) throw error;
-        declaration.doubt();
+        declaration.invalidate();
         await abandonable(declaration.ensure(), signal);
         await this.#checks.check(this.#name, jobs, signal);
       });

@@ -5,13 +5,24 @@ import { Job } from "../../log/job-records/job.ts";
 import { textOf } from "../../log/job-records/job-fields.ts";
 import type { QueueHost } from "./queue-host.ts";
 
-/** A job that was delivered before a pause may wait in the prefetch buffer for less than this. */
+/**
+ * How long after pausing a key a worker still returns that key's jobs unrun. Jobs that were delivered
+ * before the pause have left the prefetch buffer by then.
+ */
 const prefetchedMs = 500;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true, fatal: true });
 
+/**
+ * Pauses keys on behalf of one worker's handlers. The broker cannot stop jobs that the worker has
+ * already prefetched. So while a pause is being requested, and briefly afterwards, the worker returns
+ * that key's jobs itself.
+ */
 export class WorkerKeys {
   readonly #host: QueueHost;
-  /** The pauses that this worker has just asked for. Each promise resolves when its request has ended. */
+  /**
+   * By key, the pauses that this worker has just requested. `requested` resolves when the request ends,
+   * and the entry applies until `untilMs` on the monotonic clock.
+   */
   readonly #pausing = new Map<string | undefined, { readonly requested: Promise<unknown>; untilMs: number }>();
 
   constructor(host: QueueHost) {
@@ -46,8 +57,11 @@ export class WorkerKeys {
     return this.#pausing.get(keyTextOf(job))?.requested.then(giveBack);
   }
 
-  /** As in `QueueObjectWorker`. It is true if the queue's settings cannot be read. */
-  readonly isLimited = async (job: Job): Promise<boolean> => {
+  /**
+   * Whether this running job keeps others waiting, through a concurrency limit, key order or a
+   * deduplication id. Also true if the queue's settings cannot be read.
+   */
+  readonly blocksOtherJobs = async (job: Job): Promise<boolean> => {
     if (textOf(job, queueHeaders.deduplicationId) !== undefined) return true;
     const config = await this.#host.admin.queues.config(job.topic).catch(() => undefined);
     if (config === undefined || Number(config["share.partition.concurrency"]) > 0) return true;
@@ -55,7 +69,10 @@ export class WorkerKeys {
   };
 }
 
-/** The key by which a job can be paused. @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Returns a job's key as text, for `pauseKey`.
+ * @throws {ClusterError} INVALID_CONFIG if the job has no key, or the key is not UTF-8.
+ */
 export function pausableKeyOf(job: Job): string {
   const key = keyTextOf(job);
   if (key !== undefined) return key;

@@ -10,7 +10,10 @@ export const deadLetterTopicKey: QueueConfigKey = "errors.deadletterqueue.topic.
 export const ownTopicKey: QueueConfigKey = "share.own.topic.id";
 
 export interface QueuePartition extends IdentifiedPartition {
-  /** Undefined if the group has not read the partition yet, or with `error`. */
+  /**
+   * The queue's offsets and job counts in this partition. Undefined if the queue has not read the
+   * partition yet, or `error` is set.
+   */
   readonly status: QueuePartitionStatus | undefined;
   /** Why the partition's leader gave no status. */
   readonly error: Failure | undefined;
@@ -18,18 +21,19 @@ export interface QueuePartition extends IdentifiedPartition {
 
 export interface QueueState {
   readonly groupId: string;
-  /** Only the settings that were set. */
+  /** The settings that are stored for the queue, without defaults. */
   readonly config: Readonly<Record<string, string>>;
   /** The workers with a recent heartbeat. */
   readonly members: readonly QueueMember[];
-  /** Of the topics that the group has read, sorted. */
+  /** The partitions of the topics that the queue has read, sorted by topic and partition. */
   readonly partitions: readonly QueuePartition[];
 }
 
 /** Narrows a call to some of the queue's partitions. */
 export interface QueueScope extends CallOptions {
+  /** Applies the call only to these topics of the queue. Default: all. */
   readonly topics?: readonly string[] | undefined;
-  /** Of each topic. */
+  /** Applies the call only to these partition numbers, in each selected topic. Default: all. */
   readonly partitions?: readonly number[] | undefined;
 }
 
@@ -53,7 +57,10 @@ export async function describeQueue(
   return { groupId, config: Object.fromEntries(queue.config), members: queue.members, partitions };
 }
 
-/** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION if the scope names something that the queue does not read. */
+/**
+ * Selects the queue's partitions that match a call's `topics` and `partitions` options.
+ * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION if they name something that the queue does not read.
+ */
 export function partitionsIn(
   { groupId, partitions: all }: QueueState,
   { topics, partitions }: QueueScope,

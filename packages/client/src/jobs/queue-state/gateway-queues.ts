@@ -6,17 +6,20 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import { AmqpAdmin } from "../../log/admin/amqp-admin.ts";
 import type { QueueState } from "./describe.ts";
 
-/** "amqp" includes STOMP, which shares its queues. */
+/** A protocol gateway that serves a queue to its own clients. "amqp" includes STOMP, which shares its queues. */
 export type QueueGateway = "sqs" | "pubsub" | "pulsar" | "amqp" | "mqtt" | "zeromq";
 
-/** A Pulsar subscription has no admin API, so deleting its group is how an operator drops its backlog. */
+/**
+ * By gateway, the error text that says why its queues must not be deleted directly. Pulsar is absent: it
+ * has no admin API, so deleting the group is how an operator drops a subscription.
+ */
 const deletionAdvice: { readonly [Name in QueueGateway]?: string } = {
   sqs: "is an SQS queue, which would deliver its deleted messages again; call DeleteQueue",
   pubsub:
     "belongs to Pub/Sub, whose subscriber would silently miss messages; call DeleteSubscription or DeleteSnapshot",
 };
 
-/** The gateway that has created the queue, or has a fixed name for it. */
+/** Tells from a queue's id and settings which protocol gateway it belongs to. Undefined for an ordinary queue. */
 export function gatewayOf({ groupId, config }: Pick<QueueState, "groupId" | "config">): QueueGateway | undefined {
   const owner = config["share.owner"] ?? "";
   const named = /^(sqs|pubsub|pulsar):/.exec(owner)?.[1];
@@ -30,7 +33,10 @@ export function gatewayOf({ groupId, config }: Pick<QueueState, "groupId" | "con
   return isAmqp ? "amqp" : undefined;
 }
 
-/** As `gatewayOf`, by group id. It also finds the queues that a worker has created, and AMQP has declared since. */
+/**
+ * Maps each queue's group id to the protocol gateway that uses it, if any. Unlike `gatewayOf`, this also
+ * finds queues that an SDK worker created and an AMQP client declared later.
+ */
 export async function gatewaysUsing(
   context: ClientContext,
   queues: readonly QueueState[],
@@ -52,7 +58,10 @@ export async function gatewaysUsing(
   return gateways;
 }
 
-/** Whether the gateway's relay routes, and so settles, the group's dead letters from the topic `source`. */
+/**
+ * Whether the AMQP gateway itself routes the group's dead letters from the topic `source`, so that the
+ * SDK must not list or redrive them.
+ */
 export function isRelayed(groupId: string, deadLetterTopic: string, source: string | undefined): boolean {
   return deadLetterTopic === amqpCommonTopics.deadLetters && isAmqpTopic(source, groupId);
 }
@@ -62,7 +71,11 @@ function isAmqpTopic(topic: string | undefined, groupId: string): boolean {
   return topic === groupId || topic === amqpCommonTopics.temporary;
 }
 
-/** @throws {ClusterError} INVALID_REQUEST if a gateway would keep serving the queue, without its progress. */
+/**
+ * Rejects the deletion of a queue of SQS or Pub/Sub, whose gateway would keep serving it without knowing
+ * which messages are done.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
 export function requireDeletable(groupId: string, config: Readonly<Record<string, string>>): void {
   const gateway = gatewayOf({ groupId, config });
   const advice = gateway && deletionAdvice[gateway];

@@ -13,7 +13,10 @@ export function printPosition({ topic, partition, offset }: JobPosition): string
   return `${topic}:${partition}:${offset}`;
 }
 
-/** @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Parses the `after` option of a job list, which has the form `topic:partition:offset`.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function parseCursor(after: string | undefined): JobPosition | undefined {
   if (after === undefined) return undefined;
   const [, topic, partition, offset] = /^([\w.-]+):(\d{1,10}):(\d{1,15})$/.exec(after) ?? [];

@@ -5,7 +5,10 @@ import type { PartitionId } from "@varve/model";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { callLeaders, type LeaderCall, type TopicPartition } from "../../connection/routing/leader-calls.ts";
 
-/** @param call is repeated after a transient failure. */
+/**
+ * Runs a queue operation at a partition's current leader.
+ * @param call is repeated after a transient failure, so it must be safe to repeat.
+ */
 export async function callQueueLeader<Value>(
   context: ClientContext,
   partition: TopicPartition,

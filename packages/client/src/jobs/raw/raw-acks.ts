@@ -15,29 +15,41 @@ export interface JobLocation extends IdentifiedPartition {
   readonly offset: Offset;
   readonly memberId: string;
   readonly deliveryCount: number;
-  /** The leader epoch of the delivery. It keeps an ack from a job that gets this offset after a truncation. */
+  /**
+   * The leader epoch of the delivered batch. Without it, an ack could hit another job that gets this
+   * offset after a log truncation.
+   */
   readonly leaderEpoch?: number | undefined;
 }
 
 export type AckFailure = Failure & { readonly outcome: DeliveryOutcome };
 
 export interface AckOptions extends CallOptions {
-  /** For jobs that are all of this topic. */
+  /**
+   * The topic id that all of the acknowledged jobs belong to. The call waits until the client's metadata
+   * shows that id.
+   */
   readonly pin?: TopicPin | undefined;
 }
 
-/** Consecutive jobs from `offset` on. */
+/** Jobs at consecutive offsets, from `offset` on, that are acknowledged as one entry of a request. */
 interface Range extends JobLocation {
-  /** In the caller's list. */
+  /** The index of each of this range's jobs in the list that the caller passed. */
   readonly indexes: number[];
   attempts: number;
   result: AckFailure | "stored" | undefined;
 }
 
-/** So that a request of `entriesPerCallMax` ranges is within the broker's limit on offsets. */
+/**
+ * The most jobs in one ack range. It keeps a request of `entriesPerCallMax` ranges within the broker's
+ * limit on offsets.
+ */
 const rangeJobsMax = 250;
 
-/** See `RawJobs.acknowledge`. */
+/**
+ * Sends the same ack for each of these jobs, with neighbouring offsets merged into ranges.
+ * @returns for each job, undefined if its ack is stored, or else the failure.
+ */
 export async function acknowledgeJobs(
   context: ClientContext,
   groupId: string,
@@ -104,7 +116,10 @@ function continues(range: Range, job: JobLocation): boolean {
   );
 }
 
-/** Sets the result of each range. They have one topic and one member. */
+/**
+ * Sends ack ranges to their leaders, and sets each range's `result`. All ranges must have the same topic
+ * and member id.
+ */
 async function send(
   context: ClientContext,
   groupId: string,

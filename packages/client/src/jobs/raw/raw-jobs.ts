@@ -36,12 +36,18 @@ import { type TakenJob, type TakeOptions, takeJobs } from "./raw-take.ts";
 import { resolvePinned, type TopicPin } from "./topic-pin.ts";
 
 export interface RawQueueOptions extends CallOptions {
-  /** Stored only if the group has none, unless `overridesSettings`. */
+  /** The queue's settings. They are stored only if it has none yet, unless `overridesSettings` is set. */
   readonly settings: ReadonlyMap<string, string>;
-  /** Saves reading the group's settings, and the backoff before the topic's lookup. The topic must exist. */
+  /**
+   * Stores `settings` even if the queue has some. This is faster, since it skips reading them and looks
+   * the topic up without a backoff. The topic must exist.
+   */
   readonly overridesSettings?: boolean | undefined;
   readonly from: QueueStart;
-  /** The group reads only this topic. It then reads a recreated one from its start, whatever a later call asks for. */
+  /**
+   * Whether the queue reads only this topic. With `from: "latest"`, it then reads a recreated topic from
+   * its start, whatever a later call asks for.
+   */
   readonly isSoleTopic?: boolean | undefined;
 }
 
@@ -50,14 +56,18 @@ export type StartOptions = Pick<TakeOptions, "from" | "ifOwner" | "signal">;
 export interface ListingOptions {
   readonly clientId: string;
   readonly leaving: AbortSignal;
-  /** Cancels the heartbeat in flight. */
+  /** Aborting this signal cancels the heartbeat in flight. */
   readonly signal: AbortSignal;
 }
 
 const startKey = "share.auto.offset.reset";
 
+/**
+ * Acquires and acknowledges jobs without a worker, for gateways. It keeps no state and renews no locks,
+ * so any client can acknowledge a job that another acquired.
+ */
 export class RawJobs {
-  /** For the responses of a subscription. */
+  /** Functions that decode and order the jobs in the responses of a `subscribe` stream. */
   readonly decoding: {
     readonly storedCodecsOf: typeof storedCodecsOf;
     readonly forEachJob: typeof forEachJob;
@@ -69,21 +79,22 @@ export class RawJobs {
     this.#context = context;
   }
 
-  /** Gives a new group the settings that `work` gives it, and a dead-letter topic. */
+  /** Gives a new queue the default settings of `work`, and a dead-letter topic. */
   async prepare(groupId: string, topic: string, signal: AbortSignal): Promise<void> {
     await this.#context.metadata.resolveFresh(topic, signal);
     await new GroupSettings(this.#context, [topic], groupId, new Map(), newWorkGroup).store(signal);
   }
 
-  /** Whether `prepare` would change nothing. */
+  /** Whether the queue already has a dead-letter setting, so that `prepare` would change nothing. */
   async isPrepared(groupId: string, topic: string, signal: AbortSignal): Promise<boolean> {
     await this.#context.metadata.resolveFresh(topic, signal);
     return (await this.#settingsOf(groupId, signal)).has(deadLetterKey);
   }
 
   /**
-   * Creates the group with exactly these settings, and fixes its start in the topic. Idempotent.
-   * @returns its `share.owner`, for `ifOwner`. With `overridesSettings`, that of the given settings.
+   * Creates a queue with exactly these settings, and stores its start offsets in the topic. Idempotent.
+   * @returns the queue's `share.owner` setting, to pass as `ifOwner`. With `overridesSettings`, that of
+   * the given settings.
    */
   async create(groupId: string, topic: string, options: RawQueueOptions): Promise<string> {
     const { settings, overridesSettings, from, isSoleTopic, signal } = options;
@@ -107,15 +118,19 @@ export class RawJobs {
     return ifOwner ?? "";
   }
 
-  /** Fixes the group's start in the topic, unless it has one. @throws {ClusterError} GROUP_ID_NOT_FOUND */
+  /**
+   * Stores the queue's start offset in each partition of the topic where it has none.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND
+   */
   async start(groupId: string, topic: string, options: StartOptions): Promise<void> {
     const { partitions } = await this.#context.metadata.resolveAtOnce(topic, options.signal);
     await this.#start(groupId, topic, partitions.length, options);
   }
 
   /**
-   * @param topicIds deletes only its state in these topics.
-   * @throws {ClusterError} GROUP_ID_NOT_FOUND, also if its `share.owner` differs; NON_EMPTY_GROUP
+   * Deletes a queue if its `share.owner` setting equals `owner`.
+   * @param topicIds deletes only the queue's state in these topics.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND, also if the owner differs; NON_EMPTY_GROUP
    */
   deleteIfOwner(groupId: string, owner: string, signal: AbortSignal, topicIds?: readonly TopicId[]): Promise<void> {
     return this.#context.brokers.change(
@@ -126,9 +141,10 @@ export class RawJobs {
   }
 
   /**
-   * @param owner undefined for any, which also creates the group.
+   * Changes a queue's settings if its `share.owner` setting equals `owner`.
+   * @param owner undefined skips the check, and creates the queue if needed.
    * @param reset keys that return to their defaults, unless they are in `set`.
-   * @throws {ClusterError} GROUP_ID_NOT_FOUND, also if its `share.owner` differs.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND, also if the owner differs.
    */
   configureIfOwner(
     groupId: string,
@@ -145,7 +161,10 @@ export class RawJobs {
     );
   }
 
-  /** Lists the caller as a member until it leaves, which keeps the group from being deleted. Never rejects. */
+  /**
+   * Sends heartbeats as a member of the queue until `leaving` aborts, which keeps the queue from being
+   * deleted. Never rejects.
+   */
   stayListed(groupId: string, topic: string, { clientId, leaving, signal }: ListingOptions): Promise<void> {
     const context = this.#context;
     const memberId = uuidToText(context.ports.entropy.bytes(16));
@@ -154,9 +173,9 @@ export class RawJobs {
   }
 
   /**
-   * Locks up to `limit` jobs, or about `acquireBytesMax`, the most urgent first.
-   * A new group gets the settings that `work` gives it.
-   * @throws {ClusterError} only if no job was taken; a retriable one only if no partition responded.
+   * Locks and returns up to `limit` jobs, or about 1 MiB, highest priority first. A new queue gets the
+   * default settings of `work`.
+   * @throws {ClusterError} only if no job was acquired; a retriable one only if no partition responded.
    */
   async take(groupId: string, topic: string, options: TakeOptions): Promise<readonly TakenJob[]> {
     const signal = options.signal ?? new AbortController().signal;
@@ -165,8 +184,9 @@ export class RawJobs {
   }
 
   /**
-   * Resolves once the changes are durable. INVALID_RECORD_STATE: the lock has expired, or the job is finished.
-   * @returns for each job, undefined or why its acknowledgement failed.
+   * Applies `action`, such as accept or release, to locked jobs, and resolves once that is durable.
+   * @returns for each job, undefined or its failure. INVALID_RECORD_STATE means that the lock has
+   * expired or the job is finished.
    */
   acknowledge(
     groupId: string,
@@ -177,7 +197,11 @@ export class RawJobs {
     return acknowledgeJobs(this.#context, groupId, jobs, action, options);
   }
 
-  /** @throws {ClusterError} LEADER_NOT_AVAILABLE until a lookup of the topic has found the broker's address. */
+  /**
+   * Opens a stream to one broker, on which the caller acquires and acknowledges jobs.
+   * @throws {ClusterError} LEADER_NOT_AVAILABLE until a lookup of the topic has found the broker's
+   * address.
+   */
   subscribe(topic: string, broker: NodeId, ended: SubscriptionEnded): JobSubscription {
     const { brokers, metadata } = this.#context;
     const address = brokers.addressOf(broker);
@@ -186,12 +210,18 @@ export class RawJobs {
     throw new ClusterError("LEADER_NOT_AVAILABLE", `the address of broker ${broker} is unknown`);
   }
 
-  /** Settings, workers and each partition's status. Unlike `admin.queues.describe`, it reads no dead letters. */
+  /**
+   * Returns a queue's settings, workers and the status of each partition. Unlike
+   * `admin.queues.describe`, it reads no dead letters.
+   */
   describe(groupId: string, signal: AbortSignal): Promise<QueueState> {
     return describeQueue(this.#context, groupId, signal);
   }
 
-  /** Drops the unfinished jobs below an offset, and never those of a later topic of that name. Idempotent. */
+  /**
+   * Drops a partition's unfinished jobs below the offset `before`. Idempotent. It goes by topic id, so a
+   * recreated topic is never affected.
+   */
   async purgeBefore(
     groupId: string,
     place: TopicPartition & PartitionId,
@@ -207,8 +237,9 @@ export class RawJobs {
   }
 
   /**
-   * Drops the group's state in a partition, and continues at `offset`. Never affects a later topic of that name.
-   * @param ifOwner as in `TakeOptions`.
+   * Drops the queue's state in a partition, and continues at `offset`. It goes by topic id, so a
+   * recreated topic is never affected.
+   * @param ifOwner fails the call unless the queue's `share.owner` setting has this value.
    */
   async reset(
     groupId: string,
@@ -223,7 +254,7 @@ export class RawJobs {
     );
   }
 
-  /** Resolves once this client's calls by name reach that incarnation of the topic. */
+  /** Resolves once this client's metadata maps the topic's name to `pin.topicId`. */
   async awaitTopic(topic: string, pin: TopicPin, signal: AbortSignal): Promise<void> {
     await resolvePinned(this.#context, topic, pin, signal);
   }
@@ -234,7 +265,10 @@ export class RawJobs {
     return [...Map.groupBy(partitions.keys(), (partition) => partitions[partition]!.leader).values()];
   }
 
-  /** Cancels up to `changedJobsMax` jobs. Running and finished ones stay, as do a later topic's of that name. */
+  /**
+   * Cancels the jobs at up to `changedJobsMax` offsets, except running and finished ones. It goes by
+   * topic id, so a recreated topic is never affected.
+   */
   async cancel(
     groupId: string,
     place: TopicPartition & PartitionId,
@@ -256,7 +290,10 @@ export class RawJobs {
     return summariesOf(this.#context, partition, query, signal);
   }
 
-  /** The records of a page's jobs, as copies. Leaves out those that have just been deleted. */
+  /**
+   * Fetches the records of a page that `summaries` returned. Jobs whose records have been deleted
+   * meanwhile are left out.
+   */
   records(partition: TopicPartition, { jobs }: JobPage, signal: AbortSignal): AsyncIterable<PeekedJob> {
     return withRecords(this.#context, partition, jobs, signal);
   }

@@ -1,4 +1,4 @@
-// `varve.raw.jobs.take`: acquires jobs from a topic's leaders. It asks them in turn, and if none has any, waits at all.
+// `varve.raw.jobs.take`: asks a topic's leaders for jobs one by one. If none has any, it long-polls all of them.
 
 import type { AcquiredJobs, AcquireRequest, Outcome, QueueStart } from "@varve/api";
 import { ClusterError, type NodeId, type PartitionId, toFailure, uuidToText } from "@varve/model";
@@ -20,44 +20,57 @@ export interface TakeOptions extends CallOptions {
   readonly limit: number;
   /** How long to wait if no job is available. */
   readonly waitMs: number;
-  /** Ends the wait early. Unlike `signal`, it strands no job. */
+  /**
+   * Aborting this signal ends the wait for jobs early. Unlike `signal`, it discards no response, so no
+   * job stays locked without being delivered.
+   */
   readonly stopWaiting?: AbortSignal | undefined;
   /** Where the group starts in a topic that is new to it. */
   readonly from: QueueStart;
-  /** Leaves the group's settings alone, as after `prepare` or `create`. */
+  /** Skips storing default settings for the queue, because `prepare` or `create` has already run. */
   readonly isPrepared?: boolean | undefined;
   /** The take fails with GROUP_ID_NOT_FOUND unless the group exists with this `share.owner`. Implies `isPrepared`. */
   readonly ifOwner?: string | undefined;
-  /** A `JobFilter` as JSON. Jobs that it rejects stay for other workers. */
+  /** A `JobFilter`, as JSON, that selects the jobs to acquire. Other jobs stay in the queue for other workers. */
   readonly filter?: string | undefined;
-  /** Replaces the group's duration, up to `jobLockMsMax`. */
+  /** How long the acquired jobs stay locked, up to `jobLockMsMax`. Default: the queue's lock duration. */
   readonly lockMs?: number | undefined;
-  /** With order per key, up to this many consecutive jobs of a key. */
+  /** In a queue that is ordered by key, how many consecutive jobs of one key may be acquired together. */
   readonly jobsPerKey?: number | undefined;
-  /** A key's first unfinished job is delivered again although later jobs of its run are still locked. */
+  /**
+   * Redelivers a key's first unfinished job even while later jobs of that key, which were acquired with
+   * it, are still locked.
+   */
   readonly ignoresLaterLocks?: boolean | undefined;
-  /** The take fails with UNKNOWN_TOPIC_OR_PARTITION instead of reading another topic of that name. */
+  /**
+   * The id that the topic must have. If the topic was recreated, `take` fails with
+   * UNKNOWN_TOPIC_OR_PARTITION instead of reading the new one.
+   */
   readonly pin?: TopicPin | undefined;
-  /** By default, all. */
+  /** The partitions to acquire jobs from. Default: all. */
   readonly partitions?: readonly number[] | undefined;
-  /** Lowers `acquireBytesMax`. The first job may exceed it. */
+  /** The most bytes of jobs to acquire; at most, and by default, 1 MiB. The first job may exceed the limit. */
   readonly maxBytes?: number | undefined;
-  /** The longest wait of one request. A released broker makes `stopWaiting` wait for it. */
+  /**
+   * The longest wait of one acquire request. An older broker cannot be interrupted, so `stopWaiting` may
+   * take this long there. Default 1,000.
+   */
   readonly pollMs?: number | undefined;
   /**
-   * Pass one map, at first empty, to a series of takes that do not overlap. No job then overtakes those
-   * that a failed request has locked. With a `limit` of 0, a take only returns these to the queue.
+   * Remembers failed requests between calls. Such a request may have locked jobs, which later jobs would
+   * overtake. To prevent that, pass the same map, at first empty, to `take` calls that do not overlap.
+   * With a `limit` of 0, a call only returns those locked jobs to the queue.
    */
   readonly failed?: FailedAcquires | undefined;
 }
 
-/** A request that may have locked jobs, although none arrived. */
+/** An acquire request whose response never arrived, but which may have locked jobs at the leader. */
 interface FailedAcquire {
   readonly memberId: string;
   retries: number;
 }
 
-/** By partition. */
+/** By partition, the acquire request that got no response and may have locked jobs there. */
 export type FailedAcquires = Map<number, FailedAcquire>;
 
 export interface TakenJob {
@@ -66,10 +79,10 @@ export interface TakenJob {
   readonly lockMs: number;
 }
 
-/** The partitions of one request. */
-interface Source {
+/** The leader and the partitions that one acquire request addresses. */
+interface AcquireTarget {
   readonly leader: NodeId | undefined;
-  /** The request that it repeats. */
+  /** The failed acquire that this request retries, so that the leader frees any jobs which that one locked. */
   readonly repeats: FailedAcquire | undefined;
   readonly partitions: readonly {
     readonly item: TopicPartition;
@@ -79,13 +92,16 @@ interface Source {
 }
 
 const pollMsDefault = 1_000;
-/** How long jobs wait for the other leaders to end their polls. Also the delay after a failure. */
+/**
+ * How long `take` waits for the other leaders' long polls after the first has responded. It is also the
+ * backoff after a failure.
+ */
 const graceMs = 100;
 const interruptBackoffMs = 20;
-/** A take without a wait still retries this long, to outlast stale metadata. */
+/** The least time for which `take` retries transient failures, even with `waitMs: 0`, to outlast stale metadata. */
 const retryMs = 2_000;
 
-/** As `RawJobs.take`, for a group that is prepared. */
+/** Locks and returns up to `limit` jobs, highest priority first, from a queue whose settings are already stored. */
 export function takeJobs(
   context: ClientContext,
   groupId: string,
@@ -93,10 +109,15 @@ export function takeJobs(
   options: TakeOptions,
   signal: AbortSignal,
 ): Promise<readonly TakenJob[]> {
-  return new Take(context, groupId, topic, options, signal).run();
+  return new TakeCall(context, groupId, topic, options, signal).run();
 }
 
-class Take {
+/**
+ * One `take` call. It asks the leaders in rounds, until it has jobs or its wait ends. Nothing renews or
+ * tracks these locks, so surplus and late jobs must go back to the queue, by an ack or a retried
+ * request. They would otherwise block their keys until the locks expire.
+ */
+class TakeCall {
   readonly #context: ClientContext;
   readonly #groupId: string;
   readonly #topic: string;
@@ -105,12 +126,12 @@ class Take {
   readonly #failed: FailedAcquires;
   readonly #startMs: number;
   readonly #jobs: TakenJob[] = [];
-  /** Of the surplus. */
+  /** The acks in flight that return surplus or late jobs to the queue. */
   readonly #returns: Promise<unknown>[] = [];
   #bytesLeft: number;
   #failure: ClusterError | undefined;
   #hasResponse = false;
-  /** Responses that come later are not for it. */
+  /** Counts the passes over the leaders. Jobs in a response from an earlier pass are not handed to the caller. */
   #round = 0;
 
   constructor(context: ClientContext, groupId: string, topic: string, options: TakeOptions, signal: AbortSignal) {
@@ -128,10 +149,10 @@ class Take {
     const { metadata, ports } = this.#context;
     const { limit, waitMs, pollMs = pollMsDefault, stopWaiting } = this.#options;
     const jobs = this.#jobs;
-    for (let mayWaitAtAll = false; ; ) {
+    for (let mayPollAll = false; ; ) {
       const sources = await sourcesOf(this.#context, this.#topic, this.#options, this.#failed, this.#signal);
       const maxWaitMs = Math.min(this.#leftMs(waitMs), pollMs);
-      if (mayWaitAtAll && sources.length > 1 && limit > 0) await this.#waitAtAll(sources, maxWaitMs);
+      if (mayPollAll && sources.length > 1 && limit > 0) await this.#pollAllLeaders(sources, maxWaitMs);
       else
         for (const source of sources) {
           if ((limit > 0 && jobs.length === limit) || this.#bytesLeft <= 0) break;
@@ -141,12 +162,13 @@ class Take {
       const failure = this.#failure;
       this.#failure = undefined;
       this.#round += 1;
-      // No later take may overtake them.
+      // The surplus jobs must be back in the queue before the caller's next take, or later jobs would overtake
+      // them.
       await Promise.all(this.#returns.splice(0));
       this.#signal.throwIfAborted();
       if (failure !== undefined) void metadata.refresh(this.#topic);
       if (jobs.length > 0 || (failure === undefined && this.#leftMs(waitMs) === 0)) return byPriority(jobs);
-      mayWaitAtAll = true;
+      mayPollAll = true;
       if (failure === undefined) continue;
       const isOver = this.#leftMs(Math.max(waitMs, retryMs)) === 0;
       if (!isTransient(failure) || (isOver && !this.#hasResponse)) throw failure;
@@ -160,8 +182,11 @@ class Take {
     return Math.max(0, Math.ceil(this.#startMs + durationMs - this.#context.ports.clock.monotonicMs()));
   }
 
-  /** The first response ends the other polls. Cancelling them could strand the jobs in their responses. */
-  async #waitAtAll(sources: readonly Source[], maxWaitMs: number): Promise<void> {
+  /**
+   * Long-polls all leaders at once. After the first response the other polls are interrupted rather than
+   * cancelled, since a cancelled response could leave its jobs locked.
+   */
+  async #pollAllLeaders(sources: readonly AcquireTarget[], maxWaitMs: number): Promise<void> {
     const stop = new AbortController();
     const { stopWaiting } = this.#options;
     const stopped = stopWaiting === undefined ? stop.signal : AbortSignal.any([stop.signal, stopWaiting]);
@@ -173,7 +198,7 @@ class Take {
     timer.cancel();
   }
 
-  async #ask(source: Source, maxWaitMs: number, stopWaiting: AbortSignal | undefined): Promise<void> {
+  async #ask(source: AcquireTarget, maxWaitMs: number, stopWaiting: AbortSignal | undefined): Promise<void> {
     const { ports } = this.#context;
     const { limit, from, ifOwner, filter, lockMs, jobsPerKey, ignoresLaterLocks, pin } = this.#options;
     const [groupId, topic, round] = [this.#groupId, this.#topic, this.#round];
@@ -222,14 +247,17 @@ class Take {
   }
 }
 
-/** Starts at a random one, so that no leader's jobs starve. */
+/**
+ * Groups a topic's partitions into acquire requests by leader. The list starts at a random request, so
+ * that no leader's jobs starve.
+ */
 async function sourcesOf(
   context: ClientContext,
   topic: string,
   options: TakeOptions,
   failed: FailedAcquires,
   signal: AbortSignal,
-): Promise<readonly Source[]> {
+): Promise<readonly AcquireTarget[]> {
   const { ports } = context;
   const { topicId, partitions } = await resolvePinned(context, topic, options.pin, signal);
   const all = partitions.map(({ leader, leaderEpoch }, partition) => ({
@@ -238,7 +266,7 @@ async function sourcesOf(
     item: { topic, partition },
     id: { topicId, partition },
   }));
-  const sources: Source[] = [];
+  const sources: AcquireTarget[] = [];
   const chosen = options.partitions?.flatMap((partition) => all[partition] ?? []) ?? all;
   for (const [leader, led] of Map.groupBy(chosen, ({ leader }) => leader)) {
     for (const [repeats, some] of Map.groupBy(led, ({ id }) => failed.get(id.partition)))
@@ -249,10 +277,13 @@ async function sourcesOf(
   return [...sources.slice(first), ...sources.slice(0, first)];
 }
 
-/** If the request fails as a whole, there is one outcome. */
+/**
+ * Sends one acquire request, and returns an outcome per partition. If the whole request fails, returns a
+ * single failed outcome.
+ */
 async function acquire(
   context: ClientContext,
-  { leader, partitions }: Source,
+  { leader, partitions }: AcquireTarget,
   options: Omit<AcquireRequest, "partitions">,
   stopWaiting: AbortSignal | undefined,
   signal: AbortSignal,
@@ -266,7 +297,7 @@ async function acquire(
   const waitMs = options.maxWaitMs + throttleMsMax;
   const address = leader === undefined ? undefined : brokers.addressOf(leader);
   let isOver = false;
-  // It is repeated, since it may overtake the poll.
+  // The interrupt is repeated, since it may reach the broker before the poll that it should end.
   const interrupt = async () => {
     const empty = { ...request, partitions: [], maxRecords: 0, maxWaitMs: 0 };
     for (let backoffMs = interruptBackoffMs; !isOver && !signal.aborted; backoffMs *= 2) {

@@ -4,6 +4,7 @@ import { ClusterError, type TopicId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { ClientContext } from "../../connection/client-context.ts";
 
+/** Ties a call to one topic id, so that it never reaches an older or newer topic of the same name. */
 export interface TopicPin {
   readonly topicId: TopicId;
   /** False once the caller knows that the topic was deleted. */
@@ -16,8 +17,10 @@ const lagMsMax = 5_000;
 const backoffMs = 20;
 
 /**
- * Waits while the brokers that the client asks still show a namesake, or no topic.
- * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION once the topic is deleted; LEADER_NOT_AVAILABLE after 5 s.
+ * Returns a topic's metadata. With a `pin`, waits while lagging brokers show no topic of that name, or
+ * one with another id.
+ * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION once the topic is deleted; LEADER_NOT_AVAILABLE
+ * after 5 s.
  */
 export async function resolvePinned(
   { metadata, ports: { clock } }: ClientContext,

@@ -7,13 +7,13 @@ import { createTopicIfMissing } from "../../log/topic-setup/create-topic.ts";
 import { replyTopicOf } from "../../log/typed/topic.ts";
 
 export const requestHeaders = {
-  /** Becomes the key of the reply. */
+  /** The header with the request's unique id, which becomes the key of its reply. */
   id: "varve.request.id",
-  /** Unix time in decimal milliseconds. */
+  /** The header that says when the caller stops waiting, in decimal milliseconds since the Unix epoch. */
   deadline: "varve.request.deadline",
-  /** The partition of the reply topic that the caller reads. */
+  /** The header that names the partition of the reply topic which the caller reads. */
   replyPartition: "varve.reply.partition",
-  /** On a reply: the handler failed with this message. */
+  /** The header of a reply whose handler failed. It holds the error's message. */
   error: "varve.reply.error",
 } as const;
 
@@ -32,7 +32,7 @@ requestBounds satisfies BoundsTable;
 /** Sends through the client's shared producer. */
 export type Send = (topic: string, record: ProducerRecord, signal: AbortSignal) => Promise<unknown>;
 
-/** The group of servers that name none. */
+/** The default group id of the workers that `serve` starts for a topic. */
 export function serveGroupOf(topic: string): string {
   return `serve.${topic}`;
 }

@@ -11,21 +11,27 @@ import { replyTopicOf } from "../../log/typed/topic.ts";
 import type { WorkOptions } from "../settings/work-options.ts";
 import { requestBounds, requestHeaders, requestIdLengthMax, type Send } from "./request-protocol.ts";
 
-/** The value of the reply, alone or with headers. */
+/** What a `serve` handler returns: the value of the reply, alone or with headers. */
 export type Reply = RecordField | { readonly value: RecordField; readonly headers?: HeadersInput | undefined };
 
 export interface RequestContext {
-  /** Aborts at the deadline, or for the reasons of `Job.signal`. */
+  /**
+   * Aborts when the caller's deadline passes, the request's lock is lost, the server fails, or
+   * `processingTimeoutMs` passes.
+   */
   readonly signal: AbortSignal;
   /** When the caller stops waiting, in milliseconds since the Unix epoch. */
   readonly deadline: number;
 }
 
-/** An error reaches the caller as a `RemoteError`, and is not retried. */
+/** Computes the reply to one request. A thrown error reaches the caller as a `RemoteError`, and is not retried. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a handler without a return statement replies with null
 export type RequestHandler = (request: ConsumerRecord, context: RequestContext) => Reply | void | Promise<Reply | void>;
 
-/** As for `work`, with these defaults: group `serve.<topic>`, concurrency 16, `lockMs` 5,000, no dead letters. */
+/**
+ * The options of `serve`: those of `work`, with the defaults group `serve.<topic>`, concurrency 16,
+ * `lockMs` 5,000 and no dead letters.
+ */
 export type ServeOptions = Partial<WorkOptions>;
 
 export class RequestServer {
@@ -43,7 +49,10 @@ export class RequestServer {
     this.#send = send;
   }
 
-  /** Returns once the reply is stored or no longer wanted. Throwing delivers the request again. */
+  /**
+   * Handles one request, and resolves once its reply is stored or its deadline has passed. If this
+   * throws, the queue delivers the request again.
+   */
   async handle(job: Job): Promise<void> {
     const { clock } = this.#context.ports;
     const id = job.header(requestHeaders.id) ?? "";
@@ -88,7 +97,10 @@ export class RequestServer {
     }
   }
 
-  /** @throws {ClusterError} INVALID_RECORD */
+  /**
+   * Turns a handler's return value into the reply record, and copies its bytes.
+   * @throws {ClusterError} INVALID_RECORD
+   */
   #recordOf(reply: Reply): ProducerRecord {
     if (typeof reply !== "object" || reply === null || !("value" in reply)) return copyOf({ value: reply });
     this.#context.unknownOptions.check("reply", reply);

@@ -15,9 +15,9 @@ import { replyTopicOf } from "../../log/typed/topic.ts";
 import { createReplyTopic, requestBounds, requestHeaders, type Send } from "./request-protocol.ts";
 import { probeLeadMs, ServerProbe } from "./server-probe.ts";
 
-/** Unanswered requests per client. */
+/** The most requests of one client that may wait for a reply at once. */
 export const pendingRequestsMax = 10_000;
-/** A reply reader without requests closes after this long. */
+/** How long the consumer of a reply topic stays open while no request waits for a reply. */
 const replyReaderIdleMs = 60_000;
 
 export interface RequestOptions extends CallOptions {
@@ -25,11 +25,16 @@ export interface RequestOptions extends CallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** The server's handler threw. The message is that of its error. */
+/** Thrown by `request` when the server's handler threw. The message is that of the handler's error. */
 export class RemoteError extends Error {
   override readonly name = "RemoteError";
 }
 
+/**
+ * Sends a client's requests and matches them with their replies, until `close`. A fast reply could be
+ * written before the client reads the reply topic, so a request is sent only once that consumer has its
+ * start offset.
+ */
 export class Requester {
   readonly #context: ClientContext;
   readonly #send: Send;
@@ -100,7 +105,7 @@ export class Requester {
     }
   }
 
-  /** Fails the unanswered requests. */
+  /** Fails the requests that are waiting for a reply, and rejects new ones. */
   close(): void {
     this.#isClosed = true;
     for (const reader of [...this.#readers.values()]) reader.close(closedError());
@@ -117,9 +122,16 @@ export class Requester {
   }
 }
 
-/** Reads one partition of a reply topic, which may also carry the replies to other clients. */
+/**
+ * Reads one partition of a reply topic, and ignores the replies to other clients. It is opening, reading
+ * or closed. Closing fails all waiting requests and unregisters the reader, so that no request waits on
+ * a dead consumer.
+ */
 class ReplyReader {
-  /** Resolves when every later record of this partition will be read. */
+  /**
+   * The partition to which servers must reply. Resolves once the consumer has its start offset, and so
+   * misses no later reply.
+   */
   readonly partition: Promise<number>;
   readonly probe: ServerProbe;
   readonly #context: ClientContext;
@@ -180,7 +192,7 @@ class ReplyReader {
   }
 }
 
-/** A copy that does not keep the whole fetch response in memory. */
+/** Copies a record's bytes, so that keeping the record does not keep its whole fetch response in memory. */
 function detached({
   topic,
   partition,

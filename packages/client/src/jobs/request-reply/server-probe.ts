@@ -6,21 +6,34 @@ import { TopicAdmin } from "../../log/admin/topic-admin.ts";
 import { QueueAdmin } from "../admin/queue-admin.ts";
 import { serveGroupOf } from "./request-protocol.ts";
 
-/** A probe starts at most this long before a request's deadline, and so never extends it. */
+/**
+ * How long before a request's deadline the client checks whether any server is running, so that the
+ * timeout error can say so without being late.
+ */
 export const probeLeadMs = 1_000;
-/** Every denial is audited. */
+/**
+ * How long to wait before checking for servers again after the check was denied, since each denial adds
+ * to the audit log.
+ */
 const deniedRetryMs = 600_000;
-/** Servers may choose their own group. With more active queues than this, the probe gives no result. */
+/**
+ * The most active queues that are searched for a server which uses its own group id. With more, the
+ * timeout error gives only general advice.
+ */
 const queuesMax = 32;
 const unknown = "check that a server is running";
 
+/**
+ * Checks whether a topic has a server, to explain a request's timeout. Many requests time out together,
+ * so only one check runs at a time, and its result is reused for a second.
+ */
 export class ServerProbe {
-  /** The end of the error message, from the latest probe. */
+  /** What the latest check found out about the topic's servers, worded as the end of a timeout error. */
   finding: string = unknown;
   readonly #context: ClientContext;
   readonly #topic: string;
   readonly #signal: AbortSignal;
-  /** Monotonic. Infinite during a probe. */
+  /** When the next check for servers may start, on the monotonic clock. Infinity while a check runs. */
   #nextMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: ClientContext, topic: string, signal: AbortSignal) {
@@ -29,7 +42,7 @@ export class ServerProbe {
     this.#signal = signal;
   }
 
-  /** Updates `finding` in the background, unless it is recent. */
+  /** Checks for servers and updates `finding`, unless a check is running or recent. Never rejects. */
   async refresh(): Promise<void> {
     const { clock } = this.#context.ports;
     const startMs = clock.monotonicMs();

@@ -14,15 +14,18 @@ import { encodeValue } from "../../log/typed/values.ts";
 
 /** When a schedule ticks. Give either `cron` or `everyMs`. */
 export interface ScheduleTimes<Time = number | DateLike> {
-  /** Five fields, six with seconds first, or a name such as `@daily`. */
+  /** The schedule's cron expression: five fields, six with seconds first, or a name such as `@daily`. */
   readonly cron?: string | undefined;
   /** The IANA zone of `cron`, such as "Europe/Berlin". Default "UTC". */
   readonly timeZone?: string | undefined;
-  /** At least 100. Ticks are `startAt`, or else the Unix epoch, plus a multiple of this. */
+  /**
+   * The interval between the schedule's ticks, at least 100. Ticks fall on multiples of it, counted from
+   * `startAt` or else the Unix epoch.
+   */
   readonly everyMs?: number | undefined;
-  /** No tick is earlier. A `Date`, or milliseconds since the Unix epoch. */
+  /** The earliest time at which the schedule may tick: a `Date`, or milliseconds since the Unix epoch. */
   readonly startAt?: Time | undefined;
-  /** No tick is later. */
+  /** The latest time at which the schedule may tick: a `Date`, or milliseconds since the Unix epoch. */
   readonly endAt?: Time | undefined;
 }
 
@@ -31,27 +34,36 @@ export type ScheduleOverlap = "allow" | "skip" | "keepLast";
 export interface ScheduleRules {
   /** The job's priority in queues, from -255 to 255. */
   readonly priority?: number | undefined;
-  /** No queue delivers the job from this long after its tick. */
+  /** How long after its scheduled time each job expires. No queue delivers an expired job. */
   readonly expiresInMs?: number | undefined;
   /**
-   * What a queue does with a tick while an earlier one's job is unfinished: run it too (the default), skip it, or
-   * keep the latest tick waiting.
+   * What a queue does with a scheduled job while the schedule's previous job is unfinished: run it too
+   * ("allow", the default), "skip" it, or keep only the latest waiting ("keepLast").
    */
   readonly overlap?: ScheduleOverlap | undefined;
   /** The schedule finishes once it has written this many ticks. */
   readonly limit?: number | undefined;
-  /** Which ticks are still written after an outage: none, the latest (the default), or `catchUpMax`. */
+  /**
+   * Which of the ticks that a schedule missed in an outage are still written: none, the latest (the
+   * default), or all up to `catchUpMax`.
+   */
   readonly missed?: MissedTickRule | undefined;
-  /** `missed` applies to ticks that are later than this. Default 60,000. */
+  /** How late a schedule's tick may be before it counts as missed, and the `missed` rule applies. Default 60,000. */
   readonly graceMs?: number | undefined;
-  /** With `missed: "all"`, how many of the latest are written. Default 100, at most 1,000. */
+  /**
+   * With `missed: "all"`, how many of the latest missed ticks are written after an outage. Default 100,
+   * at most 1,000.
+   */
   readonly catchUpMax?: number | undefined;
 }
 
 export interface ScheduleOptions<T extends TopicRef = string> extends ScheduleTimes, ScheduleRules {
-  /** An existing topic. A typed one checks and encodes the value. */
+  /**
+   * The topic that the schedule writes to, which must exist. A typed topic validates and encodes the
+   * record's value.
+   */
   readonly topic: T;
-  /** What each tick writes. */
+  /** The record that the schedule writes at each tick. */
   readonly record: Pick<ProducerRecordOf<T>, "key" | "value" | "headers">;
 }
 
@@ -67,12 +79,16 @@ export interface Schedule extends ScheduleTimes<number>, ScheduleRules, Omit<Sch
 
 const timeNames = ["cron", "timeZone", "everyMs", "startAt", "endAt"] as const;
 const ruleNames = ["priority", "expiresInMs", "overlap", "limit", "missed", "graceMs", "catchUpMax"] as const;
-/** Overlap rules are deduplication modes, with an id for each schedule. */
+/** The deduplication mode that implements each `overlap` rule. All jobs of one schedule share a deduplication id. */
 const overlapModes = { skip: "drop", keepLast: "keepLast" } as const satisfies Record<string, DeduplicationMode>;
 const overlapHeaders: readonly string[] = [queueHeaders.deduplicationId, queueHeaders.deduplicationMode];
 const encoder = new TextEncoder();
 
-/** @throws {ClusterError} INVALID_CONFIG, as do the other checks. */
+/**
+ * Checks the types of a schedule's times, and converts them for a request.
+ * @param otherNames further option names that `times` may have.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function toTiming(times: ScheduleTimes, otherNames: readonly string[] = []): ScheduleTiming {
   checkNames("a schedule", times, [...timeNames, ...otherNames]);
   const { cron, timeZone, everyMs, startAt, endAt } = times;
@@ -85,7 +101,11 @@ export function toTiming(times: ScheduleTimes, otherNames: readonly string[] = [
   };
 }
 
-/** @throws also INVALID_RECORD; {InvalidValueError} */
+/**
+ * Checks a schedule's options and encodes its record, for an upsert request.
+ * @throws {ClusterError} INVALID_CONFIG or INVALID_RECORD; {InvalidValueError} if a typed topic rejects
+ * the value.
+ */
 export async function toDefinition(name: string, options: ScheduleOptions<TopicRef>): Promise<ScheduleDefinition> {
   const timing = toTiming(options, ["topic", "record", ...ruleNames]);
   const { topic, record, priority, expiresInMs, limit, missed, graceMs, catchUpMax } = options;
@@ -145,7 +165,10 @@ export function checkText<Text extends string | undefined>(name: string, value: 
   throw invalid(`${name} is ${describeValue(value)}; it must be a string`);
 }
 
-/** @param bound is exclusive, on both sides of 0. */
+/**
+ * Returns an option's value if it is undefined, or an integer whose magnitude is below `bound`.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function checkInteger(name: string, value: number | undefined, bound: number = 2 ** 53): number | undefined {
   if (value === undefined) return undefined;
   if (!Number.isInteger(value)) throw invalid(`${name} is ${describeValue(value)}; it must be a whole number`);
@@ -153,7 +176,10 @@ export function checkInteger(name: string, value: number | undefined, bound: num
   return value;
 }
 
-/** Copies, since a retry may come after the caller has reused its buffer. */
+/**
+ * Converts a record field to bytes. It always copies, since a retry may come after the caller has reused
+ * its buffer.
+ */
 function toBytes(field: RecordField): Uint8Array | undefined {
   if (field === null) return undefined;
   return typeof field === "string" ? encoder.encode(field) : new Uint8Array(field);

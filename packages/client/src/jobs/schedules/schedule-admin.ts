@@ -21,21 +21,21 @@ import {
 import { ScheduleCalls } from "./schedule-calls.ts";
 
 export interface TickOptions extends CallOptions {
-  /** How many of the next ticks to return. Default 5, at most 100. */
+  /** How many of the schedule's upcoming tick times to return. Default 5, at most 100. */
   readonly count?: number | undefined;
 }
 
 export interface ScheduleListOptions extends CallOptions {
-  /** The `next` of the previous page. */
+  /** The cursor at which to continue the list: the `next` of the previous page. */
   readonly after?: string | undefined;
-  /** Default 100, at most 500. Large records make a page shorter. */
+  /** The most schedules in one page. Default 100, at most 500. Large records make a page shorter. */
   readonly limit?: number | undefined;
 }
 
 export interface SchedulePage {
-  /** Sorted by name, each with its next tick. */
+  /** The page's schedules, sorted by name, each with the time of its next tick. */
   readonly schedules: readonly Schedule[];
-  /** Undefined on the last page. */
+  /** The cursor to pass as `after` for the next page. Undefined on the last page. */
   readonly next: string | undefined;
 }
 
@@ -45,8 +45,9 @@ const pageBounds = {
 };
 
 /**
- * See docs/schedules.md. A schedule belongs to the user who last upserted it. Calls about another
- * user's throw CLUSTER_AUTHORIZATION_FAILED, unless the caller may alter the cluster.
+ * Manages schedules, by which the cluster writes a record at each tick of a cron expression or an
+ * interval. A schedule belongs to the user who last upserted it. Calls about another user's schedule
+ * throw CLUSTER_AUTHORIZATION_FAILED, unless the caller may alter the cluster. See docs/schedules.md.
  */
 export class ScheduleAdmin {
   readonly #context: ClientContext;
@@ -85,7 +86,10 @@ export class ScheduleAdmin {
     );
   }
 
-  /** The schedule with its status and next ticks. @throws {ClusterError} RESOURCE_NOT_FOUND, as do the calls below. */
+  /**
+   * Returns a schedule with its status and the times of its next ticks.
+   * @throws {ClusterError} RESOURCE_NOT_FOUND
+   */
   async describe(name: string, options: TickOptions = {}): Promise<Schedule> {
     checkNames("schedules.describe", options, ["count", "signal"]);
     const { count } = withDefaults(tickBounds, options);
@@ -97,7 +101,7 @@ export class ScheduleAdmin {
     return toSchedule(described);
   }
 
-  /** As `describe`, but undefined if there is no such schedule. */
+  /** Returns a schedule with its status and next ticks, or undefined if there is no such schedule. */
   get(name: string, options: TickOptions = {}): Promise<Schedule | undefined> {
     return this.describe(name, options).catch((error: unknown) => {
       if (error instanceof ClusterError && error.code === "RESOURCE_NOT_FOUND") return undefined;
@@ -105,22 +109,39 @@ export class ScheduleAdmin {
     });
   }
 
-  /** Stops the ticks. Those during a pause are not written later, and do not count as missed. */
+  /**
+   * Stops a schedule until `resume`. Ticks during the pause are not written later, and do not count as
+   * missed.
+   * @throws {ClusterError} RESOURCE_NOT_FOUND
+   */
   pause(name: string, { signal }: CallOptions = {}): Promise<void> {
     return this.#setPaused(name, true, signal);
   }
 
+  /**
+   * Lets a paused schedule tick again.
+   * @throws {ClusterError} RESOURCE_NOT_FOUND
+   */
   resume(name: string, { signal }: CallOptions = {}): Promise<void> {
     return this.#setPaused(name, false, signal);
   }
 
-  /** Sent once; a `ChangeError` says whether it may have applied. The records stay in their topic. */
+  /**
+   * Deletes a schedule. The records that it has written stay. The request is not retried.
+   * @throws {ChangeError} such as RESOURCE_NOT_FOUND; its `outcome` says whether the change may have
+   * applied.
+   */
   async delete(name: string, { signal }: CallOptions = {}): Promise<void> {
     const what = `deleting schedule ${checkName(name)}`;
     await this.#calls.changeOnce(what, ({ schedules }, within) => schedules.deleteSchedule(name, within), signal);
   }
 
-  /** Writes the record now, even if the schedule is paused or finished. Sent once, as `delete` is. */
+  /**
+   * Writes a schedule's record now, even if the schedule is paused or finished. The request is not
+   * retried.
+   * @throws {ChangeError} such as RESOURCE_NOT_FOUND; its `outcome` says whether the record may be
+   * written.
+   */
   async run(name: string, { signal }: CallOptions = {}): Promise<ScheduledRecord> {
     const what = `running schedule ${checkName(name)}`;
     return this.#calls.changeOnce(what, ({ schedules }, within) => schedules.runSchedule(name, within), signal);
@@ -160,7 +181,10 @@ export class ScheduleAdmin {
   }
 }
 
-/** Other calls retry this error, but here the broker has checked current metadata. */
+/**
+ * Rethrows an upsert's error, and marks an unknown topic as final. Other calls retry that error, but
+ * here the broker has already checked current metadata.
+ */
 function failAtOnceWithoutTopic(error: unknown): never {
   throw error instanceof ClusterError && error.code === "UNKNOWN_TOPIC_OR_PARTITION" ? new FinalError(error) : error;
 }

@@ -6,10 +6,17 @@ import { ChangeError } from "../../base/errors/errors.ts";
 import { type BrokerCall, isTransient } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 
-/** All schedules are in one catalog partition, so more calls would only wait there. */
+/**
+ * How many schedule calls a client sends at once. All schedules are stored in one partition, so more
+ * calls would only wait there.
+ */
 const callsMax = 16;
 const inDoubtNote = "the change may or may not have taken effect";
 
+/**
+ * Sends a client's schedule calls, `callsMax` at a time. A call is waiting for a slot or in flight. Its
+ * timeout starts only when it is sent, so that a burst of calls does not time out while it waits.
+ */
 export class ScheduleCalls {
   readonly #context: ClientContext;
   readonly #limiter = new Semaphore(callsMax);
@@ -21,9 +28,9 @@ export class ScheduleCalls {
     this.#context = context;
   }
 
-  /** @throws as `Brokers.lookUp`. */
+  /** Sends a schedule call that is safe to repeat, and retries it across brokers for up to `requestTimeoutMs`. */
   read<T>(what: string, call: BrokerCall<T>, signal: AbortSignal | undefined): Promise<T> {
-    return this.#inTurn(what, () => this.#context.brokers.lookUp(what, call, signal), signal);
+    return this.#withSlot(what, () => this.#context.brokers.lookUp(what, call, signal), signal);
   }
 
   /**
@@ -46,10 +53,13 @@ export class ScheduleCalls {
     }
   }
 
-  /** @throws as `Brokers.change`. */
+  /**
+   * Sends a schedule change that is not safe to repeat.
+   * @throws {ChangeError} whose `outcome` says whether the change may have applied; the signal's reason.
+   */
   async changeOnce<T>(what: string, change: BrokerCall<T>, signal: AbortSignal | undefined): Promise<T> {
     try {
-      return await this.#inTurn(what, () => this.#context.brokers.change(what, change, signal), signal);
+      return await this.#withSlot(what, () => this.#context.brokers.change(what, change, signal), signal);
     } catch (error) {
       if (signal?.aborted || !(error instanceof ClusterError)) throw error;
       if (error instanceof ChangeError) throw error.outcome === "unknown" ? inDoubt(error) : error;
@@ -57,8 +67,11 @@ export class ScheduleCalls {
     }
   }
 
-  /** In an outage the waiting calls fail together, instead of each after a timeout of its own. */
-  #inTurn<T>(what: string, send: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  /**
+   * Runs `send` once fewer than `callsMax` calls are in flight. In an outage each waiting call would sit
+   * out a timeout of its own, so all of them fail when a call times out while none succeeds.
+   */
+  #withSlot<T>(what: string, send: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     const { brokers, ports } = this.#context;
     const earlierStall = this.#stall;
     const run = async () => {
@@ -84,7 +97,10 @@ export class ScheduleCalls {
   }
 }
 
-/** Whether the broker has certainly changed nothing. A `FinalError` is such a case. */
+/**
+ * Whether an error shows that the broker changed nothing. That holds for all but transient errors and
+ * UNKNOWN_SERVER_ERROR.
+ */
 function isRejection(error: unknown): boolean {
   return !(error instanceof ClusterError) || !(error.code === "UNKNOWN_SERVER_ERROR" || isTransient(error));
 }

@@ -6,11 +6,17 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import { listPositions } from "../../connection/routing/list-positions.ts";
 import { describeTopics, partitionsOf, rangesOf } from "../../connection/routing/partition-ranges.ts";
 
-/** Senders often start shortly before the first worker, so younger records are no reason to warn. */
+/**
+ * The age from which existing records make a new queue warn. Younger records are normal, since senders
+ * often start shortly before the first worker.
+ */
 const oldAgeMs = 300_000;
 const lookupMsMax = 5_000;
 
-/** Checks the topics of a new queue that starts at their oldest records. Never rejects. */
+/**
+ * Warns if a new queue that starts at the earliest offset will run old records, or has missed deleted
+ * ones. Never rejects.
+ */
 export async function warnOfEarlierRecords(
   context: ClientContext,
   group: string,
@@ -35,7 +41,10 @@ export async function warnOfEarlierRecords(
   }
 }
 
-/** The counts are of offsets, which include transaction markers and compacted records. */
+/**
+ * Counts the topics' records that are older than `oldAgeMs`, and those already deleted. Both are upper
+ * bounds, since offsets include transaction markers and compacted records.
+ */
 async function countEarlierRecords(
   context: ClientContext,
   topics: readonly string[],

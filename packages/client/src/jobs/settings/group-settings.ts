@@ -17,21 +17,37 @@ import { deadLetterKey, describeDifference } from "./option-settings.ts";
 
 export type Settings = { readonly [Key in QueueConfigKey]?: string };
 
-/** Without a backoff, a short outage would use up a job's attempts. */
+/**
+ * The default settings of a queue that `work` creates. Without a backoff, a short outage would use up a
+ * job's attempts.
+ */
 export const newWorkGroup: Settings = { "share.retry.backoff.ms": "1000" };
 
-/** How a store differs from that of a worker which starts alone. */
+/** The options of `GroupSettings.store`, which say on whose behalf a queue's settings are written. */
 export interface StoreOptions {
-  /** As in `QueueConfigChange`. */
+  /**
+   * The member id of the worker that wants the settings, or "" for a queue object's declaration. If it
+   * is set, a policy that a queue object has declared is not overwritten.
+   */
   readonly workerId?: string | undefined;
-  /** The worker is running, and has learned that others disagree or no longer do. */
+  /**
+   * Whether a running worker stores its settings again, because a disagreement with other workers'
+   * options has begun or ended.
+   */
   readonly isRepeat?: boolean;
   readonly wait?: Wait | undefined;
 }
 
-/** Operators often change these while workers run, so a running worker must not store them again. */
+/**
+ * The settings that a worker stores only at its start. Operators often change the rate limit while
+ * workers run, and storing it again would undo that.
+ */
 const operatorKeys: readonly QueueConfigKey[] = ["share.rate.limit.jobs", "share.rate.limit.interval.ms"];
 
+/**
+ * The queue settings that one worker or queue object asks for, and the calls that compare them with the
+ * stored settings and write the differences.
+ */
 export class GroupSettings {
   /** After `store`: whether the group has neither a backoff nor a delivery limit, and the options did not ask for that. */
   retriesAtOnce = false;
@@ -44,7 +60,9 @@ export class GroupSettings {
   readonly #newGroup: Settings;
 
   /**
-   * @param newGroup the defaults for a group that has no settings yet.
+   * Holds the settings that the application has `given` for a queue, and checks the dead-letter topic's
+   * name.
+   * @param newGroup the defaults for a queue that has no settings yet.
    * @throws {ClusterError} for invalid options.
    */
   constructor(
@@ -62,7 +80,10 @@ export class GroupSettings {
     if (given.get(deadLetterKey)) this.#deadLetterTopic(given.get(deadLetterKey)!);
   }
 
-  /** Writes nothing if the group already has these settings, so that a worker needs only read permissions. */
+  /**
+   * Stores the wanted settings that differ from the queue's, and creates a newly named dead-letter
+   * topic. If none differs it writes nothing, so that a worker needs only read permissions.
+   */
   async store(signal: AbortSignal, { workerId, isRepeat = false, wait }: StoreOptions = {}): Promise<void> {
     const { brokers } = this.#context;
     const groupId = this.#group;
@@ -116,7 +137,10 @@ export class GroupSettings {
     return brokers.retry(`describing queue ${this.#group}`, describe, signal, 0, wait);
   }
 
-  /** For a queue whose policy is declared. */
+  /**
+   * Warns of each wanted setting that has no effect, because the queue keeps the policy that a queue
+   * object declared first.
+   */
   warnOfDifferences(stored: ReadonlyMap<string, string>): void {
     const differences = this.#differences(stored).map(([key, text]) => describeDifference(key, stored.get(key), text));
     if (differences.length > 0)
@@ -154,7 +178,10 @@ export class GroupSettings {
   }
 }
 
-/** A released broker calls the newer settings unknown, and says so only in its message. */
+/**
+ * Turns an older broker's "is not a queue setting" error into UNSUPPORTED_VERSION if this SDK knows the
+ * setting. Other errors are returned unchanged.
+ */
 export function explainOlderBroker(error: unknown): unknown {
   const key = error instanceof ClusterError && /"([a-z.]+)" is not a queue setting/.exec(error.message)?.[1];
   if (!key || !Object.hasOwn(queueConfigTable, key)) return error;

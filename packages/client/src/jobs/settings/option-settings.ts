@@ -16,7 +16,10 @@ import type { RateLimit, WorkOptions } from "./work-options.ts";
 
 export const deadLetterKey = "errors.deadletterqueue.topic.name";
 
-/** The settings that the options ask for. @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Translates the options of `work` that apply to the whole queue into queue settings.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function settingsOf(options: Omit<WorkOptions, "group">): Map<QueueConfigKey, string> {
   const { lockMs, orderBy, deadLetter, deadLetterExpired, rateLimit, filter, retry = {} } = options;
   const given = new Map<QueueConfigKey, string>();
@@ -48,7 +51,11 @@ export function settingsOf(options: Omit<WorkOptions, "group">): Map<QueueConfig
   return given;
 }
 
-/** @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Translates a rate limit into queue settings, for the whole queue or, with the scope "share.key", for
+ * each key. `false` means no limit.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function rateLimitSettings(
   limit: RateLimit | false,
   scope: "share" | "share.key" = "share",
@@ -66,7 +73,10 @@ export function rateLimitSettings(
 
 type NumberKey = { [Key in QueueConfigKey]: QueueSettings[Key] extends number ? Key : never }[QueueConfigKey];
 
-/** The -1 of a setting has another spelling as an option. */
+/**
+ * Checks a numeric option against the range of its queue setting, and returns it as text. A setting's -1
+ * for "no limit" is rejected, since options spell that differently.
+ */
 export function settingText(name: string, key: NumberKey, value: number): string {
   const { min, ...bounds } = queueConfigTable[key];
   return String(withDefaults({ [name]: { ...bounds, min: min < 0 ? 1 : min } }, { [name]: value })[name]);

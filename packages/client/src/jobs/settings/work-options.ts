@@ -23,36 +23,47 @@ export const workBounds = {
 } as const;
 workBounds satisfies BoundsTable;
 
-/** These are settings of the group, so they apply to all its workers. */
+/**
+ * How often and how soon failed jobs are retried. Given to `work` or `varve.queue`, these options are
+ * stored with the queue and apply to all its workers.
+ */
 export interface JobRetryOptions {
   /**
-   * Attempts at one job, including the first. A delivery that a shutdown or another job cut short
-   * is none. `Infinity` is no limit. Default 5.
+   * The most attempts at one job, including the first. A delivery that a shutdown or another job cut
+   * short does not count. `Infinity` is no limit. Default 5.
    */
   readonly attempts?: number | undefined;
   /** Delay before the first retry; it doubles each time. Default 1,000 for a new group. */
   readonly backoffMs?: number | undefined;
-  /** Longest delay between two deliveries. Default 300,000. */
+  /** The longest backoff between two attempts at a job. Default 300,000. */
   readonly backoffMsMax?: number | undefined;
 }
 
 /** At most `jobs` deliveries in any `intervalMs`, for all workers of a queue together. */
 export interface RateLimit {
+  /** The most jobs that are delivered within one interval. */
   readonly jobs: number;
-  /** Default 1,000. */
+  /** The length of the interval to which the rate limit applies. Default 1,000. */
   readonly intervalMs?: number | undefined;
 }
 
 /**
- * The options from `lockMs` to `resultRetentionMs` are stored with the group, and an omitted one keeps
- * its stored value. The ranges of the other numeric options are in `workBounds`.
+ * The options of `varve.work`. Options for the whole queue, such as `lockMs`, `retry` and `rateLimit`,
+ * are stored with its group, and an omitted one keeps its stored value. The ranges of the worker's own
+ * numeric options are in `workBounds`.
  */
 export interface WorkOptions {
   /** The share group. Each job goes to one of its workers. */
   readonly group: string;
-  /** Jobs in progress at once. Default 1 with a handler, and 1,000 unacknowledged jobs in a loop. */
+  /**
+   * The most jobs that this worker has in progress at once. Default 1 with a handler, and 1,000
+   * unacknowledged jobs in a loop.
+   */
   readonly concurrency?: number | undefined;
-  /** The most jobs that are locked before a handler is free for them. Slow jobs use less. Default 2,000. */
+  /**
+   * The most jobs that the worker locks before a handler is free for them. It prefetches fewer if jobs
+   * are slow. Default 2,000.
+   */
   readonly prefetch?: number | undefined;
   /** Where the group starts in a topic that is new to it. Default "earliest". */
   readonly from?: "earliest" | "latest" | "start" | "end" | undefined;
@@ -60,16 +71,26 @@ export interface WorkOptions {
   readonly lockMs?: number | undefined;
   /** With "key", the jobs of one key run one at a time, in order. Default "none". */
   readonly orderBy?: "key" | "none" | undefined;
+  /** How often and how soon the queue retries a failed job. It applies to all workers of the queue. */
   readonly retry?: JobRetryOptions | undefined;
   /** The topic for jobs that are rejected or out of attempts, or false to drop them. Default `dlq.<group>`. */
   readonly deadLetter?: string | false | undefined;
   /** Whether expired jobs are dead-lettered. Default false: they are only counted. */
   readonly deadLetterExpired?: boolean | undefined;
-  /** False removes the limit. */
+  /**
+   * Limits how many jobs the queue delivers per interval, to all workers together. `false` removes a
+   * stored limit.
+   */
   readonly rateLimit?: RateLimit | false | undefined;
-  /** Records that it rejects are no jobs of this queue. False removes the filter. */
+  /**
+   * Selects which records of the topics are jobs of this queue; the queue skips the others. `false`
+   * removes a stored filter.
+   */
   readonly filter?: JobFilter | false | undefined;
-  /** A job is skipped if one with its id was sent less than this long before it. Default 300,000. */
+  /**
+   * How long a job's id stays taken after its send: a later job with that id is skipped as a duplicate.
+   * Default 300,000.
+   */
   readonly deduplicationWindowMs?: number | undefined;
   /** How long the result of a job with `keepResult` is kept. Default 3,600,000. */
   readonly resultRetentionMs?: number | undefined;
@@ -92,20 +113,30 @@ export interface WorkOptions {
 }
 
 /**
- * Returning accepts the job and throwing releases it, unless the handler has acknowledged it. A handler that
- * has read `job.signal` and returns after a shutdown or a lost lock aborted it has not finished its job.
+ * Processes one job. Returning accepts the job and throwing has it retried, unless the handler has
+ * acknowledged it itself. If the handler has read `job.signal`, and returns after a shutdown or a lost
+ * lock aborted that signal, the job is not accepted.
  */
 export type JobHandler = (job: Job) => unknown;
 
 export interface WorkControls {
-  /** Resolves when the group's settings are stored and it has a position in every partition. */
+  /**
+   * Resolves when the worker has started: the queue's settings are stored, and it has a start offset in
+   * every partition.
+   */
   ready(options?: CallOptions): Promise<void>;
   /** Ends the worker after the jobs in progress. It returns at once, so a handler may call it. */
   close(): void;
 }
 
-/** Settles after the worker has sent its last acks and returned its unstarted jobs. */
+/**
+ * A running worker. As a promise, it settles once the worker has closed, sent its last acks and returned
+ * its unstarted jobs.
+ */
 export interface QueueRun extends Promise<void>, WorkControls {}
 
-/** The application acknowledges each job. Leaving the loop releases those it has not, and closes the worker. */
+/**
+ * A worker's jobs as an async iterable; the application acknowledges each job. Leaving the loop releases
+ * the unacknowledged jobs and closes the worker.
+ */
 export interface JobStream extends AsyncIterable<Job>, AsyncDisposable, WorkControls {}

@@ -4,18 +4,24 @@ import type { Acknowledgement, JobAction } from "@varve/api";
 import type { Failure } from "@varve/model";
 import type { AckCallback, Lease } from "./lease.ts";
 
-/** A class, because V8 would allocate a literal that often survives in the old generation, and its job with it. */
+/**
+ * An ack or lock renewal that is waiting to be sent, or is in flight. It is a class because V8 would
+ * allocate a long-lived object literal in the old generation, which keeps its job in memory longer.
+ */
 export class PendingAck {
   readonly lease: Lease;
   readonly action: JobAction;
   readonly done: AckCallback;
-  /** Monotonic. */
+  /** When retries of this ack end, in milliseconds on the monotonic clock. */
   readonly deadlineMs: number;
   /** Whether the ack may be sent again after an attempt with an unknown outcome. */
   readonly isRepeatable: boolean;
-  /** The failure of the last attempt that may have taken effect. */
-  doubt: Failure | undefined;
-  /** A range is all or nothing, so after a rejection each of its acks is sent in a range of its own. */
+  /** The error of the last send whose outcome is unknown. If set, the broker may have stored this ack. */
+  inDoubtFailure: Failure | undefined;
+  /**
+   * Whether this ack must be sent in a range of its own. One lost lock makes the broker reject a whole
+   * range, so the acks of a rejected range are resent separately.
+   */
   isAlone = false;
 
   constructor(lease: Lease, action: JobAction, done: AckCallback, deadlineMs: number, isRepeatable: boolean) {
@@ -30,7 +36,7 @@ export class PendingAck {
 /** Acks with consecutive offsets, and the same action, delivery count and leader epoch. */
 export type AckRange = readonly PendingAck[];
 
-/** @param acks of one partition. */
+/** Sorts the acks of one partition by offset, and merges neighbours that can share a range. */
 export function rangesOf(acks: readonly PendingAck[]): readonly AckRange[] {
   const ranges: PendingAck[][] = [];
   for (const ack of acks.toSorted((one, other) => one.lease.offset - other.lease.offset)) {

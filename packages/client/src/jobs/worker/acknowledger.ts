@@ -18,9 +18,9 @@ export interface AcknowledgerOptions {
   readonly partitions: QueuePartitions;
   /** Aborts when the worker starts no more jobs. */
   readonly closing: AbortSignal;
-  /** An ack has ended. Its callback runs next. */
+  /** Called when an ack is confirmed or has failed for good, just before the ack's own callback. */
   readonly onEnded: (ack: PendingAck, error: AckError | undefined, confirmation: Confirmation | undefined) => void;
-  /** Some acks have ended. */
+  /** Called after each response and each flush, when the number of unconfirmed acks may have fallen. */
   readonly onSettled: () => void;
 }
 
@@ -31,18 +31,31 @@ const noLeader: Failure = {
 const topicDeleted: Failure = { code: "INVALID_RECORD_STATE", message: "the topic was deleted" };
 const workerClosed: Failure = { code: "INVALID_REQUEST", message: "the worker is closed" };
 
+/**
+ * Batches a worker's acks and lock renewals, and sends them to the partitions' leaders.
+ *
+ * An ack is waiting, in flight or settled; a transient failure makes it wait again if it is safe to
+ * repeat. Every ack must settle exactly once, or its caller and a closing worker would be left waiting.
+ * Each leader has at most one request in flight, so batches grow with the load.
+ */
 export class Acknowledger {
   readonly #options: AcknowledgerOptions;
   readonly #waiting = new Map<QueuePartition, PendingAck[]>();
-  /** The request in flight at each leader. */
+  /** By leader, the ack ranges of the request that is in flight there. */
   readonly #sent = new Map<NodeId, readonly AckRange[]>();
   readonly #alarm: Alarm;
   #unsettled = 0;
   #drained: PromiseWithResolvers<void> | undefined;
   #isScheduled = false;
-  /** A broker has confirmed a postponement. */
+  /**
+   * Whether a broker has confirmed a "postpone" ack. An older broker rejects any request that holds one,
+   * so each postponement gets a request of its own until this is true.
+   */
   #canPostpone = false;
-  /** Until then, postponements go alone, and take turns with the other acks. */
+  /**
+   * Whether the last request began with a postponement. Postponements that are sent alone alternate with
+   * other acks, so that neither kind starves.
+   */
   #wasPostponement = false;
   #isDisposed = false;
 
@@ -55,22 +68,26 @@ export class Acknowledger {
     return this.#isDisposed;
   }
 
-  /** Acks that are waiting or in flight. */
+  /** How many acks are waiting or in flight. */
   get unsettled(): number {
     return this.#unsettled;
   }
 
-  /** The jobs of those acks. */
+  /** The leases of the jobs whose acks are waiting or in flight. */
   get leases(): Lease[] {
     return [...this.#waiting.values(), ...[...this.#sent.values()].flat()].flat().map(({ lease }) => lease);
   }
 
-  /** Retries for up to `requestTimeoutMs`, then calls `done` with an error. */
+  /**
+   * Queues an ack for a job. `done` is called once: when the leader confirms the ack, or with an error
+   * when it is rejected or `requestTimeoutMs` of retries have passed.
+   */
   add(lease: Lease, action: JobAction, nowMs: number, done: AckCallback): void {
     const { context, closing } = this.#options;
     // V8 stores a whole number without a box.
     const deadlineMs = Math.ceil(nowMs) + context.requestTimeoutMs;
-    // These do not count as a delivery, so a repeat would also match this worker's next lock on the job.
+    // A return or postponement leaves the delivery count unchanged, so a repeat could hit this worker's next lock
+    // on the same job. A closing worker acquires no further locks.
     const isRepeatable = (action.kind !== "return" && action.kind !== "postpone") || closing.aborted;
     this.#unsettled += 1;
     this.#enqueue(new PendingAck(lease, action, done, deadlineMs, isRepeatable));
@@ -83,7 +100,7 @@ export class Acknowledger {
     await this.#drained.promise;
   }
 
-  /** Sends what it can, at the end of this turn of the event loop. */
+  /** Schedules the waiting acks to be sent at the end of this turn of the event loop. */
   wake(): void {
     if (this.#isScheduled || this.#waiting.size === 0) return;
     this.#isScheduled = true;
@@ -124,7 +141,10 @@ export class Acknowledger {
     this.#options.onSettled();
   }
 
-  /** Adds acks to their leader's next request. @returns those that must wait. */
+  /**
+   * Adds one partition's acks to their leader's next request in `byLeader`.
+   * @returns the acks that must wait for a later request.
+   */
   #take(leader: NodeId, acks: PendingAck[], byLeader: Map<NodeId, AckRange[]>): PendingAck[] {
     // An older broker rejects the whole request, and with it the acks of other jobs.
     const alone = this.#canPostpone ? [] : acks.filter(isPostponement);
@@ -140,13 +160,13 @@ export class Acknowledger {
     return ranges.slice(free).flat().concat(alone);
   }
 
-  /** Settles an ack that must not be sent. */
+  /** Whether an ack may still be sent. If it has timed out or lost its purpose, this also fails the ack. */
   #isLive(ack: PendingAck, nowMs: number): boolean {
     const { lease, action } = ack;
     const isObsolete = action.kind === "renew" && lease.state === "finished";
     if (this.#isDisposed || isObsolete) this.#fail(ack, workerClosed);
     else if (lease.grant.partition.isDeleted) this.#fail(ack, topicDeleted);
-    else if (nowMs >= ack.deadlineMs) this.#fail(ack, ack.doubt ?? noLeader);
+    else if (nowMs >= ack.deadlineMs) this.#fail(ack, ack.inDoubtFailure ?? noLeader);
     else return true;
     return false;
   }
@@ -184,7 +204,7 @@ export class Acknowledger {
     const { partition } = range[0]!.lease.grant;
     const isTransient = this.#options.partitions.backOff(partition, partition.ackRetry, failure);
     for (const ack of range) {
-      if (isTransient || failure.code === "UNKNOWN_SERVER_ERROR") ack.doubt = failure;
+      if (isTransient || failure.code === "UNKNOWN_SERVER_ERROR") ack.inDoubtFailure = failure;
       ack.isAlone ||= failure.code === "INVALID_RECORD_STATE";
       if (isTransient ? ack.isRepeatable : ack.isAlone && range.length > 1) this.#enqueue(ack);
       else this.#fail(ack, failure);
@@ -192,10 +212,10 @@ export class Acknowledger {
   }
 
   #fail(ack: PendingAck, failure: Failure): void {
-    // An earlier attempt may be why the lock is gone. No renewal can be.
-    const doubt = ack.action.kind === "renew" ? undefined : ack.doubt;
-    const { code, message } = doubt ?? failure;
-    this.#settle(ack, new AckError(code, message, doubt === undefined ? "refused" : "unknown", ack.lease));
+    // An earlier send of this ack may have ended the lock, so the outcome is unknown. A renewal ends no lock.
+    const inDoubtFailure = ack.action.kind === "renew" ? undefined : ack.inDoubtFailure;
+    const { code, message } = inDoubtFailure ?? failure;
+    this.#settle(ack, new AckError(code, message, inDoubtFailure === undefined ? "refused" : "unknown", ack.lease));
   }
 
   #settle(ack: PendingAck, error: AckError | undefined, confirmation?: Confirmation): void {

@@ -10,8 +10,8 @@ import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 const codecsByPort = new WeakMap<Compression, readonly Codec[]>();
 
 /**
- * The codecs of the stored batches that a worker accepts. Snappy and LZ4 need optional packages, and
- * zstd a recent Node; the broker decompresses what is not listed.
+ * The compression codecs in which a worker accepts batches; the broker decompresses any other. Snappy
+ * and LZ4 are left out because they need optional packages, and zstd needs a recent Node.
  */
 export function storedCodecsOf(compression: Compression): readonly Codec[] {
   let codecs = codecsByPort.get(compression);
@@ -28,9 +28,11 @@ export function storedCodecsOf(compression: Compression): readonly Codec[] {
 }
 
 /**
- * Skips the records that were not acquired.
- * @param sharesHeaders records share their equal headers. Not for records that reach an application, which may change them.
- * @returns the uncompressed size of all records, which the jobs keep in memory.
+ * Calls `visit` for each job in one partition's acquire response. The response holds whole batches, so
+ * records that are not locked for this caller are skipped.
+ * @param sharesHeaders lets records with equal headers share one list. Unsafe if an application may
+ * change them.
+ * @returns the uncompressed bytes of all batches, which the jobs keep in memory.
  * @throws {ClusterError} CORRUPT_MESSAGE
  */
 export function forEachJob(

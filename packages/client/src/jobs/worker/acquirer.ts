@@ -1,7 +1,7 @@
 // Asks the partitions' leaders for as many jobs as the worker wants, with one request per broker in flight.
 //
-// Brokers with a backlog take turns, and their requests add up to what the worker wants. The other
-// brokers each have standing credit. If several of those respond at once, the surplus jobs go back.
+// The requests to brokers with a backlog add up to what the worker wants. Each other broker has a request
+// that waits there until jobs arrive. If several of those respond at once, surplus jobs return to the queue.
 //
 // When a partition withholds a suspect, a job that may have killed workers, the worker finishes what it
 // holds and then asks that partition alone, one response at a time, until no suspect is left there.
@@ -21,60 +21,88 @@ import { type Grant, Lease } from "./lease.ts";
 import { LostJobs, type LostJobsOptions } from "./lost-jobs.ts";
 import type { PrefetchBuffer } from "./prefetch-buffer.ts";
 import type { QueuePartition } from "./queue-partitions.ts";
-import type { SuspectTurns, TurnTaker } from "./suspect-turns.ts";
+import type { SuspectLock, SuspectRunner } from "./suspect-lock.ts";
 
-/** Standing credit outlasts the demand for at most this long, so that short jobs need no interrupt. */
-const staleCreditMs = 100;
-/** A broker holds the request of a user over its quota for up to this much longer. */
+/**
+ * The age at which a waiting acquire request is interrupted if the worker no longer wants its jobs.
+ * Short jobs finish sooner, and so cause no interrupt.
+ */
+const staleRequestMs = 100;
+/** The longest extra time for which a broker holds a request whose user is over its quota. */
 export const throttleMsMax = 5_000;
 /** The size limit of an acquire response. The first job may exceed it. */
 export const acquireBytesMax = 1_048_576;
 /** A worker acquires no jobs while this many acks are unconfirmed. */
 const unsettledAcksMax = 20_000;
 
-/** How long ordinary jobs may keep a suspect waiting. Having run this long, they are unlikely to kill the worker. */
+/**
+ * How long a worker waits for its ordinary jobs to finish before it runs a job that is suspected of
+ * crashing workers. Jobs that have run this long are unlikely to cause a crash themselves.
+ */
 const drainMsMax = 30_000;
 const drainPollMs = 100;
 
 export interface AcquirerOptions extends LostJobsOptions {
   readonly context: ClientContext;
-  /** Jobs in progress at once. */
+  /** How many jobs the worker runs at once. */
   readonly concurrency: number;
   readonly buffer: PrefetchBuffer;
-  readonly turns: SuspectTurns;
+  readonly suspectLock: SuspectLock;
   readonly selection: JobSelection | undefined;
+  /** Called at each partition's first successful acquire, which fixes where the queue starts there. */
   readonly onPositioned: () => void;
   readonly onJobs: (partition: QueuePartition) => void;
+  /** Called when the worker starts to isolate a partition's jobs that are suspected of crashing workers. */
   readonly onSuspects: (partition: QueuePartition) => void;
   readonly onFailure: (error: unknown) => void;
 }
 
-interface Source {
-  /** The last response was full, or may have been cut short by its size. */
+/** What a worker remembers about its acquire requests to one leader. */
+interface LeaderState {
+  /**
+   * Whether the leader probably has more jobs ready: its last response reached the job limit or half the
+   * byte limit.
+   */
   hasBacklog: boolean;
+  /** The acquire request in flight at this leader. `reserved` is how many jobs it is expected to bring. */
   request: { readonly sentAtMs: number; readonly reserved: number; readonly done: Promise<void> } | undefined;
-  /** The partitions of its last request, and their ids. */
+  /** The partitions that the last acquire request to this leader named. */
   asked: readonly QueuePartition[];
+  /** The ids of the partitions in `asked`, in the same order. */
   ids: readonly PartitionId[];
-  /** Where the next request starts, if it cannot name all partitions. */
+  /**
+   * The index of the first partition in the last request. It rotates when the leader has more partitions
+   * than one request can name.
+   */
   rotation: number;
 }
 
-/** A partition with suspects. */
-interface Focus {
+/** The partition from which a worker acquires exclusively, because jobs there are suspected of crashing workers. */
+interface Isolation {
   readonly partition: QueuePartition;
-  /** Until when the worker waits for ordinary jobs (monotonic). Set when its turn begins. */
+  /**
+   * Until when the worker waits for ordinary jobs to finish before it acquires suspected ones, on the
+   * monotonic clock. Set once it holds the `SuspectLock`.
+   */
   drainUntilMs?: number;
 }
 
-export class Acquirer implements TurnTaker {
+/**
+ * Acquires as many jobs from the partitions' leaders as a worker's prefetch buffer wants.
+ *
+ * It is acquiring normally, isolating one partition, or stopped. A crash is blamed on every job that the
+ * process holds, so while isolating it lets other jobs finish before it acquires the suspected ones.
+ * Each leader has at most one acquire in flight: otherwise `LostJobs` could return jobs that are still
+ * on their way to this worker.
+ */
+export class Acquirer implements SuspectRunner {
   readonly lost: LostJobs;
   readonly #options: AcquirerOptions;
-  /** The least recently asked first. */
-  readonly #sources = new Map<NodeId, Source>();
+  /** The acquire state of each leader. The least recently asked leader comes first, so that none starves. */
+  readonly #sources = new Map<NodeId, LeaderState>();
   readonly #alarm: Alarm;
   readonly #waits = new WeakMap<QueuePartition, Wait>();
-  #focus: Focus | undefined;
+  #isolation: Isolation | undefined;
   #isScheduled = false;
   #isStopped = false;
 
@@ -82,7 +110,7 @@ export class Acquirer implements TurnTaker {
     this.#options = options;
     this.lost = new LostJobs(options);
     this.#alarm = new Alarm(options.context.ports.clock, () => this.wake());
-    options.turns.takers.add(this);
+    options.suspectLock.runners.add(this);
   }
 
   get isUnsettled(): boolean {
@@ -98,36 +126,39 @@ export class Acquirer implements TurnTaker {
     return this.#options.leases.held > 0;
   }
 
-  /** Sends the requests that are due, at the end of this turn of the event loop. */
+  /** Schedules the acquire requests that are due for the end of this turn of the event loop. */
   wake(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     this.#options.context.ports.clock.defer(() => this.#sendDue());
   }
 
-  /** Resolves when the requests in flight have ended. */
+  /** Stops acquiring jobs for good. Resolves when the requests in flight have ended. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.#options.turns.takers.delete(this);
-    this.#options.turns.pass(this);
+    this.#options.suspectLock.runners.delete(this);
+    this.#options.suspectLock.release(this);
     this.#alarm.cancel();
     this.interrupt();
     await Promise.all([...this.#sources.values()].map(({ request }) => request?.done));
   }
 
-  /** Withdraws the standing credit. The requests that follow find any lasting error. */
+  /**
+   * Makes the acquire requests that are waiting for jobs respond now. The requests that replace them
+   * notice any lasting error, such as a revoked permission.
+   */
   interrupt(): void {
     for (const leader of this.#sources.keys()) this.#options.partitions.subscriptionAt(leader).interrupt();
   }
 
   #sendDue(): void {
-    const { context, buffer, acks, turns } = this.#options;
+    const { context, buffer, acks, suspectLock } = this.#options;
     this.#isScheduled = false;
     if (this.#isStopped) return;
-    if (acks.unsettled >= unsettledAcksMax || turns.excludes(this)) return this.interrupt();
+    if (acks.unsettled >= unsettledAcksMax || suspectLock.excludes(this)) return this.interrupt();
     const nowMs = context.ports.clock.monotonicMs();
     const byLeader = this.#partitionsByLeader(nowMs);
-    if (this.#focus !== undefined && this.#sendFocused(this.#focus, byLeader, nowMs)) return;
+    if (this.#isolation !== undefined && this.#sendIsolated(this.#isolation, byLeader, nowMs)) return;
     const { wanted, ahead } = buffer;
     const sources = [...this.#sources].filter(([leader]) => byLeader.has(leader));
     const backlogged = sources.filter(([, { hasBacklog }]) => hasBacklog).length;
@@ -135,7 +166,7 @@ export class Acquirer implements TurnTaker {
     for (const [leader, source] of sources) {
       const partitions = byLeader.get(leader)!;
       if (source.request !== undefined) {
-        const staleAtMs = source.request.sentAtMs + staleCreditMs;
+        const staleAtMs = source.request.sentAtMs + staleRequestMs;
         if (wanted > 0 && isSameList(partitions, source.asked) && !partitions.some(this.lost.isInDoubt)) continue;
         if (nowMs < staleAtMs) this.#alarm.at(staleAtMs);
         else this.#options.partitions.subscriptionAt(leader).interrupt();
@@ -160,30 +191,38 @@ export class Acquirer implements TurnTaker {
         done: this.#acquire(leader, source, partitions, maxRecords, maxWaitMs),
       };
       if (reserved > 0) this.#alarm.at(nowMs + silentMsMax);
-      // The credit covers only a part of so many partitions, and must move on.
-      if (partitions.length > entriesPerCallMax) this.#alarm.at(nowMs + staleCreditMs);
+      // One request cannot name so many partitions, so it must soon make way for one that names the others.
+      if (partitions.length > entriesPerCallMax) this.#alarm.at(nowMs + staleRequestMs);
       this.#sources.delete(leader);
       this.#sources.set(leader, source);
     }
   }
 
-  /** @returns false if the worker may go back to its other partitions. */
-  #sendFocused(focus: Focus, byLeader: ReadonlyMap<NodeId, readonly QueuePartition[]>, nowMs: number): boolean {
-    const { buffer, turns, concurrency } = this.#options;
-    const { partition } = focus;
+  /**
+   * Acquires the jobs that are suspected of crashing workers, once the client's other jobs have
+   * finished.
+   * @returns false if their partition is unavailable, so that normal acquiring resumes.
+   */
+  #sendIsolated(
+    isolation: Isolation,
+    byLeader: ReadonlyMap<NodeId, readonly QueuePartition[]>,
+    nowMs: number,
+  ): boolean {
+    const { buffer, suspectLock, concurrency } = this.#options;
+    const { partition } = isolation;
     const { leader } = partition;
-    const takers = [...turns.takers];
-    turns.take(this);
-    focus.drainUntilMs ??= nowMs + drainMsMax;
+    const runners = [...suspectLock.runners];
+    suspectLock.take(this);
+    isolation.drainUntilMs ??= nowMs + drainMsMax;
     // The other workers do not wake this one.
     this.#alarm.at(nowMs + drainPollMs);
-    for (const taker of takers) taker.interrupt();
-    if (takers.some(({ isUnsettled }) => isUnsettled)) return true;
+    for (const runner of runners) runner.interrupt();
+    if (runners.some(({ isUnsettled }) => isUnsettled)) return true;
     if (leader === undefined || !byLeader.get(leader)?.includes(partition)) {
-      this.#endFocus();
+      this.#endIsolation();
       return false;
     }
-    if (buffer.wanted > 0 && (nowMs >= focus.drainUntilMs || !takers.some(({ holdsJobs }) => holdsJobs))) {
+    if (buffer.wanted > 0 && (nowMs >= isolation.drainUntilMs || !runners.some(({ holdsJobs }) => holdsJobs))) {
       const source = this.#sources.get(leader)!;
       source.request = {
         sentAtMs: nowMs,
@@ -194,12 +233,12 @@ export class Acquirer implements TurnTaker {
     return true;
   }
 
-  #endFocus(): void {
-    this.#focus = undefined;
-    this.#options.turns.pass(this);
+  #endIsolation(): void {
+    this.#isolation = undefined;
+    this.#options.suspectLock.release(this);
   }
 
-  /** Leaves out the partitions in backoff. */
+  /** Groups the partitions that may be asked for jobs now by their leader. Partitions in backoff are left out. */
   #partitionsByLeader(nowMs: number): ReadonlyMap<NodeId, readonly QueuePartition[]> {
     const byLeader = new Map<NodeId, QueuePartition[]>();
     for (const partition of this.#options.partitions.all) {
@@ -227,7 +266,10 @@ export class Acquirer implements TurnTaker {
     return false;
   }
 
-  /** The jobs that are on their way. A silent broker's do not count, so it cannot idle the worker. */
+  /**
+   * How many jobs the acquire requests in flight are expected to bring. Requests to a silent broker do
+   * not count, or that broker would leave the worker idle.
+   */
   #reserved(nowMs: number): number {
     let reserved = 0;
     for (const { request } of this.#sources.values()) {
@@ -240,7 +282,7 @@ export class Acquirer implements TurnTaker {
 
   async #acquire(
     leader: NodeId,
-    source: Source,
+    source: LeaderState,
     led: readonly QueuePartition[],
     maxRecords: number,
     maxWaitMs: number,
@@ -248,9 +290,10 @@ export class Acquirer implements TurnTaker {
     const { context, groupId, memberId, from, partitions } = this.#options;
     source.rotation = source.rotation + entriesPerCallMax < led.length ? source.rotation + entriesPerCallMax : 0;
     const asked = led.slice(source.rotation, source.rotation + entriesPerCallMax);
-    const isFocused = this.#focus !== undefined;
-    // Prefetched jobs and unsent acks make even one handler a neighbour.
-    const concurrency = isFocused ? 1 : Math.max(2, this.#options.concurrency);
+    const isIsolating = this.#isolation !== undefined;
+    // A concurrency of 1 tells the leader that a job runs alone. With prefetched jobs and unsent acks, that is not
+    // true even of a worker with one handler.
+    const concurrency = isIsolating ? 1 : Math.max(2, this.#options.concurrency);
     const limits = { maxRecords, maxBytes: acquireBytesMax, maxWaitMs, concurrency };
     const storedCodecs = storedCodecsOf(context.ports.compression);
     // The subscription sends the list only when it is another object.
@@ -279,7 +322,7 @@ export class Acquirer implements TurnTaker {
       isWaiting: maxWaitMs > 0,
       send: (subscription) => subscription.acquire(request),
     });
-    const received = outcomes.flatMap((outcome, at) => this.#onOutcome(asked[at]!, outcome, sentAtMs, isFocused));
+    const received = outcomes.flatMap((outcome, at) => this.#onOutcome(asked[at]!, outcome, sentAtMs, isIsolating));
     // A response lists its jobs by partition and offset.
     if (received.some(({ priority }) => priority !== 0)) received.sort((one, other) => other.priority - one.priority);
     let bytes = 0;
@@ -288,9 +331,9 @@ export class Acquirer implements TurnTaker {
       this.#options.buffer.push(lease);
     }
     const suspected = asked[outcomes.findIndex((outcome) => outcome.kind === "ok" && outcome.value.hasSuspects)];
-    if (isFocused && suspected === undefined) this.#endFocus();
-    if (suspected !== undefined && this.#focus === undefined) {
-      this.#focus = { partition: suspected };
+    if (isIsolating && suspected === undefined) this.#endIsolation();
+    if (suspected !== undefined && this.#isolation === undefined) {
+      this.#isolation = { partition: suspected };
       this.#options.onSuspects(suspected);
     }
     source.hasBacklog = received.length >= maxRecords || bytes >= acquireBytesMax / 2;
@@ -302,12 +345,12 @@ export class Acquirer implements TurnTaker {
     partition: QueuePartition,
     outcome: Outcome<AcquiredJobs>,
     sentAtMs: number,
-    isFocused: boolean,
+    isIsolating: boolean,
   ): readonly Lease[] {
     const { partitions, onPositioned, onFailure } = this.#options;
     try {
       if (outcome.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
-      const leases = this.#receive(partition, outcome.value, sentAtMs, isFocused);
+      const leases = this.#receive(partition, outcome.value, sentAtMs, isIsolating);
       partition.acquireRetry.reset();
       this.#waits.delete(partition);
       // A throttled request never reached the queue, and has no lock duration.
@@ -342,8 +385,12 @@ export class Acquirer implements TurnTaker {
     wait.retrying(cause);
   }
 
-  /** @throws {ClusterError} CORRUPT_MESSAGE */
-  #receive(partition: QueuePartition, jobs: AcquiredJobs, sentAtMs: number, isFocused: boolean): readonly Lease[] {
+  /**
+   * Decodes one partition's acquired jobs into leases, and gives back the jobs that this worker cannot
+   * handle.
+   * @throws {ClusterError} CORRUPT_MESSAGE
+   */
+  #receive(partition: QueuePartition, jobs: AcquiredJobs, sentAtMs: number, isIsolating: boolean): readonly Lease[] {
     const { ranges, lockMs, waitedMs } = jobs;
     const { context, leases, selection } = this.#options;
     if (ranges.length === 0) return [];
@@ -356,7 +403,7 @@ export class Acquirer implements TurnTaker {
       receivedAtMs,
       brokerTimeMs: jobs.timeMs,
       jobBytes: 0,
-      hasSuspects: isFocused && jobs.hasSuspects,
+      hasSuspects: isIsolating && jobs.hasSuspects,
     };
     const received: Lease[] = [];
     const unwanted: Lease[] = [];

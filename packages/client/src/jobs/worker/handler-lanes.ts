@@ -8,19 +8,27 @@ import type { JobHandler, QueueRun } from "../settings/work-options.ts";
 import type { Lease } from "./lease.ts";
 import type { QueueWorker } from "./queue-worker.ts";
 
-/** How long a stuck handler counts against the queue's limits. One that never ends must not stop its queue for good. */
+/**
+ * How long a handler that ignores its timeout keeps its job's lock, and so counts against the queue's
+ * concurrency limits. Without this bound, a hung handler could block its queue forever.
+ */
 const stuckHoldMs = 300_000;
 
+/** One of a worker's `concurrency` loops, each of which runs one job at a time. */
 interface Lane {
-  /** The job whose handler is running. */
+  /** The lease of the job whose handler this loop is running. Undefined between jobs. */
   lease: Lease | undefined;
   job: Job | undefined;
-  /** The job's handler has outlasted the timeout, so the attempt fails whatever the handler does. */
+  /** Whether the handler has ignored its timeout, so that the attempt fails whatever the handler does later. */
   isStuck: boolean;
-  /** Fails the attempt of a stuck handler whose lock is still held. */
+  /**
+   * Fails the attempt and frees the job's lock. Set if the lock may be kept while a timed-out handler
+   * still runs.
+   */
   release?: () => void;
 }
 
+/** Starts calling `handler` for the worker's jobs, and returns the promise and controls that `work` returns. */
 export function runHandlers(worker: QueueWorker, handler: JobHandler): QueueRun {
   const lanes = new HandlerLanes(worker, handler);
   worker.handlers = lanes.ended;
@@ -36,10 +44,17 @@ export function runHandlers(worker: QueueWorker, handler: JobHandler): QueueRun 
   return Object.assign(run, { ready, close: () => worker.close() });
 }
 
+/**
+ * Runs a worker's handler in `concurrency` loops, called lanes.
+ *
+ * A lane is waiting for a job, running one, or stuck in a handler that ignores its timeout. A stuck lane
+ * leaves `#lanes`, so that closing never waits for it. It is replaced once: immediately for a queue
+ * object, and otherwise when its handler ends.
+ */
 class HandlerLanes {
   readonly #worker: QueueWorker;
   readonly #handler: JobHandler;
-  /** Without the stuck ones. */
+  /** The handler loops that are not stuck in a handler which ignores its timeout. */
   readonly #lanes = new Set<Lane>();
   readonly #ended = Promise.withResolvers<void>();
 
@@ -49,27 +64,30 @@ class HandlerLanes {
     for (let at = 0; at < worker.limits.concurrency; at += 1) this.#start();
   }
 
-  /** Resolves when the worker is closing, and no handler runs but the stuck ones. */
+  /** Resolves when the worker is closing and all handlers have ended, except any that ignore their timeout. */
   get ended(): Promise<void> {
     return this.#ended.promise;
   }
 
-  /** Fails the attempt of a job whose handler does not stop. The worker fails only once it has no lane left. */
+  /**
+   * Fails the attempt of a job whose handler has ignored its timeout. A worker of `varve.work` fails too
+   * once all of its handlers are stuck.
+   */
   giveUp(lease: Lease, error: unknown): void {
     const worker = this.#worker;
     const lane = [...this.#lanes].find((each) => each.lease === lease);
     const job = lane?.job;
     const release = () => finish(worker, lease, job, { kind: "release", delayMs: undefined, ...failureOf(error) });
     if (lane === undefined) {
-      if (worker.isLimited !== undefined) worker.warnings.holdEnded(lease);
+      if (worker.blocksOtherJobs !== undefined) worker.warnings.holdEnded(lease);
       return release();
     }
-    if (worker.isLimited === undefined) release();
+    if (worker.blocksOtherJobs === undefined) release();
     else {
       // The lock keeps the job's key and its share of the limits taken. The next timeout calls this method again.
       lease.timeoutAtMs = worker.context.ports.clock.monotonicMs() + stuckHoldMs;
       lane.release = release;
-      void worker.isLimited(job!).then((isLimited) => isLimited || release());
+      void worker.blocksOtherJobs(job!).then((blocksOtherJobs) => blocksOtherJobs || release());
     }
     lane.isStuck = true;
     if (worker.isStrictOnTimeouts) this.#start();
@@ -137,9 +155,13 @@ class HandlerLanes {
   }
 }
 
-/** A handler that watches its signal may have returned without finishing its job. */
+/**
+ * Chooses the ack for a handler that has returned, normally "accept". A handler that has read
+ * `job.signal` may have returned early because of an abort, so its job is then released. The exception
+ * is a timeout in `varve.work`, which only warns.
+ */
 function actionOnReturn(worker: QueueWorker, lease: Lease): JobAction {
-  if (!lease.isWatched || !lease.isAborted || lease.state !== "running") return accept;
+  if (!lease.wasSignalRead || !lease.isAborted || lease.state !== "running") return accept;
   if (!lease.hasTimedOut || worker.isStrictOnTimeouts)
     return { kind: "release", delayMs: undefined, ...failureOf(lease.signal.reason) };
   // The application set this limit, and may use it to cut optional work short.
@@ -148,7 +170,7 @@ function actionOnReturn(worker: QueueWorker, lease: Lease): JobAction {
 }
 
 function finish(worker: QueueWorker, lease: Lease, job: Job | undefined, action: JobAction): void {
-  lease.isLeft = true;
+  lease.isApplicationDone = true;
   if (lease.state !== "running") return;
   worker.leases.finish(lease, action, (error) => {
     if (error !== undefined) void report(worker, error, lease, job);

@@ -5,21 +5,21 @@ import { sleep } from "@varve/runtime";
 import type { ClientContext } from "../../connection/client-context.ts";
 
 const retryMs = 5_000;
-/** A guard against a broker that asks for a busy loop. */
+/** The shortest interval between heartbeats, in case a broker asks for one that would be a busy loop. */
 const intervalMsMin = 100;
 
 export interface HeartbeatOptions {
   readonly context: ClientContext;
   readonly member: Omit<QueueHeartbeatRequest, "isLeaving">;
-  /** Ends the heartbeats with one that leaves the group. */
+  /** When this signal aborts, the member sends a last heartbeat that leaves the group. */
   readonly closing: AbortSignal;
-  /** Cancels the heartbeat in flight. */
+  /** Aborting this signal cancels the heartbeat in flight. */
   readonly ended: AbortSignal;
-  /** The response is undefined after a failure. */
+  /** Called after each heartbeat with the coordinator's response, or with undefined if the heartbeat failed. */
   readonly onResponse: (response: QueueHeartbeatResponse | undefined) => void;
 }
 
-/** Resolves when the member has left. Never rejects. */
+/** Sends a queue member's heartbeats until `closing` aborts, and then leaves the group. Never rejects. */
 export async function sendHeartbeats({ context, member, closing, ended, onResponse }: HeartbeatOptions): Promise<void> {
   const send = (isLeaving: boolean) =>
     context.brokers

@@ -14,17 +14,22 @@ import type { AckCallback, Confirmation, Lease, LeaseOwner } from "./lease.ts";
 import { LeaseSet } from "./lease-set.ts";
 import type { QueuePartition } from "./queue-partitions.ts";
 
-/** A lock is renewed between these shares of its duration. The range lets renewals share a request. */
+/** The fraction of a lock's duration after which it may be renewed early, to share a request with other renewals. */
 const renewFromShare = 0.25;
+/** The fraction of a lock's duration at which its renewal is due. */
 const renewByShare = 0.35;
+/** An "accept" ack that may have reached the leader after the job's lock had expired. */
 interface LateAccept {
   readonly deliveryCount: number;
-  /** With its result. */
+  /** The "accept" ack with the handler's result, to be sent again if the job is redelivered. */
   readonly action: JobAction;
   readonly atMs: number;
 }
 
-/** Outlasts the acquire requests that were in flight beside a late accept. */
+/**
+ * How long a worker remembers a job that it accepted after the lock may have expired. This outlasts the
+ * acquire requests that were in flight then, and could redeliver the job.
+ */
 const lateAcceptKeptMs = 60_000;
 
 export interface JobLeasesOptions {
@@ -32,26 +37,36 @@ export interface JobLeasesOptions {
   readonly acks: Acknowledger;
   readonly reports: JobReports;
   readonly processingTimeoutMs: number;
-  /** The name by which the application has set that timeout. */
+  /** The name of the option by which the application sets the processing timeout, for error messages. */
   readonly timeoutOption?: string;
-  /** How long a job may go on after its timeout. */
+  /** How long a handler may keep running after its timeout before `onStuck` is called. */
   readonly graceMs: number;
   /** Whether acks say how long their jobs ran. */
   readonly reportsDurations: boolean;
-  /** A job has ignored its processing timeout. */
+  /** Called when a job is still unacknowledged `graceMs` after its processing timeout. */
   readonly onStuck: (lease: Lease, error: unknown) => void;
-  /** No timer ran during most of a lock's duration. */
+  /** Called when a blocked event loop has kept a job's lock from being renewed in time. */
   readonly onBlocked: (lease: Lease, blockedMs: number) => void;
-  /** The application releases or rejects a running job. */
+  /** Called when the application releases or rejects a running job. */
   readonly onFailure: (job: Job, cause: unknown) => void;
 }
 
+/**
+ * Tracks the job locks that one worker holds, renews them, and enforces processing timeouts.
+ *
+ * A lease goes from "prefetched" through "running" to "finished", and is in `#held` until then. It runs
+ * again only if the leader rejects the delay in its ack. Once a lock expires, another worker may run the
+ * same job. So no job starts after its `trustedUntilMs`, and a running job's signal aborts then.
+ */
 export class JobLeases implements LeaseOwner {
   readonly #options: JobLeasesOptions;
   readonly #held = new LeaseSet();
-  /** Accepted jobs whose acks are on their way, and whose locks are still trusted. */
+  /** The accepted jobs whose acks are unconfirmed, and whose locks cannot have expired yet. */
   readonly #accepting = new LeaseSet();
-  /** Jobs whose locks may have expired before their accepts arrived, oldest first. */
+  /**
+   * The jobs whose locks may have expired before the leader got their "accept", oldest first. If such a
+   * job is redelivered, the worker accepts it again without running it.
+   */
   readonly #lateAccepts = new Map<string, LateAccept>();
   readonly #alarm: Alarm;
   #running = 0;
@@ -64,12 +79,12 @@ export class JobLeases implements LeaseOwner {
     this.#alarm = new Alarm(options.clock, () => this.#sweep());
   }
 
-  /** Jobs that were started and are not acknowledged. */
+  /** How many jobs have started and are not yet acknowledged. */
   get running(): number {
     return this.#running;
   }
 
-  /** Running and prefetched jobs. */
+  /** How many jobs are running or prefetched. */
   get held(): number {
     return this.#held.size;
   }
@@ -83,7 +98,7 @@ export class JobLeases implements LeaseOwner {
     return [...this.#held].some(({ grant }) => grant.hasSuspects);
   }
 
-  /** Those of the running and prefetched jobs. */
+  /** The partitions in which this worker holds a running or prefetched job. */
   get partitions(): ReadonlySet<QueuePartition> {
     return new Set([...this.#held].map(({ grant }) => grant.partition));
   }
@@ -99,7 +114,11 @@ export class JobLeases implements LeaseOwner {
     this.#schedule(lease);
   }
 
-  /** @returns false, and acknowledges the job, if it or its lock may have expired, or this worker has just done it. */
+  /**
+   * Marks a prefetched job as running, and starts its processing timeout.
+   * @returns false if the job must not run, because it or its lock may have expired or this worker has
+   * just completed it. The job is then returned or accepted here.
+   */
   start(lease: Lease, nowMs: number): boolean {
     const acceptance = this.#lateAccepts.size > 0 ? this.#earlierAcceptance(lease, nowMs) : undefined;
     if (acceptance !== undefined) {
@@ -123,10 +142,14 @@ export class JobLeases implements LeaseOwner {
     this.finish(lease, { kind: "return", isUnstarted: true }, () => {});
   }
 
+  /**
+   * Ends a delivery and queues its ack. After an abort by a shutdown or outage, a release without a
+   * delay becomes a return, which costs the job no attempt.
+   */
   finish(lease: Lease, given: JobAction, done: AckCallback): void {
     const action: JobAction =
       lease.isInterrupted && given.kind === "release" && given.delayMs === undefined ? { kind: "return" } : given;
-    // A handler that was given up learns why its late ack fails.
+    // A timed-out handler that outlives its worker is told that the worker is closed, not "already acknowledged".
     const isLate = lease.hasTimedOut && this.#options.acks.isDisposed;
     if (lease.state === "finished" && !isLate && !(lease.acceptance !== undefined && action.kind === "accept")) {
       return done(new AckError("INVALID_RECORD_STATE", "already acknowledged", "refused", lease));
@@ -164,7 +187,7 @@ export class JobLeases implements LeaseOwner {
     this.#options.acks.add(lease, action, this.#options.clock.monotonicMs(), done);
   };
 
-  /** Call when an ack is confirmed or has failed. */
+  /** Updates a job's lease after its ack or renewal has been confirmed or has failed. */
   ackEnded({ lease, action }: PendingAck, error: AckError | undefined, confirmation: Confirmation | undefined): void {
     if (error !== undefined && isRevocation(error)) this.#revoke(lease, error);
     if (action.kind === "renew") return;
@@ -175,7 +198,7 @@ export class JobLeases implements LeaseOwner {
     if (error?.code === "INVALID_REQUEST" && "delayMs" in action) this.#reopen(lease);
   }
 
-  /** Renews the locks at this leader now, to learn which jobs it has revoked. */
+  /** Renews the locks at this leader now. The responses show which jobs were cancelled or purged. */
   renewAt(leader: NodeId): void {
     const nowMs = this.#options.clock.monotonicMs();
     for (const lease of this.#held)
@@ -189,7 +212,10 @@ export class JobLeases implements LeaseOwner {
     for (const lease of this.#held) if (lease.state === "running" && !lease.isLost) this.#renew(lease, nowMs);
   }
 
-  /** Aborts the running jobs for the worker's sake. Those that then fail lose no attempt. */
+  /**
+   * Aborts the signals of all running jobs because the worker is stopping. A job that then fails loses
+   * no attempt, unless it had already timed out.
+   */
   interruptRunning(reason: unknown): void {
     for (const lease of [...this.#held]) {
       if (lease.state !== "running") continue;
@@ -198,18 +224,18 @@ export class JobLeases implements LeaseOwner {
     }
   }
 
-  /** Aborts and releases the running jobs. */
+  /** Aborts the running jobs' signals, and releases the jobs to their queue for a retry. */
   releaseRunning(cause: string): void {
     for (const lease of [...this.#held]) {
       if (lease.state === "running") lease.abort(new DOMException(cause, "AbortError"));
       // An abort listener may have acknowledged the job.
       if (lease.state !== "running") continue;
-      lease.isLeft = true;
+      lease.isApplicationDone = true;
       this.finish(lease, { kind: "release", delayMs: undefined, cause }, () => {});
     }
   }
 
-  /** Stops renewing. */
+  /** Stops renewing locks and enforcing timeouts. */
   dispose(): void {
     this.#isDisposed = true;
     this.#alarm.cancel();
@@ -235,7 +261,10 @@ export class JobLeases implements LeaseOwner {
     }
   }
 
-  /** An acquire can overtake a late accept, and deliver the job again. */
+  /**
+   * Returns the "accept" that this worker sent for an earlier delivery of the job, if any. When a lock
+   * expires just before its accept arrives, the leader may deliver the completed job again.
+   */
   #earlierAcceptance(lease: Lease, nowMs: number): JobAction | undefined {
     for (const [key, { atMs }] of this.#lateAccepts) {
       if (nowMs < atMs + lateAcceptKeptMs) break;
@@ -245,16 +274,22 @@ export class JobLeases implements LeaseOwner {
     return earlier !== undefined && lease.deliveryCount > earlier.deliveryCount ? earlier.action : undefined;
   }
 
-  /** Whether a renewal was long due, and was not even begun. */
+  /**
+   * Whether the lock may have expired before its renewal even began, which means that the event loop was
+   * blocked. If so, calls `onBlocked`.
+   */
   #checkBlocked(lease: Lease, nowMs: number): boolean {
     const isBlocked = nowMs >= lease.trustedUntilMs && !lease.isRenewing && !lease.isAborted;
     if (isBlocked) this.#options.onBlocked(lease, nowMs - lease.lockedAtMs);
     return isBlocked;
   }
 
-  /** The leader rejected the delay of a release, so the worker still holds the lock. */
+  /**
+   * Marks a job as running again after the leader has rejected the delay in its ack. The worker still
+   * holds the lock, so the application can acknowledge the job another way.
+   */
   #reopen(lease: Lease): void {
-    if (lease.isLeft || this.#isDisposed) return;
+    if (lease.isApplicationDone || this.#isDisposed) return;
     lease.state = "running";
     this.#running += 1;
     this.add(lease);
@@ -324,7 +359,10 @@ export class JobLeases implements LeaseOwner {
   }
 }
 
-/** The timestamp tells the job from one that gets its offset after a truncation. */
+/**
+ * A map key that identifies a job across deliveries. It includes the timestamp, because another job may
+ * get the same offset after a log truncation.
+ */
 function keyOf({ grant, offset, timestamp }: Lease): string {
   return `${partitionKey(grant.partition.id)} ${offset} ${timestamp}`;
 }

@@ -7,9 +7,13 @@ import type { Job } from "../../log/job-records/job.ts";
 import type { JobStream } from "../settings/work-options.ts";
 import type { QueueWorker } from "./queue-worker.ts";
 
-/** The default limit on a loop's unacknowledged jobs. */
+/** The default limit on unacknowledged jobs when the application iterates over `work` without a handler. */
 export const loopConcurrency = 1_000;
 
+/**
+ * The async iterable that `work` returns without a handler. It is unused, iterating or ended. Leaving a
+ * loop closes the worker and releases its jobs, so only one loop is allowed.
+ */
 export class JobLoop implements JobStream {
   readonly #worker: QueueWorker;
   #hasLoop = false;
@@ -51,7 +55,10 @@ export class JobLoop implements JobStream {
     }
   }
 
-  /** Releases the unacknowledged jobs and closes the worker. Throws its failure, once. */
+  /**
+   * Releases the unacknowledged jobs and closes the worker. If the worker has failed, the first call
+   * throws its error.
+   */
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#hasEnded) return;
     this.#hasEnded = true;

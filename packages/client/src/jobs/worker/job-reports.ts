@@ -8,22 +8,29 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import type { EncodedProgress } from "../../log/job-records/job-values.ts";
 import type { AckCallback, Lease } from "./lease.ts";
 
-/** Renews the job's lock with this report. */
+/** Sends a renewal of a job's lock that carries the job's progress and log lines. */
 export type Renew = (lease: Lease, report: JobReport, done: AckCallback) => void;
 
-/** What no broker has confirmed yet. */
+/** The progress and log lines of one job that no broker has confirmed yet. */
 interface Unconfirmed {
   progress: Uint8Array | undefined;
   log: string;
-  /** A report is in flight, or its interval has not passed. */
+  /** Whether the job's next report must wait, because the last is in flight or `reportIntervalMs` has not passed. */
   isBusy: boolean;
   timer: Timer | undefined;
 }
 
-/** Between two reports of one job. */
+/** The shortest time between two progress or log reports of one job. */
 const reportIntervalMs = 100;
 const logLineLengthMax = 2_000;
 
+/**
+ * Sends the progress and log lines of a worker's running jobs to their leaders.
+ *
+ * A job's report is idle, in flight, or waiting out an interval. Each job has at most one in flight, so
+ * a chatty handler cannot flood the broker. Unconfirmed content joins the job's final ack, so the last
+ * lines are not lost.
+ */
 export class JobReports {
   readonly #context: ClientContext;
   readonly #groupId: string;
@@ -32,7 +39,10 @@ export class JobReports {
   #lineCount = 0;
   #isSupported: Promise<boolean> | undefined;
 
-  /** @param warn gives one warning per kind. */
+  /**
+   * Creates the progress reporter of one worker.
+   * @param warn must emit only the first warning of each kind.
+   */
   constructor(context: ClientContext, groupId: string, warn: (kind: string, message: string) => void) {
     this.#context = context;
     this.#groupId = groupId;
@@ -54,7 +64,10 @@ export class JobReports {
       report.log = newestLines(`${report.log}${stamp} ${message.slice(0, logLineLengthMax).toWellFormed()}\n`);
   }
 
-  /** Adds what is not stored yet to the action that ends a delivery. */
+  /**
+   * Adds the job's unconfirmed progress and log lines to its final ack, and warns if its result cannot
+   * be stored.
+   */
   finish(lease: Lease, action: JobAction): JobAction {
     if (action.result?.format === "error") {
       const problem = new TextDecoder().decode(action.result.bytes);
@@ -67,7 +80,10 @@ export class JobReports {
     return { ...action, ...contentOf(report) };
   }
 
-  /** Sends the report after the caller has changed it. Undefined if the job's lock is gone. */
+  /**
+   * Returns the job's pending report for the caller to fill in, and schedules its sending. Undefined if
+   * the job is not running or its lock is lost.
+   */
   #reportOf(lease: Lease, renew: Renew): Unconfirmed | undefined {
     if (lease.state !== "running" || lease.isLost) return undefined;
     const report = this.#unconfirmed.get(lease) ?? { progress: undefined, log: "", isBusy: false, timer: undefined };
@@ -94,7 +110,10 @@ export class JobReports {
     });
   }
 
-  /** An older broker would ignore the progress. While the cluster is too old, each job asks again. */
+  /**
+   * Whether the cluster stores job progress. An older broker would silently ignore it, so this warns. A
+   * negative result is not cached, since the cluster may be upgraded.
+   */
   async #checkSupport(): Promise<boolean> {
     const { brokers } = this.#context;
     try {

@@ -5,18 +5,29 @@ import { compileJobFilter, type JobPredicate } from "@varve/model";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 
 export interface JobSelectionOptions {
-  /** A `JobFilter` as JSON. */
+  /** The `JobFilter`, as JSON, that matches the jobs which this worker can handle. */
   readonly filter: string;
-  /** A faster test for the same filter. */
+  /** A predicate that is equivalent to `filter`, but faster. Default: the compiled filter. */
   readonly accepts?: JobPredicate;
-  /** Whether other jobs are expected. */
+  /**
+   * Whether the queue is expected to have jobs that this worker cannot handle. If so, the leader filters
+   * from the start.
+   */
   readonly isPartial: boolean;
-  /** The warning for the first job that the worker leaves. */
+  /** Words the warning for the first unexpected job that this worker cannot handle. */
   readonly describeLeft: (record: ConsumerRecord) => string;
 }
 
+/**
+ * Selects the jobs that one worker can handle. Filtering costs the leader a look at every record, so it
+ * is off until an unwanted job arrives or is expected. It then stays on, or the worker would acquire and
+ * return that job without end.
+ */
 export class JobSelection {
-  /** For the worker's next acquire. */
+  /**
+   * The filter to send with the worker's next acquire request, as JSON. Undefined while the worker takes
+   * any job.
+   */
   filter: string | undefined;
   readonly #options: JobSelectionOptions;
   readonly #accepts: JobPredicate;
@@ -29,7 +40,10 @@ export class JobSelection {
     if (options.isPartial) this.filter = options.filter;
   }
 
-  /** If not, the caller must return the job. */
+  /**
+   * Whether this worker can handle the job. If not, filtering is turned on, and the caller must return
+   * the job to its queue.
+   */
   accepts(record: ConsumerRecord): boolean {
     if (this.#accepts(record)) return true;
     if (this.filter === undefined) this.#warn(this.#options.describeLeft(record));

@@ -10,9 +10,9 @@ import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 export interface LeaderRequest<Value> {
   readonly partitions: readonly (TopicPartition & { readonly leaderEpoch: number })[];
   readonly outcomeCount: number;
-  /** How long the broker may hold it for a quota. */
+  /** How much longer than usual the broker may hold this request to enforce a quota. */
   readonly throttleMs: number;
-  /** It waits for jobs until it is interrupted. */
+  /** Whether the broker holds this request until jobs arrive or the worker interrupts it. */
   readonly isWaiting: boolean;
   readonly send: (subscription: JobSubscription) => Promise<readonly Outcome<Value>[]>;
 }
@@ -21,16 +21,32 @@ interface Pending {
   readonly request: LeaderRequest<unknown>;
   readonly leaderEpochs: readonly number[];
   readonly sentMs: number;
-  /** Since when a response is due (monotonic); Infinity while it waits for jobs. */
+  /**
+   * Since when the request's response has been due, on the monotonic clock. Infinity while the request
+   * waits for jobs.
+   */
   dueMs: number;
 }
 
-/** A lock's start is measured from the request, so the two clocks must not have time to drift apart. */
+/**
+ * How long an acquire request may wait for jobs before it is replaced. A lock's start is computed from
+ * the send time and the broker's waiting time, so a longer wait would add clock drift.
+ */
 const waitMsMax = 60_000;
 const overdueCheckMs = 100;
-/** As a waiting time, it selects the slowest rate of metadata lookups. */
+/**
+ * The waiting time that an idle subscription passes to `metadata.refresh`. So long a time selects the
+ * slowest rate of lookups.
+ */
 const idleWaitedMs = 60_000;
 
+/**
+ * A worker's stream to one leader, which carries its acquires and acks.
+ *
+ * The stream is closed or open, and any request opens it. A hung leader would block its partitions
+ * forever, so a request that times out, or is overdue after a leader change, closes the stream and fails
+ * all requests on it.
+ */
 export class LeaderSubscription {
   readonly #context: ClientContext;
   readonly #leader: NodeId;
@@ -39,7 +55,10 @@ export class LeaderSubscription {
   readonly #alarm: Alarm;
   #open: { readonly subscription: JobSubscription; readonly address: string; cause?: ClusterError } | undefined;
 
-  /** @param ended later requests fail with its reason. */
+  /**
+   * Prepares a subscription at one leader, without opening it.
+   * @param ended once this signal has aborted, new requests fail with its reason.
+   */
   constructor(context: ClientContext, leader: NodeId, ended: AbortSignal) {
     this.#ended = ended;
     this.#context = context;
@@ -47,7 +66,10 @@ export class LeaderSubscription {
     this.#alarm = new Alarm(context.ports.clock, () => this.#check());
   }
 
-  /** If it fails as a whole, every outcome has that failure. */
+  /**
+   * Sends a request to the leader, and opens the stream if needed. Never rejects: if the whole request
+   * fails, each outcome carries that failure.
+   */
   async call<Value>(request: LeaderRequest<Value>): Promise<readonly Outcome<Value>[]> {
     const { brokers, ports } = this.#context;
     const nowMs = ports.clock.monotonicMs();
@@ -69,7 +91,7 @@ export class LeaderSubscription {
     }
   }
 
-  /** Ends the wait for jobs. */
+  /** Makes the leader respond now to an acquire request that is waiting for jobs. */
   interrupt(): void {
     const nowMs = this.#context.ports.clock.monotonicMs();
     for (const pending of this.#pending) {
@@ -79,7 +101,7 @@ export class LeaderSubscription {
     }
   }
 
-  /** Fails the requests in flight. The next one subscribes again. */
+  /** Closes the stream and fails its requests with `cause`. The next request opens a new stream. */
   close(cause: ClusterError): void {
     const open = this.#open;
     this.#open = undefined;
@@ -101,7 +123,10 @@ export class LeaderSubscription {
     return this.#open;
   }
 
-  /** A stalled leader looks like an idle one, so only the metadata tells that it was replaced. */
+  /**
+   * Times out overdue requests, and watches for a new leader. A hung leader looks just like one without
+   * jobs, so only refreshed metadata shows that it was replaced.
+   */
   #check(): void {
     const { brokers, metadata, ports } = this.#context;
     const nowMs = ports.clock.monotonicMs();

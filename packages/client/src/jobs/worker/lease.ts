@@ -8,7 +8,10 @@ import { expiryOf, priorityOf, timeoutOf } from "../../log/job-records/job-field
 import type { EncodedProgress } from "../../log/job-records/job-values.ts";
 import type { QueuePartition } from "./queue-partitions.ts";
 
-/** The rest of a lock's duration allows for clock drift and late timers. */
+/**
+ * The fraction of a lock's duration for which the worker relies on the lock. The rest allows for clock
+ * drift and late timers.
+ */
 const trustedShare = 0.9;
 
 /** When the confirmed attempt of an ack was sent, and when its response arrived (monotonic). */
@@ -30,56 +33,73 @@ export interface LeaseOwner {
 export interface Grant {
   readonly partition: QueuePartition;
   readonly lockMs: number;
-  /** The locks started no earlier (monotonic). */
+  /** The earliest time at which the leader can have locked these jobs, on the worker's monotonic clock. */
   readonly lockedAtMs: number;
   readonly receivedAtMs: number;
-  /** The broker's Unix time at `lockedAtMs`, or later. Undefined if the broker does not enforce expiry. */
+  /**
+   * The broker's Unix time in milliseconds at or after `lockedAtMs`, from which job expiry is computed.
+   * Undefined if the broker does not enforce expiry.
+   */
   readonly brokerTimeMs: number | undefined;
-  /** The average size of a job, known once all are decoded. */
+  /** The average uncompressed size of this response's jobs. 0 until all are decoded. */
   jobBytes: number;
-  /** The jobs may include one that has killed workers. */
+  /** Whether these jobs may include one that is suspected of crashing its earlier workers. */
   readonly hasSuspects: boolean;
 }
 
+/**
+ * A worker's view of its lock on one delivery of a job. `JobLeases` moves it from "prefetched" through
+ * "running" to "finished". `lockedAtMs` must never be later than the leader's own start of the lock, or
+ * the worker would rely on a lock that has expired.
+ */
 export class Lease implements JobLock {
   readonly offset: Offset;
-  /** The leader epoch of the batch that delivered the job. See `Acknowledgement.leaderEpoch`. */
+  /**
+   * The leader epoch of the batch that delivered the job. Acks carry it, so that they cannot hit another
+   * job that gets this offset after a truncation.
+   */
   readonly leaderEpoch: number | undefined;
   /** The record's timestamp, which is the same in each delivery of the job. */
   readonly timestamp: number;
   readonly grant: Grant;
   readonly deliveryCount: number;
   readonly priority: number;
-  /** Monotonic. It follows the broker's clock, so this machine's may be wrong. */
+  /**
+   * When the job expires, on the monotonic clock, or Infinity. It is derived from the broker's time,
+   * since the worker's wall clock may be wrong.
+   */
   readonly expiresAtMs: number;
-  /** It replaces the worker's `processingTimeoutMs`. */
+  /** The job's own processing timeout, which replaces the worker's `processingTimeoutMs`. */
   readonly ownTimeoutMs: number | undefined;
-  /** Monotonic. */
+  /** When the job was handed to the application, on the monotonic clock. */
   startedAtMs = 0;
   state: "prefetched" | "running" | "finished" = "prefetched";
-  /** The lock started, or was last renewed, no earlier (monotonic). */
+  /** The earliest time at which the leader can have granted or last renewed the lock, on the monotonic clock. */
   lockedAtMs: number;
-  /** When the job next exceeds a time limit (monotonic). */
+  /** When the job's processing timeout ends, or after that its grace period, on the monotonic clock. */
   timeoutAtMs: number = Number.POSITIVE_INFINITY;
   hasTimedOut = false;
   isRenewing = false;
-  /** The leader has rejected a renewal. */
+  /** Whether the lock is gone for certain, because the leader has rejected a renewal. */
   isLost = false;
-  /** The job was cancelled or purged. It will not run again, and renewals only keep its key held. */
+  /**
+   * Whether the job was cancelled or purged while locked. It will not run again; renewals only keep
+   * other jobs of its key waiting until the handler stops.
+   */
   isRevoked = false;
-  /** The application has let go of the job, so it will not acknowledge it again. */
-  isLeft = false;
-  /** A shutdown or an outage has aborted the job, so its failure is no attempt. */
+  /** Whether the job's handler or loop has ended, so that the application will not try another ack. */
+  isApplicationDone = false;
+  /** Whether a shutdown or an outage aborted the job. A failure then does not count as an attempt. */
   isInterrupted = false;
-  /** The first accept, whose result a repeated one must carry too. */
+  /** The job's first "accept" ack. A repeated accept resends it, so that both carry the same result. */
   acceptance: JobAction | undefined;
-  /** The application has read the signal, so it may stop early when that aborts. */
-  isWatched = false;
-  /** In its `LeaseSet`, or -1. */
+  /** Whether the application has read `job.signal`, and so may stop early when the signal aborts. */
+  wasSignalRead = false;
+  /** This lease's index in the `LeaseSet` that holds it, or -1 if none does. */
   position = -1;
   readonly #owner: LeaseOwner;
   #job: Job | undefined;
-  /** Created on first use, since a signal costs more than the rest of a job. */
+  /** The controller of `job.signal`. It is created on first use, since it costs more than the rest of a job. */
   #controller: AbortController | undefined;
 
   constructor(owner: LeaseOwner, grant: Grant, record: ConsumerRecord, deliveryCount: number) {
@@ -109,13 +129,13 @@ export class Lease implements JobLock {
     return `${this.topic}-${this.partition} offset ${this.offset}`;
   }
 
-  /** Monotonic. From then on another worker may have the job. */
+  /** Until when the lock surely holds, on the monotonic clock. After that, another worker may have the job. */
   get trustedUntilMs(): number {
     return this.lockedAtMs + this.grant.lockMs * trustedShare;
   }
 
   get signal(): AbortSignal {
-    this.isWatched = true;
+    this.wasSignalRead = true;
     this.#controller ??= new AbortController();
     return this.#controller.signal;
   }
@@ -124,7 +144,10 @@ export class Lease implements JobLock {
     return this.#controller?.signal.aborted ?? false;
   }
 
-  /** Call once. The lease forgets the job, so that a pending ack does not keep a response in memory. */
+  /**
+   * Returns the `Job` for the application; call it only once. The lease drops its reference, so that a
+   * pending ack does not keep a whole acquire response in memory.
+   */
   handOver(): Job {
     const job = this.#job!;
     this.#job = undefined;

@@ -1,4 +1,5 @@
-// Returns the jobs that a leader has locked for this worker in vain: their response was lost, or their return failed.
+// Frees the jobs that a leader has locked for this worker, but that the worker does not have: the acquire response
+// was lost, or their return failed.
 // They would otherwise wait for their locks to expire, and hold up their keys.
 //
 // The worker lists the jobs that it has, so no other request for jobs of that partition may be in flight meanwhile.
@@ -21,16 +22,29 @@ export interface LostJobsOptions {
   readonly acks: Acknowledger;
 }
 
-/** A lease without its record, which would keep a whole response in memory. */
+/**
+ * The fields of a lease that identify one delivery of a job. A whole lease could keep an acquire
+ * response in memory.
+ */
 type Delivery = Pick<Lease, "offset" | "deliveryCount" | "grant">;
 
 const unconfirmedMax = 10_000;
 
+/**
+ * Frees the jobs that are locked for this worker but are not in its hands. The worker lists the jobs
+ * that it has, and the leader returns all others to the queue.
+ *
+ * A partition is in sync, due for this exchange after a failure, or in the exchange. No acquire for it
+ * may be in flight during the exchange, or the leader would free jobs that the worker is about to run.
+ */
 export class LostJobs {
   readonly #options: LostJobsOptions;
   readonly #due = new Set<QueuePartition>();
   readonly #inProgress = new Set<QueuePartition>();
-  /** Jobs whose acks have failed. They may have run, so their deliveries must count. */
+  /**
+   * Deliveries whose acks have failed. They are listed as received, because the jobs may have run and
+   * the leader must count the attempt.
+   */
   readonly #unconfirmed: Delivery[] = [];
   #generation = 0;
 
@@ -38,6 +52,7 @@ export class LostJobs {
     this.#options = options;
   }
 
+  /** Whether the partition's leader may hold locks for this worker that the worker does not know of. */
   readonly isInDoubt = (partition: QueuePartition): boolean =>
     this.#due.has(partition) || this.#inProgress.has(partition);
 
@@ -53,7 +68,10 @@ export class LostJobs {
       this.#unconfirmed.splice(0, unconfirmedMax / 2);
   }
 
-  /** Returns the lost jobs of those partitions that are in doubt. @returns the partitions that stay so, with the cause. */
+  /**
+   * Has a leader free the jobs that it has locked for this worker, but that the worker does not have.
+   * @returns the partitions for which this failed transiently, each with its failure.
+   */
   async returnAt(leader: NodeId, asked: readonly QueuePartition[]): Promise<Map<QueuePartition, Failure>> {
     const { groupId, memberId, from, partitions, leases, acks } = this.#options;
     const due = asked.filter((partition) => this.#due.delete(partition));
@@ -75,7 +93,7 @@ export class LostJobs {
     for (const partition of due) this.#inProgress.delete(partition);
     const failures = new Map<QueuePartition, Failure>();
     for (const [at, outcome] of outcomes.entries()) {
-      // The acquire meets any lasting failure too.
+      // A lasting failure is left for the next acquire to report.
       if (outcome.kind === "failed" && isTransient(new ClusterError(outcome.failure.code, outcome.failure.message)))
         failures.set(due[at]!, outcome.failure);
     }

@@ -7,9 +7,9 @@ import type { Clock } from "@varve/runtime";
 import { Alarm } from "../../base/retries/alarm.ts";
 import type { Lease } from "./lease.ts";
 
-/** Long enough to cover an acquire's round trip. */
+/** A worker prefetches as many jobs as its handlers finish in this time, which covers an acquire's round trip. */
 const prefetchHorizonMs = 100;
-/** A job that no handler has started by then returns to the queue. */
+/** How long a prefetched job may wait for a handler before it returns to the queue for other workers. */
 const prefetchWaitMsMax = 250;
 /** A worker acquires no jobs while its unstarted ones take this much memory. */
 const prefetchBytesMax = 16_777_216;
@@ -18,20 +18,28 @@ const sampleWeight = 1 / 8;
 
 export interface PrefetchBufferOptions {
   readonly clock: Clock;
-  /** How many callers of `take` there are. */
+  /** How many loops take jobs from the buffer: the worker's concurrency, or 1 for a job iterator. */
   readonly lanes: number;
   readonly prefetch: number;
   readonly giveBack: (lease: Lease) => void;
-  /** `wanted` may have grown. */
+  /** Called when a handler asks for a job, so that the worker may need to acquire more. */
   readonly onDemand: () => void;
 }
 
+/**
+ * Holds a worker's locked jobs until a handler is free, and computes how many more to acquire.
+ *
+ * While it is open, either jobs wait for handlers or handlers wait for jobs, never both. No other worker
+ * can run a buffered job, so jobs return to the queue when they wait too long, exceed `prefetch`, or the
+ * buffer closes.
+ */
 export class PrefetchBuffer {
   readonly #options: PrefetchBufferOptions;
   readonly #alarm: Alarm;
   readonly #takers: ((lease: Lease | undefined) => void)[] = [];
-  /** The older leases, newest first, and the newer ones, oldest first. */
+  /** The older part of the buffered jobs, in reverse order, so that `pop` yields the oldest. */
   #front: Lease[] = [];
+  /** The newer part of the buffered jobs, in order of arrival. It becomes `#front` when that is empty. */
   #back: Lease[] = [];
   #bytes = 0;
   #meanMs: number | undefined;
@@ -42,7 +50,7 @@ export class PrefetchBuffer {
     this.#alarm = new Alarm(options.clock, () => this.#giveBackOverdue());
   }
 
-  /** How many jobs should wait for a handler. */
+  /** The target number of prefetched jobs, from the handlers' measured speed. 0 until a job has been measured. */
   get ahead(): number {
     const { lanes, prefetch } = this.#options;
     return this.#meanMs === undefined ? 0 : Math.min(prefetch, Math.floor((lanes * prefetchHorizonMs) / this.#meanMs));
@@ -53,7 +61,7 @@ export class PrefetchBuffer {
     return this.#bytes >= prefetchBytesMax ? 0 : this.#takers.length + this.ahead - this.#size;
   }
 
-  /** Records how long a job kept its lane busy. */
+  /** Adds the time that a handler spent on one job to the moving average that sizes the prefetch. */
   measure(durationMs: number): void {
     const meanMs = this.#meanMs ?? durationMs;
     this.#meanMs = meanMs + (durationMs - meanMs) * sampleWeight;
@@ -75,7 +83,10 @@ export class PrefetchBuffer {
     return this.#shift() ?? new Promise((resolve) => this.#takers.push(resolve));
   }
 
-  /** Gives back all jobs, including those that arrive later. */
+  /**
+   * Returns all buffered jobs to their queue, as well as any that arrive later, and ends the waiting
+   * `take` calls.
+   */
   close(): void {
     this.#isClosed = true;
     this.#alarm.cancel();

@@ -15,9 +15,9 @@ export interface QueuePartition extends TopicPartition {
   readonly id: PartitionId;
   leader: NodeId | undefined;
   leaderEpoch: number;
-  /** Whether an acquire has succeeded, so that the group has a position here. */
+  /** Whether an acquire has succeeded in this partition, which fixes the queue's start offset there. */
   isPositioned: boolean;
-  /** The topic was recreated. */
+  /** Whether this partition's topic was deleted, or replaced by a new topic of the same name. */
   isDeleted: boolean;
   readonly acquireRetry: RetryState;
   readonly ackRetry: RetryState;
@@ -36,6 +36,13 @@ export interface LeaderCall<Response> {
   readonly send: (queues: QueueApi, signal: AbortSignal) => Promise<Response>;
 }
 
+/**
+ * Tracks the partitions of a worker's topics and their leaders, from `watch` until `dispose`.
+ *
+ * A partition keeps one object across leader changes, since leases and waiting acks refer to it. A
+ * recreated topic gets new objects and the old ones are marked deleted, so that acks for its old jobs
+ * fail at once.
+ */
 export class QueuePartitions {
   readonly #context: ClientContext;
   readonly #backoff: Backoff;
@@ -58,7 +65,7 @@ export class QueuePartitions {
     return this.#all;
   }
 
-  /** Follows the client's metadata until `dispose`. */
+  /** Starts updating the partitions and their leaders from the client's metadata, until `dispose`. */
   watch(): void {
     const { metadata } = this.#context;
     const removers = [
@@ -73,7 +80,10 @@ export class QueuePartitions {
     this.#update();
   }
 
-  /** Refreshes the metadata if the coordinator knows of other partitions. */
+  /**
+   * Refreshes a topic's metadata if its id or partition count differs from the assignment in a heartbeat
+   * response.
+   */
   compare(assignment: readonly TopicPartitions[]): void {
     for (const [name, known] of this.#byTopic) {
       const assigned = assignment.find(({ topicId }) => topicId === known[0]?.id.topicId);
@@ -90,7 +100,10 @@ export class QueuePartitions {
     return subscription;
   }
 
-  /** Ends early if the leader is silent and has been replaced. @throws {ClusterError} */
+  /**
+   * Sends one long poll to a leader, without retries.
+   * @throws {ClusterError} also before the timeout, if the leader is silent and has been replaced.
+   */
   callLeader<Response>({ leader, partitions, waitMs, send }: LeaderCall<Response>): Promise<Response> {
     const context = this.#context;
     const { brokers, ports } = context;
@@ -118,7 +131,7 @@ export class QueuePartitions {
     return true;
   }
 
-  /** Also cancels the calls in flight. */
+  /** Stops following metadata, closes the streams to the leaders, and cancels the calls in flight. */
   dispose(): void {
     const closed = new ClusterError("REQUEST_TIMED_OUT", "the worker closed before the leader responded");
     this.#ended.abort(closed);

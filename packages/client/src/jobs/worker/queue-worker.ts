@@ -26,45 +26,68 @@ import type { Lease } from "./lease.ts";
 import { PrefetchBuffer } from "./prefetch-buffer.ts";
 import { QueuePartitions } from "./queue-partitions.ts";
 import { RevocationWatch } from "./revocation-watch.ts";
-import type { SuspectTurns } from "./suspect-turns.ts";
+import type { SuspectLock } from "./suspect-lock.ts";
 import { WorkerWarnings } from "./worker-warnings.ts";
 
 /** How long a closing worker waits for brokers, other than for the acks of finished jobs. */
 const leaveMs = 2_000;
 const firstHeartbeatMsMax = 1_000;
-/** How long it waits for interrupted handlers to stop, so that their jobs can return at once. */
+/**
+ * How long a closing worker waits for handlers to stop after it has aborted their signals. The jobs of
+ * handlers that stop in time return to the queue at once.
+ */
 const interruptMs = 1_000;
-/** How long the handler of a queue object may go on after its timeout, before its attempt fails without it. */
+/**
+ * How long a queue object's handler may keep running after its timeout, before the worker stops waiting
+ * and fails the attempt.
+ */
 const timeoutGraceMs = 1_000;
-/** Each attempt of a user who may not create the dead-letter topic is audited. */
+/**
+ * The shortest time between two attempts to recreate a missing dead-letter topic. Each denied attempt
+ * adds to the audit log.
+ */
 const restoreIntervalMs = 30_000;
 
 export interface QueueWorkerOptions {
   readonly context: ClientContext;
   readonly topics: string | readonly string[];
   readonly options: WorkOptions;
-  /** The client's open workers. This one is among them until it has closed. */
+  /** The client's open workers. The new worker adds itself, and removes itself once it has closed. */
   readonly workers: Set<QueueWorker>;
-  /** Shared by the workers that make way for each other's suspects. */
-  readonly turns: SuspectTurns;
+  /**
+   * The lock by which a client's workers stop acquiring while one of them runs jobs that are suspected
+   * of crashing the process.
+   */
+  readonly suspectLock: SuspectLock;
   /** Whether one loop takes the jobs, instead of `concurrency` handlers. */
   readonly isLoop: boolean;
-  /** The settings for a group that has none. */
+  /** The default settings to store if the queue has no settings yet. */
   readonly newGroup: Settings;
-  /** Runs once the topics are known to exist. */
+  /** An extra setup step, which runs after the queue's settings are stored and before any job is acquired. */
   readonly prepare?: ((signal: AbortSignal) => Promise<void>) | undefined;
   readonly queueObject?: QueueObjectWorker | undefined;
 }
 
-/** What makes a worker that of a queue object. */
+/** The extra behaviour of a worker that was started by `queue.work` rather than `varve.work`. */
 export interface QueueObjectWorker {
-  /** Creates the queue. It runs before anything else. */
+  /** Creates the queue's topic and group if needed. The worker calls this before any other step. */
   readonly declare: (signal: AbortSignal) => Promise<void>;
   readonly selection: JobSelectionOptions;
-  /** Whether a rule of the queue keeps other jobs from running beside this one. Never rejects. */
-  readonly isLimited: (job: Job) => Promise<boolean>;
+  /**
+   * Whether this running job keeps others waiting, through a concurrency limit, key order or a
+   * deduplication id. Never rejects.
+   */
+  readonly blocksOtherJobs: (job: Job) => Promise<boolean>;
 }
 
+/**
+ * One `work` or `serve` call: sets up the queue, keeps jobs coming, and shuts down in order.
+ *
+ * A worker is starting, running, closing or closed. It acquires nothing until its settings are stored,
+ * so that no job runs under the wrong retry rules. While closing it starts no job, but renews the locks
+ * of running jobs and sends their acks, so that other workers do not repeat them. That wait ends at
+ * `closeTimeoutMs` or on `abandon`.
+ */
 export class QueueWorker {
   readonly context: ClientContext;
   readonly options: WorkOptions;
@@ -74,15 +97,21 @@ export class QueueWorker {
   readonly buffer: PrefetchBuffer;
   /** Keeps synchronous handlers from starving acks and renewals. */
   readonly slicer: TimeSlicer;
-  /** Settles after the last ack. Rejects with the worker's first failure. */
+  /** Settles when the worker has shut down and sent its last ack. Rejects with the worker's first failure. */
   readonly closed: Promise<void>;
-  /** Closing waits for these, since a handler may go on after it has acknowledged its job. */
+  /**
+   * Resolves when all handlers have ended. Closing waits for this, since a handler may keep running
+   * after it has acknowledged its job.
+   */
   handlers: Promise<unknown> = Promise.resolve();
   /** Whether a timeout always fails the attempt, and a handler that ignores it gives up its share of `concurrency`. */
   readonly isStrictOnTimeouts: boolean;
-  /** As in `QueueObjectWorker`. Undefined for other workers. */
-  readonly isLimited: QueueObjectWorker["isLimited"] | undefined;
-  /** A job has ignored its timeout. */
+  /**
+   * Tells whether a running job keeps others waiting under the queue's limits. Set only for the worker
+   * of a queue object.
+   */
+  readonly blocksOtherJobs: QueueObjectWorker["blocksOtherJobs"] | undefined;
+  /** Called when a job is still unacknowledged after its timeout and grace period. By default the worker fails. */
   onStuck = (_lease: Lease, error: unknown): void => this.abandon(error);
   readonly #topics: readonly string[];
   readonly #memberId: string;
@@ -101,13 +130,16 @@ export class QueueWorker {
   #failure: { readonly error: unknown } | undefined;
   #closeTimer: Timer | undefined;
 
-  /** @throws {ClusterError} for invalid options. */
+  /**
+   * Checks the options, and starts the worker in the background.
+   * @throws {ClusterError} for invalid options.
+   */
   constructor({
     context,
     topics,
     options,
     workers,
-    turns,
+    suspectLock,
     isLoop,
     newGroup,
     prepare,
@@ -123,7 +155,7 @@ export class QueueWorker {
     this.#topics = topicNames(topics);
     const settings = new GroupSettings(context, this.#topics, groupId, settingsOf(options), newGroup);
     this.isStrictOnTimeouts = queueObject !== undefined;
-    this.isLimited = queueObject?.isLimited;
+    this.blocksOtherJobs = queueObject?.blocksOtherJobs;
     this.context = context;
     this.options = options;
     this.limits = withDefaults(workBounds, options);
@@ -184,7 +216,7 @@ export class QueueWorker {
       buffer,
       leases,
       acks,
-      turns,
+      suspectLock,
       selection: selected && new JobSelection(selected, (message) => warnings.report("selection", message)),
       onPositioned: () => this.#checkReady(),
       onJobs: (partition) => this.#revocations.watch(partition),
@@ -214,7 +246,10 @@ export class QueueWorker {
     return abandonable(this.#ready.promise, signal);
   }
 
-  /** Call this directly before handing the job over. @returns false if it must not be started. */
+  /**
+   * Marks a job as running. Call this directly before handing the job to the application.
+   * @returns false if the job must not run, for example because the worker is closing.
+   */
   start(lease: Lease, nowMs: number): boolean {
     if (!this.closing.aborted) return this.leases.start(lease, nowMs);
     this.leases.giveBack(lease);
@@ -234,14 +269,14 @@ export class QueueWorker {
     this.leases.leave();
   }
 
-  /** As `close`, but aborts the jobs' signals, and `closed` rejects. */
+  /** Closes the worker with an error: the running jobs' signals abort, and `closed` rejects. */
   fail(error: unknown): void {
     this.#failure ??= { error };
     this.close();
     this.leases.interruptRunning(error);
   }
 
-  /** As `fail`, without waiting for running jobs. */
+  /** Fails the worker as `fail` does, but does not wait `closeTimeoutMs` for its running jobs. */
   abandon(error: unknown): void {
     this.fail(error);
     this.#abandoned.abort(error);
@@ -292,7 +327,10 @@ export class QueueWorker {
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 
-  /** In an outage, storing the settings reports what the worker waits for. */
+  /**
+   * Waits up to a second for the first heartbeat to end. In an outage the worker goes on to store its
+   * settings, which warns of what it is waiting for.
+   */
   async #awaitFirstHeartbeat(): Promise<void> {
     const timer = this.context.ports.clock.setTimer(firstHeartbeatMsMax, this.#firstHeartbeat.resolve);
     await abandonable(this.#firstHeartbeat.promise, this.closing).finally(() => timer.cancel());
@@ -330,7 +368,7 @@ export class QueueWorker {
       closing: this.closing,
       ended: this.#ended.signal,
       onResponse: (response) => {
-        // Standing credit would not notice a permission that was revoked.
+        // A waiting acquire request would not notice that its permission was revoked.
         if (response === undefined) this.#acquirer.interrupt();
         else follow(response);
         this.#hasSentHeartbeat = true;
@@ -372,7 +410,10 @@ export class QueueWorker {
   }
 }
 
-/** The queue's filter may be wider than the worker's, while another worker has another one. */
+/**
+ * Makes a worker apply its own `filter` option to the jobs that it gets. The queue's stored filter is
+ * not enough, because it is widened while workers have different filters.
+ */
 function selectionByFilter(filter: string | undefined): JobSelectionOptions | undefined {
   if (!filter) return undefined;
   const advice = "they wait for a worker that takes them, or for `varve queue purge`";

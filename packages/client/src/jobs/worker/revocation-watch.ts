@@ -8,11 +8,17 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import type { JobLeases } from "./job-leases.ts";
 import type { QueuePartition, QueuePartitions } from "./queue-partitions.ts";
 
-/** Most jobs end sooner, and need no poll. */
+/**
+ * How long after receiving jobs a worker starts to poll for their cancellation. Most jobs end sooner,
+ * and need no poll.
+ */
 const startDelayMs = 200;
 const pollMs = 10_000;
 const retryMs = 1_000;
-/** After a lasting failure, as from a released broker. */
+/**
+ * The delay before the next poll for cancelled jobs after a lasting failure, such as a broker too old
+ * for the call.
+ */
 const unavailableMs = 60_000;
 
 export interface RevocationWatchOptions {
@@ -23,6 +29,11 @@ export interface RevocationWatchOptions {
   readonly leases: JobLeases;
 }
 
+/**
+ * Long-polls the leaders of a worker's jobs for forced cancels and purges. Without it, a cancelled job
+ * would keep running until its next lock renewal. A leader is idle, being polled or in backoff, and
+ * never has two polls.
+ */
 export class RevocationWatch {
   readonly #options: RevocationWatchOptions;
   /** By leader, when it may be polled again (monotonic); Infinity while a poll is in flight. */
@@ -35,14 +46,17 @@ export class RevocationWatch {
     this.#alarm = new Alarm(options.context.ports.clock, () => this.#startPolls());
   }
 
-  /** Call when the worker has received jobs of the partition, or its leader has changed. */
+  /**
+   * Schedules a poll for cancelled jobs at a partition's leader. Call it when the worker has received
+   * jobs of the partition, or the leader has changed.
+   */
   watch({ leader }: Pick<QueuePartition, "leader">): void {
     const { context, leases } = this.#options;
     if (leader === undefined || this.#isDisposed || leases.held === 0) return;
     this.#alarm.at(Math.max(this.#nextPollMs.get(leader) ?? 0, context.ports.clock.monotonicMs() + startDelayMs));
   }
 
-  /** Starts no more polls. `QueuePartitions.dispose` cancels those in flight. */
+  /** Stops polling for cancelled jobs. `QueuePartitions.dispose` cancels the polls in flight. */
   dispose(): void {
     this.#isDisposed = true;
     this.#alarm.cancel();

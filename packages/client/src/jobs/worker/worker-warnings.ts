@@ -8,8 +8,15 @@ import { AckError, type Job } from "../../log/job-records/job.ts";
 import type { Lease } from "./lease.ts";
 import type { QueuePartition } from "./queue-partitions.ts";
 
+/**
+ * Words the warnings of one worker, and remembers which kinds it has emitted, so that a failure on every
+ * job cannot flood the log.
+ */
 export class WorkerWarnings {
-  /** See `GroupSettings`. */
+  /**
+   * Whether the queue has neither a backoff nor a delivery limit, so that a failing job would repeat in
+   * a busy loop.
+   */
   retriesAtOnce = false;
   readonly #context: ClientContext;
   readonly #groupId: string;
@@ -21,7 +28,7 @@ export class WorkerWarnings {
     this.#groupId = groupId;
   }
 
-  /** For a worker without `onError`. */
+  /** Reports a failed handler or ack, for a worker without an `onError` option. */
   jobFailed({ name }: Lease, error: unknown, job: Job | undefined): void {
     if (job && this.#context.log.handlerFailed(job, this.#groupId, job.deliveryCount, error)) return;
     const advice = "Later failures are reported only to the onError option.";
@@ -90,12 +97,12 @@ export class WorkerWarnings {
     );
   }
 
-  /** Any other warning, once per kind. */
+  /** Emits a warning, unless this worker has already emitted one of this kind. */
   report(kind: string, message: string): void {
     this.#once(kind, () => message);
   }
 
-  /** What the coordinator reports now. */
+  /** Warns of each kind of problem in a heartbeat response that the previous response did not have. */
   problems(problems: readonly QueueProblem[]): void {
     const byKind = new Map(problems.map((problem) => [problem.kind, problem]));
     for (const [kind, { what, next }] of byKind)
