@@ -103,7 +103,10 @@ export interface JobInspection {
 export interface InspectedJob {
   /** The inspected job's current state. Undefined unless the job is unfinished. */
   readonly job: JobSummary | undefined;
-  /** Whether the queue has read as far as it was asked to. If not, `job` comes from the record alone. */
+  /**
+   * Whether the leader has loaded the queue's jobs as far as requested. If not, `job` is derived from the
+   * record alone.
+   */
   readonly isRead: boolean;
   /**
    * Whether the offset now holds a different record, which does not match the request's timestamp or leader

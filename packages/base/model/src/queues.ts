@@ -98,7 +98,10 @@ const passageHeaders: readonly string[] = [
   queueHeaders.deduplicationWaitMsMax,
 ];
 
-/** Whether the header is about one passage through a queue, so that a copy of the record must not keep it. */
+/**
+ * Whether a header applies to only one stay in a queue, as a delay does, so that a copy of the record must
+ * drop it.
+ */
 export function isQueueHeader(name: string): boolean {
   return name.startsWith(deadLetterHeaderPrefix) || passageHeaders.includes(name);
 }

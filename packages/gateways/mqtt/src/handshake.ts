@@ -9,7 +9,7 @@ import { encodePublication } from "./mapping/index.ts";
 import type { MqttNode } from "./node.ts";
 import type { MqttCaller } from "./session/host.ts";
 import { Session } from "./session/session.ts";
-import type { Claim, ClaimHolder } from "./store/claim.ts";
+import type { ClaimHolder, SessionClaim } from "./store/claim.ts";
 import { emptyState, expiresAtMs, type StoredSession, sessionKey, willDueAtMs } from "./store/stored-session.ts";
 
 export interface Request {
@@ -197,7 +197,7 @@ function growthOf(previous: StoredSession | undefined, next: StoredSession): num
   return (previous === undefined ? sessionOverheadBytes : 0) + willBytes(next) - willBytes(previous);
 }
 
-async function abandon(node: MqttNode, claim: Claim, session: StoredSession | undefined): Promise<void> {
+async function abandon(node: MqttNode, claim: SessionClaim, session: StoredSession | undefined): Promise<void> {
   const disconnectedAtMs = session?.disconnectedAtMs ?? node.gateway.ports.clock.wallMs();
   if (session !== undefined) await node.wills.finish(claim, { ...session, disconnectedAtMs }).catch(failureOf);
   claim.release();

@@ -79,7 +79,7 @@ export interface JsonTable<Value> {
 
 export type GroupSettings = { readonly [Key in QueueConfigKey]?: string };
 
-/** One incarnation of a topic. */
+/** A topic's name and id. The id tells the topic from a deleted or later topic of the same name. */
 export interface TopicRef {
   readonly topic: string;
   readonly topicId: TopicId;

@@ -198,7 +198,7 @@ export class Pulls {
    * queue's creation.
    */
   async #closeIfDeleted(open: OpenQueue): Promise<void> {
-    // If the read fails, its next take fails too.
+    // If the read fails, the queue's next poll fails too.
     const current = await this.#entries.get(open.entry.name, this.#host.gateway.node.signal).catch(() => open.entry);
     if (current?.id !== open.entry.id) this.#close(open);
   }

@@ -20,7 +20,10 @@ export class Separation {
   /** When the limit on jobs of one crash that may run together was last doubled, in monotonic milliseconds. */
   widenedMs: number = Number.NEGATIVE_INFINITY;
   readonly #clock: Clock;
-  /** The queues whose consumer had no credit when it was last asked, and so is not waiting for more jobs. */
+  /**
+   * The queues whose consumer last reported no credit. Such a consumer is not stalled by the jobs that are
+   * held back.
+   */
   readonly #withoutCredit = new WeakSet<HeldJobs>();
   readonly #waitMs: number;
   /** The suspected poison jobs that the consumer holds, each with the crash that it was last in. */
@@ -100,7 +103,7 @@ export class Separation {
     return repeated.length === 1 ? repeated[0] : undefined;
   }
 
-  /** Returns the jobs that are set aside to the queue. */
+  /** Requeues all suspected poison jobs that are being held back, without counting a delivery. */
   giveBack(): void {
     this.#timer?.cancel();
     this.#timer = undefined;

@@ -116,7 +116,7 @@ test("a node reads a priority queue ahead only for a fast consumer, in order, an
     expect(consumer.received.filter(({ delivery }) => delivery.isRedelivered)).toEqual([]);
   }));
 
-test("messages that a node has read ahead in vain reach another's consumer late, and so are flagged", () =>
+test("messages that a node has prefetched and returned reach another's consumer late, and so are flagged", () =>
   inExchangesWorld({}, async ({ open, run, pass }) => {
     const [first, second] = [await open(1), await open(2)];
     const all = numbered("m", 600);

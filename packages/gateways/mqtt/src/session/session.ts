@@ -19,7 +19,7 @@ import {
 import { withDeadline } from "../deadline.ts";
 import { checkResponseSize, closeLabelOf, protocolError, reasonCodeOf, reasonCodes } from "../errors.ts";
 import type { MqttNode } from "../node.ts";
-import type { Claim, ClaimHolder } from "../store/claim.ts";
+import type { ClaimHolder, SessionClaim } from "../store/claim.ts";
 import { emptyState, type StoredSession, type StoredWill } from "../store/stored-session.ts";
 import type { ChangePacket } from "../subscribe-run.ts";
 import type { Checkpointed } from "./checkpoints.ts";
@@ -36,7 +36,7 @@ export interface SessionOptions {
   /** Of CONNECT. */
   readonly properties: Properties;
   /** It has taken the session. */
-  readonly claim: Claim;
+  readonly claim: SessionClaim;
   /** As the claim has stored it. */
   readonly stored: StoredSession;
   /** The client's last session has just ended, because it had lost messages. */
@@ -62,7 +62,7 @@ export class Session implements SessionHost, Checkpointed {
   #mayBeUntold: boolean;
   /** The expiry before `lose`. Its shared subscriptions keep their other messages for that long. */
   #lostExpiryMs: number | undefined;
-  readonly #claim: Claim;
+  readonly #claim: SessionClaim;
   readonly #inbound: Inbound;
   readonly #outbound: Outbound;
   readonly #subscriptions: Subscriptions;

@@ -15,7 +15,7 @@ export interface ClaimHolder {
 
 export interface ClaimHost {
   write(change: CatalogChange): Promise<CatalogWriteResult>;
-  released(claim: Claim): void;
+  released(claim: SessionClaim): void;
 }
 
 export function isSameOwner(one: CatalogOwner | undefined, other: CatalogOwner | undefined): boolean {
@@ -30,7 +30,7 @@ export function offlineChange(key: string, session: StoredSession | undefined, i
   return { kind: "put", key, value: encodeSession(session), ifVersion, expiresAtMs: expiry };
 }
 
-export class Claim {
+export class SessionClaim {
   readonly key: string;
   readonly holder: ClaimHolder;
   /** Undefined until a write has taken the session. */

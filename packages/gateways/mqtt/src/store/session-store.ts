@@ -5,7 +5,7 @@ import type { Catalog, CatalogChange, CatalogEntry, CatalogOwner, CatalogWriteRe
 import type { Gateway, ProtocolContext } from "@varve/gateway";
 import { ClusterError, failureOf, type NodeId } from "@varve/model";
 import { sleep, untilAborted } from "@varve/runtime";
-import { Claim, type ClaimHolder, type ClaimHost, isSameOwner } from "./claim.ts";
+import { type ClaimHolder, type ClaimHost, isSameOwner, SessionClaim } from "./claim.ts";
 import { SessionMirror } from "./session-mirror.ts";
 import { SessionWriter } from "./session-writer.ts";
 import { decodeSession, type StoredSession, sessionTable } from "./stored-session.ts";
@@ -24,7 +24,7 @@ export class SessionStore implements ClaimHost {
   readonly #gateway: Gateway;
   readonly #catalog: Catalog;
   readonly #writer: SessionWriter;
-  readonly #claims = new Map<string, Claim>();
+  readonly #claims = new Map<string, SessionClaim>();
   readonly #changed: (key: string) => void;
   #takingCount = 0;
 
@@ -63,9 +63,9 @@ export class SessionStore implements ClaimHost {
   }
 
   /** Waits for the key's holder on this node to leave. The result has not yet taken the session. */
-  async reserve(key: string, holder: ClaimHolder, signal: AbortSignal): Promise<Claim> {
+  async reserve(key: string, holder: ClaimHolder, signal: AbortSignal): Promise<SessionClaim> {
     while (this.#claims.has(key)) await untilAborted(this.#claims.get(key)!.evict(), signal);
-    const claim = new Claim(this, key, holder);
+    const claim = new SessionClaim(this, key, holder);
     this.#claims.set(key, claim);
     return claim;
   }
@@ -75,7 +75,7 @@ export class SessionStore implements ClaimHost {
    * @param replace gives the session to store. It may be called again, with a newer one.
    * @throws {ClusterError} that of `replace` or of a write; the signal's reason.
    */
-  async take(claim: Claim, replace: Replace, signal: AbortSignal): Promise<void> {
+  async take(claim: SessionClaim, replace: Replace, signal: AbortSignal): Promise<void> {
     if (this.#takingCount > 0) this.#writer.noteOverlap();
     this.#takingCount += 1;
     try {
@@ -85,7 +85,7 @@ export class SessionStore implements ClaimHost {
     }
   }
 
-  async #take(claim: Claim, replace: Replace, signal: AbortSignal): Promise<void> {
+  async #take(claim: SessionClaim, replace: Replace, signal: AbortSignal): Promise<void> {
     const { nodeId, ports } = this.#gateway;
     let entry = this.mirror.get(claim.key);
     for (;;) {
@@ -120,7 +120,7 @@ export class SessionStore implements ClaimHost {
   }
 
   /** False if this node knows that it was fenced after the claim took its session. */
-  holds(claim: Claim): boolean {
+  holds(claim: SessionClaim): boolean {
     return claim.owner === undefined || isSameOwner(claim.owner, this.owner);
   }
 
@@ -156,13 +156,13 @@ export class SessionStore implements ClaimHost {
     return this.#writer.write(change);
   }
 
-  released({ key }: Claim): void {
+  released({ key }: SessionClaim): void {
     this.#claims.delete(key);
     this.#changed(key);
   }
 
   /** @returns true if the node no longer uses the session; false if the entry may have changed. */
-  async #awaitHandOver(claim: Claim, nodeId: NodeId, signal: AbortSignal): Promise<boolean> {
+  async #awaitHandOver(claim: SessionClaim, nodeId: NodeId, signal: AbortSignal): Promise<boolean> {
     const { links, ports } = this.#gateway;
     const woken = new AbortController();
     const wake = () => woken.abort(entryChanged);

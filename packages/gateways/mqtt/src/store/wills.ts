@@ -8,7 +8,7 @@ import type { Principal } from "@varve/security";
 import { withDeadline } from "../deadline.ts";
 import { decodePublication, type Message, messageOf, toOutgoing } from "../mapping/index.ts";
 import { type Retained, withoutQuotas } from "../retained/index.ts";
-import type { Claim, ClaimHolder } from "./claim.ts";
+import type { ClaimHolder, SessionClaim } from "./claim.ts";
 import type { SessionStore } from "./session-store.ts";
 import {
   clientIdOfKey,
@@ -90,7 +90,7 @@ export class Wills {
    * a write that arrives after another node has taken the session over is a duplicate, and has no effect.
    * @returns the failure, if a later attempt may succeed.
    */
-  async publish(claim: Claim, session: StoredSession): Promise<ClusterError | undefined> {
+  async publish(claim: SessionClaim, session: StoredSession): Promise<ClusterError | undefined> {
     invariant(claim.owner !== undefined, "a will is published for a session that this node has not taken");
     const { clock, logger } = this.#gateway.ports;
     const clientId = clientIdOfKey(claim.key);
@@ -106,9 +106,9 @@ export class Wills {
 
   /**
    * The end of every claim: publishes the will if it is due, and stores or deletes the session.
-   * @throws as `Claim.save`
+   * @throws as `SessionClaim.save`
    */
-  async finish(claim: Claim, session: StoredSession): Promise<void> {
+  async finish(claim: SessionClaim, session: StoredSession): Promise<void> {
     const nowMs = this.#gateway.ports.clock.wallMs();
     const isDone = willDueAtMs(session) <= nowMs && (await this.publish(claim, session)) === undefined;
     const will = isDone ? undefined : session.will;
@@ -140,7 +140,7 @@ export class Wills {
   }
 
   /** @returns or throws the failure. */
-  async #write(claim: Claim, session: StoredSession, message: Message): Promise<Failure | undefined> {
+  async #write(claim: SessionClaim, session: StoredSession, message: Message): Promise<Failure | undefined> {
     const gateway = this.#gateway;
     const will = session.will!;
     const caller = offlineCaller(gateway, session.principal, clientIdOfKey(claim.key));

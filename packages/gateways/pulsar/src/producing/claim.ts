@@ -20,10 +20,10 @@ export interface ClaimRequest {
   /** The epoch of an exclusive producer that reconnects. */
   readonly topicEpoch: number | undefined;
   /** Called for a claim that has waited, once the partition is its own. */
-  readonly promoted: (claim: Claim) => void;
+  readonly promoted: (claim: ProducerClaim) => void;
 }
 
-export class Claim implements Endpoint {
+export class ProducerClaim implements Endpoint {
   readonly request: ClaimRequest;
   /** Resolves once it is closed, and its last write has ended. */
   readonly ended: Promise<void>;

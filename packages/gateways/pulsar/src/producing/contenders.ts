@@ -2,7 +2,7 @@
 // A guess only orders the waiters of a vacant partition, so a wrong one cannot admit two producers or fence one.
 
 import { hostOf, type NodeId } from "@varve/model";
-import type { Claim } from "./claim.ts";
+import type { ProducerClaim } from "./claim.ts";
 
 /** What a leader knows of an exclusive claim. It is plain JSON. */
 export interface Contender {
@@ -18,7 +18,7 @@ export interface Contender {
 /** The holder of a partition, then its waiters in order. */
 export type Queue = readonly Contender[];
 
-export function contenderOf({ request, hasSent }: Claim): Contender {
+export function contenderOf({ request, hasSent }: ProducerClaim): Contender {
   const { name, hasGivenName, client, partition } = request;
   const { user } = client.caller.session.principal;
   return { name, hasGivenName, user, nodeId: partition.gateway.nodeId, address: client.address, hasSent };

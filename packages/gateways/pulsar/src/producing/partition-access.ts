@@ -1,15 +1,15 @@
 // Decides by their access modes which producers may write to one partition. It does no I/O.
 
 import { PulsarError } from "../errors.ts";
-import { Claim, type ClaimRequest } from "./claim.ts";
+import { type ClaimRequest, ProducerClaim } from "./claim.ts";
 
 export class PartitionAccess {
   /** Any number of Shared claims, or one other. */
-  readonly admitted = new Set<Claim>();
+  readonly admitted = new Set<ProducerClaim>();
   /** In the order of their arrival. On partition 0, it is empty unless some claim is admitted. */
-  readonly waiting = new Set<Claim>();
+  readonly waiting = new Set<ProducerClaim>();
   /** Closed, but still writing. */
-  readonly #ending = new Set<Claim>();
+  readonly #ending = new Set<ProducerClaim>();
   readonly #vacated: () => void;
   /** Set for a partition above 0. It is told of each change, and calls `promote` while there is no holder. */
   succession: { schedule(): void } | undefined;
@@ -20,11 +20,11 @@ export class PartitionAccess {
   }
 
   /** @returns a claim that is admitted, or waiting. @throws {PulsarError} ProducerBusy, ProducerFenced */
-  claim(request: ClaimRequest): Claim {
+  claim(request: ClaimRequest): ProducerClaim {
     const { mode, name, topicEpoch, partition } = request;
     const [first] = this.admitted;
     const owner = first?.request.mode === "Shared" ? undefined : first;
-    const claim: Claim = new Claim(request, () => this.#remove(claim));
+    const claim: ProducerClaim = new ProducerClaim(request, () => this.#remove(claim));
     if (mode === "Shared") {
       if (owner !== undefined || this.waiting.size > 0)
         throw new PulsarError("ProducerBusy", `a producer has, or waits for, exclusive access to ${partition.name}`);
@@ -54,7 +54,7 @@ export class PartitionAccess {
   }
 
   /** Admits a waiter. The partition must have no holder. */
-  promote(waiter: Claim): void {
+  promote(waiter: ProducerClaim): void {
     this.waiting.delete(waiter);
     this.admitted.add(waiter);
     waiter.request.promoted(waiter);
@@ -65,7 +65,7 @@ export class PartitionAccess {
     await Promise.all([...this.#ending].map(({ ended }) => ended));
   }
 
-  #remove(claim: Claim): void {
+  #remove(claim: ProducerClaim): void {
     this.waiting.delete(claim);
     this.admitted.delete(claim);
     this.#ending.add(claim);

@@ -9,10 +9,10 @@ import { pulsarNameLengthMax } from "../limits.ts";
 import { requireAccess } from "../topics.ts";
 import { accessModes, type Command } from "../wire/commands.ts";
 import type { Long } from "../wire/protobuf.ts";
-import type { Claim } from "./claim.ts";
+import type { ProducerClaim } from "./claim.ts";
 
 export class ProducerCommands {
-  readonly producers: Endpoints<Claim>;
+  readonly producers: Endpoints<ProducerClaim>;
   readonly #context: CommandContext;
 
   constructor(context: CommandContext) {
@@ -39,7 +39,7 @@ export class ProducerCommands {
       if (name.length > pulsarNameLengthMax)
         throw notAllowed(`a producer's name has at most ${pulsarNameLengthMax} characters`);
       let schemaVersion: Uint8Array | undefined;
-      const respond = ({ producer, topicEpoch }: Claim) => {
+      const respond = ({ producer, topicEpoch }: ProducerClaim) => {
         const state = { lastSequenceId: producer?.lastSequenceId, isReady: producer !== undefined };
         client.reply("producerSuccess", { requestId, name, schemaVersion, topicEpoch, ...state });
       };
@@ -56,7 +56,7 @@ export class ProducerCommands {
         const maySkip = isNamedByUser && !client.reordersSends;
         const request = { client, partition, name, isNamedByUser, hasGivenName, maySkip, epoch, disconnect };
         const topicEpoch = mode === "Shared" ? undefined : command.topicEpoch;
-        const promoted = (waiter: Claim) => this.#promote(producerId, waiter, respond);
+        const promoted = (waiter: ProducerClaim) => this.#promote(producerId, waiter, respond);
         const { claim, mustWait } = node.producers.claim({ ...request, mode, topicEpoch, promoted });
         const fail = (error: PulsarError) => client.reply("error", { requestId, ...error.fields });
         if (mustWait) claim.waitingRequest = { fail };
@@ -68,7 +68,7 @@ export class ProducerCommands {
   }
 
   /** Sends the final response to a producer that has waited for exclusive access. */
-  #promote(producerId: Long, claim: Claim, respond: (claim: Claim) => void): void {
+  #promote(producerId: Long, claim: ProducerClaim, respond: (claim: ProducerClaim) => void): void {
     const { node, requests } = this.#context;
     requests.run(
       async (signal) => {

@@ -6,7 +6,7 @@ import { KeyedMutex } from "@varve/runtime";
 import { PulsarError } from "../errors.ts";
 import type { LedPartition } from "../led-partition.ts";
 import { pulsarNodeSendBytesMax } from "../limits.ts";
-import type { Claim, ClaimRequest } from "./claim.ts";
+import type { ClaimRequest, ProducerClaim } from "./claim.ts";
 import { PartitionAccess } from "./partition-access.ts";
 import { Producer } from "./producer.ts";
 import { ProducerLog } from "./producer-log.ts";
@@ -35,7 +35,7 @@ export class Producers {
   }
 
   /** @throws as `PartitionAccess.claim` */
-  claim(request: ClaimRequest): { readonly claim: Claim; readonly mustWait: boolean } {
+  claim(request: ClaimRequest): { readonly claim: ProducerClaim; readonly mustWait: boolean } {
     const { partition } = request;
     const key = accessKeyOf(partition);
     const access: PartitionAccess =
@@ -47,7 +47,7 @@ export class Producers {
   }
 
   /** Gives an admitted claim its producer, or else closes it. @throws {PulsarError} ProducerBusy, ProducerFenced */
-  async start(claim: Claim, signal: AbortSignal): Promise<Producer> {
+  async start(claim: ProducerClaim, signal: AbortSignal): Promise<Producer> {
     const { mode, partition, topicEpoch } = claim.request;
     const requireOpen = () => {
       if (claim.isFenced) throw new PulsarError("ProducerFenced", `another producer has taken ${partition.name}`);

@@ -174,7 +174,10 @@ export class FinishedRecords {
     return others.length > 0 ? undefined : { ...candidate, before };
   }
 
-  /** Lowers each deletion to the first record that any share group or consumer group needs. */
+  /**
+   * Lowers the end offset of each planned deletion to the first record that any share group or consumer group
+   * still needs.
+   */
   async #applyGroups(varve: Varve, byTopic: ReadonlyMap<string, readonly Deletion[]>): Promise<void> {
     const signal = this.#signal;
     const apply = async (groupId: string, positionsOf: typeof shareGroupPositions) => {
