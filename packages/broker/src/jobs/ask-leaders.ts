@@ -11,7 +11,10 @@ import type { QueueContext } from "../queues/queue-context.ts";
 const callPartitionsMax = 1_000;
 const boundsTimeoutMs = 2_000;
 
-/** One outcome per partition. */
+/**
+ * Asks the partitions' leaders about a job. Returns one outcome per entry of `inspection.partitions`, in
+ * order.
+ */
 export async function inspectAtLeaders(
   { broker, router }: QueueContext,
   inspection: JobInspection,
@@ -29,7 +32,7 @@ export async function inspectAtLeaders(
   return outcomes;
 }
 
-/** Omits the partitions whose leaders do not respond. */
+/** Asks the partitions' leaders where their logs start and end. Omits partitions whose leaders do not respond. */
 export async function boundsAtLeaders(
   broker: BrokerContext,
   ids: readonly PartitionId[],
@@ -48,7 +51,10 @@ export async function boundsAtLeaders(
   return (await Promise.all(byLeader(broker, rows).map(ask))).flat();
 }
 
-/** The rows of each call. A partition without a leader goes to this broker, which reports that. */
+/**
+ * Groups rows into calls of bounded size to their partitions' leaders. A partition without a leader goes
+ * to this broker, which returns the right error.
+ */
 function byLeader<Row extends { readonly id: PartitionId }>(
   { metadata, nodeId }: BrokerContext,
   rows: readonly Row[],

@@ -1,4 +1,4 @@
-// Serves `awaitJobs` on the group's coordinator: holds the request until the ledger has news for it.
+// Serves `awaitJobs` on the group's coordinator: holds the request until one of its jobs has changed.
 
 import type { AwaitedJob, AwaitJobsRequest, AwaitJobsResponse, JobPosition, JobUpdate } from "@varve/api";
 import { type LedgerView, type QueueShard, unknownJob } from "@varve/coordinators";
@@ -10,13 +10,16 @@ import { findLostJobs } from "./reused-offsets.ts";
 
 interface Check {
   readonly updates: JobUpdate[];
-  /** The highest position without an entry, by partition. */
+  /** For each partition, the highest awaited job whose record the queue has not read yet. */
   readonly unread: Map<string, JobPosition>;
   readonly isUnstarted: boolean;
 }
 
 const responseBytesMax = 2_097_152;
-/** Workers usually read a new record sooner. After this, its leader is asked to, since it may end without one. */
+/**
+ * How long to wait before asking a leader to read an awaited job's record. A worker usually causes that
+ * read sooner, but a duplicate or expired job must be reported even if no worker is running.
+ */
 const readAheadAfterMs = 100;
 
 export async function awaitJobs(
@@ -26,7 +29,7 @@ export async function awaitJobs(
   signal: AbortSignal,
 ): Promise<AwaitJobsResponse> {
   const { clock, metadata, nodeId } = context.broker;
-  /** By partition, an offset that the log has not reached. */
+  /** For each partition, an offset beyond its log's end. Awaited jobs from there on are reported as unknown. */
   const absent = new Map<string, number>();
   let news = Promise.withResolvers<void>();
   let hasUnread = true;
@@ -55,7 +58,10 @@ export async function awaitJobs(
     return false;
   };
   const read = () => shard.ledger.read(groupId, (view) => check(view, jobs, untilRead, absent, isRemoved));
-  /** A poll without news checks all its jobs, because the job at a lost one's offset may never end. */
+  /**
+   * Reports jobs as unknown if a truncated log has reused their offsets. A response without updates
+   * checks all awaited jobs, because the job that now has a lost job's offset may never end.
+   */
   const withLostJobs = async (updates: JobUpdate[]): Promise<JobUpdate[]> => {
     const checked = updates.length > 0 ? updates.map(({ index }) => jobs[index]!) : jobs;
     const lost = await findLostJobs(context, groupId, checked, signal);

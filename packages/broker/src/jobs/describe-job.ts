@@ -8,7 +8,7 @@ import { unavailable } from "../queues/queue-router.ts";
 import { inspectAtLeaders } from "./ask-leaders.ts";
 import { findLostJobs } from "./reused-offsets.ts";
 
-/** A lookup without its position. */
+/** The arguments that all steps of one job lookup share. */
 interface Search {
   readonly context: QueueContext;
   readonly shard: QueueShard;
@@ -62,7 +62,10 @@ async function findJob(search: Search, position: JobPosition | undefined, timest
   return owner !== undefined && (isForgotten || owner.isRedriven) ? describeAt(search, owner.position) : job;
 }
 
-/** A queue that has no topic yet may still start on that of `position`. */
+/**
+ * Throws GROUP_ID_NOT_FOUND if the queue does not exist, or reads only other topics than that of
+ * `position`. A queue that reads no topic yet passes, since it may still start on that topic.
+ */
 async function requireQueue({ context, shard, groupId }: Search, position: JobPosition | undefined): Promise<void> {
   const topic = position && context.broker.metadata.image.topics.get(position.id.topicId);
   const problem = await shard.ledger.read(groupId, (view) => {
@@ -90,7 +93,10 @@ async function describeAt(search: Search, position: JobPosition): Promise<JobDes
   return job === undefined ? { ...latest, state: isRead ? "finished" : "unknown" } : withSummary(latest, job);
 }
 
-/** A later job with the id may be anywhere among the unread records, so all leaders read to their ends. */
+/**
+ * Finds the latest job with the wanted id that is no duplicate. It may be unread, so all leaders read to
+ * their ends.
+ */
 async function findOwner(
   search: Search,
   sent: Parameters<LedgerView["owner"]>[1],
@@ -116,7 +122,10 @@ async function findOwner(
   });
 }
 
-/** @throws {ClusterError} COORDINATOR_NOT_AVAILABLE if a leader is unavailable; its other errors. */
+/**
+ * Asks the partitions' leaders about a job, and throws the first failure.
+ * @throws {ClusterError} COORDINATOR_NOT_AVAILABLE if a leader is unavailable, or the leader's own error.
+ */
 async function inspect(
   { context, groupId, signal }: Search,
   partitions: JobInspection["partitions"],

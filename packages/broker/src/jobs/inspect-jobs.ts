@@ -15,8 +15,9 @@ import { RecordChecks } from "./reused-offsets.ts";
 import { SearchProgress } from "./search-progress.ts";
 import { awaitStableJobs, type WantedRecords } from "./unstable-jobs.ts";
 
-/** How long one call reads ahead, and then how long it searches. */
+/** How long one job lookup may spend turning unread records into jobs. */
 const readMsMax = 2_000;
+/** How long one job lookup may spend searching the records that remain unread. */
 const searchMsMax = 5_000;
 const progress = new SearchProgress();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -57,7 +58,10 @@ export function inspectJobs(
   return Promise.all(partitions.map((partition) => outcomeOf(inspect(partition))));
 }
 
-/** @returns the read position if it is still short of the job, or of the end without an `offset`. */
+/**
+ * Turns records into jobs up to `offset`, or without one to the end of the log, within a time limit.
+ * @returns the job's state, or the queue's read position if it did not get that far.
+ */
 async function readUpTo(
   { broker: { clock } }: QueueContext,
   queue: LoadedQueue,
@@ -77,7 +81,8 @@ async function readUpTo(
 }
 
 /**
- * What the first wanted record from `start` on will become, unless it is a duplicate.
+ * Searches the unread records from the offset `start` for a job, and previews its state, ignoring
+ * deduplication.
  * @param wanted an offset or a job id.
  * @throws {ClusterError} REQUEST_TIMED_OUT if the search takes too long. The caller's retry continues it.
  */
@@ -114,7 +119,7 @@ async function search(
   return undefined;
 }
 
-/** The unread records that could change the outcome of a lookup. */
+/** Describes the unread records that could change a lookup's result: the job itself, or its resent dead letter. */
 function wantedRecordsOf({ groupId, jobId, redrivenId, redrivenOffset }: JobInspection): WantedRecords | undefined {
   if (jobId !== "") return { subject: `id ${jobId}`, matches: (run) => idOf(run) === jobId };
   if ((redrivenId ?? redrivenOffset) === undefined) return undefined;

@@ -24,7 +24,10 @@ import { inspectJobs } from "./inspect-jobs.ts";
 
 const evictionReportedMs = 600_000;
 
-/** @param ensureTopic creates the queue topic if it is missing. */
+/**
+ * Creates the handlers with which clients look up single jobs and wait for them.
+ * @param ensureTopic creates the queue state topic if it is missing.
+ */
 export function jobApi(
   context: QueueContext,
   host: ShardHost<QueueShard>,
@@ -78,7 +81,10 @@ export function jobPeerApi(context: QueueContext, host: ShardHost<QueueShard>, r
   };
 }
 
-/** Registers the gauge and the health findings of the ledgers that this broker keeps. */
+/**
+ * Registers the gauge and health warning for the memory that this broker's coordinators use for job ids
+ * and results.
+ */
 export function monitorLedgers({ broker }: QueueContext, host: ShardHost<QueueShard>, metrics: Metrics): void {
   const help = "Approximate memory for job ids, and for results and progress, in the queues coordinated here.";
   metrics.gauge({ name: "varve_queue_ledger_bytes", help, labels: ["part"] }, () => {

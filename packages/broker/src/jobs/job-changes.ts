@@ -7,7 +7,7 @@ import { type Failure, featureLevels, jobLogLengthMax, jobProgressBytesMax, jobR
 const changeBytesPerWriteMax = 1_048_576;
 const changeOverheadBytes = 64;
 
-/** Why the acknowledgement's progress or result is not allowed. */
+/** Checks an acknowledgement's progress, result and log. Returns the error, or undefined if they are allowed. */
 export function reportFailure(
   { firstOffset, lastOffset, action: { kind, progress, result, log } }: Acknowledgement,
   featureLevel: number,
@@ -32,7 +32,7 @@ export function changeCost({ cause, result, progress, log = "" }: JobChange): nu
   return changeOverheadBytes + 3 * (cause.length + log.length) + (result?.bytes.length ?? 0) + progress.length;
 }
 
-/** Removes and returns as many changes as fit into one write, but at least one if there are any. */
+/** Removes and returns as many job changes as fit into one state write: at least one, unless there is none. */
 export function takeJobChanges(changes: JobChange[]): JobChange[] {
   const blocks = new Set<number>();
   let bytes = 0;

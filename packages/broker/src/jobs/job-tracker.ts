@@ -1,5 +1,4 @@
-// A partition leader's part in tracked jobs: claims the ids of new records at the coordinator, and
-// collects endings, results and progress for the next state write.
+// A partition leader's part in tracked jobs, whose outcomes the coordinator keeps for lookups.
 
 import type { JobChange, JobClaim, JobEnding, JobEntry, JobIdHash, JobReport, QueueProblem } from "@varve/api";
 import { jobIdHasher, type LastDelivery, type NewJob } from "@varve/coordinators";
@@ -23,17 +22,31 @@ export interface JobTrackerOptions {
   unload(reason: unknown): void;
 }
 
-/** After a full coordinator rejected claims, the leader reads no records for this long. */
+/** How long a leader reads no records after its coordinator had no space for more job ids. */
 const blockedMs = 1_000;
-/** A problem outlasts the wait for the next attempt. */
+/**
+ * How long the queue's status reports that the coordinator had no space for job ids. This outlasts the
+ * next retry.
+ */
 const problemMs = 30_000;
 const encoder = new TextEncoder();
 const noBytes = new Uint8Array(0);
 const digitOne = 0x31;
 
-/** After this many jobs without an id, an empty claim asks whether the ledger has room for more. */
+/**
+ * How many tracked jobs without an id a leader reads before it asks whether the coordinator has space for
+ * more.
+ */
 const unclaimedMax = 10_000;
 
+/**
+ * Reports one partition's tracked jobs to the coordinator: jobs with an id, a kept result, a flow or a
+ * deduplication id. Their outcomes and progress go out with the next state write.
+ *
+ * A duplicate can be in another partition, so a record with an id becomes a job only after the
+ * coordinator has granted it that id (a *claim*). While the coordinator is full, the tracker is *blocked*
+ * and the queue reads nothing.
+ */
 export class JobTracker {
   readonly #context: QueueContext;
   readonly #place: QueuePlace;
@@ -41,7 +54,7 @@ export class JobTracker {
   readonly #hash: (jobId: Uint8Array) => JobIdHash;
   readonly #changes = new Map<number, { -readonly [Field in keyof JobChange]: JobChange[Field] }>();
   #rejection: { readonly reason: string; readonly atMs: number } | undefined;
-  /** Tracked jobs without an id since the last claim. */
+  /** How many tracked jobs without an id were read since the coordinator last confirmed that it has space. */
   #unclaimed = 0;
   #resets = 0;
   #storedResets = 0;
@@ -53,7 +66,10 @@ export class JobTracker {
     this.#hash = jobIdHasher(place.groupId);
   }
 
-  /** Until when no records are to be read (monotonic). */
+  /**
+   * The monotonic time until which the queue reads no records, because its coordinator has no space for
+   * job ids.
+   */
   get blockedUntilMs(): number {
     return this.#rejection === undefined ? 0 : this.#rejection.atMs + blockedMs;
   }
@@ -76,7 +92,7 @@ export class JobTracker {
     ];
   }
 
-  /** Call when the queue is reset. */
+  /** Discards the unsent entries of unfinished jobs and any id check in flight. Call when the queue is reset. */
   reset(): void {
     this.#resets += 1;
     // The reset drops these jobs, and their records may be read again.
@@ -85,8 +101,9 @@ export class JobTracker {
   }
 
   /**
-   * Marks the jobs that have ids as tracked, or as duplicates. Without ids it returns `jobs` at once.
-   * @param jobs one for each run.
+   * Registers the ids of newly read jobs at the coordinator, and marks each such job as tracked or as a
+   * duplicate. It usually returns synchronously if no job has an id.
+   * @param jobs one job for each element of `runs`.
    * @returns undefined if the records must be read again later.
    * @throws {ClusterError} COORDINATOR_NOT_AVAILABLE
    */
@@ -106,7 +123,7 @@ export class JobTracker {
     return claims.length === 0 && this.#unclaimed < unclaimedMax ? jobs : this.#claimIds(claims, jobs);
   }
 
-  /** As `JobQueueObserver.finished`, for a tracked job. */
+  /** Records how a tracked job has ended, for the next state write. */
   finished(offset: number, ending: JobEnding, last: LastDelivery | undefined): void {
     const change = this.#changeOf(offset);
     change.ending = ending;
@@ -115,17 +132,21 @@ export class JobTracker {
     change.result = undefined;
   }
 
-  /** This and the next are as in `JobQueueObserver`. */
+  /** Records that a tracked job without an id was read, so that the next state write creates its ledger entry. */
   admitted(offset: number, entry: JobEntry): void {
     this.#changes.delete(offset);
     this.#changeOf(offset).entry = entry;
   }
 
+  /** Records that the job at `nextOffset` runs in place of the job at `offset`, for the next state write. */
   succeededBy(offset: number, nextOffset: number): void {
     this.#changeOf(offset).nextOffset = nextOffset as Offset;
   }
 
-  /** Call after an acknowledgement has changed a job. @param isUnfinished whether it still is. */
+  /**
+   * Records the progress, result and log lines of an applied acknowledgement, for the next state write.
+   * @param isUnfinished whether the job is still in the queue.
+   */
   report(offset: Offset, { progress, result, log }: JobReport, isUnfinished: boolean): void {
     const { featureLevel } = this.#context.broker.metadata.image;
     if (featureLevel < featureLevels.jobs) return;
@@ -160,7 +181,11 @@ export class JobTracker {
     return change;
   }
 
-  /** @returns the cause for its dead letter if the record's id is malformed. A job without an id needs no claim. */
+  /**
+   * Decides from a record's headers how the coordinator tracks its job.
+   * @returns a claim to its id; the options of a job that is tracked without an id; an error message for
+   *   its dead letter; or undefined if the job is not tracked.
+   */
   #claimOf(run: RecordRun, job: NewJob): JobClaim | NewJob["anonymous"] | string {
     const { groupId, partition } = this.#place;
     const { offset, timestamp } = run;
@@ -225,7 +250,8 @@ export class JobTracker {
     this.#rejection = undefined;
     this.#unclaimed = 0;
     if (this.#resets !== resets) return undefined;
-    // No delivery follows that would store the verdict, and the sender may be waiting for it.
+    // A duplicate has no delivery that would cause a state write, and its sender may be waiting for the
+    // outcome.
     if (duplicates.size > 0) this.#options.commit().catch(failureOf);
     let next = 0;
     return jobs.map((job) => {

@@ -13,7 +13,7 @@ type RecordIdentity = Pick<AwaitedJob, "timestamp" | "leaderEpoch">;
 type SentJob = RecordIdentity & Pick<AwaitedJob, "position">;
 
 /**
- * Asks the leaders which of these jobs have lost their offsets to other records.
+ * Asks the leaders which of these jobs were lost in a log truncation, and have had their offsets reused.
  * @throws {ClusterError} COORDINATOR_NOT_AVAILABLE if a leader cannot tell.
  */
 export async function findLostJobs(
@@ -46,7 +46,10 @@ export async function findLostJobs(
   return lost;
 }
 
-/** Whether the partition may have lost committed records. Lookups in other partitions need no read. */
+/**
+ * Whether the partition may have lost committed records, in an unclean election, a restore or a mirror's
+ * promotion.
+ */
 function mayReuseOffsets({ metadata }: BrokerContext, { topicId, partition }: PartitionId): boolean {
   const topic = metadata.image.topics.get(topicId);
   const leaderEpoch = topic?.partitions.get(partition)?.leaderEpoch ?? 0;
@@ -59,8 +62,9 @@ export interface LedPartition {
 }
 
 /**
- * Whether the record at `offset` was written after a promotion or a restore that followed `leaderEpoch`.
- * A deleted record counts as such once the log holds none from before that promotion.
+ * Whether the record at `offset` was written after a restore or a mirror's promotion that followed
+ * `leaderEpoch`. If so, it is not the record that a client saw at that offset in that epoch. A deleted
+ * record counts as such once the log holds no record from before that event.
  */
 export function isFromLaterPromotion(
   { partition, leadership }: LedPartition,
@@ -73,7 +77,10 @@ export function isFromLaterPromotion(
   return epochMax < leadership.leaderEpoch && offset >= (partition.history.endOfEpoch(epochMax)?.endOffset ?? 0);
 }
 
-/** The leader's side of one `findLostJobs`. Checks run one at a time, so ascending offsets share a read. */
+/**
+ * Checks, on a leader and for one request, whether offsets still hold the records that a client sent. The
+ * checks run one at a time, so that ascending offsets share a log read.
+ */
 export class RecordChecks {
   readonly #broker: BrokerContext;
   #lastRead: (CommittedRecords & { readonly leadership: Leadership; readonly from: Offset }) | undefined;
@@ -83,7 +90,11 @@ export class RecordChecks {
     this.#broker = broker;
   }
 
-  /** Only a committed record has a timestamp to compare. @throws {ClusterError} KAFKA_STORAGE_ERROR */
+  /**
+   * Whether `offset` now holds another record than the one that was sent, judging by leader epoch and
+   * timestamp. Timestamps are compared only for committed records.
+   * @throws {ClusterError} KAFKA_STORAGE_ERROR, or LEADER_NOT_AVAILABLE while a new leader catches up.
+   */
   isOtherRecord(led: LedPartition, offset: Offset, sent: RecordIdentity): Promise<boolean> {
     if (isFromLaterPromotion(led, offset, sent.leaderEpoch)) return Promise.resolve(true);
     const check = Promise.allSettled([this.#lastCheck]).then(() => this.#check(led, offset, sent));

@@ -5,10 +5,10 @@ import type { Leadership } from "@varve/partition";
 const searchesMax = 256;
 
 export class SearchProgress {
-  /** By leadership and the subject of a search, the offsets that it has ruled out. */
+  /** The range of offsets that each search has read without a match, by leadership and by what it looks for. */
   readonly #ruledOut = new WeakMap<Leadership, Map<string, { readonly start: number; readonly end: number }>>();
 
-  /** The first offset from `start` on that is not ruled out. */
+  /** The first offset from `start` on that an earlier search for the same subject has not already read. */
   resumeAt(leadership: Leadership, subject: string, start: number): number {
     const range = this.#ruledOut.get(leadership)?.get(subject);
     return range !== undefined && range.start <= start ? Math.max(start, range.end) : start;

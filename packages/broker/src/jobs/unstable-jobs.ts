@@ -14,15 +14,19 @@ import type { LedPartition } from "./reused-offsets.ts";
 import { SearchProgress } from "./search-progress.ts";
 
 export interface WantedRecords {
-  /** The subject is equal for calls that want the same records. */
+  /** A key for what is being searched. Calls with the same key continue each other's search. */
   readonly subject: string;
-  /** The wanted records lie in [start, end), by default anywhere. */
+  /** The lowest offset that a wanted record can have; 0 by default. */
   readonly start?: number;
+  /** The offset below which all wanted records lie; by default the end of the log. */
   readonly end?: number;
   matches(run: RecordRun): boolean;
 }
 
-/** This wait outlasts a pipeline's usual transaction, and ends before a client hedges its request. */
+/**
+ * How long a call waits for an open transaction that hides its job. This outlasts a typical short
+ * transaction, and ends before the client sends a second copy of its request.
+ */
 const waitMsMax = 200;
 const searchMsMax = 2_000;
 const progress = new SearchProgress();
@@ -65,7 +69,7 @@ export async function awaitStableJobs(context: QueueContext, led: LedPartition, 
   }
 }
 
-/** The records at these offsets. */
+/** Describes a search for the records at exactly these offsets, for `awaitStableJobs`. */
 export function recordsAt(offsets: readonly number[]): WantedRecords {
   return {
     subject: `offsets ${offsets}`,
@@ -81,7 +85,11 @@ function isOpen({ partition }: LedPartition, producerId: number, offset: number)
   return start >= 0 && start <= offset;
 }
 
-/** A coordinator acknowledges a commit before it writes the markers, so only it knows whether one is to come. */
+/**
+ * Waits for the producer's commit marker, if its transaction has committed. The transaction coordinator
+ * confirms a commit before it writes the markers, so only that coordinator knows whether a marker is to
+ * come.
+ */
 async function awaitCommitMarker(
   { broker, signal }: QueueContext,
   { partition }: LedPartition,

@@ -7,7 +7,7 @@ export function failed(failure: Failure): Outcome<never> {
   return { kind: "failed", failure };
 }
 
-/** Rethrows anything other than a `ClusterError`. */
+/** Turns a promise's value or `ClusterError` into an `Outcome`. Any other error is rethrown. */
 export function outcomeOf<T>(work: Promise<T>): Promise<Outcome<T>> {
   return work.then(
     (value) => ({ kind: "ok", value }),

@@ -20,7 +20,7 @@ export interface QueueContext {
   readonly writes: StateWrites;
   readonly cacheBudget: RecordCacheBudget;
   readonly taggedReads: TaggedReads;
-  /** The broker has begun to shut down. */
+  /** Whether the broker has begun to shut down. From then on, every lock is stored before its job is delivered. */
   isDraining: boolean;
   /** Aborts when the broker shuts down. */
   readonly signal: AbortSignal;
@@ -30,13 +30,13 @@ export function instant(clock: Clock): Instant {
   return { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() };
 }
 
-/** One group's view of a partition that this broker leads. */
+/** Identifies a loaded queue: its group, its partition, and the leadership under which this broker serves it. */
 export interface QueuePlace {
   readonly groupId: string;
   readonly partition: Partition;
   readonly leadership: Leadership;
-  /** Names the group and the partition. */
+  /** A logger that adds the group, topic and partition to each line. */
   readonly logger: Logger;
-  /** Aborts with the error for pending requests when the queue partition is unloaded. */
+  /** Aborts when the queue partition is unloaded. Its reason is the error to give to pending requests. */
   readonly signal: AbortSignal;
 }

@@ -7,9 +7,11 @@ import { stateTopicOf } from "@varve/metadata";
 import {
   ClusterError,
   catalogTopicName,
+  errorOf,
   type Failure,
   failureOf,
   featureLevels,
+  invariant,
   type PartitionId,
   partitionKey,
 } from "@varve/model";
@@ -22,7 +24,10 @@ import { LoadedQueue } from "./loaded-queue.ts";
 import { instant, type QueueContext, type QueuePlace } from "./queue-context.ts";
 import { unavailable } from "./queue-router.ts";
 
-/** Of the request that starts a load. See `QueueRegistry.get`. */
+/**
+ * The conditions of the request that started loading a queue: where a new group starts, and the required
+ * owner.
+ */
 interface LoadConditions {
   readonly from: QueueStart | undefined;
   readonly ifOwner: string | undefined;
@@ -34,25 +39,40 @@ interface Entry extends LoadConditions {
   queue: LoadedQueue | undefined;
 }
 
-/** After a full coordinator rejected a write, its group reads little ahead for this long. */
+/** How long the queues of a full coordinator shard keep few jobs in their state, after it has rejected a write. */
 const throttleMs = 60_000;
 
-/** The reason with which a queue is unloaded if loading it again may succeed at once. */
+/**
+ * The error of a queue whose stored state was deleted or loaded again elsewhere. A new load may succeed
+ * at once.
+ */
 class StaleQueueError extends ClusterError {}
 
 export function isStale(error: unknown): boolean {
   return error instanceof StaleQueueError;
 }
 
+/**
+ * The queue partitions that this broker serves. Each is *absent*, *loading* or *loaded*. A request starts
+ * the load, and the end of leadership, a failed write or idleness makes the queue absent again.
+ */
 export class QueueRegistry {
   readonly holds: Holds;
   readonly #context: QueueContext;
   readonly #catalog: CatalogApi;
+  /**
+   * The loading and loaded queues, by partition and group. Invariant: each has one entry at a time. Two
+   * loads would fence each other at the coordinator, and could both deliver the same job until they
+   * noticed.
+   */
   readonly #entries = new Map<string, Entry>();
   readonly #byGroup = new Map<string, Set<Entry>>();
-  /** By shard. */
+  /**
+   * By coordinator shard, the monotonic time until which its queues limit their state because the shard
+   * was full.
+   */
   readonly #throttledUntilMs = new Map<number, number>();
-  /** Set until a round of ticks has ended. */
+  /** The timer for the periodic check of all loaded queues. It stays set while that check runs. */
   #ticks: Timer | undefined;
 
   constructor(context: QueueContext, catalog: CatalogApi) {
@@ -81,7 +101,10 @@ export class QueueRegistry {
     return [...(this.#byGroup.get(groupId) ?? [])].flatMap(({ queue }) => queue ?? []);
   }
 
-  /** As `get`, if that would not have to wait. */
+  /**
+   * Returns the group's queue in this partition if it is already loaded and matches `ifOwner`. Otherwise
+   * use `get`.
+   */
   loaded(groupId: string, id: PartitionId, ifOwner?: string): LoadedQueue | undefined {
     const queue = this.#entries.get(`${partitionKey(id)} ${groupId}`)?.queue;
     if (ifOwner !== undefined && queue?.jobs.settings["share.owner"] !== ifOwner) return undefined;
@@ -90,8 +113,9 @@ export class QueueRegistry {
   }
 
   /**
+   * Returns the group's queue in a partition that this broker leads, loading its state if needed.
    * @param from where a new group starts; undefined if the group must have read the partition before.
-   * @param ifOwner as in `AcquireRequest`.
+   * @param ifOwner if set, the queue's `share.owner` setting must have this value.
    * @throws {ClusterError} the errors of a fetch, COORDINATOR_NOT_AVAILABLE or GROUP_ID_NOT_FOUND.
    */
   async get(groupId: string, id: PartitionId, from: QueueStart | undefined, ifOwner?: string): Promise<LoadedQueue> {
@@ -109,14 +133,17 @@ export class QueueRegistry {
     } catch (error) {
       const { code } = failureOf(error);
       const wasStricter = (entry.from === undefined && from !== undefined) || (entry.ifOwner ?? ifOwner) !== ifOwner;
-      // Another request's load has failed, under terms that are not this one's.
+      // The load was another request's, and has failed on a condition that this request does not have.
       if (code === "GROUP_ID_NOT_FOUND" && entry.queue === undefined && wasStricter)
         return this.get(groupId, id, from, ifOwner);
       throw code === "REQUEST_TIMED_OUT" ? unavailable({ message: "it is still loading" }) : error;
     }
   }
 
-  /** Runs `work` and commits. Runs it once more if the loaded state proves stale, as after a deletion. */
+  /**
+   * Loads a queue, runs `work` on it and stores the changes. Repeats that once if the loaded state proves
+   * stale.
+   */
   async use<T>(
     groupId: string,
     id: PartitionId,
@@ -165,13 +192,14 @@ export class QueueRegistry {
     );
     loading.catch(failureOf);
     const entry: Entry = { ...terms, loading, unload, queue: undefined };
+    invariant(!this.#entries.has(key), "a queue partition is loaded twice");
     this.#entries.set(key, entry);
     this.#byGroup.set(groupId, group.add(entry));
     this.#scheduleTicks();
     return entry;
   }
 
-  /** One timer serves all queues, so that an idle one needs none. */
+  /** Schedules the periodic check of the loaded queues. They share one timer, so that an idle queue needs none. */
   #scheduleTicks(): void {
     if (this.#entries.size > 0)
       this.#ticks ??= this.#context.broker.clock.setTimer(queueTickMs, () => void this.#tick());
@@ -253,7 +281,10 @@ export class QueueRegistry {
     return queue;
   }
 
-  /** Keeps a gateway from deleting the topic under a group that it has not seen. */
+  /**
+   * Registers a new group's use of the topic in the catalog, so that a gateway does not delete the topic
+   * as unused.
+   */
   async #join({ partition: { id, topicName }, signal }: QueuePlace): Promise<void> {
     const { image } = this.#context.broker.metadata;
     // A gateway stores a queue in the catalog before it creates the topic.
@@ -264,7 +295,10 @@ export class QueueRegistry {
   }
 }
 
-/** The loaded settings may be outdated. A write brings the current ones. */
+/**
+ * Throws GROUP_ID_NOT_FOUND unless the queue has this `share.owner`, after a state write has refreshed
+ * its settings.
+ */
 async function confirmOwner(queue: LoadedQueue, owner: string): Promise<void> {
   await queue.commit();
   if (queue.jobs.settings["share.owner"] !== owner)
@@ -282,7 +316,11 @@ function startsAtEarliest(
   );
 }
 
-/** After an unclean election, offsets that the group has read may hold other records. They are new jobs. */
+/**
+ * Moves a loaded read position back if the log was truncated below it, as by an unclean election. The
+ * offsets that the group had read may hold new jobs now, which it would otherwise skip.
+ * @returns a description of the truncation, or undefined if there was none.
+ */
 function followTruncation({ jobs, place: { partition, leadership, logger } }: LoadedQueue): string | undefined {
   const { readOffset, readEpoch } = jobs.head;
   const { log, history } = partition;
@@ -294,8 +332,4 @@ function followTruncation({ jobs, place: { partition, leadership, logger } }: Lo
   });
   jobs.truncate(end, leadership.leaderEpoch);
   return `the log was truncated to offset ${end}`;
-}
-
-function errorOf({ code, message }: Failure): ClusterError {
-  return new ClusterError(code, message);
 }

@@ -20,12 +20,15 @@ import { queueLoadWaitMsMax } from "./limits.ts";
 
 type Call<T> = (peer: QueuePeerApi, signal: AbortSignal) => Promise<T>;
 
-/** Longer than a stalled follower takes to leave the ISR by default, so such a commit still succeeds. */
+/**
+ * The timeout of a queue call between brokers. It outlasts a stalled follower's removal from the ISR, by
+ * default.
+ */
 const callTimeoutMs = 15_000;
 const firstBackoffMs = 5;
 const backoffMsMax = 200;
 
-/** Whether the coordinator responded that it is moving or loading. It is then done with the request. */
+/** Whether the coordinator responded that it is moving or loading. The request cannot arrive late, so retry it. */
 export function isCoordinatorMoving({ code }: Failure): boolean {
   return code === "NOT_COORDINATOR" || code === "COORDINATOR_LOAD_IN_PROGRESS";
 }
@@ -43,12 +46,15 @@ export class QueueRouter {
     this.#local = local;
   }
 
-  /** Undefined until it is created. */
+  /** The metadata of the internal topic that stores queue state, or undefined until that topic is created. */
   get topic(): TopicImage | undefined {
     return stateTopicOf(this.#context.metadata.image, queueTopicName);
   }
 
-  /** @throws {ClusterError} NOT_COORDINATOR if this broker does not know the queue topic yet. */
+  /**
+   * The partition of the queue state topic that stores this group.
+   * @throws {ClusterError} NOT_COORDINATOR if this broker does not know that topic yet.
+   */
   shardOf(groupId: string): number {
     const { topic } = this;
     if (topic === undefined)
@@ -56,7 +62,10 @@ export class QueueRouter {
     return partitionForId(groupId, topic.partitions.size);
   }
 
-  /** @throws {ClusterError} NOT_COORDINATOR */
+  /**
+   * The broker that leads this partition of the queue state topic.
+   * @throws {ClusterError} NOT_COORDINATOR if the partition has no leader.
+   */
   coordinatorOf(shard: number): NodeId {
     const leader = this.topic?.partitions.get(shard)?.leader;
     if (leader === undefined) throw new ClusterError("NOT_COORDINATOR", `${queueTopicName}-${shard} has no leader`);
@@ -67,7 +76,7 @@ export class QueueRouter {
     return this.#context.metadata.image.topics.get(topicId)?.partitions.get(partition)?.leader;
   }
 
-  /** One attempt, with a timeout. It also ends when the broker closes its shards and connections. */
+  /** Makes one queue call to a broker, which may be this broker, with a timeout and without retries. */
   toNode<T>(nodeId: NodeId, signal: AbortSignal | undefined, call: Call<T>): Promise<T> {
     const { peers, nodeId: localId } = this.#context;
     // Many calls can share `signal`, and Node 20 warns of more than 10 listeners.
@@ -77,18 +86,27 @@ export class QueueRouter {
     );
   }
 
-  /** One attempt. Without a known leader, the local call reports why. */
+  /**
+   * Makes one queue call to a partition's leader. If none is known, calls this broker, which returns the
+   * right error.
+   */
   toLeader<T>(id: PartitionId, signal: AbortSignal, call: Call<T>): Promise<T> {
     return this.toNode(this.leaderOf(id) ?? this.#context.nodeId, signal, call);
   }
 
-  /** For calls that are safe to repeat. Retries briefly while the coordinator moves, loads or is unreachable. */
+  /**
+   * Calls a shard's coordinator, and retries briefly while it moves or is unreachable. `call` must be
+   * safe to repeat.
+   */
   toShard<T>(shard: number, signal: AbortSignal, call: Call<T>): Promise<T> {
     const isTransient = (failure: Failure) => isCoordinatorMoving(failure) || failure.code === "NETWORK_EXCEPTION";
     return this.retrying(isTransient, signal, () => this.toNode(this.coordinatorOf(shard), signal, call));
   }
 
-  /** `QueuePeerApi.queueReaders`. */
+  /**
+   * Asks one coordinator shard which of its groups read the partition, and for each group's first
+   * unfinished offset.
+   */
   readers(
     shard: number,
     id: PartitionId,
@@ -100,7 +118,10 @@ export class QueueRouter {
     );
   }
 
-  /** @throws {ClusterError} COORDINATOR_NOT_AVAILABLE for any failure to reach a coordinator. */
+  /**
+   * Runs `work`, and retries transient failures with a backoff for up to `queueLoadWaitMsMax`.
+   * @throws {ClusterError} COORDINATOR_NOT_AVAILABLE for any failure to reach a coordinator.
+   */
   async retrying<T>(
     isTransient: (failure: Failure) => boolean,
     signal: AbortSignal,
@@ -125,7 +146,11 @@ function isUnreachable(failure: Failure): boolean {
   );
 }
 
-/** Afterwards this broker leads nothing that it had lost before. @throws {ClusterError} COORDINATOR_NOT_AVAILABLE */
+/**
+ * Waits until this broker's metadata is current, so that it has given up any leadership it lost before
+ * the call.
+ * @throws {ClusterError} COORDINATOR_NOT_AVAILABLE
+ */
 export async function confirmLeaderships(
   { broker }: { readonly broker: BrokerContext },
   signal: AbortSignal,

@@ -32,11 +32,17 @@ export interface Queues {
   readonly api: LocalQueueApi;
   readonly backlogs: BacklogGuard;
   readonly peerApi: QueuePeerApi;
-  /** See `LogStore.gateExpiry`. */
+  /**
+   * Returns the check that keeps retention from deleting a partition's unfinished jobs, if the partition
+   * needs one.
+   */
   readonly expiryGateOf: (id: PartitionId) => ExpiryGate | undefined;
   groupsOn(topicId: TopicId, signal: AbortSignal): Promise<string[]>;
   start(metadata: AppliedMetadata): void;
-  /** Ends the reservations, and makes no more. Never rejects. */
+  /**
+   * Prepares a shutdown: stores all locks and frees reserved offsets, so that no job waits afterwards.
+   * Never rejects.
+   */
   drain(graceMs: number): Promise<void>;
   close(): void;
 }

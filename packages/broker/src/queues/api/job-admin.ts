@@ -15,13 +15,20 @@ import { isFromLaterPromotion } from "../../jobs/reused-offsets.ts";
 import { peekJobsMax } from "../limits.ts";
 import type { LoadedQueue } from "../loaded-queue.ts";
 
-/** Reads, or steps through the tracked jobs, in one call. */
+/** The most log reads, or pages of jobs in memory, that one list or purge call goes through before it responds. */
 const stepsMax = 256;
 const listStepJobs = 4_096;
-/** A larger backlog is purged without reading it, if all of it goes. Its count then includes transaction markers. */
+/**
+ * The most unread records that a purge of both ready and delayed jobs reads. It skips a larger backlog
+ * unread, and its count of purged jobs then includes transaction markers.
+ */
 const purgeReadJobsMax = 100_000;
 
-/** @throws {ClusterError} */
+/**
+ * Lists one page of a queue partition's jobs in offset order, including records that the queue has not
+ * read yet.
+ * @throws {ClusterError} if the log cannot be read, or the queue is unloaded.
+ */
 export async function listJobs(
   queue: LoadedQueue,
   { fromOffset, limit, states, readsAhead, skipsHeld, finished }: JobQuery,
@@ -55,7 +62,12 @@ export async function listJobs(
   return { jobs: found.slice(0, wanted), nextOffset };
 }
 
-/** @throws {ClusterError} INVALID_REQUEST, and as `LoadedQueue.readAhead`. */
+/**
+ * Cancels or promotes the jobs at the given offsets, and returns one result per offset. The caller
+ * commits.
+ * @throws {ClusterError} INVALID_REQUEST for too many offsets, INVALID_RECORD_STATE if a restore or a
+ *   mirror's promotion has reused them, or the errors of `LoadedQueue.readAhead`.
+ */
 export async function changeJobs(
   queue: LoadedQueue,
   { offsets, action, leaderEpoch }: JobChangeRequest,
@@ -76,7 +88,11 @@ export async function changeJobs(
   });
 }
 
-/** @throws {ClusterError} INVALID_REQUEST, and as `LoadedQueue.readAhead`. */
+/**
+ * Removes the jobs in the given states, with a bounded number of reads. If the result has `more`, call
+ * again.
+ * @throws {ClusterError} INVALID_REQUEST without any state, or the errors of `LoadedQueue.readAhead`.
+ */
 export async function purgeJobs(queue: LoadedQueue, request: PurgeRequest, clock: Clock): Promise<PurgeProgress> {
   const { states } = request;
   if (states.length === 0) throw new ClusterError("INVALID_REQUEST", "a purge needs at least one state");

@@ -7,10 +7,16 @@ import { ClusterError, featureLevels, jobDelayMsMax, type TopicConfig, validateT
 import { awaitCurrentMetadata } from "../../metadata/read-barrier.ts";
 import type { QueueContext } from "../queue-context.ts";
 
-/** A sender may rely on a hold for some seconds, and a worker needs time to start after the job is due. */
+/**
+ * The least time by which retention is suspended beyond a delayed job's due time. A sender reuses one
+ * suspension for some seconds, and a worker needs time to start.
+ */
 const slackMsMin = 60_000;
 
-/** Both are undefined if age does not limit the topic's retention. */
+/**
+ * A topic's retention time and the longest delay that its jobs may have. Both are undefined without
+ * deletion by age.
+ */
 export function delayLimitsOf(config: TopicConfig, featureLevel: number): Pick<JobTopic, "retentionMs" | "delayMsMax"> {
   const { "cleanup.policy": policy, "retention.ms": retentionMs, "retention.strict": isStrict } = config;
   if (!policy.includes("delete") || retentionMs < 0) return { retentionMs: undefined, delayMsMax: undefined };

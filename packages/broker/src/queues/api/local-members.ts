@@ -9,19 +9,23 @@ import type { QueueContext } from "../queue-context.ts";
 
 interface Listing {
   readonly heartbeat: QueueHeartbeatRequest;
-  /** Its last heartbeat, which must not arrive after it has left. Never rejects. */
+  /**
+   * Resolves when the member's last heartbeat has ended. Leaving waits for it, or it could list the
+   * member again.
+   */
   sent: Promise<unknown>;
 }
 
+/** Sends the heartbeats that list this node's gateways as members of the queues that they consume. */
 export class LocalMembers {
   readonly #context: QueueContext;
   readonly #send: (heartbeat: QueueHeartbeatRequest, signal: AbortSignal) => Promise<unknown>;
   readonly #listings = new Set<Listing>();
-  /** The coordinators that have not responded to the last round. */
+  /** The coordinators with heartbeats in flight. They get no more until they respond. */
   readonly #busy = new Set<NodeId>();
   #timer: Timer | undefined;
 
-  /** @param send one heartbeat. It creates the queue topic if needed. */
+  /** @param send sends one heartbeat to its group's coordinator, and creates the queue state topic if needed. */
   constructor(
     context: QueueContext,
     send: (heartbeat: QueueHeartbeatRequest, signal: AbortSignal) => Promise<unknown>,
@@ -31,7 +35,10 @@ export class LocalMembers {
     context.signal.addEventListener("abort", () => this.#timer?.cancel());
   }
 
-  /** As `BrokerQueueApi.listMember`. */
+  /**
+   * Starts sending heartbeats for a member. Returns a function that stops them and removes the member
+   * from its group.
+   */
   add(member: Omit<QueueHeartbeatRequest, "isLeaving">): () => Promise<void> {
     const heartbeat = { ...member, isLeaving: false };
     const listing: Listing = { heartbeat, sent: this.#sendOne(heartbeat) };

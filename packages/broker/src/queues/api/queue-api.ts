@@ -52,13 +52,13 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
   const acquires = new UnaryAcquires(dispatch);
   const revocations = new RevocationWaits(context, registry);
 
-  /** Another broker may be creating the topic at the same time. */
+  /** Creates the queue state topic if it is missing. Retries, since another broker may be creating it too. */
   async function ensureTopic(signal: AbortSignal): Promise<void> {
     const isTransient = ({ code }: Failure) => code === "COORDINATOR_NOT_AVAILABLE";
     if (host.topic === undefined) await router.retrying(isTransient, signal, async () => host.ensureTopic());
   }
 
-  /** Never creates it. */
+  /** Whether the queue state topic exists, confirming its absence with the controller. Never creates the topic. */
   async function hasTopic(signal: AbortSignal): Promise<boolean> {
     const failure = host.topic === undefined ? await awaitCurrentMetadata(broker, signal) : undefined;
     if (failure !== undefined) throw unavailable(failure);
@@ -71,13 +71,16 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
       throw new ClusterError("GROUP_ID_NOT_FOUND", `queue group ${groupId} does not exist`);
   }
 
-  /** An older coordinator would ignore it. */
+  /** Rejects an `ifOwner` condition below its feature level, where an older coordinator would ignore it. */
   function checkCondition(ifOwner: string | undefined): void {
     if (ifOwner !== undefined)
       requireFeature("a condition on share.owner", featureLevels.protocolGateways, broker.metadata.image.featureLevel);
   }
 
-  /** Keeps the settings that the feature level lacks from an older coordinator. No queue has them, so none needs an unset. */
+  /**
+   * Keeps settings that the cluster's feature level lacks away from an older coordinator. Setting one
+   * throws. Unsetting one is dropped from the change, since no queue can have it.
+   */
   async function withinLevel(change: QueueConfigChange, signal: AbortSignal): Promise<QueueConfigChange> {
     const isGated = (key: string) => isQueueKeyGated(key, broker.metadata.image.featureLevel);
     if (![...change.set.keys(), ...change.unset].some(isGated)) return change;

@@ -30,7 +30,10 @@ export function queuePeerApi(
   const letters = new LetterStore(broker);
   const shardOf = (groupId: string) => host.shard(router.shardOf(groupId));
 
-  /** For requests that may respond without writing, which a deposed coordinator would still do. */
+  /**
+   * Waits for current metadata, which closes the shard if this broker has lost it. Requests that write
+   * nothing need this, because a deposed coordinator would respond to them from stale state.
+   */
   async function confirmed(shard: QueueShard, signal: AbortSignal): Promise<QueueShard> {
     const failure = await awaitCurrentMetadata(broker, signal);
     if (failure !== undefined) throw unavailable(failure);

@@ -5,10 +5,14 @@ import { revocationWaitMsMax } from "@varve/model";
 import type { QueueContext } from "../queue-context.ts";
 import type { QueueRegistry } from "../queue-registry.ts";
 
+/** The pending requests with which workers wait to hear that one of their running jobs was cancelled or purged. */
 export class RevocationWaits {
   readonly #context: QueueContext;
   readonly #registry: QueueRegistry;
-  /** By group, a function for each request that ends it if it has news. */
+  /**
+   * By group id, one function per waiting request, which responds if a job of its member was cancelled or
+   * purged.
+   */
   readonly #checks = new Map<string, Set<() => void>>();
 
   constructor(context: QueueContext, registry: QueueRegistry) {
@@ -19,7 +23,10 @@ export class RevocationWaits {
     });
   }
 
-  /** As `QueueApi.awaitRevocation`. */
+  /**
+   * Resolves to true once a job that the member has locked is cancelled or purged, or to false on timeout
+   * or abort.
+   */
   wait({ groupId, memberId, maxWaitMs }: RevocationWait, signal: AbortSignal): Promise<boolean> {
     const { broker, signal: closing } = this.#context;
     const checks = this.#checks.get(groupId) ?? new Set();
@@ -43,7 +50,7 @@ export class RevocationWaits {
     });
   }
 
-  /** Call after jobs of the group may have been revoked. */
+  /** Wakes the group's waiting requests whose jobs were cancelled or purged. Call after each cancel and purge. */
   notify(groupId: string): void {
     for (const check of this.#checks.get(groupId) ?? []) check();
   }

@@ -10,8 +10,12 @@ import type { QueueContext } from "../queue-context.ts";
 const pushTimeoutMs = 2_000;
 
 /**
- * A status makes each leader write, and so learn of the change. One that is missed learns from its next write.
- * @param isReserved a leader may deliver without a write, so this outlasts the reservation of one that is missed.
+ * Tells a group's partition leaders that its settings have changed, or that it was deleted. It asks each
+ * for its status, which causes a state write, whose response carries the change. An unreachable leader
+ * learns of the change from its next write.
+ * @param isReserved whether a leader may be delivering without writes. If a leader is unreachable, the
+ *   call then waits out the reservation's lease, so that no job is delivered under the old settings
+ *   afterwards.
  */
 export async function pushChange(
   context: QueueContext,

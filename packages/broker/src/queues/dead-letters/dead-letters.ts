@@ -16,8 +16,16 @@ const batchBytesTarget = 524_288;
 const retryBackoffMs = 1_000;
 const warningIntervalMs = 60_000;
 
+/**
+ * Writes the dead letters of one queue partition. It is *idle*, *writing*, or *backing off* after a
+ * failure.
+ *
+ * Each dead job goes through three steps in order: its target partition is stored, its letter is
+ * committed there, and the job is finished. Finishing it sooner could lose the job. Sending the letter
+ * before storing the target could write a second letter after a crash.
+ */
 export class DeadLetters {
-  /** Why the last write failed, if it did. */
+  /** The error message of the last attempt to write dead letters, or undefined if it succeeded. */
   failure: string | undefined;
   readonly #context: QueueContext;
   readonly #place: QueuePlace;
@@ -25,14 +33,15 @@ export class DeadLetters {
   readonly #source: QueueSource;
   readonly #commit: () => Promise<void>;
   /**
-   * By offset, the limit that a job's dead letter exceeded even compressed. Compressing it on every
-   * retry would be costly.
+   * The jobs whose dead letters were too large even when compressed, by offset, with the size limit at
+   * the time. They are not compressed again until that limit changes, since doing so on every retry would
+   * be costly.
    */
   readonly #oversized = new Map<number, string>();
   #isRunning = false;
-  /** Since the last success. */
+  /** The number of failed attempts to write dead letters since the last success. */
   #failures = 0;
-  /** The partitions that new letters have tried since the last success. */
+  /** How many dead-letter partitions were tried since the last success. Each new attempt moves to the next one. */
   #triedPartitions = 0;
   readonly #warnings: ThrottledLogger;
 
@@ -53,7 +62,7 @@ export class DeadLetters {
     this.#commit = commit;
   }
 
-  /** Works in the background until no dead job is left, or the queue is unloaded. */
+  /** Starts writing dead letters in the background, until no dead job is left or the queue is unloaded. */
   start(): void {
     if (this.#isRunning || this.#jobs.counts.dead === 0) return;
     this.#isRunning = true;
@@ -82,7 +91,10 @@ export class DeadLetters {
     }
   }
 
-  /** Moves the job behind the others, and with it those that wait for the same partition. */
+  /**
+   * Moves a job whose dead letter failed to the back of the line, with the other jobs bound for the same
+   * partition.
+   */
   #postpone({ offset, target }: DeadJob): void {
     if (target !== undefined) {
       for (const other of this.#jobs.dead.first(batchJobsMax))
@@ -91,7 +103,11 @@ export class DeadLetters {
     this.#jobs.dead.postpone(offset);
   }
 
-  /** Finishes some of `dead`, or continues the search for their letters. */
+  /**
+   * Writes one batch of dead letters and finishes their jobs. After an earlier attempt, the call may
+   * instead only advance the search for letters that are already in the log. Without a dead-letter topic
+   * it drops the jobs.
+   */
   async #write(dead: readonly DeadJob[]): Promise<void> {
     const { broker, router } = this.#context;
     const { partition, signal } = this.#place;
@@ -124,7 +140,10 @@ export class DeadLetters {
     if (stored.searchedTo > searchFrom) this.#jobs.dead.setLetterTarget(offsets, targetOf(id, stored.searchedTo));
   }
 
-  /** Stores the partition as the jobs' target. @returns an offset below which it cannot have their letters. */
+  /**
+   * Durably records that these jobs' dead letters go to the partition `id`.
+   * @returns that partition's high watermark, from which a retry must search for the letters.
+   */
   async #chooseTarget(id: PartitionId, offsets: readonly number[]): Promise<number> {
     const query = { id, batch: new Uint8Array(0), searchFrom: 0 };
     const { searchedTo } = await this.#context.router.toLeader(id, this.#place.signal, (peer, within) =>
@@ -166,7 +185,11 @@ export class DeadLetters {
     return { builder, offsets };
   }
 
-  /** A job may have fitted its own topic only compressed. @param builder holds one record. */
+  /**
+   * Compresses a single dead letter that exceeds `bytesMax`. Its job may have fitted its own topic only
+   * compressed.
+   * @throws {ClusterError} MESSAGE_TOO_LARGE if the letter is still too large.
+   */
   #compress(builder: BatchBuilder, offset: number, bytesMax: number): Uint8Array {
     const allowsAnyRatio = this.#context.broker.metadata.image.featureLevel >= featureLevels.anyCompressionRatio;
     const limit = `${bytesMax} ${allowsAnyRatio}`;
@@ -195,7 +218,10 @@ export class DeadLetters {
     }
   }
 
-  /** Undefined if the job is gone. */
+  /**
+   * Reads a dead job's record. Undefined if the job has left the queue, or three reads did not find the
+   * record.
+   */
   async #recordOf(offset: number): Promise<LogRecord | undefined> {
     for (let reads = 0; reads < 3 && this.#jobs.has(offset); reads += 1) {
       const record = this.#source.cached(offset);

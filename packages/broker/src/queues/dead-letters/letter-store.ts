@@ -3,7 +3,7 @@
 
 import type { LetterBatch, StoredLetters } from "@varve/api";
 import { type LetterIdentity, letterIdentityOf } from "@varve/coordinators";
-import { ClusterError, type Failure, failureOf, type Offset, type PartitionId, partitionKey } from "@varve/model";
+import { ClusterError, errorOf, failureOf, type Offset, type PartitionId, partitionKey } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import { batchSize, producerIdOf, readRecords } from "@varve/record";
 import { turn } from "@varve/runtime";
@@ -12,26 +12,38 @@ import { produce } from "../../handlers/produce.ts";
 
 const produceTimeoutMs = 15_000;
 const searchStepBytes = 262_144;
-/** A longer search takes several calls. */
+/** The log reads after which a search for existing dead letters responds with its position, for the next call. */
 const searchStepsMax = 128;
 
+/**
+ * Appends dead letters to the partitions that this broker leads, without writing any job's letter twice.
+ * A request first *searches* the log and then *appends*. Requests of the same queue partition run one at
+ * a time, or two of them could both find nothing and both append.
+ */
 export class LetterStore {
   readonly #broker: BrokerContext;
-  /** The last request of each queue partition for each dead-letter partition. It never rejects. */
+  /**
+   * The latest request per pair of queue partition and dead-letter partition, which the next awaits.
+   * Never rejects.
+   */
   readonly #lastRequests = new Map<string, Promise<unknown>>();
 
   constructor(broker: BrokerContext) {
     this.#broker = broker;
   }
 
-  /** As `QueuePeerApi.appendDeadLetters`. */
+  /** Appends a batch of dead letters without looking for duplicates, and resolves once the ISR has it. */
   async append(id: PartitionId, batch: Uint8Array, leaderEpoch?: number): Promise<void> {
     const entries = [{ id, leaderEpoch, batch }];
     const [result] = await produce(this.#broker, { acks: "all", timeoutMs: produceTimeoutMs, entries });
     if (result!.kind === "failed") throw errorOf(result!.failure);
   }
 
-  /** As `QueuePeerApi.storeDeadLetters`. */
+  /**
+   * Appends a batch of dead letters, unless the log has any of them from `searchFrom` on. An empty batch
+   * only asks for the offset from which to search later.
+   * @returns the offsets of the jobs whose letters are committed, and where the next search should start.
+   */
   async store({ id, batch: borrowed, searchFrom }: LetterBatch, signal: AbortSignal): Promise<StoredLetters> {
     if (borrowed.length === 0) return { jobOffsets: [], searchedTo: this.#writableEnd(id) };
     const request = { id, batch: new Uint8Array(borrowed), searchFrom };
@@ -49,7 +61,10 @@ export class LetterStore {
     }
   }
 
-  /** Fails if an append would, since a job stays with the partition to which its letter was sent. */
+  /**
+   * The high watermark of a dead-letter partition. Throws if the partition would reject an append, since
+   * a job that has chosen a partition for its letter cannot move to another.
+   */
   #writableEnd(id: PartitionId): Offset {
     const broker = this.#broker;
     const { partition, leadership } = this.#led(id, undefined);
@@ -136,8 +151,4 @@ export class LetterStore {
     if (led.kind === "failed") throw errorOf(led.failure);
     return led;
   }
-}
-
-function errorOf({ code, message }: Failure): ClusterError {
-  return new ClusterError(code, message);
 }

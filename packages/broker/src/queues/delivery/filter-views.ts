@@ -2,22 +2,25 @@
 // requests, so that it tests each record about once.
 
 import { type JobQueue, ReadyView } from "@varve/coordinators";
-import { ClusterError, compileJobFilter } from "@varve/model";
+import { ClusterError, compileJobFilter, invariant } from "@varve/model";
 import { filtersPerPartitionMax, queueIdleMsMax } from "../limits.ts";
 import type { RecordCache } from "../reading/record-cache.ts";
 
 interface Entry {
   readonly view: ReadyView;
-  /** Requests in progress. */
+  /**
+   * The number of acquire requests that use this filter. Invariant: each `close` follows an `open`, or a
+   * view could be dropped while a request still waits on it, and that request would miss new jobs.
+   */
   users: number;
-  /** Monotonic. */
+  /** The monotonic time at which the last request with this filter ended. */
   usedMs: number;
 }
 
 export class FilterViews {
   readonly #jobs: JobQueue;
   readonly #cache: RecordCache;
-  /** By filter, least recently opened first. */
+  /** The views of the ready jobs by filter expression, least recently opened first. */
   readonly #entries = new Map<string, Entry>();
 
   constructor(jobs: JobQueue, cache: RecordCache) {
@@ -25,7 +28,12 @@ export class FilterViews {
     this.#cache = cache;
   }
 
-  /** Call `close` afterwards. @throws {ClusterError} INVALID_CONFIG, POLICY_VIOLATION */
+  /**
+   * Returns the view of the ready jobs that match a filter expression. Call `close` when the request
+   * ends.
+   * @throws {ClusterError} INVALID_CONFIG for a malformed filter, or POLICY_VIOLATION if too many are in
+   *   use.
+   */
   open(filter: string): ReadyView {
     const entry = this.#entries.get(filter) ?? this.#create(filter);
     this.#entries.delete(filter);
@@ -36,6 +44,7 @@ export class FilterViews {
 
   close(filter: string, nowMs: number): void {
     const entry = this.#entries.get(filter)!;
+    invariant(entry.users > 0, "a filter was closed more often than it was opened");
     entry.users -= 1;
     entry.usedMs = nowMs;
   }

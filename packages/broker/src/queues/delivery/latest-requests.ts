@@ -3,10 +3,10 @@
 const membersMax = 4_096;
 
 export class LatestRequests {
-  /** The least recently set first. */
+  /** The latest request number of each member, least recently set first, which is the order of eviction. */
   readonly #numbers = new Map<string, number>();
 
-  /** @returns 0 for an unknown or forgotten member. */
+  /** The number of the member's latest request, or 0 for an unknown or evicted member. */
   of(member: string): number {
     return this.#numbers.get(member) ?? 0;
   }

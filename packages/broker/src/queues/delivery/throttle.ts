@@ -5,29 +5,40 @@ import { type Instant, OffsetMap } from "@varve/coordinators";
 import type { Clock } from "@varve/runtime";
 import { instant } from "../queue-context.ts";
 
-/** The most by which a throttled broker lets others go first. */
+/** The longest extra wait before a partition asks for rate-limit permits again, so that starved ones ask first. */
 const staggerMsMax = 40;
-/** A job that is returned later may have run, so its permit is spent, unless the worker says that it never started. */
+/**
+ * How soon a job must be returned for its rate-limit permit to be refunded. A job that is returned later
+ * may have run, unless its worker says that it never started.
+ */
 const refundMsMax = 1_000;
 
 export const noUnusedPermits: UnusedPermits = { jobs: 0, atMs: 0 };
 
 interface Grant {
-  /** On the coordinator's clock. */
+  /** The Unix time, on the coordinator's clock, at which the rate-limit permits were granted. */
   readonly atMs: number;
-  /** Monotonic. */
+  /** The monotonic time at which this leader received the rate-limit permits. */
   readonly receivedMs: number;
   readonly intervalMs: number;
 }
 
+/**
+ * One partition's side of a queue's rate limit, for which the coordinator grants one permit per delivery.
+ * The partition is *open*, or *waiting* for the next permit. The permit of a returned job is refunded at
+ * most once, or the queue would exceed its limit.
+ */
 export class Throttle {
-  /** Until when there is no permit. The coordinator's window follows the wall clock, so either clock ends the wait. */
+  /**
+   * When to ask for rate-limit permits again; undefined if the partition need not wait. Either clock ends
+   * the wait, since the coordinator's window follows the wall clock.
+   */
   #until: Instant | undefined;
-  /** When the wait was last lifted (monotonic). A denial that was requested earlier is out of date. */
+  /** The monotonic time of the last `endWait`. A denial of permits that were requested before then is outdated. */
   #waitEndedMs = Number.NEGATIVE_INFINITY;
-  /** Requests for permits that got none, since the last that did. */
+  /** How many requests for rate-limit permits in a row have been granted none. */
   #denials = 0;
-  /** The last grant of each unfinished job. */
+  /** By offset, when each unfinished job last got a rate-limit permit, so that returning the job can refund it. */
   #grants = new OffsetMap<Grant>();
   #unused = noUnusedPermits;
 
@@ -35,7 +46,7 @@ export class Throttle {
     return this.#unused.jobs > 0;
   }
 
-  /** Until the next request for permits may go; 0 if it may now. */
+  /** Milliseconds until the partition may ask for rate-limit permits again; 0 if it may now. */
   waitMs({ monotonicMs, wallMs }: Instant): number {
     const until = this.#until;
     return until === undefined ? 0 : Math.max(0, Math.min(until.monotonicMs - monotonicMs, until.wallMs - wallMs));
@@ -45,16 +56,20 @@ export class Throttle {
     return this.#until !== undefined && this.waitMs(instant(clock)) > 0;
   }
 
-  /** There may be permits again. */
+  /**
+   * Lets the partition ask for rate-limit permits at once, because some were refunded or the settings
+   * have changed.
+   */
   endWait(nowMs: number): void {
     this.#until = undefined;
     this.#waitEndedMs = nowMs;
   }
 
   /**
-   * Waits for the next permits. A broker that got none asks a little sooner, so that no partition starves.
+   * Records the coordinator's response to a request for rate-limit permits, and sets when to ask again. A
+   * partition that got none asks a little sooner than the others, so that it does not starve.
    * @param ranges this partition's jobs that got a permit.
-   * @param askedMs when the permits were requested (monotonic).
+   * @param askedMs the monotonic time at which the permits were requested.
    */
   update(
     permits: QueuePermits,
@@ -74,7 +89,10 @@ export class Throttle {
       for (let offset: number = firstOffset; offset <= lastOffset; offset += 1) this.#grants.set(offset, grant);
   }
 
-  /** These jobs were returned. The next request for permits may go at once, and hands theirs back. */
+  /**
+   * Marks the rate-limit permits of returned jobs as unused. The next request for permits refunds them,
+   * without a wait.
+   */
   returned(firstOffset: number, lastOffset: number, isUnstarted: boolean, nowMs: number): void {
     for (let offset = firstOffset; offset <= lastOffset && this.#grants.size > 0; offset += 1) {
       const grant = this.#grants.get(offset);
@@ -92,14 +110,14 @@ export class Throttle {
     if (this.#grants.size > 0) this.#grants.delete(offset);
   }
 
-  /** Returns each permit once. */
+  /** Removes and returns the unused rate-limit permits, for the caller to refund at the coordinator. */
   takeUnused(): UnusedPermits {
     const unused = this.#unused;
     this.#unused = noUnusedPermits;
     return unused;
   }
 
-  /** The queue has forgotten its jobs. */
+  /** Forgets which jobs have rate-limit permits. Call when the queue is reset. */
   reset(): void {
     this.#grants = new OffsetMap();
   }

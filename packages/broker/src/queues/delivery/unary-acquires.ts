@@ -5,11 +5,16 @@ import { acquireWaitMsMax } from "../limits.ts";
 import type { CreditSource, Dispatch } from "./dispatch.ts";
 import { LatestRequests } from "./latest-requests.ts";
 
+/**
+ * Serves acquire requests that arrive as single calls with a time limit. A call is *current*, or
+ * *superseded* once its member has sent a higher `retry`. A superseded call locks nothing, since its
+ * response would be ignored.
+ */
 export class UnaryAcquires {
   readonly #dispatch: (request: AcquireRequest, creditSource: CreditSource) => Dispatch;
-  /** The latest of each member that may wait. */
+  /** Each member's latest acquire call that may be waiting for jobs, so that the member can interrupt it. */
   readonly #waiting = new Map<string, Dispatch>();
-  /** The highest `retry` of each member. */
+  /** The highest `AcquireRequest.retry` seen from each member. A call with a lower number is outdated. */
   readonly #retries = new LatestRequests();
 
   constructor(dispatch: (request: AcquireRequest, creditSource: CreditSource) => Dispatch) {

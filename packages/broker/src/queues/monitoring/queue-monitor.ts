@@ -15,10 +15,13 @@ import { queueStatuses } from "./queue-statuses.ts";
 
 interface TopicReport {
   readonly labels: { readonly group: string; readonly topic: string };
-  /** NaN if a partition's status is unknown: a partial sum would hide a backlog. */
+  /**
+   * The group's unfinished jobs in the topic. NaN if a partition is unknown, as a partial sum would hide
+   * a backlog.
+   */
   depth: number;
   oldestAgeMs: number;
-  /** The first of each kind. */
+  /** The problems that the topic's partitions report, keeping only the first of each kind. */
   readonly problems: QueueProblem[];
 }
 
@@ -29,7 +32,11 @@ interface HostedQueue {
 
 const refreshIntervalMs = 5_000;
 const concurrentGroups = 32;
-/** The others have a finding of their own, from the partition's leader or the transaction's coordinator. */
+/**
+ * The kinds of queue problem that this monitor reports as health warnings. Unreadable logs, overdue
+ * retention and open transactions are reported by the partition's leader or the transaction's
+ * coordinator.
+ */
 const healthKinds: readonly QueueProblem["kind"][] = [
   "dead-letters",
   "job-ids",
@@ -52,14 +59,22 @@ const workerKinds: readonly QueueProblem["kind"][] = [
   "no-handler",
 ];
 
+/**
+ * Keeps a report on each group that this broker coordinates, for gauges, health and heartbeats. A group
+ * is *polled* every few seconds, or *idle* while it is empty and unchanged. Polling loads a queue at its
+ * leaders, so polling idle groups would keep every queue in memory.
+ */
 export class QueueMonitor {
   readonly #context: QueueContext;
   readonly #shards: () => readonly QueueShard[];
   readonly #bounds: BoundsCache;
   readonly #unattended: UnattendedQueues;
-  /** By group. */
+  /** By group id, the latest depth, age and problems of each topic that the group reads. */
   #reports = new Map<string, readonly TopicReport[]>();
-  /** For the groups with members, their progress and pause before the last poll. */
+  /**
+   * For each group with members, its start offsets and pause setting as of the last refresh. A change
+   * causes a poll.
+   */
   #fingerprints = new Map<string, string>();
 
   constructor(context: QueueContext, shards: () => readonly QueueShard[], bounds: BoundsCache) {
@@ -110,13 +125,19 @@ export class QueueMonitor {
     }
   }
 
-  /** What keeps the jobs of a worker waiting. */
+  /**
+   * The problems that keep a group's jobs in these topics waiting, to be sent to a worker in its
+   * heartbeat response.
+   */
   problemsOf(groupId: string, topicNames: readonly string[]): QueueProblem[] {
     const reports = this.#reports.get(groupId)?.filter(({ labels }) => topicNames.includes(labels.topic)) ?? [];
     return reports.flatMap(({ problems }) => problems.filter(({ kind }) => workerKinds.includes(kind)));
   }
 
-  /** Warnings only: one queue's trouble must not hold up an operator who waits for a healthy cluster. */
+  /**
+   * The queues' health findings. All are warnings, so that one queue cannot block a wait for a healthy
+   * cluster.
+   */
   *findings(): Iterable<LocalFinding> {
     const { retention } = this.#context;
     const finding = (problem: QueueProblem, group: string, topic: string): LocalFinding => ({

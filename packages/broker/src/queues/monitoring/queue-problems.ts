@@ -23,18 +23,25 @@ export interface QueueCondition {
   readonly unhandledName?: string | undefined;
   /** How long the same open transaction has been seen to hold back records. */
   readonly heldBackMs: number;
-  /** Until the rate limit allows the next delivery. */
+  /** Milliseconds until the queue's rate limit allows the next delivery; 0 if it does now. */
   readonly throttledMs: number;
-  /** Since a suspect last limited a response, and since a job was last locked. */
+  /** Milliseconds since a response was last cut short to isolate a job suspected of crashing workers. */
   readonly sinceSuspectMs: number;
+  /** Milliseconds since a job of the partition was last locked for a worker. */
   readonly sinceServedMs: number;
   readonly now: Instant;
 }
 
-/** A backlog is reported when it has used this share of a limit that would delete it. */
+/**
+ * The fraction of `retention.ms` or `retention.bytes` at which a backlog that retention would delete is
+ * reported.
+ */
 const warningShare = 0.5;
 const suspectsReportedMs = 60_000;
-/** A busy queue is at its limit of locks all the time, so only a stalled one is reported. */
+/**
+ * How long a queue at its lock limit must deliver nothing to be reported. A busy queue is always at that
+ * limit.
+ */
 const lockLimitMs = 10_000;
 const failuresMin = 5;
 const failuresReportedMs = 600_000;
@@ -150,7 +157,10 @@ export function overdueProblem({ groupId, key, partition: { topicName, id, log }
   };
 }
 
-/** Empty if the group has none, or it exists. */
+/**
+ * Returns the name of a group's dead-letter topic if that topic does not exist, and otherwise the empty
+ * string.
+ */
 export function missingDeadLetterTopic({ broker }: QueueContext, name: string | undefined): string {
   return name && topicByName(broker.metadata.image, name) === undefined ? name : "";
 }

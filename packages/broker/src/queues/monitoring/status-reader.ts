@@ -12,7 +12,7 @@ import type { BackgroundReader } from "../reading/background-reader.ts";
 import type { QueueSource, Reading } from "../reading/queue-source.ts";
 import { queueProblems } from "./queue-problems.ts";
 
-/** The members of `LoadedQueue` that it uses. */
+/** The members of `LoadedQueue` that `StatusReader` uses. */
 export interface DescribedQueue {
   readonly place: QueuePlace;
   readonly jobs: JobQueue;
@@ -30,9 +30,12 @@ export interface DescribedQueue {
   scan(options?: { readonly isAhead: boolean }): Reading;
 }
 
-/** Reads in one call, so that a long search does not hold back a response. */
+/** The most log reads for one status, so that a long backlog does not hold back the response. */
 const stepsMax = 16;
-/** Outlasts the restart of a worker. */
+/**
+ * How long a job must have been due before it is reported as having no handler. This outlasts a worker's
+ * restart.
+ */
 const unhandledMsMin = 10_000;
 const quotedBytesMax = 100;
 
@@ -41,7 +44,10 @@ export class StatusReader {
   readonly #queue: DescribedQueue;
   readonly #deadLetters: DeadLetters;
   readonly #filterReader: BackgroundReader;
-  /** Since when a status has found records held back at this offset (monotonic). */
+  /**
+   * The offset at which an open transaction holds the queue back, and the monotonic time when that was
+   * first seen.
+   */
   #heldAt: { readonly offset: number; readonly sinceMs: number } | undefined;
 
   constructor(context: QueueContext, queue: DescribedQueue, deadLetters: DeadLetters, filterReader: BackgroundReader) {
@@ -51,7 +57,10 @@ export class StatusReader {
     this.#filterReader = filterReader;
   }
 
-  /** Reads ahead until a job is due, and through those that have expired, because only a record tells its age. */
+  /**
+   * Builds the queue partition's status. It first reads the log up to a job that is due, and past expired
+   * jobs, because the age of the oldest job is known only from its record.
+   */
   async read(): Promise<QueuePartitionStatus> {
     for (let step = 0; step < stepsMax; step += 1) {
       const read = this.#nextRead();

@@ -4,20 +4,25 @@ import { failureOf } from "@varve/model";
 import { type Clock, turn } from "@varve/runtime";
 import type { ExpiringQueue } from "./expiry-reader.ts";
 
-/** The members of `LoadedQueue` that it uses. */
+/** The members of `LoadedQueue` that `BackgroundReader` uses. */
 type ReadQueue = Pick<ExpiringQueue, "jobs" | "advance" | "scan" | "changed">;
 
 const retryMs = 1_000;
 
+/**
+ * Turns a queue's new records into jobs although no worker asks for any, while a condition holds. It is
+ * *idle*, *reading*, or *backing off* after a failed read, so that an unreadable log does not cause a
+ * busy loop.
+ */
 export class BackgroundReader {
   readonly #queue: ReadQueue;
   readonly #clock: Clock;
   readonly #shouldRead: () => boolean;
   #isReading = false;
-  /** Monotonic. */
+  /** The monotonic time before which no new read starts, because the last read failed. */
   #retryAtMs = 0;
 
-  /** @param shouldRead must be false if nothing can be read. */
+  /** @param shouldRead whether to read on. It must be false if nothing can be read, or the reader would spin. */
   constructor(queue: ReadQueue, clock: Clock, shouldRead: () => boolean) {
     this.#queue = queue;
     this.#clock = clock;

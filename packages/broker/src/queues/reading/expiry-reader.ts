@@ -7,7 +7,7 @@ import { type Clock, type Timer, turn } from "@varve/runtime";
 import type { QueuePlace } from "../queue-context.ts";
 import type { QueueSource, Reading } from "./queue-source.ts";
 
-/** The members of `LoadedQueue` that it uses. */
+/** The members of `LoadedQueue` that `ExpiryReader` uses. */
 export interface ExpiringQueue {
   readonly place: QueuePlace;
   readonly jobs: JobQueue;
@@ -18,16 +18,23 @@ export interface ExpiringQueue {
   changed(): void;
 }
 
-/** A worker usually reads new records within this time, which spares the search. */
+/**
+ * The wait before new records are searched for expiry times. A worker usually reads them first, saving
+ * the search.
+ */
 const searchDelayMs = 20;
 const retryMs = 1_000;
 
+/**
+ * Turns unread records into jobs when they expire, so that their dead letters are on time even without a
+ * worker. It is *idle*, *waiting* on one timer for the earliest known expiry, or *reading*.
+ */
 export class ExpiryReader {
   readonly #queue: ExpiringQueue;
   readonly #clock: Clock;
   #timer: { readonly handle: Timer; readonly atMs: number } | undefined;
   #isReading = false;
-  /** Monotonic. */
+  /** The monotonic time before which no new read starts, because the last read failed. */
   #retryAtMs = 0;
 
   constructor(queue: ExpiringQueue, clock: Clock) {
@@ -39,7 +46,7 @@ export class ExpiryReader {
     return this.#queue.jobs.settings["share.expired.dead.letter"] && !this.#queue.place.signal.aborted;
   }
 
-  /** Call whenever the log or the queue has changed. */
+  /** Sets the timer for the next search for expired records. Call whenever the log or the queue has changed. */
   schedule(): void {
     if (!this.#isReading && this.isEnabled && this.#queue.canReadAhead) this.#setTimer();
   }

@@ -6,14 +6,20 @@ import { awaited, type Task } from "@varve/runtime";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
 import type { RecordRun } from "./record-run.ts";
 
-/** Per read. Marks that name further groups are ignored. */
+/**
+ * The most groups, per log read, whose coordinators are asked whether they read this topic. Records
+ * addressed to further groups are treated as ordinary jobs.
+ */
 const lookUpsMax = 16;
 
 export function hasRedriveMark({ rules }: RecordRun): boolean {
   return rules.length > 0 && rules.some(({ key }) => key === queueHeaders.onlyGroup);
 }
 
-/** @throws {ClusterError} COORDINATOR_NOT_AVAILABLE */
+/**
+ * Removes from a log read the dead letters that were sent back to this topic for another group only.
+ * @throws {ClusterError} COORDINATOR_NOT_AVAILABLE
+ */
 export function* withoutForeignCopies<Read extends { readonly runs: readonly RecordRun[] }>(
   { broker, router }: QueueContext,
   { groupId, partition: { id }, signal }: QueuePlace,

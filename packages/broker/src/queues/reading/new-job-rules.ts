@@ -6,7 +6,7 @@ import { redriveMarkOf } from "@varve/record";
 import type { QueuePlace } from "../queue-context.ts";
 import type { RecordRun } from "./record-run.ts";
 
-/** Followed by an offset, it is the origin header of a job of this partition. */
+/** The part of an origin header that names this partition. The offset of the job's first record follows it. */
 export function originPrefixOf({ topicId, partition }: PartitionId): string {
   return `${topicId} ${partition} `;
 }
@@ -14,7 +14,7 @@ export function originPrefixOf({ topicId, partition }: PartitionId): string {
 export class NewJobRules {
   readonly #place: QueuePlace;
   readonly #hash: ReturnType<typeof jobIdHasher>;
-  /** The record that is being read. */
+  /** The record whose headers `addTo` is parsing, for the `originOf` callback. */
   #run: RecordRun | undefined;
   readonly #context = { hash: (id: Uint8Array) => this.#hash(id), originOf: (text: string) => this.#originOf(text) };
 
@@ -43,7 +43,10 @@ export class NewJobRules {
   }
 }
 
-/** How many of the jobs to add now. A flow that the read has cut short is left to the next read, which starts with it. */
+/**
+ * How many of a read's jobs to add now, so that no flow (a parent job with its children) is split. A flow
+ * that the read has cut short is left to the next read, which starts with it.
+ */
 export function wholeFlowsCount(jobs: readonly NewJob[]): number {
   const last = jobs.at(-1)?.rules;
   if (last?.flow === undefined || last.origin !== undefined || last.flow.index === last.flow.size - 1)

@@ -3,11 +3,16 @@
 import { ClusterError, type Failure, failureOf } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
-/** Requests get the error of a read that they left behind for this long. Then one tries again. */
+/** How long requests get the error of a failed background read from the object store, before one tries again. */
 const failureMs = 1_000;
 
+/**
+ * Lets a request stop waiting for a read from the object store, so that a slow store does not delay its
+ * other partitions. The read is *absent*, *awaited* by a request, *pending* in the background, or
+ * recently *failed*.
+ */
 export class SlowRead {
-  /** Whether a read is going on in the background. */
+  /** Whether a read from the object store is continuing in the background, after its request stopped waiting. */
   isPending = false;
   readonly #clock: Clock;
   readonly #onSettled: () => void;
@@ -19,8 +24,9 @@ export class SlowRead {
   }
 
   /**
-   * Starts a read, unless one is pending, and waits for at most `waitMs`.
-   * @throws {ClusterError}
+   * Starts a read, unless one is pending, and waits for at most `waitMs`. A slower read then sets
+   * `isPending`.
+   * @throws {ClusterError} the error of this read, or of a background read that has just failed.
    */
   async run(start: () => Promise<void>, waitMs: number): Promise<void> {
     const clock = this.#clock;

@@ -1,7 +1,7 @@
 // Reads a partition once for all groups whose filter is one header's value or item, as with temporary AMQP queues. Each
 // group takes its own records from an index, so N groups on a topic do not each decode the records of all N.
 
-import { comparedTextOf, type JobTag, listedItemsOf, queueHeaders } from "@varve/model";
+import { comparedTextOf, invariant, type JobTag, listedItemsOf, queueHeaders } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import type { Timer } from "@varve/runtime";
 import type { BrokerContext } from "../../context.ts";
@@ -14,7 +14,7 @@ import {
 } from "./committed-records.ts";
 import type { RecordRun } from "./record-run.ts";
 
-/** The members of `QueuePlace` that it uses. */
+/** The members of `QueuePlace` that `TaggedReads` uses. */
 interface Place {
   readonly partition: Partition;
   readonly leadership: Leadership;
@@ -22,54 +22,77 @@ interface Place {
 }
 
 export interface TaggedRecords extends CommittedRecords {
-  /** The records in the range that are left out, since they have another tag. */
+  /**
+   * How many records of the read were left out, because their header does not have the value that the
+   * group selects.
+   */
   readonly skipped?: number;
 }
 
-/** A page's records by the value of one header. */
+/** The records of one cached log read, grouped by the value of one header. */
 interface Index {
   readonly byValue: Map<string, RecordRun[]>;
-  /** Those that every group must see, whatever its filter. */
+  /**
+   * The records that every group must see, whatever its filter: unreadable records, and jobs with an id
+   * or a result.
+   */
   readonly common: RecordRun[];
 }
 
-/** Each of its runs is one record. */
+/** One cached log read that several groups share. Each element of its `runs` is a single record. */
 interface Page extends CommittedRecords {
   readonly from: number;
-  /** By header, and by whether it is read as a list. */
+  /** The indexes of this log read's records, keyed by a header's name and by whether its value is a list. */
   readonly indexes: Map<string, Index>;
 }
 
 interface PartitionPages {
-  /** Ascending by `from`. They may overlap. */
+  /** The partition's cached log reads, in ascending order of their first offsets. They may overlap. */
   readonly pages: Page[];
-  /** By offset. */
+  /** The log reads in progress, by their first offset, so that groups at the same position share a read. */
   readonly reading: Map<number, Promise<Page>>;
 }
 
 const pagesMax = 4_096;
 const indexesPerPageMax = 4;
-/** A page is dropped after one or two of these. */
+/** The interval at which old shared log reads are evicted. A read stays cached for one to two intervals. */
 const sweepMs = 10_000;
-/** A read ends with the page that brings a group this much, so that the records of many groups fit in the cache. */
+/**
+ * The bytes of matching records at which one group's read stops, so that many groups' records fit in the
+ * cache.
+ */
 const groupBytesTarget = 65_536;
 
+/**
+ * Shares log reads among the groups whose filter selects one value of one header, called a *tag*. Without
+ * it, N groups on a topic would each decode the records of all N. A read is *in progress*, *cached* or
+ * *evicted*.
+ */
 export class TaggedReads {
   readonly #broker: Pick<BrokerContext, "clock" | "compression">;
-  /** Committed records do not change under one leader. */
+  /**
+   * The cached log reads of each partition, per leadership, because a log can be truncated when its
+   * leader changes.
+   */
   readonly #partitions = new WeakMap<Leadership, PartitionPages>();
-  /** Oldest first, each with its partition's list. */
+  /**
+   * All cached log reads, oldest first, each with its partition's list. Invariant: the read is in that
+   * list, or its eviction would remove another read.
+   */
   readonly #pages = new Map<Page, Page[]>();
   #bytes = 0;
   #sweep: Timer | undefined;
 
-  /** @param signal aborts at shutdown. */
+  /** @param signal aborts when the broker shuts down, which stops the eviction timer. */
   constructor(broker: Pick<BrokerContext, "clock" | "compression">, signal: AbortSignal) {
     this.#broker = broker;
     signal.addEventListener("abort", () => this.#sweep?.cancel());
   }
 
-  /** As `readCommittedRecords`, for the records with the tag and those that no filter can judge. */
+  /**
+   * Reads committed records from the offset `from`: the records whose header matches `tag`, and the few
+   * that every group must see whatever its filter (`isCommon`).
+   */
   async read(place: Place, from: number, tag: JobTag): Promise<TaggedRecords> {
     const { leadership } = place;
     const partition: PartitionPages = this.#partitions.get(leadership) ?? { pages: [], reading: new Map() };
@@ -125,7 +148,9 @@ export class TaggedReads {
 
   #evict(page: Page): void {
     const pages = this.#pages.get(page)!;
-    pages.splice(pages.indexOf(page), 1);
+    const at = pages.indexOf(page);
+    invariant(at >= 0, "a shared read is missing from its partition");
+    pages.splice(at, 1);
     this.#pages.delete(page);
     this.#bytes -= page.bytes;
   }
@@ -150,7 +175,10 @@ function pageAt(pages: readonly Page[], offset: number): Page | undefined {
   return page !== undefined && offset < page.nextOffset ? page : undefined;
 }
 
-/** The length of the prefix for which `holds` is true. It must be false for the rest. */
+/**
+ * The number of leading items for which `holds` is true, by binary search. It must be false for all later
+ * items.
+ */
 function countWhile<Item>(items: readonly Item[], holds: (item: Item) => boolean): number {
   let low = 0;
   for (let high = items.length; low < high; ) {
@@ -188,7 +216,10 @@ function indexOf(runs: readonly RecordRun[], { header, isListed }: JobTag): Inde
   return index;
 }
 
-/** An unreadable record is dead in every group, and a tracked job has a status in every group. */
+/**
+ * Whether every group must see the record, whatever its filter. An unreadable record is dead-lettered in
+ * every group, and a job with an id or a kept result can be looked up in every group.
+ */
 export function isCommon({ defect, rules }: RecordRun): boolean {
   return defect?.isOpaque || rules.some(({ key }) => key === queueHeaders.jobId || key === queueHeaders.keepResult);
 }

@@ -1,5 +1,5 @@
-// Bounds a log whose default size limit waits for a queue. Nobody chose that limit, so it may remove
-// no job; the log rejects writes instead, before it fills the disk.
+// Bounds a log whose default size limit waits for a queue. No user chose that limit, so it must remove no
+// job. The log rejects writes instead, before it fills the disk.
 
 import type { QueueReader } from "@varve/api";
 import { commandAdvice, type Failure, failureOf } from "@varve/model";
@@ -8,25 +8,34 @@ import { sleep } from "@varve/runtime";
 import type { BrokerContext } from "../../context.ts";
 import type { LocalFinding } from "../../health/health-sources.ts";
 
-/** Writes are rejected above this multiple of the limit. */
+/** The multiple of a topic's default `retention.bytes` above which a log with unfinished jobs rejects writes. */
 const limitsMax = 2;
-/** Reviews begin a few rolls earlier, and above what retention leaves when nothing holds it back. */
+/**
+ * The multiple of a topic's default `retention.bytes` above which the broker checks whether a queue holds
+ * the log back. It is above the size that normal retention leaves, and a few segments below the size that
+ * rejects writes.
+ */
 const watchedLimits = 1.5;
 const reviewIntervalMs = 1_000;
 
-/** Whether the topic's `retention.bytes` is still the one that a gateway chose. */
+/** Whether the topic's `retention.bytes` is still the default that a gateway set, rather than a user's choice. */
 export function hasDefaultLimit({ config }: Partition): boolean {
   return config["retention.bytes"] >= 0 && config["retention.bytes"] === config["retention.bytes.default"];
 }
 
-/** The queues that still need the log's oldest segment. Undefined if that is unknown. */
+/** Finds the queues that still need a log's oldest segment. Resolves to undefined if that cannot be determined. */
 type HoldersOf = (partition: Partition) => Promise<readonly QueueReader[] | undefined>;
 
+/**
+ * Keeps a queue's backlog from filling the disk. A log is *normal*, *watched* once it is well above its
+ * default size limit, and *rejecting writes* at `limitsMax` times that limit while a queue needs its
+ * oldest segment.
+ */
 export class BacklogGuard {
   readonly #broker: BrokerContext;
   readonly #holdersOf: HoldersOf;
   readonly #signal: AbortSignal;
-  /** The oversized logs, each with a queue that keeps it from shrinking, if there is one. */
+  /** The oversized logs, each with the id of a group that keeps it from shrinking, if there is one. */
   readonly #watched = new Map<Partition, string | undefined>();
 
   constructor(broker: BrokerContext, holdersOf: HoldersOf, signal: AbortSignal) {
@@ -35,7 +44,10 @@ export class BacklogGuard {
     this.#signal = signal;
   }
 
-  /** Reviews the log for as long as it is oversized. Followers do so too, for the gateway on their node. */
+  /**
+   * Checks every second, while the log is oversized, which queue holds it back. Followers do so too,
+   * because a gateway on their node asks them whether the log accepts writes.
+   */
   watch(partition: Partition): void {
     if (!exceeds(partition, watchedLimits) || this.#watched.has(partition)) return;
     this.#watched.set(partition, undefined);
@@ -44,7 +56,11 @@ export class BacklogGuard {
       .then(() => this.#watched.delete(partition));
   }
 
-  /** Writes resume once retention can delete a segment, since it is their next roll that makes it run. */
+  /**
+   * The error for a write to a log that a queue's backlog has made too large, or undefined. Writes resume
+   * as soon as retention could delete a segment, before it has done so, because their next segment roll
+   * triggers retention.
+   */
   rejectionOf(partition: Partition): Failure | undefined {
     if (!exceeds(partition, limitsMax)) return undefined;
     this.watch(partition);

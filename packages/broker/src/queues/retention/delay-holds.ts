@@ -8,13 +8,21 @@ import type { Partition } from "@varve/partition";
 import type { BrokerContext } from "../../context.ts";
 import type { LocalFinding } from "../../health/health-sources.ts";
 
-/** By topic id. The value is empty. */
+/**
+ * The catalog table of topics whose retention is suspended. The key is a topic id, and only the expiry
+ * matters.
+ */
 const table: CatalogTable = { name: "retention-holds", shardBy: "table", entriesMax: 100_000, bytesMax: 16_777_216 };
 
+/**
+ * Suspends the retention of a topic that has a delayed job but no queue yet, or the job's record could be
+ * deleted before it is due. Such a *hold* is a catalog entry. It applies until it expires or a queue
+ * reads the topic.
+ */
 export class DelayHolds {
   readonly #broker: BrokerContext;
   readonly #catalog: CatalogApi;
-  /** The partitions whose last retention check met a hold, with its end. */
+  /** The partitions whose last retention check was stopped for delayed jobs, with the Unix time when that ends. */
   readonly #held = new Map<Partition, number>();
 
   constructor(broker: BrokerContext, catalog: CatalogApi) {
@@ -26,7 +34,11 @@ export class DelayHolds {
     return topicByName(this.#broker.metadata.image, catalogTopicName) !== undefined;
   }
 
-  /** Never shortens a hold. @throws as `CatalogApi.write` */
+  /**
+   * Suspends the topic's retention until at least the Unix time `untilMs`, for as long as no queue reads
+   * it.
+   * @throws {ClusterError} if the catalog cannot be read or written.
+   */
   async extend(topicId: TopicId, untilMs: number, signal: AbortSignal): Promise<void> {
     let current = this.mayExist ? await this.#catalog.get(table, topicId, signal) : undefined;
     while ((current?.expiresAtMs ?? 0) < untilMs) {
@@ -37,14 +49,18 @@ export class DelayHolds {
     }
   }
 
-  /** For a partition without queues whose retention is due. @throws as `CatalogApi.get` */
+  /**
+   * Whether a partition that no queue reads must keep its expired records, because its topic has delayed
+   * jobs.
+   * @throws {ClusterError} if the catalog cannot be read.
+   */
   async holds(partition: Partition, signal: AbortSignal): Promise<boolean> {
     const entry = this.mayExist ? await this.#catalog.get(table, partition.id.topicId, signal) : undefined;
     if (entry !== undefined) this.#held.set(partition, entry.expiresAtMs!);
     return entry !== undefined;
   }
 
-  /** Retention no longer waits for a hold on the partition. */
+  /** Stops the health warning that this partition keeps expired records for delayed jobs. */
   forget(partition: Partition): void {
     this.#held.delete(partition);
   }

@@ -14,35 +14,42 @@ import type { QueueRouter } from "../queue-router.ts";
 import { BacklogGuard, hasDefaultLimit } from "./backlog-guard.ts";
 import { DelayHolds } from "./delay-holds.ts";
 
-/** A group that keeps records which their topic's config would remove. */
+/** A group whose unfinished jobs keep records that the topic's retention or compaction would otherwise remove. */
 export interface RetentionHold {
   readonly partition: Partition;
   readonly groupId: string;
-  /** The topic setting that waits for the group. */
+  /** The topic setting that is not being enforced because of the group's unfinished jobs. */
   readonly key: "retention.ms" | "retention.bytes" | "cleanup.policy";
 }
 
-/** The outcome of a partition's last check. */
+/** Which groups held back a partition's retention or compaction when it last wanted to remove records. */
 interface Check {
+  /** The offset below which retention or compaction wanted to remove records. */
   readonly wanted: Offset;
-  /** How far the log was compacted then. */
+  /** The offset up to which the log had been compacted at the time of the check. */
   readonly cleanedOffset: Offset;
   readonly behind: readonly QueueReader[];
-  /** Those of `behind` that health warns of. */
+  /** The lagging groups that get a health warning. For compaction, only groups that have made no progress do. */
   readonly reported: readonly QueueReader[];
 }
 
-/** After a coordinator has failed to respond, no other partition waits for it for this long. */
+/** How long retention checks keep all records without asking, after a queue coordinator has failed to respond. */
 const retryAfterMs = 10_000;
 
+/**
+ * Limits how far retention and compaction may go in the logs that queues read. A partition is *free*, or
+ * *held* at the first unfinished job of its slowest group. During a coordinator *outage* nothing is
+ * removed, since any record could be a job of a group that the broker cannot see.
+ */
 export class RetentionGates {
   readonly delays: DelayHolds;
   readonly backlogs: BacklogGuard;
   readonly #broker: BrokerContext;
   readonly #router: QueueRouter;
   readonly #signal: AbortSignal;
-  /** Only checks that found a group behind. */
+  /** The partitions whose last retention check found a group that still needs the records to be deleted. */
   readonly #expiries = new Map<Partition, Check>();
+  /** The partitions whose last compaction check found a group that still needs the records to be compacted. */
   readonly #compactions = new Map<Partition, Check>();
   #outage: { readonly failure: Failure; readonly atMs: number } | undefined;
 
@@ -68,7 +75,10 @@ export class RetentionGates {
     return !config["retention.strict"] && this.#broker.metadata.image.featureLevel >= featureLevels.queueRetention;
   }
 
-  /** Whether retention by size waits too. It does unless the topic's owner has set the limit. */
+  /**
+   * Whether retention by size waits for the partition's queues. It does not if a user has set the topic's
+   * limit.
+   */
   protectsFromSize(partition: Partition): boolean {
     if (hasDefaultLimit(partition)) return true;
     const topic = this.#broker.metadata.image.topics.get(partition.id.topicId);
@@ -96,7 +106,11 @@ export class RetentionGates {
     return undefined;
   }
 
-  /** Implements `CompactionGate`. Compaction waits for queues unless the topic's own policy asks for it. */
+  /**
+   * The offset, at most `wanted`, up to which a partition may be compacted. Compaction waits for
+   * unfinished jobs if it comes from the cluster's default, but not if the topic's own `cleanup.policy`
+   * asks for it.
+   */
   compactionLimit(id: PartitionId, wanted: Offset): Offset | Promise<Offset> {
     const partition = this.#broker.partitions.get(id);
     // A forced promotion would truncate the range, and need the versions that its records replace.
@@ -106,7 +120,10 @@ export class RetentionGates {
     return this.#mayHaveQueues(partition) ? this.#limit(this.#compactions, partition, wanted) : wanted;
   }
 
-  /** The hold on expired records of a group that is now at `startOffset`, if it has one. */
+  /**
+   * Tells whether a group whose first unfinished job is at `startOffset` keeps records that retention
+   * would delete.
+   */
   holdOf(partition: Partition, groupId: string, startOffset: number): RetentionHold | undefined {
     const isBehind = startOffset < (this.#expiries.get(partition)?.wanted ?? 0);
     return isBehind ? { partition, groupId, key: this.#exceededLimit(partition) } : undefined;
@@ -132,7 +149,7 @@ export class RetentionGates {
     return policy?.includes("compact") === true;
   }
 
-  /** A follower may not have heard of the first queue yet. */
+  /** Whether any queue may read the partition. A follower assumes so, since its metadata may lag the leader's. */
   #mayHaveQueues({ role }: Partition): boolean {
     return this.#router.topic !== undefined || role !== "leader";
   }
@@ -194,7 +211,7 @@ export class RetentionGates {
     return readers;
   }
 
-  /** Where the records that are past `retention.ms` end, up to `end`. An unreadable log keeps its records. */
+  /** The offset, at most `end`, after the records older than `retention.ms`. It is 0 if reading the log fails. */
   async #expiredEnd({ config, history }: Partition, end: Offset): Promise<number> {
     if (config["retention.ms"] < 0) return 0;
     try {

@@ -37,7 +37,11 @@ export function groupNotFound(groupId: string): ClusterError {
   return new ClusterError("GROUP_ID_NOT_FOUND", `queue group ${groupId} does not exist`);
 }
 
-/** @throws {ClusterError} GROUP_ID_NOT_FOUND */
+/**
+ * Checks that the group exists and that its `share.owner` setting equals `ifOwner`, unless that is
+ * undefined.
+ * @throws {ClusterError} GROUP_ID_NOT_FOUND
+ */
 export function requireOwner(state: ShardState, groupId: string, ifOwner: string | undefined): void {
   if (ifOwner === undefined) return;
   if (!state.groups.has(groupId)) throw groupNotFound(groupId);
@@ -66,7 +70,7 @@ export function withKeyPause(state: ShardState, change: QueueConfigChange, nowMs
   return text === "" ? { ...change, set: noConfig, unset: [setting] } : { ...change, set: new Map([[setting, text]]) };
 }
 
-/** Partitions know keys by their hashes, so a key without a pause of its own can wait for that of another. */
+/** Throws if the key to resume is not paused itself, but waits because its hash equals that of a paused key. */
 function requireResumable(keys: PausedKeys, key: string, nowMs: number): void {
   const hash = hashText(key);
   const paused = [...keys.keys()].filter((each) => keys.get(each)! > nowMs && hashText(each) === hash);
@@ -108,7 +112,11 @@ function groupRecord(
   return { kind: "group", key: { groupId }, value: { config } };
 }
 
-/** Begins a state epoch, or continues its load. @param partitionCount of the topic, now. */
+/**
+ * Returns one page of a queue partition's stored state to its leader. The first page begins a new state
+ * epoch, which fences the writes of all earlier loads.
+ * @param partitionCount the topic's current number of partitions.
+ */
 export function loadState(
   state: ShardState,
   { groupId, id, leaderEpoch, create, ifOwner, resume }: QueueStateQuery,
@@ -198,7 +206,10 @@ export function writeState(
   return { records, response: configOf(state, groupId) };
 }
 
-/** @throws {ClusterError} FENCED_STATE_EPOCH */
+/**
+ * Returns a queue partition's stored state, if `stateEpoch` is that of its latest load.
+ * @throws {ClusterError} FENCED_STATE_EPOCH if the state was loaded again or deleted since.
+ */
 export function requireEpoch(state: ShardState, groupId: string, id: PartitionId, stateEpoch: number): StoredPartition {
   const partition = state.groups.get(groupId)?.topics.get(id.topicId)?.partitions.get(id.partition);
   if (partition?.epochs?.stateEpoch === stateEpoch) return partition;
@@ -213,8 +224,9 @@ function shardFull(groupId: string): ClusterError {
 }
 
 /**
- * Tombstones for the group's state in `topicIds`. Every prefix is a valid state: a partition is
- * fenced first, and without its lowest block its leader ignores the others.
+ * The tombstones that delete a group's state in these topics. A crash after any of them leaves a valid
+ * state: each partition is fenced first, and then loses its head block, without which a leader ignores
+ * its other blocks.
  */
 export function topicTombstones(groupId: string, group: StoredGroup, topicIds: Iterable<TopicId>): QueueRecord[] {
   const records: QueueRecord[] = [];

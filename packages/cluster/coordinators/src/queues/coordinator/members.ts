@@ -1,7 +1,7 @@
 // The members of a shard's groups. Soft state: only heartbeats keep it, and no job depends on it.
 
 import type { QueueConfig, QueueMember } from "@varve/api";
-import { ClusterError } from "@varve/model";
+import { ClusterError, invariant } from "@varve/model";
 import { queueMemberBytesMax, queueSessionTimeoutMs } from "../limits.ts";
 import type { WorkerOptions } from "./worker-options.ts";
 
@@ -15,8 +15,13 @@ interface Session {
 const sessionOverheadBytes = 512;
 const nameOverheadBytes = 32;
 
+/** The members of a coordinator shard's groups. Each is listed from a heartbeat until it leaves or times out. */
 export class Members {
   readonly #groups = new Map<string, Map<string, Session>>();
+  /**
+   * The estimated memory of all sessions. Invariant: it is their sum, or heartbeats could exceed the
+   * memory limit.
+   */
   #bytes = 0;
 
   groupIds(): Iterable<string> {
@@ -31,13 +36,16 @@ export class Members {
     return [...(this.#groups.get(groupId)?.values() ?? [])].map(({ member }) => member);
   }
 
-  /** The members that have reported their options. */
+  /** The group's members whose heartbeats have stated which queue settings they want. */
   optionsOf(groupId: string): WorkerOptions[] {
     const sessions = [...(this.#groups.get(groupId)?.values() ?? [])];
     return sessions.flatMap(({ member, settings }) => (settings === undefined ? [] : { ...member, settings }));
   }
 
-  /** @throws {ClusterError} GROUP_MAX_SIZE_REACHED */
+  /**
+   * Adds a member to its group or extends its session, on a heartbeat.
+   * @throws {ClusterError} GROUP_MAX_SIZE_REACHED if the shard's memory for members is used up.
+   */
   renew(groupId: string, member: QueueMember, nowMs: number, settings?: QueueConfig): void {
     const texts = [groupId, member.memberId, member.clientId, member.clientHost, ...member.topicNames];
     for (const setting of settings ?? []) texts.push(...setting);
@@ -56,6 +64,7 @@ export class Members {
   remove(groupId: string, memberId: string): void {
     const sessions = this.#groups.get(groupId);
     this.#bytes -= sessions?.get(memberId)?.bytes ?? 0;
+    invariant(this.#bytes >= 0, "a queue member's memory was freed twice");
     sessions?.delete(memberId);
     if (sessions?.size === 0) this.#groups.delete(groupId);
   }

@@ -7,7 +7,10 @@ import type { Decision } from "../../shard/index.ts";
 import type { PermitGrant, QueueRecord } from "./records.ts";
 import type { ShardState } from "./state.ts";
 
-/** Grants within this fraction of the window are merged, and expire with the last of them. */
+/**
+ * The number of time slots in a rate limit's window. Grants in one slot are merged, and expire with the
+ * latest.
+ */
 const slots = 32;
 
 export function takePermits(
@@ -42,7 +45,10 @@ export function takePermits(
   };
 }
 
-/** Deducts from the earliest grants since `sinceMs`, so that no delivery leaves the window too soon. */
+/**
+ * Deducts `unused` refunded permits from the grants made since `sinceMs`. The earliest grants go first,
+ * so that no real delivery leaves the rate limit's window too soon.
+ */
 function without(grants: readonly PermitGrant[], unused: number, sinceMs: number): PermitGrant[] {
   let left = unused;
   return grants.flatMap(({ atMs, jobs }) => {
@@ -52,7 +58,7 @@ function without(grants: readonly PermitGrant[], unused: number, sinceMs: number
   });
 }
 
-/** When the window next has fewer than `limit` deliveries; 0 if it has now. */
+/** The Unix time at which the rate limit's window next has fewer than `limit` deliveries; 0 if it has now. */
 function freedAtMs(grants: readonly PermitGrant[], limit: number, intervalMs: number): number {
   let used = total(grants);
   let freedMs = 0;

@@ -5,7 +5,10 @@ import { decodeHead, decodeJobs, headIndex } from "../partition/block-codec.ts";
 import { blockIndexesPerLog } from "../partition/block-log.ts";
 import type { StoredPartition } from "./state.ts";
 
-/** Every record below it is finished. 0 if the group has not started here, or the state is unreadable. */
+/**
+ * The offset below which the group has finished every record, according to its stored state. It is 0 if
+ * the group has not started in the partition, or the state is unreadable.
+ */
 export function storedStartOf(partition: StoredPartition | undefined): number {
   const headBytes = partition?.blocks.get(headIndex);
   if (partition === undefined || headBytes === undefined) return 0;
@@ -22,7 +25,7 @@ export function storedStartOf(partition: StoredPartition | undefined): number {
   }
 }
 
-/** Whether the partition's leader may be delivering without a write. */
+/** Whether the stored state reserves offsets, so that the leader may be delivering jobs without state writes. */
 export function hasReservation({ blocks }: StoredPartition): boolean {
   const bytes = blocks.get(headIndex);
   try {

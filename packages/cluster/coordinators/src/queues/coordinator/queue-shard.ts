@@ -48,7 +48,10 @@ import { queueMachine, type ShardState } from "./state.ts";
 import { disagreement, reconciled } from "./worker-options.ts";
 
 export interface QueueShardOptions extends CoordinatorPorts, LedgerOptions {
-  /** Has every topic that an earlier coordinator knew, so a missing topic is a deleted one. */
+  /**
+   * The cluster's metadata. It must be as recent as any earlier coordinator's, since missing topics lose
+   * their state.
+   */
   image(): MetadataImage;
 }
 
@@ -57,13 +60,20 @@ export interface StoredQueue {
   readonly topicIds: readonly TopicId[];
 }
 
+/**
+ * The queue coordinator for one partition of the queue state topic. It is *active* from `load`, and
+ * *closed* for good once `signal` aborts.
+ *
+ * A deposed leader must not overwrite its successor's state. So each load of a queue partition gets a
+ * higher state epoch, and writes with any other epoch are rejected.
+ */
 export class QueueShard {
-  /** Jobs with ids. */
+  /** The ids, outcomes, results and progress of this shard's tracked jobs. */
   readonly ledger: JobLedger;
   readonly #replicated: ReplicatedState<ShardState, QueueRecord>;
   readonly #options: QueueShardOptions;
   readonly #members = new Members();
-  /** The topics that may have been deleted, besides those that have left the metadata since `#checkedTopics`. */
+  /** The topics with queue state that `topicsChanged` must still check for deletion. */
   readonly #unchecked: Set<TopicId>;
   #checkedTopics: MetadataImage["topics"];
   #sweep: Timer | undefined;
@@ -77,7 +87,10 @@ export class QueueShard {
     replicated.signal.addEventListener("abort", () => this.#sweep?.cancel());
   }
 
-  /** @throws {ClusterError} if the log cannot be read or decoded. */
+  /**
+   * Rebuilds a queue coordinator from its log.
+   * @throws {ClusterError} if the log cannot be read or decoded.
+   */
   static async load(log: CoordinatorLog, options: QueueShardOptions): Promise<QueueShard> {
     return new QueueShard(await ReplicatedState.load(options, log, queueMachine), options);
   }
@@ -90,7 +103,7 @@ export class QueueShard {
     return this.#replicated.state.groups.size;
   }
 
-  /** Includes uncommitted changes; for monitoring. */
+  /** This shard's groups with their topics. It includes uncommitted changes, so use it only for monitoring. */
   queues(): StoredQueue[] {
     return [...this.#replicated.state.groups].map(([groupId, { topics }]) => ({
       groupId,
@@ -98,12 +111,15 @@ export class QueueShard {
     }));
   }
 
-  /** Includes uncommitted changes. */
+  /** The topics in which the group has stored state, including uncommitted changes. */
   topicIdsOf(groupId: string): TopicId[] {
     return [...(this.#replicated.state.groups.get(groupId)?.topics.keys() ?? [])];
   }
 
-  /** Whether a leader may be delivering the group's jobs without a write. Includes uncommitted changes. */
+  /**
+   * Whether a leader has reserved offsets, and so may deliver the group's jobs without contacting this
+   * coordinator.
+   */
   isReserved(groupId: string): boolean {
     const topics = this.#replicated.state.groups.get(groupId)?.topics.values() ?? [];
     return [...topics].some(({ partitions }) => [...partitions.values()].some(hasReservation));
@@ -113,17 +129,24 @@ export class QueueShard {
     return this.#members.has(groupId);
   }
 
-  /** Includes uncommitted changes; for monitoring. */
+  /** The group's own settings, including uncommitted changes. `config` returns only committed settings. */
   configOf(groupId: string): QueueConfig {
     return configOf(this.#replicated.state, groupId);
   }
 
-  /** Every record below it is finished. Includes uncommitted changes; for monitoring. */
+  /**
+   * The offset below which the group has finished every record of the partition, including uncommitted
+   * changes.
+   */
   startOf(groupId: string, { topicId, partition }: PartitionId): number {
     return storedStartOf(this.#replicated.state.groups.get(groupId)?.topics.get(topicId)?.partitions.get(partition));
   }
 
-  /** As `QueuePeerApi.queueReaders`. */
+  /**
+   * This shard's groups that read the partition, each with the offset of its first unfinished job.
+   * @param includesStrict whether to include the groups with `share.retention.strict`, for which
+   *   retention does not wait.
+   */
   readers(id: PartitionId, includesStrict = false): Promise<QueueReader[]> {
     return this.#replicated.read((state) => {
       const readers: QueueReader[] = [];
@@ -179,7 +202,10 @@ export class QueueShard {
     });
   }
 
-  /** @throws {ClusterError} GROUP_ID_NOT_FOUND */
+  /**
+   * Returns a group's settings, members and topics.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND
+   */
   describe(
     groupId: string,
   ): Promise<StoredQueue & { readonly config: QueueConfig; readonly members: readonly QueueMember[] }> {
@@ -203,7 +229,10 @@ export class QueueShard {
     });
   }
 
-  /** @throws {ClusterError} GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP */
+  /**
+   * Deletes a group's state in the given topics, or the whole group if `topicIds` is undefined.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND, or NON_EMPTY_GROUP while the group has members.
+   */
   async delete(groupId: string, topicIds: readonly TopicId[] | undefined, ifOwner?: string): Promise<void> {
     await this.#replicated.execute((state) => {
       requireOwner(state, groupId, ifOwner);
@@ -282,7 +311,7 @@ export class QueueShard {
   }
 }
 
-/** Parses this setting alone, since a topic may have many groups with filters. */
+/** Whether the group has `share.retention.strict`. Parses only that setting, since compiling filters is costly. */
 function isStrict(config: QueueConfig): boolean {
   const key = "share.retention.strict";
   return config.has(key) && parseQueueConfig(new Map([[key, config.get(key)!]]))[key];

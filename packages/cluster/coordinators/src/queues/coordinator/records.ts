@@ -26,21 +26,24 @@ export interface PermitGrant {
 export interface NoteKey extends PartitionKey {
   readonly offset: number;
 }
-/** A job's result, progress or log. As an "error" it may also be the cause of a failure. */
+/** A stored result, progress value or log of a job. With the format "error", it can also be why the job failed. */
 export interface Note extends JobResult {
   readonly timeMs: number;
 }
 
 interface Layouts {
-  /** The shard's last state epoch. It outlives groups, so no epoch repeats. */
+  /**
+   * The last state epoch that the shard gave to a load. The record outlives all groups, so that no epoch
+   * repeats.
+   */
   epoch: [Record<never, never>, { readonly stateEpoch: number }];
   group: [GroupKey, { readonly config: readonly { readonly key: string; readonly value: string }[] }];
-  /** Oldest first. */
+  /** The recent deliveries that count against a group's rate limit, oldest first. */
   permits: [GroupKey, { readonly grants: readonly PermitGrant[] }];
   topic: [TopicKey, { readonly firstAddedPartition: number }];
   partition: [PartitionKey, PartitionEpochs];
   block: [PartitionKey & { readonly index: number }, { readonly bytes: Uint8Array }];
-  /** The jobs with ids in one block of the ledger. */
+  /** The encoded ledger entries (ids and outcomes) of the tracked jobs in one block of offsets. */
   entries: [PartitionKey & { readonly index: number }, { readonly bytes: Uint8Array }];
   outcome: [NoteKey, Note];
   progress: [NoteKey, Note];
@@ -54,7 +57,7 @@ const partitionFields = { groupId: keyString, topicId, partition: int32 };
 const noteKey = keyStruct({ ...partitionFields, offset: long });
 const note = struct<Note>({ format: string as schema.Schema<Note["format"]>, timeMs: long, bytes: blob });
 
-/** The types start at 1000 because the layouts are not those of Kafka's topic of the same name. */
+/** Encodes the queue state topic's records. Their types start at 1000, to differ from those in Kafka's topic. */
 export const queueCodec: RecordCodec<QueueRecord> = recordCodec<Layouts>("queue", {
   epoch: { type: 1000, key: keyStruct({}), value: struct({ stateEpoch: long }) },
   group: {

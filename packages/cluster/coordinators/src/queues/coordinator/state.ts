@@ -31,7 +31,7 @@ export interface ShardState {
   readonly ledger: LedgerState;
   lastStateEpoch: number;
   partitionCount: number;
-  /** Of all blocks, with their overhead. */
+  /** The size of all state blocks in the shard, with their overhead, as counted by `blockCost`. */
   bytes: number;
 }
 

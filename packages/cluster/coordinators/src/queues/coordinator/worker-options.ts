@@ -4,7 +4,7 @@
 import type { QueueConfig, QueueConfigChange, QueueProblem } from "@varve/api";
 import { parseQueueConfig, type QueueConfigKey, type QueueSettings, unionOfJobFilters } from "@varve/model";
 
-/** A live member that has reported the settings which its options ask for. */
+/** A live worker, with the queue settings that its own options ask for. */
 export interface WorkerOptions {
   readonly memberId: string;
   readonly clientId: string;
@@ -14,7 +14,11 @@ export interface WorkerOptions {
 
 type Safer = { readonly [Key in QueueConfigKey]?: (stored: QueueSettings[Key], wanted: QueueSettings[Key]) => unknown };
 
-/** No value comes from another worker's report, since that worker may lack the permission to store it. */
+/**
+ * For each setting on which workers can disagree, picks the value that loses no job from the stored and
+ * the requested one. Other workers' reported values are never stored, since they may lack the permission
+ * to set them.
+ */
 const safer: Safer = {
   "share.filter": unionOfJobFilters,
   "share.delivery.count.limit": (stored, wanted) => (Math.min(stored, wanted) < 0 ? -1 : Math.max(stored, wanted)),
@@ -27,7 +31,12 @@ const safer: Safer = {
 };
 const quotedLengthMax = 200;
 
-/** What remains of a change by a starting worker or a declaration. @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Adjusts the settings that a starting worker wants to store. Where live workers disagree, the value that
+ * loses no job wins, and a queue with declared settings takes none. A change without a `workerId` is
+ * returned as it is.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function reconciled(
   change: QueueConfigChange,
   config: QueueConfig,
@@ -52,7 +61,7 @@ export function reconciled(
   return { ...change, set: new Map(entries) };
 }
 
-/** The first difference between this worker and another. */
+/** Describes the first difference in settings or topics between this worker and another worker of its queue. */
 export function disagreement(
   groupId: string,
   self: WorkerOptions,

@@ -23,18 +23,24 @@ import { type LedgerSettings, listedJobs, storedHead } from "./stored-queue.ts";
 export type Cleanup = Iterable<readonly LedgerRecord[]>;
 
 export interface Expiry extends LedgerSettings {
-  /** Every record that the group has not read was sent after about this time. */
+  /** The approximate Unix time after which all of the group's unread records were sent. */
   readonly horizonMs: number;
-  /** None of them was sent in this later period. */
+  /** A period after `horizonMs` in which none of the group's unread records was sent. */
   readonly gap: Period;
   readonly nowMs: number;
-  /** Keeps only what de-duplication needs. */
+  /**
+   * Whether the coordinator is short of memory, so that finished jobs are kept only as long as
+   * deduplication needs.
+   */
   readonly isFull: boolean;
 }
 
 const nothing: readonly LedgerRecord[] = [];
 
-/** Deletes everything from `start` on. The leader claims those records again if it reads them. */
+/**
+ * Deletes a partition's ledger entries and notes from the offset `start` on. Reading the records again
+ * recreates them.
+ */
 export function* forgetFrom(state: ShardState, key: PartitionKey, start: number): Cleanup {
   const partition = state.ledger.partition(key);
   if (partition === undefined) return;
@@ -45,7 +51,10 @@ export function* forgetFrom(state: ShardState, key: PartitionKey, start: number)
       yield offset >= start ? [noteTombstone(partition, kind, offset)] : nothing;
 }
 
-/** Ends the unfinished entries in [start, end) whose jobs the stored queue has dropped. */
+/**
+ * Marks the unfinished ledger entries in the offsets [start, end) as removed, if the queue no longer has
+ * their jobs.
+ */
 export function* endDropped(state: ShardState, key: PartitionKey, start: number, end: number, nowMs: number): Cleanup {
   const partition = state.ledger.partition(key);
   const head = storedHead(state, key);
@@ -63,7 +72,10 @@ export function* endDropped(state: ShardState, key: PartitionKey, start: number,
   }
 }
 
-/** A block's finished entries go together, once no unread record can be a duplicate of any. */
+/**
+ * Deletes the ledger entries of old finished jobs, a block at a time, once no unread record can duplicate
+ * them.
+ */
 export function* expireEntries(state: ShardState, partition: LedgerPartition, expiry: Expiry): Cleanup {
   const { windowMs, resultRetentionMs, horizonMs, gap, nowMs, isFull } = expiry;
   const reachMs = windowMs + sendTimeSlackMs;
@@ -83,7 +95,10 @@ export function* expireEntries(state: ShardState, partition: LedgerPartition, ex
   }
 }
 
-/** Deletes old results, causes and logs, and the progress of finished jobs without an entry. */
+/**
+ * Deletes results and errors past their retention, and old logs and progress of jobs that have left the
+ * ledger.
+ */
 export function* expireNotes(state: ShardState, partition: LedgerPartition, expiry: Expiry): Cleanup {
   const { resultRetentionMs, nowMs } = expiry;
   for (const [offset, { timeMs }] of partition.outcome) {
@@ -106,8 +121,8 @@ export function* expireNotes(state: ShardState, partition: LedgerPartition, expi
 }
 
 /**
- * Deletes the oldest notes of the groups that have the most, until all notes fit into `bytesMax`.
- * It spares the results that an unfinished parent waits to read.
+ * Deletes the oldest results, progress and logs of the groups that have the most, until the rest fit into
+ * `bytesMax`. It spares the results that an unfinished parent job will read.
  */
 export function* evictNotes({ ledger }: ShardState, bytesMax: number, onEvict: (groupId: string) => void): Cleanup {
   const exhausted = new Set<LedgerGroup>();
@@ -130,7 +145,7 @@ export function* evictNotes({ ledger }: ShardState, bytesMax: number, onEvict: (
   }
 }
 
-/** A cursor at the oldest note of each kind and partition. */
+/** One cursor per partition and kind of note (outcome, progress or log) of a group, each at its oldest note. */
 function noteQueues({ partitions }: LedgerGroup) {
   const queues = [...partitions.values()].flatMap((partition) =>
     noteKinds.map((kind) => {

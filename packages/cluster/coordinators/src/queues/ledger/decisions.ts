@@ -17,7 +17,11 @@ import { liveJobsWithId, settingsOf, storedHead } from "./stored-queue.ts";
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** @returns the offsets of the duplicates. */
+/**
+ * Decides which of a leader's newly read jobs duplicate an earlier job with the same id, and creates
+ * their entries.
+ * @returns the records to store, and as the response the offsets of the duplicates.
+ */
 export function claimJobs(
   state: ShardState,
   { groupId, id, claims }: JobClaims,
@@ -29,7 +33,10 @@ export function claimJobs(
   const readOffset = storedHead(state, key)?.readOffset ?? 0;
   const own = state.ledger.partition(key);
   const edit = new LedgerEdit(state.ledger, key);
-  /** This request's own jobs, by part of their hash. They are all unfinished. */
+  /**
+   * The jobs that have taken an id earlier in this request, keyed by the low word of its hash with linear
+   * probing.
+   */
   const claimed = new Map<number, Entry>();
   const entryFor = (claim: JobClaim): Entry => {
     const sentMs = times.sentMs(claim.offset, claim.timestamp, nowMs);
@@ -65,7 +72,10 @@ export function claimJobs(
   return { records: edit.records(), response: duplicates };
 }
 
-/** A job that is unfinished, or else one that was sent within the window. */
+/**
+ * Finds the job that a new record with the same id duplicates: an unfinished job, or one sent within
+ * `windowMs`.
+ */
 function findOriginal(
   sameId: readonly Entry[],
   timestamp: number,
@@ -81,7 +91,10 @@ function findOriginal(
   return holders.find(({ ending }) => ending === undefined) ?? holders.find(isNear);
 }
 
-/** @param original set if the record is a duplicate. */
+/**
+ * Creates the ledger entry of a newly read job with an id.
+ * @param original the earlier job with that id, if the new job is its duplicate.
+ */
 function newEntry(claim: JobClaim, sentMs: number, original: Entry | undefined, nowMs: number): Entry {
   const { offset, high, middle, low, keepsResult, isRedriven, isUndeliverable } = claim;
   return {
@@ -104,8 +117,10 @@ function newEntry(claim: JobClaim, sentMs: number, original: Entry | undefined, 
 }
 
 /**
- * Never rejects a change, since its job must not run again.
- * @param hasCapacity whether notes can be stored.
+ * Turns the outcomes, results, progress and logs in a leader's state write into ledger records. It never
+ * rejects a change, since a failed write would make a finished job run again.
+ * @param hasCapacity whether there is memory for results, errors, progress and logs. If not, they are
+ *   dropped.
  */
 export function changeJobs(
   { ledger }: ShardState,
@@ -146,7 +161,7 @@ export function changeJobs(
   return edit.records();
 }
 
-/** The job's entry, with the start and the link that the change has. */
+/** The ledger entry that a change applies to: new or stored, and linked to the job that replaces it, if any. */
 function linkedEntry(edit: LedgerEdit, { offset, entry, nextOffset }: JobChange, nowMs: number): Entry | undefined {
   const current = entry === undefined ? edit.stored(offset) : anonymousEntry(offset, entry, nowMs);
   if (nextOffset === undefined) return current;

@@ -16,7 +16,7 @@ import { liveJobsWithId, settingsOf, storedHead } from "./stored-queue.ts";
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 const noBytes = new Uint8Array(0);
-/** Replacements that one description follows. The caller follows the rest. */
+/** The most links from a replaced job to its replacement that one lookup follows. The client follows the rest. */
 const hopsMax = 64;
 
 export const unknownJob: JobDescription = {
@@ -40,7 +40,10 @@ const deletedResult: JobResult = {
   bytes: encoder.encode("it was deleted, after share.result.retention.ms or because the coordinator was full"),
 };
 
-/** Whether the queue has come to a position: "read" also if the job has no entry. */
+/**
+ * Whether a queue has read the record at some offset. "unstarted" means that it has no state in that
+ * partition.
+ */
 export type ReadState = "unstarted" | "unread" | "read";
 
 export interface SentRecord {
@@ -48,19 +51,25 @@ export interface SentRecord {
   readonly timestamp: number;
 }
 
-/** The hash under which a group keeps a job id. */
+/** Returns the function that hashes this group's job ids. The coordinator stores only the hashes. */
 export function jobIdHasher(groupId: string): (jobId: Uint8Array) => JobIdHash {
   const seed = hashText(groupId);
   return (jobId) => hashJobId(jobId, seed);
 }
 
-/** One group's ledger, for use within one turn of the event loop. */
+/**
+ * Looks up one group's tracked jobs at the coordinator. It caches read positions, so do not keep it
+ * across an await.
+ */
 export class LedgerView {
   readonly #state: ShardState;
   readonly #groupId: string;
   readonly #image: MetadataImage;
   readonly #hash: (jobId: Uint8Array) => JobIdHash;
-  /** Most positions of a request are in one partition, whose name need not be built again. */
+  /**
+   * The partition of the last `readState` call. Its map key is reused, as most calls are for the same
+   * partition.
+   */
   #lastId: JobPosition["id"] | undefined;
   #lastName = "";
   readonly #nowMs: number;
@@ -98,13 +107,15 @@ export class LedgerView {
   }
 
   /**
-   * "unknown" without an entry, though perhaps with progress. A job without an id that was redriven is described
-   * by its redrive, which has another position.
-   * @param jobId unless empty, an entry with another id does not count. The log was then truncated.
+   * Describes the job at a position. A job without a ledger entry is "unknown", though it may have
+   * progress. If the dead letter of a job without an id was sent back to the queue, the new job is
+   * described instead.
+   * @param jobId unless empty, an entry with another id is ignored, since a truncated log has reused the
+   *   offset.
    */
   at(position: JobPosition, jobId: string): JobDescription {
     const key = { groupId: this.#groupId, ...position.id };
-    // A verdict is final only once the leader has stored that it read the record.
+    // Whether a record is a duplicate is final only once the leader has stored that it read the record.
     const partition = this.readState(position) === "read" ? this.#state.ledger.partition(key) : undefined;
     const entry = entryAt(partition, position.offset);
     const redrive = entry?.ending === "deadLettered" ? this.#next(partition!, entry) : undefined;
@@ -142,7 +153,10 @@ export class LedgerView {
     };
   }
 
-  /** Undefined until the queue has read the job, and for a job that is not tracked. */
+  /**
+   * Whether the job was added, dropped as a duplicate, replaced another or waits behind a running one.
+   * Undefined until the queue has read the job, and for a job that is not tracked.
+   */
   admissionAt(position: JobPosition): JobAdmission | undefined {
     const entry =
       this.readState(position) === "read" ? entryAt(this.#partitionOf(position), position.offset) : undefined;
@@ -155,8 +169,9 @@ export class LedgerView {
   }
 
   /**
-   * The latest job with this id that is no duplicate.
-   * @param sent leaves only the jobs that can stand for this record: its original and its redrives.
+   * Finds the latest job with this id that is no duplicate.
+   * @param sent restricts the search to the job that this record duplicates, and to its resent dead
+   *   letters.
    */
   owner(
     jobId: string,
@@ -172,7 +187,10 @@ export class LedgerView {
     );
   }
 
-  /** Whether a duplicate without an original will have one again, once a new leader has repeated its claim. */
+  /**
+   * Whether a duplicate's original job is missing only for now, until a leader has read its record and
+   * stored that.
+   */
   awaitsOriginal({ id, offset }: JobPosition): boolean {
     const entry = entryAt(this.#state.ledger.partition({ groupId: this.#groupId, ...id }), offset);
     if (entry === undefined) return false;
@@ -185,7 +203,10 @@ export class LedgerView {
     return this.#state.ledger.partition({ groupId: this.#groupId, ...id });
   }
 
-  /** The entry of the job that runs in place of one without an id, once the queue has stored that it read it. */
+  /**
+   * The entry of the job that runs in place of this job without an id, once the queue has stored that it
+   * read it.
+   */
   #next(partition: LedgerPartition, entry: Entry): Entry | undefined {
     const offset = nextOffsetOf(entry);
     const isRead = offset !== undefined && this.readState(this.#positionOf(partition.key, offset)) === "read";
@@ -212,7 +233,7 @@ export class LedgerView {
     return others.filter(({ entry }) => (entry.sentMs > timestamp ? entry.isRedriven && !isReused : heldId(entry)));
   }
 
-  /** If so, the original cannot have expired yet. */
+  /** Whether a duplicate's original was unfinished so recently that its ledger entry cannot have expired yet. */
   #mustHaveOriginal({ followsUnfinished, endedMs }: Entry): boolean {
     return followsUnfinished && this.#nowMs < endedMs + endingKeptMsMin;
   }
@@ -232,7 +253,7 @@ export class LedgerView {
   }
 }
 
-/** An id passes on when its job has ended, or to a redriven job. */
+/** Picks the current job among jobs with the same id: an unfinished one if any, and otherwise the last to end. */
 function latest(sameId: readonly Located[]): Located | undefined {
   const rank = ({ entry }: Located) =>
     entry.ending !== undefined ? 0 : !holdsId(entry) ? 1 : entry.isRedriven ? 3 : 2;

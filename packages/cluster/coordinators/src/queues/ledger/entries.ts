@@ -7,20 +7,20 @@ import { storedEndings as endings } from "../partition/job-history.ts";
 
 export interface Entry extends JobIdHash {
   readonly offset: number;
-  /** Of a duplicate: its original's. */
+  /** The Unix time at which the job was sent. A duplicate has its original's time, which links the two. */
   readonly sentMs: number;
   readonly ending: JobEnding | undefined;
-  /** 0 while the job is unfinished. */
+  /** The Unix time at which the job ended, or 0 while it is unfinished. */
   readonly endedMs: number;
   readonly deliveryCount: number;
   readonly keepsResult: boolean;
-  /** The handler returned something, which may have been deleted since. */
+  /** Whether the job's handler returned a result. The result itself may have been deleted since. */
   readonly hasResult: boolean;
   readonly isRedriven: boolean;
   readonly isUndeliverable: boolean;
-  /** A duplicate of a job that was still unfinished. */
+  /** Whether this job is a duplicate whose original was still unfinished when the duplicate was read. */
   readonly followsUnfinished: boolean;
-  /** The job has no id, and the fields of the hash hold its links. See entry-links.ts. */
+  /** Whether the job has no id. The hash fields then hold links to related jobs instead; see entry-links.ts. */
   readonly isAnonymous: boolean;
   readonly isInFlow: boolean;
 }
@@ -50,7 +50,10 @@ export function holdsId({ ending, deliveryCount, isUndeliverable, isAnonymous }:
   return ending === "accepted" || ((ending === "deadLettered" || ending === "dropped") && deliveryCount > 0);
 }
 
-/** @throws {ClusterError} INVALID_RECORD */
+/**
+ * Validates a stored block of ledger entries, and returns it.
+ * @throws {ClusterError} INVALID_RECORD
+ */
 export function checkBlock(bytes: Uint8Array): Uint8Array {
   let isValid = bytes.length > 0 && bytes.length % entryBytes === 0;
   for (let at = 0, lastSlot = -1; isValid && at < bytes.length; lastSlot = bytes[at]!, at += entryBytes)
@@ -59,7 +62,7 @@ export function checkBlock(bytes: Uint8Array): Uint8Array {
   throw new ClusterError("INVALID_RECORD", "a block of job ids is malformed; was it written by a newer release?");
 }
 
-/** @returns where the entry of `slot` starts in a block, or -1. */
+/** The byte position of a job's entry in a ledger block, or -1. `slot` is the job's offset within the block. */
 export function findSlot(bytes: Uint8Array, slot: number): number {
   let [low, high] = [0, Math.min(slot, bytes.length / entryBytes - 1)];
   while (low <= high) {
@@ -105,7 +108,10 @@ export function readEntries(bytes: Uint8Array, blockIndex: number): Entry[] {
   return entries;
 }
 
-/** @param changes by slot; undefined deletes an entry. @returns a new block, which may be empty. */
+/**
+ * Returns a copy of a ledger block with the changes applied. The copy may be empty.
+ * @param changes the new entries by their offset within the block; undefined deletes an entry.
+ */
 export function withChanges(bytes: Uint8Array, changes: ReadonlyMap<number, Entry | undefined>): Uint8Array {
   let length = bytes.length;
   for (const [slot, entry] of changes) length += entryBytes * (Number(!!entry) - Number(findSlot(bytes, slot) >= 0));
@@ -145,7 +151,7 @@ function writeEntry(bytes: Uint8Array, at: number, entry: Entry): void {
   write(bytes, at + field.ended, 6, entry.endedMs);
 }
 
-/** A big-endian unsigned integer. */
+/** Reads a big-endian unsigned integer of `length` bytes. */
 function read(bytes: Uint8Array, start: number, length: number): number {
   let value = 0;
   for (let at = start; at < start + length; at += 1) value = value * 256 + bytes[at]!;

@@ -6,7 +6,7 @@ import type { Entry } from "./entries.ts";
 import { entryAt, type LedgerPartition } from "./ledger-state.ts";
 import { failedFlowKeptMs } from "./limits.ts";
 
-/** By stored code. */
+/** What a queue can do with a newly read job, indexed by the code that its ledger entry stores. */
 const admissions: readonly JobAdmission[] = ["added", "dropped", "replaced", "held"];
 
 export function anonymousEntry(offset: number, { admission, keepsResult, rootOffset }: JobEntry, nowMs: number): Entry {
@@ -33,12 +33,18 @@ export function withNext(entry: Entry, nextOffset: number): Entry {
   return entry.isAnonymous ? { ...entry, middle: distance(entry.offset, nextOffset) } : entry;
 }
 
-/** The offset of the job that runs in its place, if any. */
+/**
+ * The offset of the job that runs in this job's place, such as its replacement. Only jobs without an id
+ * have one.
+ */
 export function nextOffsetOf({ isAnonymous, offset, middle }: Entry): number | undefined {
   return isAnonymous && middle !== 0 ? offset + middle : undefined;
 }
 
-/** Only a flow's root can have an id. */
+/**
+ * The offset of the top parent of the job's flow, if it is in one. A flow's job with an id is always that
+ * parent.
+ */
 export function rootOffsetOf({ isInFlow, isAnonymous, offset, high }: Entry): number | undefined {
   return isInFlow ? offset - (isAnonymous ? high : 0) : undefined;
 }
@@ -48,8 +54,9 @@ export function admissionOf({ isAnonymous, low, ending }: Entry): JobAdmission {
 }
 
 /**
- * Whether a finished entry leads to an unfinished job, or a parent may still read it.
- * @param nowMs Infinity gives up the flows whose root is a dead letter.
+ * Whether a finished job's ledger entry must be kept: it links to an unfinished job, or a parent may need
+ * its result.
+ * @param nowMs Unix time. Pass Infinity to stop keeping flows whose top parent was dead-lettered.
  */
 export function isNeeded(partition: LedgerPartition, entry: Entry | undefined, nowMs: number): boolean {
   const subjectOffset = entry && (rootOffsetOf(entry) ?? nextOffsetOf(entry));
@@ -61,7 +68,10 @@ export function isNeeded(partition: LedgerPartition, entry: Entry | undefined, n
   return subject.isInFlow && nowMs < subject.endedMs + failedFlowKeptMs;
 }
 
-/** 0, which is no link, if it does not fit an int32. */
+/**
+ * The difference between two offsets, to store as a link. It is 0, meaning no link, if it does not fit an
+ * int32.
+ */
 function distance(from: number, to: number): number {
   return ((to - from) | 0) === to - from ? to - from : 0;
 }

@@ -7,7 +7,10 @@ const factors = [0x239b961b, 0xab0e9789, 0x38b34ae5, 0xa1e38b93];
 const addends = [0x561ccd1b, 0x0bcaa747, 0x96cd1c35, 0x32ac3b17];
 const lanes = new Int32Array(4);
 
-/** @param seed differs between groups, so that one record has unrelated hashes in them. */
+/**
+ * Hashes a job id to the 96 bits that are stored in its place.
+ * @param seed differs between groups, so that one id has unrelated hashes in them.
+ */
 export function hashJobId(id: Uint8Array, seed: number): JobIdHash {
   lanes.fill(seed);
   for (let block = 0; block < id.length; block += 16) {

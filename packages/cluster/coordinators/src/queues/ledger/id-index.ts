@@ -4,14 +4,20 @@
 import type { JobIdHash } from "@varve/api";
 
 interface Table {
-  /** Pairs of a tag and a reference. The reference 0 marks a free pair. */
+  /**
+   * The hash table's slots, two numbers each: 32 bits of an id's hash, and a reference to its entry (0 if
+   * free).
+   */
   pairs: Int32Array;
   size: number;
 }
 
 const capacityMin = 4;
 
-/** It keeps 40 bits of a hash, so the caller must compare the rest. References are positive int32. */
+/**
+ * Maps the hash of a job id to references to ledger entries, which are positive int32 values. It keeps
+ * only 40 bits of each hash, so the caller must compare the whole hash of each entry found.
+ */
 export class IdIndex {
   readonly #tables: Table[] = [];
 
@@ -24,7 +30,10 @@ export class IdIndex {
     return found;
   }
 
-  /** @returns how many references had the same tag. */
+  /**
+   * Adds a reference to a ledger entry.
+   * @returns how many references the index already had for the same partial hash.
+   */
   add({ high, middle: tag }: JobIdHash, reference: number): number {
     this.#tables[high >>> 24] ??= { pairs: new Int32Array(2 * capacityMin), size: 0 };
     const table = this.#tables[high >>> 24]!;
@@ -33,7 +42,7 @@ export class IdIndex {
     return insert(table.pairs, tag, reference);
   }
 
-  /** Does nothing if the reference is absent. */
+  /** Removes one reference to a ledger entry from the index, if it is there. */
   delete({ high, middle: tag }: JobIdHash, reference: number): void {
     const table = this.#tables[high >>> 24];
     if (table === undefined) return;

@@ -1,5 +1,4 @@
-// The queue coordinator's part in jobs with ids, for one shard: it judges claims, stores endings with
-// the writes that cause them, and tells waiting requests of changes.
+// The queue coordinator's ledger of tracked jobs, for one shard.
 
 import type { JobClaims, JobPosition, QueueStateWrite } from "@varve/api";
 import { ClusterError, type Offset, type PartitionId, partitionKey } from "@varve/model";
@@ -15,13 +14,24 @@ import { ledgerBlockOf } from "./entries.ts";
 import { LedgerKeeper, type LedgerOptions } from "./ledger-keeper.ts";
 import { headOf, storedHead, storedPartition } from "./stored-queue.ts";
 
+/**
+ * Keeps the ids, outcomes and results of one coordinator shard's jobs, for deduplication and lookups. A
+ * job's entry is *provisional* until the stored read position passes it, then *unfinished*, *ended* and
+ * at last deleted.
+ *
+ * A truncated log can lose the record of a provisional entry, whose id would then block a resend forever.
+ * So each load of a queue partition deletes the entries beyond its read position.
+ */
 export class JobLedger {
   readonly #replicated: ReplicatedState<ShardState, QueueRecord>;
   readonly #options: LedgerOptions;
   readonly #keeper: LedgerKeeper;
-  /** By group, and then by partition and block. */
+  /**
+   * The wake functions of requests that wait for jobs: by group id, and then by partition and block of
+   * offsets.
+   */
   readonly #watchers = new Map<string, Map<string, Set<() => void>>>();
-  /** The partitions whose entries are known to follow their heads. */
+  /** The partitions whose ledger entries are known to match their stored read positions under this coordinator. */
   readonly #reconciled = new WeakSet<StoredPartition>();
 
   constructor(replicated: ReplicatedState<ShardState, QueueRecord>, options: LedgerOptions) {
@@ -33,17 +43,17 @@ export class JobLedger {
     });
   }
 
-  /** Approximate memory, including uncommitted changes; for monitoring. */
+  /** The approximate memory for job ids (`entryBytes`) and for results, progress and logs (`noteBytes`). */
   get usage(): { readonly entryBytes: number; readonly noteBytes: number } {
     return this.#replicated.state.ledger;
   }
 
-  /** By group, when results or endings were last deleted before their time. */
+  /** By group id, the Unix time at which job results or outcomes were last deleted early for lack of memory. */
   get evictedAtMs(): ReadonlyMap<string, number> {
     return this.#keeper.evictedAtMs;
   }
 
-  /** As `JobPeerApi.claimJobs`. */
+  /** Registers the ids of a leader's newly read jobs. Resolves to the offsets of the duplicates among them. */
   claim(request: JobClaims): Promise<readonly Offset[]> {
     const { groupId, id, stateEpoch } = request;
     const nowMs = this.#nowMs;
@@ -57,9 +67,10 @@ export class JobLedger {
   }
 
   /**
-   * Stores a leader's write together with its changes to jobs. Before it responds, the entries follow
-   * the new head. If that is interrupted, the leader loads the partition again, which completes it.
-   * @param store executes the write, with these records added.
+   * Stores a leader's state write together with the job outcomes in it. Before it resolves, it also ends
+   * or deletes the entries of jobs that the write has dropped, as by a reset. If that is interrupted, the
+   * next load completes it.
+   * @param store executes the write, with the given ledger records added.
    */
   write<T>(write: QueueStateWrite, store: (records: readonly QueueRecord[]) => Promise<T>): Promise<T> {
     const isUsed = Boolean(write.changes?.length) || this.#replicated.state.ledger.groups.has(write.groupId);
@@ -83,7 +94,10 @@ export class JobLedger {
     return response;
   }
 
-  /** Call when a leader has begun a state epoch, and respond to it afterwards. */
+  /**
+   * Aligns a partition's ledger entries with its stored state. Await this before responding to a leader's
+   * load.
+   */
   async loaded(key: PartitionKey, stateEpoch: number): Promise<void> {
     const { state } = this.#replicated;
     const partition = storedPartition(state, key);
@@ -95,14 +109,15 @@ export class JobLedger {
     await this.#clean(key, stateEpoch, endDropped(state, key, 0, readOffset, this.#nowMs));
   }
 
-  /** Responds once everything that `query` saw is committed. */
+  /** Runs a query on a group's tracked jobs, and resolves once all state that the query saw is committed. */
   read<T>(groupId: string, query: (view: LedgerView) => T): Promise<T> {
     return this.#replicated.read((state) => query(new LedgerView(state, groupId, this.#options.image(), this.#nowMs)));
   }
 
   /**
-   * Calls `wake` when one of the jobs, or a neighbour, may have ended or made progress, and when the shard closes.
-   * @returns a function that stops that.
+   * Calls `wake` when one of these jobs may have ended or made progress, and when the shard closes. Jobs
+   * at nearby offsets cause spurious calls.
+   * @returns a function that stops watching.
    */
   watch(groupId: string, positions: readonly JobPosition[], wake: () => void): () => void {
     const ofGroup = this.#watchers.get(groupId) ?? new Map<string, Set<() => void>>();
@@ -116,7 +131,10 @@ export class JobLedger {
     };
   }
 
-  /** Call when the group, or some of its topics, have been deleted. */
+  /**
+   * Wakes all requests that wait for the group's jobs. Call when the group, or some of its topics, were
+   * deleted.
+   */
   wakeAll(groupId: string): void {
     for (const watchers of this.#watchers.get(groupId)?.values() ?? []) for (const wake of watchers) wake();
   }
@@ -126,8 +144,10 @@ export class JobLedger {
   }
 
   /**
-   * A leader repeats a write that the previous coordinator may have stored, and not followed up.
-   * @throws {ClusterError} FENCED_STATE_EPOCH in that case, so that the leader loads the partition.
+   * Detects a repeated write that the previous coordinator stored, perhaps without updating the ledger
+   * afterwards.
+   * @throws {ClusterError} FENCED_STATE_EPOCH in that case. The leader then loads the queue, which
+   *   updates the ledger.
    */
   #requireReconciled({ groupId, id, blocks }: QueueStateWrite): void {
     const partition = storedPartition(this.#replicated.state, { groupId, ...id });
@@ -139,7 +159,11 @@ export class JobLedger {
     this.#reconciled.add(partition);
   }
 
-  /** @param heads those of one write, in order. A reset writes two. */
+  /**
+   * Deletes or ends the ledger entries of jobs that a state write has dropped by moving the queue's
+   * position.
+   * @param heads the positions in that write, in order. A reset writes two.
+   */
   *#follow(key: PartitionKey, before: Head, heads: readonly Head[]): Cleanup {
     const { state } = this.#replicated;
     const lowest = Math.min(...heads.map(({ readOffset }) => readOffset));
@@ -154,7 +178,7 @@ export class JobLedger {
     return this.#keeper.run(cleanup, isCurrent, (records) => this.#wake(records));
   }
 
-  /** The leader has read these offsets, which settles whether they are duplicates, or have no id. */
+  /** Wakes the requests that wait for the offsets [start, end), which the leader has now read. */
   #wakeRange(key: PartitionKey, start: number, end: number): void {
     const ofGroup = this.#watchers.get(key.groupId);
     if (ofGroup === undefined || start >= end) return;

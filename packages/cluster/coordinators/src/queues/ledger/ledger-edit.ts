@@ -15,7 +15,7 @@ import {
 export class LedgerEdit {
   readonly #key: PartitionKey;
   readonly #stored: LedgerPartition | undefined;
-  /** By block and slot. */
+  /** The changed ledger entries, by block and by offset within the block. Undefined marks a deletion. */
   readonly #entries = new Map<number, Map<number, Entry | undefined>>();
   readonly #notes: LedgerRecord[] = [];
 
@@ -24,7 +24,7 @@ export class LedgerEdit {
     this.#stored = ledger.partition(key);
   }
 
-  /** Without the changes. */
+  /** The stored ledger entry of the job at `offset`, without this edit's changes. */
   stored(offset: number): Entry | undefined {
     return entryAt(this.#stored, offset);
   }
@@ -37,7 +37,7 @@ export class LedgerEdit {
     this.#set(entry.offset, entry);
   }
 
-  /** Deletes the job's notes too. */
+  /** Deletes a job's ledger entry, together with its result, progress and log. */
   delete(offset: number): void {
     this.#set(offset, undefined);
     for (const kind of noteKinds) this.deleteNote(kind, offset);

@@ -17,31 +17,55 @@ import { isStarted, settingsOf, storedHead, storedPartition } from "./stored-que
 export interface LedgerOptions {
   readonly clock: Clock;
   image(): MetadataImage;
-  /** Omits the partitions whose leaders do not respond. */
+  /**
+   * Asks the partitions' leaders where their logs start and end. Omits partitions whose leaders do not
+   * respond.
+   */
   logBounds(ids: readonly PartitionId[]): Promise<readonly LogBounds[]>;
 }
 
 const sweepIntervalMs = 5_000;
-/** The shares of a limit at which early deletion begins and ends. */
+/**
+ * The fraction of the ledger's memory limits above which entries are deleted early, and to which results
+ * are reduced.
+ */
 const fullShare = 0.9;
+/** The fraction of the memory limit for ledger entries at which their early deletion stops. */
 const evictionTargetShare = 0.8;
-/** The partition that is furthest behind may exceed the limit, since entries expire only as it advances. */
+/**
+ * The multiple of the memory limit for job ids up to which a group's slowest partition may still add ids.
+ * Ids expire only as that partition advances, so blocking it would block the group forever.
+ */
 const slowestPartitionShare = 1.125;
-/** Between sweeps, notes may exceed their limit by this much. Further ones are dropped. */
+/**
+ * The multiple of their memory limit that job results, progress and logs may reach before new ones are
+ * dropped.
+ */
 const noteBurstShare = 1.5;
-/** Of a rejected request, only the first records tell where its partition stands. */
+/**
+ * How many send times are sampled from a rejected request for job ids. Only its first are near the read
+ * position.
+ */
 const rejectedRecordsNoted = 3;
 
+/**
+ * Bounds the memory of one shard's job ledger. While *below* its limits, it deletes only what has
+ * expired. When *nearly full*, it deletes outcomes and results early. When *full*, it makes leaders wait
+ * rather than forget an id that an unread record may duplicate, since that job would run twice.
+ */
 export class LedgerKeeper {
-  /** When results or endings of a group were last deleted early. */
+  /** By group id, the Unix time at which job results or outcomes were last deleted early for lack of memory. */
   readonly evictedAtMs: Map<string, number> = new Map();
   readonly #replicated: ReplicatedState<ShardState, QueueRecord>;
   readonly #options: LedgerOptions;
-  /** By group and `partitionKey`. */
+  /** The estimates of when each partition's records were sent, by group id and then by `partitionKey`. */
   readonly #times = new Map<string, Map<string, SendTimes>>();
   #timer: Timer | undefined;
   #isEvicting = false;
-  /** What the last eviction could not bring within the limit, since flows need it. Each sweep forgets it. */
+  /**
+   * The bytes of results above the limit that the last eviction had to keep for parent jobs. While this
+   * is above 0, no eviction starts. Each periodic sweep resets it.
+   */
   #unevictableBytes = 0;
 
   constructor(replicated: ReplicatedState<ShardState, QueueRecord>, options: LedgerOptions) {
@@ -55,7 +79,10 @@ export class LedgerKeeper {
     return this.#replicated.state.ledger.noteBytes < noteBurstShare * ledgerLimits.noteBytesMax;
   }
 
-  /** Call after the ledger has grown. */
+  /**
+   * Schedules the ledger's periodic cleanup, and evicts results above their limit. Call after the ledger
+   * has grown.
+   */
   changed(): void {
     const { state, signal } = this.#replicated;
     if (state.ledger.groups.size === 0 || signal.aborted) return;
@@ -78,7 +105,10 @@ export class LedgerKeeper {
     return times;
   }
 
-  /** @throws {ClusterError} POLICY_VIOLATION */
+  /**
+   * Checks that the ledger has memory for a partition's new job ids.
+   * @throws {ClusterError} POLICY_VIOLATION if it has not.
+   */
   requireCapacity({ groupId, id, claims }: JobClaims, nowMs: number): void {
     const { ledger } = this.#replicated.state;
     const { entryBytesMax, guaranteedBytes } = ledgerLimits;
@@ -97,9 +127,9 @@ export class LedgerKeeper {
   }
 
   /**
-   * Stores the records of each step, and resolves once they are committed.
+   * Runs a ledger cleanup step by step, and resolves once all its records are committed.
    * @param isWanted stops the cleanup when it turns false.
-   * @throws {ClusterError} as `ReplicatedState.accept`
+   * @throws {ClusterError} if the coordinator's log rejects the records.
    */
   async run(
     cleanup: Cleanup,
@@ -147,7 +177,10 @@ export class LedgerKeeper {
     for (const groupId of this.evictedAtMs.keys()) if (!state.groups.has(groupId)) this.evictedAtMs.delete(groupId);
   }
 
-  /** Deletes what de-duplication no longer needs. The partitions take turns, so the oldest entries go first. */
+  /**
+   * Frees memory by deleting the entries of finished jobs that deduplication no longer needs, largest
+   * group first. It alternates between a group's partitions, so that the oldest entries go first.
+   */
   async #evictEntries(): Promise<void> {
     const { state } = this.#replicated;
     const isFull = () => state.ledger.entryBytes > evictionTargetShare * ledgerLimits.entryBytesMax;
@@ -202,8 +235,9 @@ export class LedgerKeeper {
   }
 
   /**
-   * A period in which none of the unread records was sent. It keeps a partition that is offline, or
-   * idle with old unread records, from holding the entries of all later jobs.
+   * A period in which none of the group's unread records was sent, so that the ids of jobs from it can
+   * expire. Otherwise one partition that is offline, or idle with old unread records, would keep the ids
+   * of all later jobs.
    */
   #gap(groupId: string, windowMs: number, trustsTimestamps: boolean): Period {
     let [fromMs, toMs] = [0, this.#options.clock.wallMs()];
@@ -218,7 +252,7 @@ export class LedgerKeeper {
     return { fromMs, toMs };
   }
 
-  /** The partition with the oldest unread records. */
+  /** The group's partition with the oldest unread records, and the Unix time after which they were sent. */
   #slowest(groupId: string, trustsTimestamps: boolean): { key: PartitionKey | undefined; horizonMs: number } {
     const slowest = { key: undefined as PartitionKey | undefined, horizonMs: Number.POSITIVE_INFINITY };
     for (const key of this.#partitionsOf(groupId)) {

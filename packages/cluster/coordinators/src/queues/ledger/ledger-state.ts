@@ -2,7 +2,7 @@
 // the results, causes, progress and logs of jobs.
 
 import type { JobIdHash } from "@varve/api";
-import { partitionKey } from "@varve/model";
+import { invariant, partitionKey } from "@varve/model";
 import type { Note, NoteKey, PartitionKey, QueueRecord } from "../coordinator/records.ts";
 import {
   type Entry,
@@ -25,15 +25,17 @@ export type LedgerRecord = QueueRecord & { kind: "entries" | NoteKind };
 export interface LedgerBlock {
   readonly partition: LedgerPartition;
   readonly index: number;
-  /** Its place in the list that the id index refers to. */
+  /** The block's index in `LedgerState`'s list of all blocks, by which the index of job ids refers to it. */
   readonly number: number;
   bytes: Uint8Array;
   unfinished: number;
-  /** This and the next three cover the finished entries, and may still cover deleted ones. */
+  /** The latest Unix time at which a job of this block ended. Deleting entries does not lower it. */
   lastEndedMs: number;
-  /** Of those that hold their id, as is the next. */
+  /** The earliest Unix send time of the block's finished jobs that can have duplicates, including deleted ones. */
   firstSentMs: number;
+  /** The latest Unix send time of the block's finished jobs that can have duplicates, including deleted ones. */
   lastSentMs: number;
+  /** Whether a finished job of this block keeps its result, so that the block stays for the result retention. */
   keepsResults: boolean;
 }
 
@@ -41,7 +43,7 @@ export interface LedgerPartition {
   readonly key: PartitionKey;
   readonly group: LedgerGroup;
   readonly blocks: Map<number, LedgerBlock>;
-  /** The result or the cause of a job, by offset. As in the other notes, the oldest comes first. */
+  /** The result or the error of each finished job, by offset, in the order in which they were stored. */
   readonly outcome: Map<number, Note>;
   readonly progress: Map<number, Note>;
   readonly log: Map<number, Note>;
@@ -60,15 +62,24 @@ export interface Located {
   readonly entry: Entry;
 }
 
-/** Approximate memory beside the stored bytes. */
+/** The approximate memory that a ledger entry, block or note takes beside its stored bytes. */
 const overheadBytes = { entry: 16, block: 400, note: 300 };
 export const noEntries: Uint8Array = new Uint8Array(0);
 
+/**
+ * One coordinator shard's ledger in memory: an *entry* with the id and outcome of each tracked job, and
+ * *notes* with results, progress and logs. Only `replay` changes it, so the next coordinator rebuilds it
+ * from the log.
+ */
 export class LedgerState {
   readonly groups: Map<string, LedgerGroup> = new Map();
   entryBytes = 0;
+  /**
+   * The memory of all results, progress and logs. Invariant: it is their sum, or eviction would start too
+   * late.
+   */
   noteBytes = 0;
-  /** Omits duplicates, and jobs without an id. */
+  /** Finds ledger entries by the hash of their job id. It omits duplicates, and jobs without an id. */
   readonly #index = new IdIndex();
   readonly #blocks: (LedgerBlock | undefined)[] = [undefined];
   readonly #freeNumbers: number[] = [];
@@ -77,7 +88,7 @@ export class LedgerState {
     return this.groups.get(key.groupId)?.partitions.get(partitionKey(key));
   }
 
-  /** The jobs with this id, except duplicates. */
+  /** The ledger entries of the group's jobs with this id, except duplicates. */
   jobsWithId(groupId: string, id: JobIdHash): Located[] {
     const sameId: Located[] = [];
     for (const reference of this.#index.find(id)) {
@@ -112,6 +123,7 @@ export class LedgerState {
     const growth = noteCost(note) - noteCost(notes.get(offset));
     group.noteBytes += growth;
     this.noteBytes += growth;
+    invariant(this.noteBytes >= 0, "a job note's memory was freed twice");
     notes.delete(offset);
     if (note !== null) notes.set(offset, note);
   }
@@ -202,7 +214,11 @@ function referenceTo({ number }: LedgerBlock, { offset }: Entry): number {
   return number * ledgerBlockOffsets + (offset % ledgerBlockOffsets);
 }
 
-/** Unfinished jobs count most, then those that hold their id, and among equals the latest. */
+/**
+ * Ranks the entries of an often reused job id, so that the lowest can leave the index. Unfinished jobs
+ * rank highest, then finished jobs that can still have duplicates. Among equals, the later job ranks
+ * higher.
+ */
 function worthOf(entry: Entry): number {
   const rank = !holdsId(entry) ? 0 : entry.ending === undefined ? 2 : 1;
   return rank * 2 ** 48 + entry.sentMs;

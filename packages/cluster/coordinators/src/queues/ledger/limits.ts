@@ -1,24 +1,34 @@
 // Bounds on what a shard keeps for jobs with ids.
 
 export const ledgerLimits = {
-  /** Memory for entries. Above it, leaders read no more records with ids. */
+  /**
+   * The most memory for job ids and outcomes in one coordinator shard. Above it, leaders stop at records
+   * with ids.
+   */
   entryBytesMax: 268_435_456,
-  /** Memory that a queue may use even in a full shard. */
+  /** The memory for job ids that each queue may use even when its coordinator shard is full. */
   guaranteedBytes: 65_536,
-  /** Memory for results, causes and progress. Above it, the oldest are deleted early. */
+  /** The most memory for job results, errors, progress and logs in one shard. Above it, the oldest are deleted. */
   noteBytesMax: 134_217_728,
 } as const;
 
 /** How far a record's timestamp may be from the time of its append, and still count as the time of its send. */
 export const sendTimeSlackMs = 120_000;
-/** An ending can be looked up for at least this long, or for the window or the result retention if that is longer. */
+/**
+ * The least time for which a job's outcome can be looked up. A longer deduplication window or result
+ * retention wins.
+ */
 export const endingKeptMsMin = 120_000;
-/** The same in a shard that is nearly full, whatever the settings. */
+/** The least time for which a job's outcome can be looked up when its coordinator is nearly full. */
 export const endingKeptMsWhenFull = 10_000;
-/** How long the endings and results of a flow outlast its dead-lettered root, which may still be redriven. */
+/**
+ * How long the results of a flow's jobs are kept after its top parent was dead-lettered, since it may be
+ * sent again.
+ */
 export const failedFlowKeptMs = 1_209_600_000;
-/** Runs of one id that new records are compared with. */
+/** The most jobs with the same id that a new record is compared with, to decide whether it is a duplicate. */
 export const runsPerIdMax = 64;
-/** Changes in one state write, and the ledger blocks that they may touch. */
+/** The most jobs whose outcome or progress one state write reports. */
 export const jobChangesPerWriteMax = 5_000;
+/** The most ledger blocks that one state write changes, or that a cleanup changes before it waits for a commit. */
 export const ledgerBlocksPerStepMax = 256;

@@ -3,7 +3,7 @@
 
 import { sendTimeSlackMs } from "./limits.ts";
 
-/** The log had this end from `firstMs`, at the latest, until `lastMs`, at the earliest. */
+/** An observation that a log ended at `endOffset` at least from `firstMs` until `lastMs`, both in Unix time. */
 interface Sample {
   readonly endOffset: number;
   readonly firstMs: number;
@@ -18,10 +18,15 @@ export interface Period {
 const samplesMax = 128;
 const recentMax = 63;
 
+/**
+ * Estimates when one partition's records were sent. A producer's wrong clock could let a duplicate
+ * through or keep an id forever, so timestamps are checked against periodic samples of the log's end.
+ * Nothing here is stored.
+ */
 export class SendTimes {
-  /** Ascending. */
+  /** The observations of the log's end offset, oldest first. */
   #samples: Sample[] = [];
-  /** The send times at the read position, as a ring. */
+  /** A ring buffer of the send times of the records that the leader has read most recently. */
   readonly #recent: number[] = [];
   #noted = 0;
   #outage: (Period & { readonly leaderEpoch: number }) | undefined;
@@ -32,13 +37,13 @@ export class SendTimes {
     return this.#outage ?? (last && { fromMs: last.firstMs, toMs: last.lastMs });
   }
 
-  /** The partition has no leader. In another epoch it may have had one in between. */
+  /** Records that the partition has no leader, and so no appends. A new epoch restarts that period. */
   sampleOffline(leaderEpoch: number, nowMs: number): void {
     const fromMs = this.#outage?.leaderEpoch === leaderEpoch ? this.#outage.fromMs : nowMs;
     this.#outage = { fromMs, toMs: nowMs, leaderEpoch };
   }
 
-  /** The log had `endOffset` at some time between `askedMs` and `nowMs`. */
+  /** Records that the log ended at `endOffset` at some moment between the Unix times `askedMs` and `nowMs`. */
   sample(endOffset: number, askedMs: number, nowMs: number, readOffset: number): void {
     const firstUnread = this.#samples.findIndex((sample) => sample.endOffset > readOffset);
     let samples = this.#samples
@@ -52,7 +57,7 @@ export class SendTimes {
     this.#outage = undefined;
   }
 
-  /** The records from `offset` on were appended after this time. 0 if that is not known. */
+  /** A Unix time after which all records from `offset` on were appended, or 0 if none is known. */
   appendedAfterMs(offset: number): number {
     return this.#samples.findLast(({ endOffset }) => endOffset <= offset)?.lastMs ?? 0;
   }
@@ -66,15 +71,16 @@ export class SendTimes {
     return isPlausible ? timestamp : latestMs;
   }
 
-  /** The leader has come to a record with this send time. */
+  /** Records the send time of a record that the leader has just read, for `estimatedMs`. */
   note(sentMs: number): void {
     this.#recent[this.#noted % recentMax] = sentMs;
     this.#noted += 1;
   }
 
   /**
-   * As `appendedAfterMs`, but also trusts the timestamps, which alone tell how far the leader has come
-   * in a backlog from before the first sample. The median ignores a few wild ones.
+   * Estimates the Unix time after which the unread records were sent. Unlike `appendedAfterMs` it also
+   * trusts recent timestamps, which alone show progress in a backlog older than the first sample. Their
+   * median ignores outliers.
    */
   estimatedMs(readOffset: number): number {
     const median = this.#recent.toSorted((one, other) => one - other)[(this.#recent.length - 1) >> 1];

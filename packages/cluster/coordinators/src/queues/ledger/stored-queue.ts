@@ -14,7 +14,10 @@ export interface LedgerSettings {
   readonly resultRetentionMs: number;
 }
 
-/** Lets a waiting sender get a result even if the retention is 0. */
+/**
+ * The least time for which a job's result is kept, so that a waiting sender gets it even with a retention
+ * of 0.
+ */
 const resultRetentionMsMin = 1_000;
 
 export function settingsOf(state: ShardState, groupId: string): LedgerSettings {
@@ -29,12 +32,18 @@ export function storedPartition({ groups }: ShardState, key: PartitionKey): Stor
   return groups.get(key.groupId)?.topics.get(key.topicId)?.partitions.get(key.partition);
 }
 
-/** If not, the queue may have been deleted. Its entries are then void, and wait to be swept. */
+/**
+ * Whether the group has a stored position in the partition. If not, its ledger entries there are to be
+ * ignored.
+ */
 export function isStarted(state: ShardState, key: PartitionKey): boolean {
   return storedPartition(state, key)?.blocks.has(headIndex) ?? false;
 }
 
-/** Undefined if the group has not started in the partition, or its head is unreadable. */
+/**
+ * The group's stored position in the partition. Undefined if it has not started there, or the block is
+ * unreadable.
+ */
 export function storedHead(state: ShardState, key: PartitionKey): Head | undefined {
   return headOf(storedPartition(state, key)?.blocks.get(headIndex));
 }
@@ -57,12 +66,15 @@ export function listedJobs(state: ShardState, key: PartitionKey): (offset: numbe
   };
 }
 
-/** As `LedgerState.jobsWithId`, without void entries. */
+/** The ledger entries of the group's jobs with this id, except duplicates and leftovers of deleted queue state. */
 export function liveJobsWithId(state: ShardState, groupId: string, id: JobIdHash): Located[] {
   return state.ledger.jobsWithId(groupId, id).filter(({ partition }) => isStarted(state, partition.key));
 }
 
-/** The partition's leader reports unreadable state. */
+/**
+ * Decodes stored queue state, or returns undefined if it is malformed. The partition's leader reports
+ * that error.
+ */
 function readable<T>(decode: () => T): T | undefined {
   try {
     return decode();
