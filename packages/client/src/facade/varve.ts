@@ -10,6 +10,7 @@ import type { JobOf, ReplyOf, ServeReturn, TypedJobStream, WorkReturn } from "..
 import { decodingServer, JobDecoder } from "../jobs/client-calls/typed-handlers.ts";
 import type { JobRef } from "../jobs/handles/index.ts";
 import { JobHandle } from "../jobs/handles/job-handle.ts";
+import { resultFormatOf } from "../jobs/handles/result-format.ts";
 import type {
   JobHandler,
   JobOptions,
@@ -50,7 +51,6 @@ import type {
   TypedOptions,
   TypedPipelineOptions,
 } from "../log/typed/inference.ts";
-import { resultFormatOf } from "../log/typed/job-results.ts";
 import type { Producer } from "../log/typed/producer.ts";
 import { isTopic, type Topic, type TopicRef, type WithTopicRef, withTopicName } from "../log/typed/topic.ts";
 import { TopicReader, topicNames, untypedOptions } from "../log/typed/topic-reader.ts";

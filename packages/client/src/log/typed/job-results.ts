@@ -1,11 +1,10 @@
 // Applies a topic's `result` schema to what a handler returns, and to what is stored of it.
 
 import type { JobResult } from "@varve/api";
-import { ClusterError, toFailure } from "@varve/model";
+import { toFailure } from "@varve/model";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { EncodedResult, keepsResult, noResult, resultOf } from "../job-records/job-values.ts";
 import { InvalidValueError, Rejection } from "./errors.ts";
-import { isTopic, type Topic } from "./topic.ts";
 import { decodeValue, encodeValue, type ValueFormat } from "./values.ts";
 
 const decoder = new TextDecoder();
@@ -46,10 +45,4 @@ export async function decodeStoredResult(format: ValueFormat, stored: JobResult 
   const decoded = await decodeValue(format, bytes);
   if (decoded instanceof Rejection) throw new InvalidValueError(format.name, decoded, undefined, format.jobPart);
   return decoded.value;
-}
-
-/** @throws {ClusterError} INVALID_CONFIG */
-export function resultFormatOf(topic: Topic): ValueFormat {
-  if (isTopic(topic) && topic.result !== undefined) return topic.result;
-  throw new ClusterError("INVALID_CONFIG", "the third argument of job is a topic(name, schema, { result: schema })");
 }
