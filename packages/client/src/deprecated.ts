@@ -1,4 +1,4 @@
-// Released exports of the root that have moved to `@varve/client/tooling`.
+// The names of `@varve/client/tooling` at the root: most were released here, and the packed subpath re-exports all from here.
 
 import * as tooling from "./tooling.ts";
 
@@ -50,3 +50,9 @@ export const transactionBounds: typeof tooling.transactionBounds = tooling.trans
 export const resolveLogPlace: typeof tooling.resolveLogPlace = tooling.resolveLogPlace;
 /** @deprecated Import it from "@varve/client/tooling". */
 export type SchemaCache = tooling.SchemaCache;
+/** @deprecated Import it from "@varve/client/tooling". */
+export const epochMargin: typeof tooling.epochMargin = tooling.epochMargin;
+/** @deprecated Import it from "@varve/client/tooling". */
+export const successorEpochMin: typeof tooling.successorEpochMin = tooling.successorEpochMin;
+/** @deprecated Import it from "@varve/client/tooling". */
+export const isSplitFrom: typeof tooling.isSplitFrom = tooling.isSplitFrom;
