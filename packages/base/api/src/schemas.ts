@@ -110,8 +110,9 @@ export interface RegistrySettings {
   readonly mode?: RegistryMode | undefined;
   /** Stored for clients. Schemas are always compared in normal form. */
   readonly normalize?: boolean | undefined;
-  /** This and the next need `featureLevels.registrySettings`. */
+  /** The policy of compatibility checks. Needs `featureLevels.registrySettings`. */
   readonly compatibilityPolicy?: CompatibilityPolicy | undefined;
+  /** How the entry types of Protobuf maps are counted. Needs `featureLevels.registrySettings`. */
   readonly protobufMapEntries?: MapEntryCounting | undefined;
 }
 

@@ -1,11 +1,11 @@
 // The limits of live subscriptions.
 // docs/reference/limits.md lists those that a user can reach.
 
-/** Subscriptions per node. This and the next two limits have a reserve; see `poolReserveShare`. */
+/** Subscriptions per node. Part of the limit is reserved; see `poolReserveShare`. */
 export const subscriptionsMax = 20_000;
-/** Topics per node that have subscribers. */
+/** Topics per node that have subscribers. Part of the limit is reserved; see `poolReserveShare`. */
 export const subscribedTopicsMax = 500;
-/** Different filters per node that subscribers use, apart from simple ones. */
+/** Different filters per node that subscribers use, apart from simple ones. Part of the limit is reserved; see `poolReserveShare`. */
 export const subscriptionFiltersMax = 1_000;
 /** Names and patterns in one subscription, and also the topics that they match. */
 export const subscriptionTopicsMax = 256;
