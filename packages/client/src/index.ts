@@ -70,6 +70,8 @@ export type { ClientPorts } from "./connection/client-context.ts";
 export type { TopicPartition } from "./connection/routing/leader-calls.ts";
 export type { PartitionOffset, Position } from "./connection/routing/list-positions.ts";
 export * from "./deprecated.ts";
+// Named, because the types of mirror-admin.ts include this name too.
+export { isSplitFrom } from "./deprecated.ts";
 export { Admin } from "./facade/admin.ts";
 export { connect, defaultPort } from "./facade/connect.ts";
 export type { AuthOptions, ConnectOptions, PasswordAuth, TlsOptions, TokenAuth } from "./facade/connect-options.ts";
