@@ -55,6 +55,7 @@ test("short jobs cost one state write each, also when an earlier job's timer fir
 test.each([
   ["a worker that relies on the order", {}, {}, {}],
   ["a lock of its own duration", {}, {}, { ...worker, lockMs: 5_000 }],
+  ["a worker's filter", {}, { headers: { color: "red" } }, { ...worker, filter: '{"header":"color","equals":"red"}' }],
   ["a time of delivery", {}, { headers: { "varve.deliver.at": 1 } }, worker],
   ["an expiry", {}, { headers: { "varve.expires.at": 9e12 } }, worker],
   ["a queue that counts expired locks", { "share.lock.expiry": "count" }, {}, worker],
@@ -92,6 +93,16 @@ test("after a handover, a reserved job that nobody has does not wait", () =>
     await rig.commit(newEpoch(orders, 1));
     await rig.sleep(10);
     expect(await rig.acquire(worker)).toMatchObject([{ value: "undelivered", count: 1 }]);
+  }));
+
+test("a record that no consumer acquires ends the reservation", () =>
+  withReservation(async (rig) => {
+    await rig.send(["waiting"]);
+    await rig.sleep(100);
+    const { log } = [...rig.broker.partitions()].find(({ topicName }) => topicName === queueTopicName);
+    const before = log.logEnd;
+    expect(await rig.values(worker)).toEqual(["waiting"]);
+    expect(log.logEnd).toBeGreaterThan(before);
   }));
 
 test("a new setting applies to the next job", () =>
