@@ -30,6 +30,8 @@ export class SlabPool {
   #isPoisoning = false;
   #spareBytesMax = spareBytesMax;
   #idleBytesMax = idleBytesMax;
+  /** The bytes of new slabs for which no unused ones have been freed yet. */
+  #bytesToFree = 0;
 
   /**
    * A leased view with arbitrary content, possibly another client's: fill it before passing it on.
@@ -68,13 +70,20 @@ export class SlabPool {
     this.#isPoisoning = true;
   }
 
-  /** When the load's message size changes, the memory of the old size must serve the new one. */
+  /**
+   * When the load's message size changes, the memory of the old size must serve the new one. No more is freed than was
+   * allocated, or each small new slab would cost a large one that the load still needs.
+   */
   #freeIdle(wantedBytes: number): void {
-    let idleBytes = 0;
-    for (const [size, { length }] of this.#spares) idleBytes += size * length;
-    const keptBytes = Math.max(this.#idleBytesMax, idleBytes - wantedBytes);
-    for (const [size, spares] of this.#spares)
-      for (; idleBytes > keptBytes && spares.length > 0; idleBytes -= size) spares.shift()!.free();
+    let excessBytes = -this.#idleBytesMax;
+    this.#spares.forEach(({ length }, size) => {
+      excessBytes += size * length;
+    });
+    this.#bytesToFree = Math.max(0, Math.min(excessBytes, this.#bytesToFree + wantedBytes));
+    for (const [size, spares] of this.#spares) {
+      for (; this.#bytesToFree >= size && spares.length > 0; this.#bytesToFree -= size) spares.shift()!.free();
+      if (spares.length > 0) return;
+    }
   }
 }
 
