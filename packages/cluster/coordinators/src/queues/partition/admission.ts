@@ -8,6 +8,7 @@ import type { JobEdits } from "./job-edits.ts";
 import type { JobEndings, JobQueueObserver } from "./job-endings.ts";
 import type { JobRules } from "./job-rules.ts";
 import type { JobStore } from "./job-store.ts";
+import { blockOf, blockOffsets } from "./job-table.ts";
 import type { NewJob } from "./new-job.ts";
 import type { RecordRules } from "./record-rules.ts";
 import type { ReservedJobs } from "./reserved-jobs.ts";
@@ -194,6 +195,11 @@ export class Admission {
       index.add(job, cause === undefined ? undefined : { cause });
       if (lock !== undefined) index.locks.add(job.offset, lock);
       store.touch(job.offset);
+      // A reservation locks only a prefix of a run, so the jobs after a ready one are ready too.
+      const repeats = Math.min(offset + count, (blockOf(job.offset) + 1) * blockOffsets) - job.offset - 1;
+      if (lock !== undefined || repeats === 0) continue;
+      index.addRepeats(job, repeats);
+      job.offset += repeats;
     }
   }
 }

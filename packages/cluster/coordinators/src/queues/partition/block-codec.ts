@@ -241,7 +241,7 @@ export function encodeJobs(block: number, jobs: readonly Job[], details: JobDeta
     const fields =
       (deliveryCount > 0 ? hasCount : 0) | (dueMs !== previousDueMs ? hasDueTime : 0) | (keyHash !== 0 ? hasKey : 0);
     writer.int8(offset % blockOffsets);
-    writer.int8((excused << excusedShift) | fields | states.indexOf(state === "blocked" ? "ready" : state));
+    writer.int8((excused << excusedShift) | fields | stateCodeOf(state));
     if (version > 0) writeTraits(job, details);
     if (hasRules) writeRules(writer, offset, details.rulesOf(offset));
     if (isWithWaits) writeWaits(writer, details.rulesOf(offset));
@@ -253,6 +253,11 @@ export function encodeJobs(block: number, jobs: readonly Job[], details: JobDeta
     previousDueMs = dueMs;
   }
   return { index: block + 1, bytes: writer.view() };
+}
+
+/** The stored code of a job's state. A blocked job is stored as ready, since a load finds out again what blocks it. */
+function stateCodeOf(state: JobState): number {
+  return state === "ready" || state === "blocked" ? 0 : state === "locked" ? 1 : states.indexOf(state);
 }
 
 function writeFailure({ cause, target }: JobFailure): void {
@@ -278,9 +283,9 @@ function traitsOf({ offset, state, priority, expiresMs, isTracked, keepsKeyPlace
 }
 
 function lockTraitsOf(offset: number, { lockOf, isHolder, revocationOf }: JobDetails): number {
-  if (lockOf(offset).isAccepted) return acceptedMark;
+  const { owner, wallDeadlineMs, orphanedUntilMs, isAccepted } = lockOf(offset);
+  if (isAccepted) return acceptedMark;
   const revocation = revocationOf(offset);
-  const { owner, wallDeadlineMs, orphanedUntilMs } = lockOf(offset);
   const ownerMark = isHolder(owner) ? heldMark : 0;
   const mark = revocation === undefined ? ownerMark : revocationMarks[revocation];
   return mark | ((wallDeadlineMs ?? orphanedUntilMs) === undefined ? 0 : hasLockTimes);

@@ -178,6 +178,18 @@ export class JobIndex {
     this.keys.adopt(job);
   }
 
+  /**
+   * Adds equal jobs at the `count` offsets after `job`, within its block.
+   * @param job the job that was just added: ready, never delivered, and without a priority, an expiry or rules.
+   */
+  addRepeats({ offset }: Job, count: number): void {
+    this.table.repeat(offset, count);
+    for (let next = offset + 1; next <= offset + count; next += 1) {
+      this.#ready.push(next, next);
+      if (this.views.size > 0) for (const view of this.views) view.offer(next, next);
+    }
+  }
+
   /** Makes a blocked job ready, unless it still waits for other jobs. */
   reconsider(offset: number): void {
     const job = this.rules.isWaiting(offset) ? undefined : this.table.get(offset);

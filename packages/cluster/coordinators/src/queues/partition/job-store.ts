@@ -64,7 +64,7 @@ export class JobStore {
   #resetHead: Head | undefined;
   readonly #details: JobDetails = {
     lockOf: (offset) => this.index.locks.get(offset) ?? this.index.revoked.locks.get(offset)!,
-    isHolder: (owner) => this.storesHolders && this.knownHolders.has(owner),
+    isHolder: (owner) => this.storesHolders && this.knownHolders.size > 0 && this.knownHolders.has(owner),
     failureOf: (offset) => this.index.dead.get(offset)!,
     revocationOf: (offset) => this.index.revoked.get(offset)?.ending,
     storesWaits: () => this.storesWaits,

@@ -52,9 +52,19 @@ const countShift = 14;
 /** The state code of a deleted entry. */
 const finished = 7;
 
+/** The length of an array with space for every job of a block. */
+const fullLength = blockOffsets * stride;
+/** A block with this many jobs gets an array of `fullLength`, instead of growing its own step by step. */
+const fullArrayJobsMin = 32;
+/** Unused arrays of `fullLength`, shared by all tables. A drain deletes blocks as fast as it adds them. */
+const spareArrays: number[][] = [];
+const spareArraysMax = 128;
+
 interface Block {
   readonly number: number;
-  readonly entries: number[];
+  /** The numbers of the block's jobs, up to the index `end`. Anything after that is spare capacity. */
+  entries: number[];
+  end: number;
   /** The number of unfinished jobs in the block. Invariant: at least 1, since an empty block is deleted. */
   size: number;
   /** Whether the block has ever held a job with a priority above 0. */
@@ -72,6 +82,8 @@ export class JobTable {
    */
   readonly #blocks = new Map<number, Block>();
   #lastUsed: Block | undefined;
+  /** The number of the block that was added last. */
+  #newestBlock = -1;
   #size = 0;
 
   get size(): number {
@@ -115,18 +127,27 @@ export class JobTable {
     const block = this.#block(number);
     const traits = (keyHash >>> 0) + (4 * priority + (keepsKeyPlace ? 2 : 0) + (isTracked ? 1 : 0)) * traitsFactor;
     if (block === undefined) {
+      // The previous block gets no more jobs.
+      const previous = this.#blocks.get(this.#newestBlock);
+      if (previous !== undefined) shrinkBelow(previous, 3 / 4);
+      this.#newestBlock = number;
       this.#blocks.set(number, {
         number,
         entries: [packed, dueMs, traits, expiresMs],
+        end: stride,
         size: 1,
         hasUrgent: priority > 0,
       });
-    } else if (position > positionOf(block.entries[block.entries.length - stride]!)) {
-      block.entries.push(packed, dueMs, traits, expiresMs);
+    } else if (position > positionOf(block.entries[block.end - stride]!)) {
+      const at = extend(block, 1);
+      block.entries[at] = packed;
+      block.entries[at + 1] = dueMs;
+      block.entries[at + 2] = traits;
+      block.entries[at + 3] = expiresMs;
       block.size += 1;
       block.hasUrgent ||= priority > 0;
     } else {
-      const at = find(block.entries, offset);
+      const at = find(block, offset);
       block.entries[at] = packed;
       block.entries[at + 1] = dueMs;
       block.entries[at + 2] = traits;
@@ -136,14 +157,31 @@ export class JobTable {
   }
 
   /**
+   * Adds copies of the table's last job, which is at `offset`, at the next `count` offsets. They must lie in its block.
+   */
+  repeat(offset: number, count: number): void {
+    const block = this.#block(blockOf(offset))!;
+    invariant(
+      find(block, offset) === block.end - stride && blockOf(offset + count) === block.number,
+      "a run of jobs leaves its block",
+    );
+    const start = extend(block, count);
+    const { entries, end } = block;
+    for (let at = start; at < end; at += 1) entries[at] = entries[at - stride]! + (at % stride === 0 ? 1 : 0);
+    block.size += count;
+    this.#size += count;
+  }
+
+  /**
    * Counts the consecutive jobs of one block, from `offset` on, that have the same state and delivery
    * counts. The result is at least 1. A job with a priority or a flag is never grouped with others.
    * @param isKeyAlone whether a job with a key is not grouped either.
    */
   runLength(offset: number, countMax: number, isKeyAlone: boolean): number {
-    const { entries } = this.#block(blockOf(offset))!;
-    const first = find(entries, offset);
-    const limit = Math.min(countMax, (entries.length - first) / stride);
+    const block = this.#block(blockOf(offset))!;
+    const { entries } = block;
+    const first = find(block, offset);
+    const limit = Math.min(countMax, (block.end - first) / stride);
     const traitsEnd = isKeyAlone ? 1 : traitsFactor;
     let count = 0;
     for (let at = first; count < limit; at += stride, count += 1) {
@@ -155,15 +193,16 @@ export class JobTable {
 
   /** Copies the state and delivery counts of the job at `offset` to the next `count - 1` jobs. */
   spread(offset: number, count: number): void {
-    const { entries } = this.#block(blockOf(offset))!;
-    const first = find(entries, offset);
+    const block = this.#block(blockOf(offset))!;
+    const { entries } = block;
+    const first = find(block, offset);
     for (let index = 1; index < count; index += 1) entries[first + index * stride] = entries[first]! + index;
   }
 
   /** Removes `count` consecutive jobs from `offset` on. They must all exist, and lie in one block. */
   delete(offset: number, count = 1): void {
     const block = this.#block(blockOf(offset))!;
-    const first = find(block.entries, offset);
+    const first = find(block, offset);
     for (let index = 0; index < count; index += 1) block.entries[first + index * stride]! |= finished << stateShift;
     invariant(first >= 0 && count <= block.size, "jobs were deleted that their block does not hold");
     block.size -= count;
@@ -171,22 +210,23 @@ export class JobTable {
     if (block.size === 0) {
       this.#blocks.delete(block.number);
       this.#lastUsed = undefined;
-    } else if (2 * block.size * stride < block.entries.length) dropFinished(block.entries);
+      recycle(block.entries);
+    } else if (2 * block.size * stride < block.end) dropFinished(block);
   }
 
   /**
    * Copies of the unfinished jobs in one block, in offset order.
-   * @param reused objects to overwrite instead of allocating new ones. The array grows as needed.
+   * @param reused objects to overwrite instead of allocating new ones. The array grows as needed, and may be the result.
    */
   inBlock(block: number, reused: Job[] = []): Job[] {
-    const entries = this.#blocks.get(block)?.entries ?? [];
+    const { entries = [], end = 0 } = this.#blocks.get(block) ?? {};
     let count = 0;
-    for (let at = 0; at < entries.length; at += stride) {
+    for (let at = 0; at < end; at += stride) {
       if (stateCode(entries[at]!) === finished) continue;
       reused[count] = read(block, entries, at, reused[count]);
       count += 1;
     }
-    return reused.slice(0, count);
+    return count === reused.length ? reused : reused.slice(0, count);
   }
 
   /**
@@ -203,9 +243,9 @@ export class JobTable {
   /** The first ready jobs with a priority above 0. */
   urgent(limit: number): Job[] {
     const jobs: Job[] = [];
-    for (const { number, entries, hasUrgent } of this.#blocks.values()) {
+    for (const { number, entries, end, hasUrgent } of this.#blocks.values()) {
       if (!hasUrgent) continue;
-      for (let at = 0; at < entries.length && jobs.length < limit; at += stride)
+      for (let at = 0; at < end && jobs.length < limit; at += stride)
         if (entries[at + 2]! >= 4 * traitsFactor && stateCode(entries[at]!) === 0) jobs.push(read(number, entries, at));
     }
     return jobs;
@@ -215,8 +255,8 @@ export class JobTable {
   oldestDueMs(): number {
     const delayed = states.indexOf("delayed");
     let oldestMs = Number.POSITIVE_INFINITY;
-    for (const { entries } of this.#blocks.values()) {
-      for (let at = 0; at < entries.length; at += stride) {
+    for (const { entries, end } of this.#blocks.values()) {
+      for (let at = 0; at < end; at += stride) {
         const code = stateCode(entries[at]!);
         if (entries[at + 1]! < oldestMs && code !== delayed && code !== finished) oldestMs = entries[at + 1]!;
       }
@@ -227,7 +267,7 @@ export class JobTable {
   /** The index of an unfinished job in its block, or -1. */
   #find(offset: number): number {
     const block = this.#block(blockOf(offset));
-    const at = block === undefined ? -1 : find(block.entries, offset);
+    const at = block === undefined ? -1 : find(block, offset);
     return at < 0 || stateCode(block!.entries[at]!) === finished ? -1 : at;
   }
 
@@ -277,23 +317,48 @@ function read(block: number, entries: readonly number[], at: number, into: Job =
   return job;
 }
 
-function dropFinished(entries: number[]): void {
+/** Makes space for `count` more jobs, which the caller must write in order. @returns the index of the first. */
+function extend(block: Block, count: number): number {
+  const { entries, end } = block;
+  block.end += count * stride;
+  if (block.end >= fullArrayJobsMin * stride && entries.length < fullLength) {
+    block.entries = spareArrays.pop() ?? Array.from({ length: fullLength }, () => Number.NaN);
+    for (let at = 0; at < end; at += 1) block.entries[at] = entries[at]!;
+  }
+  return end;
+}
+
+/** Gives the block an array of the exact size if it uses less than `share` of its present one. */
+function shrinkBelow(block: Block, share: number): void {
+  const { entries, end } = block;
+  if (end >= share * entries.length) return;
+  block.entries = entries.slice(0, end);
+  recycle(entries);
+}
+
+function recycle(entries: number[]): void {
+  if (entries.length === fullLength && spareArrays.length < spareArraysMax) spareArrays.push(entries);
+}
+
+function dropFinished(block: Block): void {
+  const { entries } = block;
   let end = 0;
-  for (let at = 0; at < entries.length; at += stride) {
+  for (let at = 0; at < block.end; at += stride) {
     if (stateCode(entries[at]!) === finished) continue;
     for (let field = 0; field < stride; field += 1) entries[end++] = entries[at + field]!;
   }
-  entries.length = end;
+  block.end = end;
+  shrinkBelow(block, 1 / 4);
 }
 
 /**
  * Finds a job in a block's array by binary search. The first guess is right if the block has no gaps.
  * @returns the index of the job's first number, or -1.
  */
-function find(entries: readonly number[], offset: number): number {
+function find({ entries, end }: Block, offset: number): number {
   const position = offset - blockOf(offset) * blockOffsets;
   let low = 0;
-  let high = Math.min(entries.length / stride - 1, position - positionOf(entries[0]!));
+  let high = Math.min(end / stride - 1, position - positionOf(entries[0]!));
   for (let middle = high; low <= high; middle = (low + high) >> 1) {
     const found = positionOf(entries[middle * stride]!);
     if (found === position) return middle * stride;

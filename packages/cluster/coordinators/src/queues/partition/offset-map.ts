@@ -3,6 +3,10 @@
 
 const pageOffsets = 32;
 
+/** The arrays of deleted pages, all empty. A drain deletes pages as fast as it adds them, so all maps reuse these. */
+const spareArrays: undefined[][] = [];
+const spareArraysMax = 1_024;
+
 interface Page<Value> {
   readonly start: number;
   readonly values: (Value | undefined)[];
@@ -21,6 +25,7 @@ export class OffsetMap<Value extends object> {
   }
 
   get(offset: number): Value | undefined {
+    if (this.#size === 0) return undefined;
     const page = this.#pageOf(offset);
     return page?.values[offset - page.start];
   }
@@ -28,7 +33,7 @@ export class OffsetMap<Value extends object> {
   set(offset: number, value: Value): void {
     let page = this.#pageOf(offset);
     if (page === undefined) {
-      page = { start: offset - (offset % pageOffsets), values: new Array(pageOffsets), size: 0 };
+      page = { start: offset - (offset % pageOffsets), values: spareArrays.pop() ?? new Array(pageOffsets), size: 0 };
       this.#pages.set(page.start, page);
     }
     if (page.values[offset - page.start] === undefined) {
@@ -45,14 +50,20 @@ export class OffsetMap<Value extends object> {
     page.size -= 1;
     this.#size -= 1;
     if (page.size > 0 || page === this.#emptied) return;
-    if (this.#emptied?.size === 0) this.#pages.delete(this.#emptied.start);
+    if (this.#emptied?.size === 0) {
+      this.#pages.delete(this.#emptied.start);
+      if (spareArrays.length < spareArraysMax) spareArrays.push(this.#emptied.values as undefined[]);
+    }
     this.#emptied = page;
   }
 
   /** Calls `visit` for each entry of the map, in no particular order. `visit` may delete entries. */
   forEach(visit: (value: Value, offset: number) => void): void {
-    for (const { start, values } of this.#pages.values()) {
-      for (let at = 0; at < pageOffsets; at += 1) if (values[at] !== undefined) visit(values[at]!, start + at);
+    for (const page of this.#pages.values()) {
+      const { start, values } = page;
+      // The array of an emptied page may already serve another page.
+      for (let at = 0; at < pageOffsets && page.size > 0; at += 1)
+        if (values[at] !== undefined) visit(values[at]!, start + at);
     }
   }
 

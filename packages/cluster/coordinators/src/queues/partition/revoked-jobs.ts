@@ -23,7 +23,7 @@ export class RevokedJobs {
   readonly #unnotified = new Set<number>();
 
   get(offset: number): RevokedJob | undefined {
-    return this.#blocks.get(blockOf(offset))?.get(offset);
+    return this.#blocks.size === 0 ? undefined : this.#blocks.get(blockOf(offset))?.get(offset);
   }
 
   blockNumbers(): Iterable<number> {
