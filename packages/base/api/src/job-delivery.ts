@@ -24,6 +24,11 @@ export interface AcquireRequest {
   readonly maxBytes: number;
   /** Lowers `maxBytes` to what the transport has memory for when the jobs are chosen. */
   readonly bytesMaxNow?: () => number;
+  /**
+   * Whether a batch of the result may continue in the next chunk, which saves a copy. A transport sets this, since it
+   * sends the chunks back to back. It is not sent over the network.
+   */
+  readonly splitsBatches?: boolean | undefined;
   /** How long to wait if no job is available. */
   readonly maxWaitMs: number;
   /**
@@ -90,9 +95,12 @@ export interface AcquiredJobs {
   /** The offsets of the acquired jobs, ascending. Each offset in a range is a record in `chunks`. */
   readonly ranges: readonly AcquiredRange[];
   /**
-   * The record batches with the acquired jobs. Each chunk holds whole batches, and must not be modified.
+   * The record batches with the acquired jobs. Each chunk holds whole batches unless the request had
+   * `splitsBatches`, and must not be modified.
    * Unless the request had `storedCodecs`, the batches are uncompressed, not transactional, and hold just the
    * acquired records at their original offsets.
+   *
+   * Inside a broker a chunk may be leased. The caller then releases it once, or leaves it to the garbage collector.
    */
   readonly chunks: readonly Uint8Array[];
   /** How long the locks last, at least, counted from when the broker chose the jobs. */

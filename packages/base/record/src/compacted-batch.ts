@@ -13,6 +13,7 @@ import {
   writeInt32,
   writeInt64,
 } from "@varve/model";
+import { crc32c, joinedCrc32c } from "./crc32c.ts";
 import { suitsOlderReaders } from "./decompressed-size.ts";
 import * as header from "./header.ts";
 import * as layout from "./layout.ts";
@@ -46,6 +47,28 @@ export function buildGapBatch(gap: Gap, compression: Compression): Uint8Array {
 export function emptyBatch(batch: Uint8Array, compression: Compression): Uint8Array {
   const attributes = header.attributesOf(batch, 0) & ~(layout.codecMask | layout.deleteHorizonBit);
   return seal(Uint8Array.from(batch.subarray(0, layout.batchHeaderBytes)), attributes, layout.none, 0, compression);
+}
+
+/**
+ * The header of a batch that has some records of an uncompressed `original`, as if compaction had removed the others.
+ * @param records the bytes that follow the header: `count` records, exactly as `original` encodes them.
+ * @param lastOffset the offset of the last of those records.
+ */
+export function subsetHeader(
+  original: Uint8Array,
+  records: Uint8Array,
+  count: number,
+  lastOffset: number,
+  compression: Compression,
+): Uint8Array {
+  const bytes = new Uint8Array(original.subarray(0, layout.batchHeaderBytes));
+  writeInt32(bytes, layout.lastOffsetDeltaAt, lastOffset - header.baseOffsetOf(original, 0));
+  writeInt32(bytes, layout.recordCountAt, count);
+  writeInt32(bytes, layout.batchLengthAt, bytes.length + records.length - layout.batchLengthOffsetBytes);
+  const ofHeader = crc32c(bytes, layout.checksummedAt, bytes.length, compression);
+  const ofRecords = crc32c(records, 0, records.length, compression);
+  writeInt32(bytes, layout.crcAt, joinedCrc32c(ofHeader, ofRecords, records.length) | 0);
+  return bytes;
 }
 
 /** Rewrites batches with a subset of their records, reusing one buffer. */

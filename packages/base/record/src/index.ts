@@ -12,7 +12,7 @@ export {
   recordBytesBound,
 } from "./batch-builder.ts";
 export { CommittedFilter } from "./committed-filter.ts";
-export { BatchFilter, buildGapBatch, emptyBatch, type Gap } from "./compacted-batch.ts";
+export { BatchFilter, buildGapBatch, emptyBatch, type Gap, subsetHeader } from "./compacted-batch.ts";
 export {
   buildControlBatch,
   buildEndTransactionMarker,
@@ -28,6 +28,7 @@ export { crc32c, crc32cInScript, joinedCrc32c } from "./crc32c.ts";
 export { decompressedBytesMax, recordsBytesBound } from "./decompressed-size.ts";
 export { decodeContent, encodedContentAt } from "./encoded-record.ts";
 export * from "./header.ts";
+export { surelyLacksHeaders } from "./header-search.ts";
 export {
   classifyObject,
   type EnvelopeField,

@@ -67,7 +67,8 @@ export class RecordReader {
   #baseOffset = 0;
   #lastOffset = 0;
   #baseTimestamp = 0;
-  #appendTime: number | undefined = undefined;
+  /** If set, every record has `#baseTimestamp`, which is then the append time. */
+  #isLogAppendTime = false;
 
   /** @param onBuffer called with the bytes that the next records will be views of. */
   constructor(compression: Compression, onBuffer?: (bytes: Uint8Array) => void) {
@@ -168,8 +169,8 @@ export class RecordReader {
     const attributes = header.attributesOf(bytes, at);
     this.#baseOffset = header.baseOffsetOf(bytes, at);
     this.#lastOffset = header.lastOffsetOf(bytes, at);
-    this.#baseTimestamp = header.baseTimestampOf(bytes, at);
-    this.#appendTime = header.isLogAppendTime(attributes) ? header.maxTimestampOf(bytes, at) : undefined;
+    this.#isLogAppendTime = header.isLogAppendTime(attributes);
+    this.#baseTimestamp = this.#isLogAppendTime ? header.maxTimestampOf(bytes, at) : header.baseTimestampOf(bytes, at);
     const recordCount = header.recordCountOf(bytes, at);
     const section = bytes.subarray(at + recordsAt, at + header.batchSize(bytes, at));
     const records = this.#decompress(section, attributes, recordCount);
@@ -333,7 +334,7 @@ export class RecordReader {
       this.offset = offset;
       throw new OversizedRecordError(offset, sizeBytes);
     }
-    const timestamp = this.#appendTime ?? this.#baseTimestamp + timestampDelta;
+    const timestamp = this.#baseTimestamp + (this.#isLogAppendTime ? 0 : timestampDelta);
     if (!Number.isSafeInteger(timestamp)) throw this.#malformed("its timestamp is outside ±(2^53 - 1) ms");
     this.#keyLength = readVarint(cursor);
     this.#keyAt = cursor.at;

@@ -262,8 +262,8 @@ export class Dispatch {
       this.#isRetry = true;
       return this.#start();
     }
-    const { storedCodecs = [], lockMs } = this.#request;
-    const batches = new JobBatches(this.#context.broker.compression, storedCodecs, this.#budget.bytes);
+    const { storedCodecs = [], lockMs, splitsBatches } = this.#request;
+    const batches = new JobBatches(this.#context.broker.compression, storedCodecs, this.#budget.bytes, splitsBatches);
     const waitedMs = Math.floor(this.#chosenMs - this.#receivedMs);
     const timeMs = Math.ceil(this.#clock.wallMs() - (this.#clock.monotonicMs() - this.#chosenMs));
     const outcomes = this.#parts.map((part) =>
@@ -279,8 +279,11 @@ export class Dispatch {
   #end(): void {
     this.isOver = true;
     this.#creditSource.ended?.(this);
-    for (let at = 0; at < this.#acquires.length; at += 1)
-      if (this.#acquires[at]!.acquired.length === 0) this.#acquires[at]!.queue.wakeNext();
+    for (let at = 0; at < this.#acquires.length; at += 1) {
+      const acquire = this.#acquires[at]!;
+      acquire.releaseRecords();
+      if (acquire.acquired.length === 0) acquire.queue.wakeNext();
+    }
   }
 
   /**

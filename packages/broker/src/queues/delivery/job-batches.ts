@@ -1,5 +1,5 @@
 // Builds the batches of an acquire response. A stored batch goes out as it is if the worker accepts
-// that and has acquired most of it. Other records are copied into new batches.
+// that and has acquired most of it. Other records go out in new batches.
 
 import type { Codec, Compression } from "@varve/model";
 import {
@@ -10,7 +10,9 @@ import {
   codecOf,
   lastOffsetOf,
   stampBatch,
+  subsetHeader,
 } from "@varve/record";
+import { joinAndRelease, keep, release, retain, slabBytesMin, slabs } from "@varve/runtime";
 import type { RecordRun } from "../reading/record-run.ts";
 
 /**
@@ -20,14 +22,25 @@ import type { RecordRun } from "../reading/record-run.ts";
 const acquiredShareMin = 0.75;
 const unlimited = { bytesTarget: Number.MAX_SAFE_INTEGER, bytesMax: Number.MAX_SAFE_INTEGER };
 
+/**
+ * How acquired records reach a worker: in their whole stored batch, as a slice of that batch behind a new header,
+ * or encoded one by one into a new batch. Each form costs the broker more than the one before.
+ */
+type BatchForm = "stored" | "slice" | "encoded";
+
 /** Builds the record batches of one acquire response. Its partitions share one instance, and so one byte limit. */
 export class JobBatches {
   readonly #compression: Compression;
   readonly #storedCodecs: readonly Codec[];
+  readonly #splitsBatches: boolean;
   #spareBytes: number;
 
-  /** @param spareBytes how much the response may grow beyond the acquired records. */
-  constructor(compression: Compression, storedCodecs: readonly Codec[], spareBytes: number) {
+  /**
+   * @param spareBytes how much the response may grow beyond the acquired records.
+   * @param splitsBatches whether a batch may continue in the next chunk.
+   */
+  constructor(compression: Compression, storedCodecs: readonly Codec[], spareBytes: number, splitsBatches = false) {
+    this.#splitsBatches = splitsBatches;
     this.#compression = compression;
     this.#storedCodecs = storedCodecs;
     this.#spareBytes = Math.max(0, spareBytes);
@@ -37,7 +50,7 @@ export class JobBatches {
    * Puts one partition's acquired records into batches.
    * @param runs the records, in ascending order of offsets.
    * @param leaderEpoch the epoch to stamp on newly encoded batches.
-   * @returns buffers of whole batches, in which no offset appears twice.
+   * @returns the batches, in which no offset appears twice. The caller holds one reference to each chunk.
    */
   chunksOf(runs: readonly RecordRun[], leaderEpoch: number): Uint8Array[] {
     const chunks: Uint8Array[] = [];
@@ -45,31 +58,49 @@ export class JobBatches {
     for (let start = 0, end = 0; start < runs.length; start = end) {
       const { batch } = runs[start]!;
       while (runs[end]?.batch === batch) end += 1;
-      if (!this.#admitStored(runs, start, end)) continue;
+      const form = this.#chooseForm(runs, start, end);
+      if (form === "encoded") continue;
       if (pending < start) this.#encode(runs.slice(pending, start), leaderEpoch, chunks);
-      append(chunks, batch.bytes);
+      if (form === "stored") append(chunks, batch.bytes);
+      else this.#addSlice(runs[start]!, runs[end - 1]!, chunks);
       pending = end;
     }
     if (pending < runs.length) this.#encode(runs.slice(pending), leaderEpoch, chunks);
-    return chunks;
+    return chunks.map(withoutPinning);
   }
 
   /**
-   * Decides whether to send the batch that holds `runs[start]` to `runs[end - 1]` as it is stored. If so,
+   * Decides how to send `runs[start]` to `runs[end - 1]`, which are records of one batch. For "stored",
    * deducts the bytes beyond the acquired records from the response's spare bytes.
    */
-  #admitStored(runs: readonly RecordRun[], start: number, end: number): boolean {
+  #chooseForm(runs: readonly RecordRun[], start: number, end: number): BatchForm {
     const { bytes, recordsBytes } = runs[start]!.batch;
-    if (recordsBytes === undefined || !this.#storedCodecs.includes(codecOf(attributesOf(bytes, 0)))) return false;
+    if (recordsBytes === undefined) return "encoded";
+    const codec = codecOf(attributesOf(bytes, 0));
+    if (!this.#storedCodecs.includes(codec)) return "encoded";
     // Jobs of one batch can come from two reads, and compaction may have rewritten it in between.
-    if (start > 0 && runs[start - 1]!.end > baseOffsetOf(bytes, 0)) return false;
-    if (end < runs.length && runs[end]!.offset <= lastOffsetOf(bytes, 0)) return false;
+    if (start > 0 && runs[start - 1]!.end > baseOffsetOf(bytes, 0)) return "encoded";
+    if (end < runs.length && runs[end]!.offset <= lastOffsetOf(bytes, 0)) return "encoded";
     let acquiredBytes = 0;
-    for (let at = start; at < end; at += 1) acquiredBytes += runs[at]!.sizeBytes;
+    let isConsecutive = true;
+    for (let at = start; at < end; at += 1) {
+      acquiredBytes += runs[at]!.sizeBytes;
+      isConsecutive &&= at === start || runs[at]!.offset === runs[at - 1]!.end;
+    }
     const excessBytes = bytes.length - acquiredBytes;
-    if (acquiredBytes < recordsBytes * acquiredShareMin || excessBytes > this.#spareBytes) return false;
+    if (acquiredBytes < recordsBytes * acquiredShareMin || excessBytes > this.#spareBytes)
+      return codec === "none" && isConsecutive && acquiredBytes >= slabBytesMin ? "slice" : "encoded";
     this.#spareBytes -= excessBytes;
-    return true;
+    return "stored";
+  }
+
+  /** Adds a batch with the consecutive records from `first` to `last`, without decoding any of them. */
+  #addSlice(first: RecordRun, last: RecordRun, chunks: Uint8Array[]): void {
+    const records = first.encodedThrough(last);
+    const header = subsetHeader(first.batch.bytes, records, last.end - first.offset, last.end - 1, this.#compression);
+    retain(records);
+    if (this.#splitsBatches) chunks.push(header, records);
+    else chunks.push(joinAndRelease([header, records]));
   }
 
   /** Adds one uncompressed batch per range of consecutive offsets. */
@@ -80,13 +111,20 @@ export class JobBatches {
       let capacity = batchHeaderBytes + sizeBytes;
       for (; runs[end]?.offset === runs[end - 1]!.end; end += 1) capacity += runs[end]!.sizeBytes;
       const builder = new BatchBuilder(unlimited, this.#compression);
-      builder.provide(new Uint8Array(capacity));
+      builder.provide(slabs.take(capacity));
       while (at < end && appendRun(builder, runs[at]!)) at += 1;
       const batch = builder.finish();
       stampBatch(batch, 0, baseOffset, leaderEpoch);
       chunks.push(batch);
     }
   }
+}
+
+/** Replaces a chunk that would keep a far larger pooled buffer in use with a copy. */
+function withoutPinning(chunk: Uint8Array): Uint8Array {
+  const kept = keep(chunk);
+  release(chunk);
+  return kept;
 }
 
 /**
@@ -99,9 +137,11 @@ function appendRun(builder: BatchBuilder, run: RecordRun): boolean {
   return true;
 }
 
-/** Adds a batch to `chunks`. If it directly follows the last chunk in memory, extends that chunk instead. */
+/** Retains a batch and adds it to `chunks`. If it directly follows the last chunk in memory, extends that chunk instead. */
 function append(chunks: Uint8Array[], batch: Uint8Array): void {
   const last = chunks.at(-1);
-  if (last?.buffer !== batch.buffer || last.byteOffset + last.length !== batch.byteOffset) chunks.push(batch);
-  else chunks[chunks.length - 1] = new Uint8Array(last.buffer, last.byteOffset, last.length + batch.length);
+  if (last?.buffer !== batch.buffer || last.byteOffset + last.length !== batch.byteOffset) {
+    retain(batch);
+    chunks.push(batch);
+  } else chunks[chunks.length - 1] = new Uint8Array(last.buffer, last.byteOffset, last.length + batch.length);
 }

@@ -3,7 +3,7 @@
 import type { AcquiredRange, AcquireRequest } from "@varve/api";
 import { concurrencyMaxOf, hashText, type Instant, type Selection } from "@varve/coordinators";
 import { appended, failureOf, type Offset, type QueueSettings } from "@varve/model";
-import { type Clock, type Task, turn } from "@varve/runtime";
+import { type Clock, isLeased, releaseAll, retain, type Task, turn } from "@varve/runtime";
 import type { LoadedQueue } from "../loaded-queue.ts";
 import { instant } from "../queue-context.ts";
 import type { Reading } from "../reading/queue-source.ts";
@@ -35,6 +35,10 @@ interface GrowingRange extends LockedRange {
 const stepsMax = 16;
 /** How long reads from the object store may delay an acquire response, in total over its partitions. */
 const remoteWaitMsMax = 100;
+/** A request for at least this many jobs is not divided equally among its partitions. */
+const bulkRecordsMin = 256;
+/** The jobs that a large request takes from one partition before it turns to the next. */
+const bulkShareMin = 1_024;
 
 /**
  * One partition's part of an acquire request: finds the best jobs for the consumer, and locks them.
@@ -65,6 +69,8 @@ export class PartitionAcquire {
    */
   #listings = 0;
   #isClosed = false;
+  /** The pooled batches of the acquired records. The cache may evict them while the response waits for a write. */
+  #retained: Uint8Array[] = [];
 
   /**
    * Prepares to acquire from `queue`. Call `close` afterwards, to release the request's filter.
@@ -180,6 +186,12 @@ export class PartitionAcquire {
     }
   }
 
+  /** Lets the pool reuse the buffers of the acquired records, which must not be read afterwards. */
+  releaseRecords(): void {
+    releaseAll(this.#retained);
+    this.#retained.length = 0;
+  }
+
   commit(): Promise<void> {
     return this.queue.commit().catch((error) => {
       this.error = error;
@@ -191,6 +203,7 @@ export class PartitionAcquire {
     for (const { firstOffset, lastOffset } of this.acquired)
       this.queue.throttle.returned(firstOffset, lastOffset, true, this.#clock.monotonicMs());
     this.returnJobs();
+    this.releaseRecords();
   }
 
   /**
@@ -263,6 +276,11 @@ export class PartitionAcquire {
   }
 
   #add(run: RecordRun, deliveryCount: number, jobsBefore: number): void {
+    const { bytes } = run.batch;
+    if (this.#retained.at(-1) !== bytes && isLeased(bytes)) {
+      retain(bytes);
+      this.#retained = appended(this.#retained, bytes);
+    }
     const last = this.acquired.at(-1);
     if (last === undefined) this.#listings = this.queue.listings.of(this.#request.memberId);
     const lastOffset = (run.end - 1) as Offset;
@@ -308,8 +326,12 @@ export function rangeOf({ firstOffset, lastOffset, deliveryCount }: LockedRange)
  * Locks jobs from a request's partitions, highest priority first. Within one priority each partition gets
  * an equal share, beginning with the partition served longest ago. A second pass spends the rest of the
  * budget.
+ *
+ * Each partition in a response costs a state write, and another for its ack. So a large request takes long runs
+ * from few partitions, and the next requests start with the others.
  */
 export function* acquireFairly(acquires: readonly PartitionAcquire[], budget: AcquireBudget): Task<void> {
+  const isBulk = budget.records >= bulkRecordsMin;
   let level = Number.POSITIVE_INFINITY;
   for (let passes = 0, acquired = -1; budget.records > 0; passes += 1) {
     const open =
@@ -330,7 +352,8 @@ export function* acquireFairly(acquires: readonly PartitionAcquire[], budget: Ac
     for (let at = 0; at < open.length && budget.records > 0; at += 1) {
       if (open[at]!.priority !== priority) continue;
       try {
-        yield* open[at]!.lockJobs(Math.ceil(budget.records / sharers--), priority, budget);
+        const share = Math.ceil(budget.records / sharers--);
+        yield* open[at]!.lockJobs(isBulk ? Math.max(share, bulkShareMin) : share, priority, budget);
       } catch (error) {
         open[at]!.fail(error);
       }

@@ -43,11 +43,12 @@ export class BacklogScanner {
 
   /**
    * Whether records are left to scan. The scan stays within `trackedJobsMax` offsets of the queue's read
-   * position.
+   * position, and leaves out the records in which the leader saw no priority or expiry as it appended them.
    */
   get hasUnread(): boolean {
     const readOffset = this.#readOffset();
-    const end = Math.min(this.#place.leadership.lastStableOffset, readOffset + trackedJobsMax);
+    const { lastStableOffset, lookAheadEnd } = this.#place.leadership;
+    const end = Math.min(lastStableOffset, lookAheadEnd, readOffset + trackedJobsMax);
     const isEnabled = this.#context.broker.metadata.image.featureLevel >= featureLevels.jobs;
     return isEnabled && Math.max(this.#position, readOffset) < end;
   }

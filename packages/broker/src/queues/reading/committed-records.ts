@@ -25,7 +25,7 @@ import {
   type RecordHeader,
   RecordReader,
 } from "@varve/record";
-import { type Clock, runInSteps } from "@varve/runtime";
+import { byteLengthOf, type Clock, runInSteps } from "@varve/runtime";
 import { unreadable } from "../../handlers/unreadable.ts";
 import { jobBytesMax, jobHeadersMax } from "../limits.ts";
 import { type EncodedRecords, type RecordDefect, RecordRun, type StoredBatch } from "./record-run.ts";
@@ -38,6 +38,8 @@ export interface CommittedRecords {
   readonly leaderEpoch: number;
   /** An upper bound on the memory that the returned records keep alive. */
   readonly bytes: number;
+  /** The buffers that the records are views of. After a pooled read, the caller holds one reference to each. */
+  readonly chunks?: readonly Uint8Array[];
   /** The error message, if the offsets from the requested one up to `nextOffset` are permanently unreadable. */
   readonly corruption?: string;
 }
@@ -46,13 +48,16 @@ export interface CommittedRecords {
 const emptyRecord = Uint8Array.of(12, 0, 0, 0, 1, 0, 0);
 const noRules: readonly RecordHeader[] = [];
 const unverified = { verify: false };
-const readBytes = 262_144;
-/** Decoding stops at the first batch boundary after this much memory. */
-const decodedBytesTarget = 1_048_576;
+/** The size of a log read, unless the caller chooses another. */
+export const readBytes = 262_144;
+/** Decoding stops at the first batch boundary after it has added this much memory to the bytes read. */
+const decodedBytesTarget = 786_432;
 /** Decoding stops inside a batch whose records take this much memory. Resuming decompresses it again. */
 const batchBytesMax = 16_777_216;
 /** The largest uncompressed size of a batch that is sent to a worker as stored. A worker decodes it in one go. */
 const storedRecordsBytesMax = 4_194_304;
+/** Bounds the array that is sized from the record count in a batch header, since that count may be wrong. */
+const preallocatedBoundsMax = 1_024;
 /** The memory counted per record beside its bytes. It assumes the worst case of one `RecordRun` per record. */
 export const recordOverheadBytes = 400;
 export const headerOverheadBytes = 200;
@@ -61,6 +66,8 @@ export const headerOverheadBytes = 200;
  * Reads a bounded amount of committed records from the offset `from`. The result is empty at the end of
  * the log and below its start. The call is synchronous if the records are in memory.
  * @param clock if given, decompressing a large batch yields to the event loop between steps.
+ * @param pooledBytes if given, reads about this much into pooled memory. The caller releases the result's `chunks`
+ *   once it needs none of the records.
  * @throws {ClusterError} KAFKA_STORAGE_ERROR, also for corruption that another replica can repair.
  */
 export function readCommittedRecords(
@@ -69,8 +76,10 @@ export function readCommittedRecords(
   from: number,
   compression: Compression,
   clock?: Clock,
+  pooledBytes?: number,
 ): CommittedRecords | Promise<CommittedRecords> {
-  const read = partition.readCommitted(leadership, from as Offset, readBytes);
+  const memory = pooledBytes === undefined ? "owned" : "pooled";
+  const read = partition.readCommitted(leadership, from as Offset, pooledBytes ?? readBytes, memory);
   return read instanceof Promise
     ? read.catch(unreadable).then((loaded) => recordsOf(loaded, leadership, from, compression, clock))
     : recordsOf(read, leadership, from, compression, clock);
@@ -104,27 +113,37 @@ function recordsOf(
     const nextOffset = Math.min(read.resumeAt, leadership.lastStableOffset);
     return { runs: [], nextOffset, leaderEpoch, bytes: 0, corruption: read.error.message };
   }
-  const scanner = new RunScanner(new RecordReader(compression), from, leaderEpoch, read.byteLength);
-  const steps = scanner.scan(read.chunks, new CommittedFilter(read.aborted));
+  const scanner = new RunScanner(new RecordReader(compression), from, leaderEpoch, read.chunks);
+  const steps = scanner.scan(new CommittedFilter(read.aborted));
   return clock === undefined ? runAtOnce(steps) : runInSteps(clock, steps);
 }
 
 class RunScanner {
   readonly #reader: RecordReader;
-  readonly #result: { runs: RecordRun[]; nextOffset: number; leaderEpoch: number; bytes: number };
+  readonly #result: {
+    runs: RecordRun[];
+    nextOffset: number;
+    leaderEpoch: number;
+    bytes: number;
+    chunks: readonly Uint8Array[];
+  };
   /** The value of `#result.bytes` at which the scan stops in the middle of the current batch. */
   #bytesMax = 0;
   #records: EncodedRecords | undefined;
+  /** How many records of `#records` have been scanned. */
+  #recordCount = 0;
   /** The latest run of records, unless it has a queue header or a defect and so cannot be extended. */
   #open: RecordRun | undefined;
 
-  constructor(reader: RecordReader, from: number, leaderEpoch: number, bytes: number) {
+  constructor(reader: RecordReader, from: number, leaderEpoch: number, chunks: readonly Uint8Array[]) {
     this.#reader = reader;
-    this.#result = { runs: [], nextOffset: from, leaderEpoch, bytes };
+    this.#result = { runs: [], nextOffset: from, leaderEpoch, bytes: byteLengthOf(chunks), chunks };
   }
 
-  *scan(chunks: readonly Uint8Array[], filter: CommittedFilter): Steps<CommittedRecords> {
+  *scan(filter: CommittedFilter): Steps<CommittedRecords> {
     const result = this.#result;
+    const { chunks } = result;
+    const bytesTarget = result.bytes + decodedBytesTarget;
     for (let index = 0; index < chunks.length; index += 1) {
       const chunk = chunks[index]!;
       for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
@@ -140,7 +159,7 @@ class RunScanner {
         }
         if (!this.#isFull) result.nextOffset = lastOffsetOf(chunk, at) + 1;
         result.leaderEpoch = leaderEpochOf(chunk, at);
-        if (result.bytes >= decodedBytesTarget) return result;
+        if (result.bytes >= bytesTarget) return result;
       }
     }
     return result;
@@ -193,10 +212,14 @@ class RunScanner {
       // A record keeps its whole decompressed buffer alive.
       const isCompressed = codecOf(attributesOf(batch.bytes, 0)) !== "none";
       if (isCompressed && window.buffer !== this.#records?.bytes.buffer) this.#result.bytes += window.buffer.byteLength;
-      this.#records = { batch, bytes: window, bounds: [reader.recordAt, reader.recordEnd] };
+      const bounds = new Array<number>(Math.min(reader.recordCount, preallocatedBoundsMax) + 1);
+      bounds[0] = reader.recordAt;
+      this.#records = { batch, bytes: window, bounds };
+      this.#recordCount = 0;
       this.#open = undefined;
-    } else this.#records.bounds.push(reader.recordEnd);
-    const index = this.#records.bounds.length - 2;
+    }
+    const index = this.#recordCount++;
+    this.#records.bounds[index + 1] = reader.recordEnd;
     const keyHash = keyLength < 0 ? 0 : hashBytes(window, keyAt, keyAt + keyLength);
     const defect = defectOf(headerCount, reader.recordEnd - reader.recordAt);
     const rules = headerCount === 0 || headerCount > jobHeadersMax ? noRules : reader.headers(ruleHeaders);

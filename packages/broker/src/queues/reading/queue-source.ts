@@ -12,19 +12,24 @@ import {
   tagOfJobFilter,
 } from "@varve/model";
 import type { LogRecord } from "@varve/record";
-import { awaited, runTask, type Task } from "@varve/runtime";
+import { awaited, byteLengthOf, runTask, type Task } from "@varve/runtime";
 import type { JobTracker } from "../../jobs/job-tracker.ts";
 import { delayLimitsOf } from "../api/job-topic.ts";
 import type { LossCause } from "../monitoring/queue-metrics.ts";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
 import type { Reservation } from "../state/reservation.ts";
 import { BacklogScanner } from "./backlog-scanner.ts";
-import { readCommittedRecords } from "./committed-records.ts";
+import { readBytes, readCommittedRecords } from "./committed-records.ts";
 import { hasRedriveMark, withoutForeignCopies } from "./foreign-copies.ts";
 import { NewJobRules, wholeFlowsCount } from "./new-job-rules.ts";
 import type { RecordCache } from "./record-cache.ts";
 import type { RecordRun } from "./record-run.ts";
 import { isCommon, type TaggedRecords } from "./tagged-reads.ts";
+
+/** The size of a read of new jobs while the record cache has space. Fewer reads cost less per job. */
+const bulkReadBytes = 1_048_576;
+/** The smallest mean record size for a bulk read. With smaller records, one step could not decode all that it read. */
+const bulkRecordBytesMin = 600;
 
 /** The compiled form of the group's `share.filter` setting, which selects the records that become its jobs. */
 interface Filter {
@@ -54,6 +59,8 @@ export class QueueSource {
   readonly #rules: NewJobRules;
   #reading: Reading;
   #failedRead: { readonly from: number; readonly message: string } | undefined;
+  /** Whether the records of the last scan were large enough for a bulk read. */
+  #hasLargeRecords = false;
   #compiled: Filter = { text: "" };
 
   constructor(
@@ -101,9 +108,13 @@ export class QueueSource {
     return this.#cache.get(offset);
   }
 
-  /** Decodes a job's record, if it is in memory. */
+  /** Decodes a copy of a job's record, if the record is in memory. The caller may keep the copy. */
   cached(offset: number): LogRecord | undefined {
-    return this.#cache.get(offset)?.record(offset);
+    return this.#cache
+      .get(offset)
+      ?.slice(offset, offset + 1)
+      .copy()
+      .record();
   }
 
   /** Drops the jobs that retention or DeleteRecords removed. */
@@ -202,7 +213,9 @@ export class QueueSource {
 
   *#scan(from: number, isAhead: boolean): Task<void> {
     const { tag } = this.#filter;
-    const read = yield* this.#read(from, tag);
+    const isBulk = this.#hasLargeRecords && this.#context.cacheBudget.allowsBulkReads;
+    const read = yield* this.#read(from, tag, isBulk ? bulkReadBytes : readBytes);
+    this.#hasLargeRecords = byteLengthOf(read.chunks ?? []) >= (read.nextOffset - from) * bulkRecordBytesMin;
     const { leaderEpoch, bytes, corruption, skipped = 0 } = read;
     let { nextOffset } = read;
     if (this.#jobs.head.readOffset !== from || nextOffset <= from) return;
@@ -223,7 +236,7 @@ export class QueueSource {
     this.#reservation.exclude(jobs);
     this.#jobs.append(jobs, nextOffset, leaderEpoch);
     this.#jobs.countFiltered(skipped);
-    this.#cache.add(soon, bytes);
+    this.#cache.add(soon, bytes, read.chunks);
     if (corruption !== undefined) this.reportLoss(nextOffset - from, "corrupt", corruption);
   }
 
@@ -232,8 +245,8 @@ export class QueueSource {
     const found = yield* this.#read(offset, tag);
     // The job may date from an earlier filter.
     const isComplete = tag === undefined || found.runs[0]?.offset === offset;
-    const { runs, nextOffset, bytes, corruption } = isComplete ? found : yield* this.#read(offset, undefined);
-    this.#cache.add(runs, bytes, (cached) => this.#jobs.has(cached));
+    const { runs, nextOffset, bytes, chunks, corruption } = isComplete ? found : yield* this.#read(offset, undefined);
+    this.#cache.add(runs, bytes, chunks, (cached) => this.#jobs.has(cached));
     if (nextOffset <= offset || runs[0]?.offset === offset) return;
     const gone = this.#jobs.finishRange(offset, runs[0]?.offset ?? nextOffset);
     const cause = corruption === undefined ? "compacted" : "corrupt";
@@ -241,10 +254,10 @@ export class QueueSource {
   }
 
   /** Reads committed records from the offset `from`, and remembers a failure for the queue's status. */
-  *#read(from: number, tag: JobTag | undefined): Task<TaggedRecords> {
+  *#read(from: number, tag: JobTag | undefined, bytesMax?: number): Task<TaggedRecords> {
     let read: TaggedRecords;
     try {
-      const reading = this.#readRuns(from, tag);
+      const reading = this.#readRuns(from, tag, bytesMax);
       read = reading instanceof Promise ? yield* awaited(reading) : reading;
     } catch (error) {
       this.#failedRead = { from, message: failureOf(error).message };
@@ -256,12 +269,12 @@ export class QueueSource {
     return read;
   }
 
-  #readRuns(from: number, tag: JobTag | undefined): TaggedRecords | Promise<TaggedRecords> {
+  #readRuns(from: number, tag: JobTag | undefined, bytesMax = readBytes): TaggedRecords | Promise<TaggedRecords> {
     const { partition, leadership } = this.#place;
     const { clock, compression } = this.#context.broker;
     const reading =
       tag === undefined
-        ? readCommittedRecords(partition, leadership, from, compression, clock)
+        ? readCommittedRecords(partition, leadership, from, compression, clock, bytesMax)
         : this.#context.taggedReads.read(this.#place, from, tag);
     return reading instanceof Promise ? reading.then((read) => this.#ownOf(read)) : this.#ownOf(reading);
   }

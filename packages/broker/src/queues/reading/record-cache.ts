@@ -1,8 +1,12 @@
 // Keeps the records of jobs that will be delivered soon. Records are views into the bytes
 // of the read that found them, so memory is counted, and evicted, by whole reads.
+//
+// Those bytes may be pooled, and are reused after an eviction. So code that keeps a cached record beyond the current
+// call must retain its batch, or copy the record.
 
 import { OffsetMap } from "@varve/coordinators";
 import { invariant } from "@varve/model";
+import { isLeased, releaseAll } from "@varve/runtime";
 import { recordCacheBytesMax } from "../limits.ts";
 import type { RecordRun } from "./record-run.ts";
 
@@ -10,6 +14,10 @@ import type { RecordRun } from "./record-run.ts";
 const droppedRunMin = 16;
 /** The smallest fraction of a cached log read that is dropped from the cache as soon as it is delivered. */
 const droppedShareMin = 0.25;
+/** With records of more queue partitions in a busy cache, large reads would evict each other before their delivery. */
+const bulkReadersMax = 8;
+/** A cache with more log reads than this holds mostly small ones, so its queues are not draining backlogs. */
+const bulkPagesMax = 128;
 
 /** The cached records of one log read. They share a buffer, so they are counted and evicted together. */
 interface Page {
@@ -19,6 +27,8 @@ interface Page {
    * `Set` alive until a full garbage collection, and with it the records' buffer.
    */
   runs: readonly RecordRun[];
+  /** The buffers of the log read. The page holds one reference to each until it is evicted. */
+  chunks: readonly Uint8Array[];
   /** The offset index of the `RecordCache` that owns this page. Eviction removes the page's offsets from it. */
   readonly entries: OffsetMap<Entry>;
   recordCount: number;
@@ -40,6 +50,15 @@ export class RecordCacheBudget {
   readonly #pages = new Set<Page>();
   #bytes = 0;
 
+  /** Whether a queue may read further ahead than it must, since few queues compete for the cache. */
+  get allowsBulkReads(): boolean {
+    if (this.#bytes < recordCacheBytesMax / 4) return true;
+    if (this.#pages.size > bulkPagesMax) return false;
+    const caches = new Set<object>();
+    for (const { entries } of this.#pages) if (caches.add(entries).size > bulkReadersMax) return false;
+    return true;
+  }
+
   /**
    * Counts a new page, and evicts older ones to make room. The new page stays even if it exceeds the
    * budget alone.
@@ -55,6 +74,8 @@ export class RecordCacheBudget {
     this.#bytes -= page.bytes;
     const { runs } = page;
     page.runs = [];
+    releaseAll(page.chunks);
+    page.chunks = [];
     if (page.unfinished === 0) return;
     for (const run of runs) {
       // An offset that was dropped may since have been cached in another page.
@@ -85,10 +106,23 @@ export class RecordCache {
    * Caches the records of one log read, except offsets that are cached already or that `isWanted`
    * rejects.
    * @param bytes the memory that the records keep alive.
+   * @param chunks the buffers of the read. The cache takes over the caller's reference to each.
    */
-  add(runs: readonly RecordRun[], bytes: number, isWanted?: (offset: number) => boolean): void {
+  add(
+    runs: readonly RecordRun[],
+    bytes: number,
+    chunks: readonly Uint8Array[] = [],
+    isWanted?: (offset: number) => boolean,
+  ): void {
     const entries = this.#entries;
-    const page: Page = { bytes, runs, entries, recordCount: 0, unfinished: 0 };
+    const page: Page = {
+      bytes: chunks.reduce(addUnusedBytes, bytes),
+      runs,
+      chunks,
+      entries,
+      recordCount: 0,
+      unfinished: 0,
+    };
     for (let at = 0; at < runs.length; at += 1) {
       const run = runs[at]!;
       const entry = { run, page };
@@ -100,6 +134,7 @@ export class RecordCache {
     }
     page.unfinished = page.recordCount;
     if (page.recordCount > 0) this.#budget.add(page);
+    else releaseAll(chunks);
   }
 
   delete(offset: number): void {
@@ -128,4 +163,9 @@ export class RecordCache {
       this.#budget.evict(page);
     });
   }
+}
+
+/** Adds to `bytes` the rest of a pooled chunk's buffer, which is in use for as long as the chunk is. */
+function addUnusedBytes(bytes: number, chunk: Uint8Array): number {
+  return isLeased(chunk) ? bytes + chunk.buffer.byteLength - chunk.length : bytes;
 }

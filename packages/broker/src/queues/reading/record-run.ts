@@ -132,6 +132,14 @@ export class RecordRun implements JobSource {
     return new RecordRun(records, 0, { offset, timestamp, keyHash, rules }, this.defect);
   }
 
+  /**
+   * The records from this run's first to the last of `last`, exactly as their batch encodes them.
+   * @param last this run, or a later one of the same uncompressed batch.
+   */
+  encodedThrough(last: RecordRun): Uint8Array {
+    return this.#records.bytes.subarray(this.#boundOf(this.offset), last.#boundOf(last.end));
+  }
+
   /** A record's key, value and headers, as encoded. */
   encodedContent(offset: number): Uint8Array {
     return encodedContentAt(this.#records.bytes, this.#boundOf(offset));

@@ -41,7 +41,7 @@ export function readFromMemory(
   memory: ReadMemory = "owned",
 ): ReadResult | undefined {
   const limit = Math.min(below, state.active.end);
-  const cached = checkBounds(state, from, below) ?? state.tail.read(from, bytesMax, limit);
+  const cached = checkBounds(state, from, below) ?? state.tail.read(from, bytesMax, limit, memory === "pooled");
   return cached ?? (memory === "mapped" ? readMapped(state, from, Math.min(bytesMax, readBytesMax), limit) : undefined);
 }
 
@@ -149,7 +149,14 @@ class DiskRead {
 
   async #seekToStart(segment: SegmentView): Promise<void> {
     const hint = this.#from === segment.base ? 0 : this.#state.hints.at(this.#from);
-    if (hint !== undefined) return this.#seek(hint, this.#from);
+    if (hint !== undefined) {
+      // A read that ends inside a batch wastes that part, since the next read starts with the whole batch.
+      if (this.#memory === "pooled") {
+        const { verified } = this.#state.context.files;
+        this.#bytesWanted = verified?.wholeBatchBytes(segment.path, hint, this.#bytesWanted) ?? this.#bytesWanted;
+      }
+      return this.#seek(hint, this.#from);
+    }
     const found = indexedAtOrBelow(this.#state, segment, this.#from);
     this.#startAt(segment, found instanceof Promise ? await found : found);
     // The index entry may precede the first wanted batch by up to one interval.

@@ -114,6 +114,20 @@ export class VerifiedRanges {
     return file.spans.length === count ? wanted : select(file.spans, from, hint, bytesMax, below);
   }
 
+  /**
+   * A read length near `bytesMax` that ends between two batches, if such an end is known. It only sizes a read, and
+   * proves nothing about the bytes.
+   * @param position the start of a batch.
+   */
+  wholeBatchBytes(path: string, position: number, bytesMax: number): number | undefined {
+    const spans = this.#files.get(path)?.spans ?? [];
+    const crossing = spans[firstIndex(spans, (span) => span.end > position + bytesMax)];
+    if (crossing === undefined || crossing.position > position + bytesMax) return undefined;
+    const isOneBatch = crossing.end - crossing.position > spanBytesMax;
+    if (crossing.position <= position) return isOneBatch ? crossing.end - position : undefined;
+    return crossing.position - position;
+  }
+
   #addFile(path: string): TrackedFile {
     const file: TrackedFile = { spans: [], writtenMs: 0 };
     this.#files.set(path, file);

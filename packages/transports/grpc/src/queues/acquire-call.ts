@@ -7,7 +7,7 @@ import { UnaryCall } from "../server/serve-unary.ts";
 import { drainingStatus, type ServedContext, type ServedStream } from "../server/served-stream.ts";
 import { okStatus } from "../wire/status.ts";
 import type { AcquireLimits } from "./acquire-limits.ts";
-import { encodeAcquireResponse } from "./acquire-response.ts";
+import { encodeAcquireResponse, releaseAcquired } from "./acquire-response.ts";
 
 export class AcquireCall extends UnaryCall {
   readonly #stream: IncomingStream;
@@ -45,7 +45,11 @@ export class AcquireCall extends UnaryCall {
   /** Writes the response itself, in several parts. */
   async #serve(bytes: Uint8Array, signal: AbortSignal): Promise<StreamStatus> {
     const { fetches, metrics } = this.#context;
-    const request = { ...queueOperations.acquire.decodeRequest(bytes)[0], bytesMaxNow: this.#limits.bytesMaxNow };
+    const request = {
+      ...queueOperations.acquire.decodeRequest(bytes)[0],
+      bytesMaxNow: this.#limits.bytesMaxNow,
+      splitsBatches: true,
+    };
     let outcomes: readonly Outcome<AcquiredJobs>[] = [];
     try {
       outcomes = await this.#limits.start(request, signal, (limited) => this.#queues.acquire(limited, signal));
@@ -58,6 +62,7 @@ export class AcquireCall extends UnaryCall {
     fetches.unsentBytes += byteLength;
     metrics.sentBytes.add(byteLength, { method: "acquire" });
     this.#stream.write(message);
+    releaseAcquired(outcomes);
     return okStatus;
   }
 }

@@ -1,7 +1,7 @@
 // Encodes an AcquireResponse without copying its batches.
 
 import type { AcquiredJobs, AcquiredRange, Outcome } from "@varve/api";
-import { byteLengthOf } from "@varve/runtime";
+import { byteLengthOf, releaseAll } from "@varve/runtime";
 import { queueOperations } from "../operations/queues.ts";
 import { copiedSize, type EncodedMessage, int64Size, lengthSize, WireWriter } from "../wire/wire-writer.ts";
 
@@ -36,6 +36,11 @@ export function encodeAcquireResponse(
     else writer.raw(failureBytes(outcome));
   }
   return { message: writer.finish(), byteLength };
+}
+
+/** Gives the batches of an acquire's result back to the pool. Call once the response has been written to its stream. */
+export function releaseAcquired(outcomes: readonly Outcome<AcquiredJobs>[]): void {
+  for (const outcome of outcomes) if (outcome.kind === "ok") releaseAll(outcome.value.chunks);
 }
 
 function addAttached(sum: number, { length }: Uint8Array): number {

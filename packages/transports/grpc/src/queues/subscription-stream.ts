@@ -10,6 +10,7 @@ import { drainingStatus, type ServedContext, type ServedStream } from "../server
 import { errorStatus, failedStatus, okStatus, toClusterError } from "../wire/status.ts";
 import type { EncodedMessage } from "../wire/wire-writer.ts";
 import type { AcquireLimits } from "./acquire-limits.ts";
+import { releaseAcquired } from "./acquire-response.ts";
 import { decodePlainAcknowledgements } from "./plain-acknowledgements.ts";
 import {
   type Credit,
@@ -137,6 +138,7 @@ export class SubscriptionStream implements ServedStream {
       this.#credits -= 1;
       this.#limits.end(outcomes);
       if (this.#finalStatus === undefined) this.#write(encodeAcquired(correlation, outcomes), acquireLabels);
+      releaseAcquired(outcomes);
     };
     this.#credits += 1;
     this.#limits
@@ -188,7 +190,7 @@ export class SubscriptionStream implements ServedStream {
       const [decoded] = queueOperations.acquire.decodeRequest(terms);
       if (decoded.retry !== undefined || decoded.partitions.length === 0)
         throw invalidRequest("terms need partitions, and have no retry");
-      this.#terms = { ...decoded, bytesMaxNow: this.#limits.bytesMaxNow };
+      this.#terms = { ...decoded, bytesMaxNow: this.#limits.bytesMaxNow, splitsBatches: true };
     }
     // Credit has the limit of fetches, so that it never displaces an acknowledgement.
     if (credit !== undefined || (this.#changes < subscriptionRequestsMax && this.#changeBytes < subscriptionBytesMax))

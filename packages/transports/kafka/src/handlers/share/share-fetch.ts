@@ -54,6 +54,7 @@ export const shareFetch: Handler<typeof ShareFetch> = {
       if (outcome?.kind !== "ok") return { ...acknowledgeFields, ...partitionErrorOf(outcome?.failure) };
       const { chunks, ranges, lockMs } = outcome.value;
       for (const { length } of chunks) fetchedBytes += length;
+      context.releaseAfterResponse(chunks);
       session.lockMs = lockMs;
       return { ...acknowledgeFields, records: chunks, acquiredRecords: ranges };
     });
@@ -100,6 +101,7 @@ async function acquire(
   const bounds = {
     maxRecords: Math.min(request.maxRecords, acquireRecordsMax),
     maxBytes: Math.min(Math.max(1, request.maxBytes), fetchBytesMax, fetchQuota.bytesPerSecond),
+    splitsBatches: true,
     bytesMaxNow: () => (sendPressure() > 1 ? fetchBytesUnderPressureMax : fetchBytesMax),
     maxWaitMs: Math.min(Math.max(0, request.maxWaitMs), fetchWaitMsMax),
   };
