@@ -2,8 +2,8 @@
 
 export { StateError, type StateErrorReason } from "../base/errors/state-errors.ts";
 export { type AggregateOptions, aggregate, type WindowOptions } from "./operators/aggregate.ts";
+export type { Aggregate, WindowAggregate, WindowBounds } from "./operators/aggregator.ts";
 export type { StateList, StateMap, StateSet } from "./operators/collections.ts";
-export type { Aggregate, WindowAggregate, WindowBounds } from "./operators/folder.ts";
 export { type JoinKind, type JoinStreamsOptions, joinStreams } from "./operators/join-streams.ts";
 export { type JoinTableOptions, joinTable } from "./operators/join-table.ts";
 export { type KeyedStateOptions, keyedState, type StateTimer } from "./operators/keyed-state.ts";

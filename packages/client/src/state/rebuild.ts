@@ -11,7 +11,10 @@ import { formatNote } from "./tasks/offset-note.ts";
 import { headerKey } from "./tasks/partition-state.ts";
 import { changelogOf, repartitionOf } from "./tasks/topics.ts";
 
-/** The last header of a changelog partition is among its last records, unless a large transaction was cut short. */
+/**
+ * How many records at the end of a changelog partition are searched for the latest `StateHeader`.
+ * That is enough unless a large transaction was interrupted.
+ */
 const tailRecords = 100;
 
 export interface RebuildOptions extends CallOptions {
@@ -62,7 +65,10 @@ export async function rebuildState(varve: Varve, id: string, options: RebuildOpt
   await admin.groups.applySeek({ ...plan, partitions }, { signal });
 }
 
-/** The inputs that the state's last headers name, for a pipeline whose group was deleted. */
+/**
+ * Finds a pipeline's input topics from the last `StateHeader` records of its changelog. Needed when
+ * its group was deleted.
+ */
 async function inputsOfState(varve: Varve, id: string, signal: AbortSignal | undefined): Promise<string[]> {
   const topic = changelogOf(id);
   const starts = await varve.admin.listOffsets(topic, "earliest", { signal });

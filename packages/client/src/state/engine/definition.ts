@@ -25,7 +25,7 @@ import { StateFeed } from "./feed.ts";
 import { warnOfInputs } from "./start-warnings.ts";
 
 type GivenOptions = PipelineOptions & StateInputOptions<ConsumerRecord>;
-/** @param options of the pipeline. */
+/** Creates a pipeline's operator from the pipeline's options and the application's handler. */
 type OperatorFactory = (host: OperatorHost, options: GivenOptions, handler: never) => Operator;
 
 export function defineState<State>(create: OperatorFactory): StateDefinition<State> {
@@ -35,7 +35,10 @@ export function defineState<State>(create: OperatorFactory): StateDefinition<Sta
   return attacher as unknown as StateDefinition<State>;
 }
 
-/** @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Builds the options, handler and extension with which a plain pipeline runs a stateful operator.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 function attach(
   context: ClientContext,
   all: GivenOptions,
@@ -92,7 +95,10 @@ function attach(
   return [processor.options, processor.handle, extension];
 }
 
-/** Adds the way in which records reach the state to its signature. */
+/**
+ * Adds `groupBy` and `repartition` to the operator's signature, since they decide which partition
+ * holds a key's state.
+ */
 function withFullSignature(operator: Operator): Operator {
   const { signature, groupBy, repartition } = operator;
   const parts = [signature, groupBy === undefined ? [] : "with groupBy", repartition ? "repartitioned" : []];
@@ -114,7 +120,10 @@ function checkOperator(operator: Operator, refs: readonly unknown[]): void {
       throw invalidConfig(`${name} is ${describeValue(option)}; expected a function of the record`);
 }
 
-/** Only the range assignor gives partition N of several topics to one member, and leaves a lock where it is. */
+/**
+ * Chooses the group's assignor. Joins and merges need "range": only that assignor gives partition N
+ * of every input to one member, and keeps the merging task on the same member.
+ */
 function assignorOf({ assignor }: PipelineOptions, { inputs, lockTopic }: StateTopics): PipelineOptions["assignor"] {
   if (inputs.length === 1 && lockTopic === undefined) return assignor;
   if (assignor === undefined || assignor === "range") return "range";

@@ -4,7 +4,10 @@ import type { EventTimeSettings } from "../tasks/operator.ts";
 import type { Task } from "../tasks/task.ts";
 import { noTime } from "../time/event-clock.ts";
 
-/** @returns an event time if there are `settings`, and otherwise the wall time. */
+/**
+ * Returns the time up to which a task's state entries may close or expire now. The result is an
+ * event time if `settings` are given, and otherwise `wallMs`.
+ */
 export function dueLimitMs(task: Task, settings: EventTimeSettings | undefined, wallMs: number): number {
   if (settings === undefined) return wallMs;
   const { closedMs, timeMs } = task.state!.header;

@@ -28,9 +28,14 @@ import { needsSweep, sweep } from "./ttl-sweep.ts";
 import { UpdateEmitter } from "./update-emitter.ts";
 import { startUpkeep } from "./upkeep.ts";
 
-/** Due entries of one task in one transaction. */
+/**
+ * The most due entries (windows to close, keys to expire) that a task loads for one transaction.
+ */
 const dueKeysMax = 10_000;
-/** How often a task that waits for an input looks again. A fetch without records does not wake it. */
+/**
+ * The polling interval of a task that waits for a lagging input. An empty fetch does not wake the
+ * task.
+ */
 const lagPollMs = 20;
 
 export class StateFeed implements Feed {
@@ -49,8 +54,9 @@ export class StateFeed implements Feed {
   readonly #joined = new Set<Task>();
   /** Ends the current wait for input. */
   #waiting: AbortController | undefined;
-  /** Monotonic: when the previous transaction stopped taking records, and when this one must. */
+  /** The monotonic time at which the previous transaction stopped accepting records. */
   #lastEndMs = Number.NEGATIVE_INFINITY;
+  /** The monotonic time at which the open transaction must stop accepting records. */
   #endMs = 0;
   #steps = 0;
   #backoff: { readonly task: Task; readonly untilMs: number } | undefined;
@@ -86,7 +92,7 @@ export class StateFeed implements Feed {
     });
   }
 
-  /** Whether a bounded run has no record and no due entry left. */
+  /** Whether a run with `until` has handled every record, and closed every entry that is due. */
   async hasReachedEnd(): Promise<boolean> {
     const member = this.#member;
     const { topics, operator, warnOnce } = this.#processor;
@@ -121,7 +127,10 @@ export class StateFeed implements Feed {
     return task !== undefined;
   }
 
-  /** Takes in records for as long as `PipelineFeed.fill` would. */
+  /**
+   * Processes records and due entries in the transaction, until the commit interval or a size limit
+   * is reached.
+   */
   async fill(tx: OpenTransaction, inputs: PipelineInputs): Promise<void> {
     const { clock } = this.#member.context.ports;
     const { commitIntervalMs } = this.#limits;
@@ -170,7 +179,7 @@ export class StateFeed implements Feed {
     tx.signal.throwIfAborted();
     this.#splitKeys.checkChanges(this.#joined);
     for (const task of this.#joined) {
-      task.stamp(topics, operator, this.#processor.readWallClock());
+      task.prepareCommit(topics, operator, this.#processor.readWallClock());
       await task.state?.write(tx, topics.changelogName, task.partition);
     }
   }
@@ -211,7 +220,10 @@ export class StateFeed implements Feed {
     await this.#stores().close();
   }
 
-  /** @param closed tasks whose due entries wait for the next transaction. */
+  /**
+   * Finds a task that has work to do now.
+   * @param closed tasks whose due entries wait for the next transaction.
+   */
   #runnable(closed?: ReadonlySet<Task>): Task | undefined {
     this.#tasks.reconcile();
     if (this.#keyCheck.isSampling) return undefined;
@@ -257,7 +269,11 @@ export class StateFeed implements Feed {
     return task.state !== undefined && task.nextDueMs <= this.#dueLimitMs(task);
   }
 
-  /** Closes committed entries, and with timers also those of the open transaction. @returns false if the transaction must end. */
+  /**
+   * Closes the task's due windows, timers and expired keys. Entries that the open transaction has
+   * written are included only if the operator has timers.
+   * @returns false if the transaction must end.
+   */
   async #closeDue(task: Task, tx: OpenTransaction, inputs: PipelineInputs): Promise<boolean> {
     const state = task.state!;
     const limitMs = this.#dueLimitMs(task);
@@ -298,7 +314,8 @@ export class StateFeed implements Feed {
       if (isFirst) {
         isFirst = false;
         processor.readWallClock();
-        // It must not close the entries that these records are about to open.
+        // A grant for an idle input must not close the entries that these records are about to
+        // open.
         if (task.grantedMs >= 0) task.grant = undefined;
       }
       if (state?.due !== undefined) {
@@ -327,7 +344,10 @@ export class StateFeed implements Feed {
     }
   }
 
-  /** Whether the transaction takes one more step, at once or after a wait. It always takes the first. */
+  /**
+   * Decides whether the transaction handles one more record or due entry: "go" at once, a promise
+   * after a wait, or "end". Time and size limits never prevent the first step.
+   */
   #nextStep(task: Task, tx: OpenTransaction, inputs: PipelineInputs): "go" | "end" | Promise<void> {
     const member = this.#member;
     const nowMs = member.context.ports.clock.monotonicMs();

@@ -7,7 +7,11 @@ import type { Processor } from "../tasks/processor.ts";
 import type { Task } from "../tasks/task.ts";
 import { noTime } from "../time/event-clock.ts";
 
-/** @returns undefined if there is no record, or an input that the task waits for may still have an earlier one. */
+/**
+ * Chooses the task's input whose next record is the earliest.
+ * @returns undefined if there is no record, or if a lagging input may still deliver an earlier
+ * record.
+ */
 export function earliestInput(task: Task, processor: Processor): MaybePromise<InputQueue | undefined> {
   let earliest: InputQueue | undefined;
   let earliestMs = never;
@@ -36,7 +40,10 @@ export function earliestInput(task: Task, processor: Processor): MaybePromise<In
   return undefined;
 }
 
-/** A record without a usable time goes first, so that it holds up no other. */
+/**
+ * The time by which a record is ordered among the inputs. A record without a usable time goes
+ * first, so that it does not block its partition.
+ */
 function mergeTimeOf({ record, placeMs }: QueuedRecord, processor: Processor): number {
   const leadMs = record.topic === processor.topics.table ? 0 : (processor.operator.tableLeadMs ?? 0);
   return (processor.isFuture(placeMs!) ? noTime : placeMs!) + leadMs;

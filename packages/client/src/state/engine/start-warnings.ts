@@ -5,7 +5,10 @@ import type { OperatorHost } from "../tasks/operator.ts";
 import { tombstoneMsOf } from "../tasks/table-input.ts";
 import type { StateTopics } from "../tasks/topics.ts";
 
-/** Call it before the member joins, since that commits offsets. */
+/**
+ * Warns of compacted inputs, and of state whose group has lost its offsets. Must be called before
+ * the member joins the group, since joining commits offsets.
+ */
 export async function warnOfInputs(
   topics: StateTopics,
   { warnOnce }: OperatorHost,

@@ -12,16 +12,26 @@ import type { Task } from "../tasks/task.ts";
 import type { StateTopics } from "../tasks/topics.ts";
 import { type EventClock, latestOf, noTime } from "../time/event-clock.ts";
 
-/** A slower probe suggests an outage, which has held up the producers too. */
+/**
+ * A lookup of the inputs' end offsets that takes longer than this suggests an outage. Producers
+ * were then blocked too, so the silence must not count as idleness.
+ */
 const healthyProbeMsMax = 2_000;
 
 export class TimeKeeper {
   readonly #member: Member;
   readonly #topics: StateTopics;
   readonly #settings: EventTimeSettings;
-  /** By task, or `this` for the sources: the last records' `seenMs`, and the wall time at which a probe first found those. */
-  readonly #noticed = new WeakMap<object, { readonly seen: string; readonly atMs: number }>();
-  /** Wall time. Inputs must be idle for `idleMs` after it, in which producers can send what they have held. */
+  /**
+   * Tracks since when inputs have been idle. `seen` holds the `seenMs` of their last records, and
+   * `atMs` the wall time at which a probe first saw those values. The key is a task, or `this` for
+   * all repartitioned inputs.
+   */
+  readonly #idleSince = new WeakMap<object, { readonly seen: string; readonly atMs: number }>();
+  /**
+   * The wall time at which the last cluster outage ended. Inputs count as idle only `idleMs` later,
+   * so that producers can first send what they have buffered.
+   */
   #outageEndMs = 0;
 
   constructor(member: Member, topics: StateTopics, settings: EventTimeSettings) {
@@ -30,7 +40,10 @@ export class TimeKeeper {
     this.#settings = settings;
   }
 
-  /** Asks the cluster how far the inputs reach, and gives grants to tasks that have open entries. */
+  /**
+   * Looks up the inputs' end offsets, and tells each task with open entries up to which event time
+   * it may close them (`Task.grant`).
+   */
   async probe(all: Iterable<Task>): Promise<void> {
     const { clock } = this.#member.context.ports;
     const tasks = [...all].filter(({ nextDueMs }) => nextDueMs !== never);
@@ -61,8 +74,9 @@ export class TimeKeeper {
   }
 
   /**
-   * The stream time is that of the slowest source with a backlog. It holds for a task once that has
-   * read what the sources had written by then, so the order of the three lookups matters.
+   * Advances stream time for tasks that read the repartition topic, to that of the slowest original
+   * input with a backlog. That time applies only once a task has read all that was repartitioned by
+   * then, so the order of the three lookups matters.
    */
   async #grantFromSources(tasks: readonly Task[], checkHealth: () => void): Promise<void> {
     const { context, closing } = this.#member;
@@ -94,12 +108,15 @@ export class TimeKeeper {
     }
   }
 
-  /** After `idleMs`, stream time runs on with the wall clock, but never passes it. */
+  /**
+   * Returns the stream time of idle inputs, which advances with the wall clock but never passes it.
+   * Undefined until the inputs have been idle for `idleMs`.
+   */
   #idleTime(clocks: readonly EventClock[], owner: object): number | undefined {
     const wallMs = this.#member.context.ports.clock.wallMs();
     const seen = clocks.map(({ seenMs }) => seenMs).join();
-    if (this.#noticed.get(owner)?.seen !== seen) this.#noticed.set(owner, { seen, atMs: wallMs });
-    const { atMs } = this.#noticed.get(owner)!;
+    if (this.#idleSince.get(owner)?.seen !== seen) this.#idleSince.set(owner, { seen, atMs: wallMs });
+    const { atMs } = this.#idleSince.get(owner)!;
     if (wallMs - Math.max(atMs, this.#outageEndMs) < this.#settings.idleMs) return undefined;
     const highest = (timeOf: (clock: EventClock) => number) =>
       clocks.reduce((highestMs, clock) => Math.max(highestMs, timeOf(clock)), noTime);
@@ -108,7 +125,10 @@ export class TimeKeeper {
     return Math.floor(Math.min(wallMs, highest(latestOf) + idleMs));
   }
 
-  /** High watermarks, so that an open transaction counts as a backlog. */
+  /**
+   * Returns the high watermark of each input of each task. With the last stable offset, an input
+   * with an open transaction would look idle.
+   */
   async #endsOfInputs(tasks: readonly Task[]): Promise<number[][]> {
     const latest = ({ topic, partition }: TopicPartition) => ({ topic, partition, position: "latest" as const });
     const items = tasks.flatMap(({ inputs }) => inputs.map(({ partition }) => latest(partition)));

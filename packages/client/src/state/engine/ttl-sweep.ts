@@ -11,7 +11,10 @@ export function needsSweep({ header }: PartitionState, { ttlMs }: Operator): boo
   return ttlMs !== undefined && header.hasTtl !== true;
 }
 
-/** Does one transaction's share of the sweep. @returns whether the sweep is complete. */
+/**
+ * Gives a time to live to as many stored keys without one as fit in one transaction.
+ * @returns whether all keys have been visited.
+ */
 export async function sweep(state: PartitionState, { ttlMs, eventTime }: Operator, wallMs: number): Promise<boolean> {
   const streamMs = eventTime === undefined ? noTime : latestOf(state.header);
   const dueMs = (streamMs === noTime ? wallMs : streamMs) + ttlMs!;

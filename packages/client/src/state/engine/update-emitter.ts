@@ -7,11 +7,14 @@ import type { pipelineBounds } from "../../log/transaction/options.ts";
 import type { Result } from "../tasks/partition-state.ts";
 import type { Task } from "../tasks/task.ts";
 
-/** The range of `UpdateEmitter.countMax`. */
+/** The bounds on the number of aggregate updates that one transaction may collect. */
 const countLimits = { min: 16, max: 65_536 };
 
 export class UpdateEmitter {
-  /** The number of updates at which a transaction ends. It follows the handler's speed. */
+  /**
+   * The number of collected aggregate updates at which a transaction ends. Adapts to the handler's
+   * speed, so that emitting them does not time out.
+   */
   countMax: number = countLimits.min;
   readonly #member: Member;
   readonly #limits: Values<typeof pipelineBounds>;
@@ -21,7 +24,10 @@ export class UpdateEmitter {
     this.#limits = limits;
   }
 
-  /** There are updates only without retries, so a failure ends the pipeline. */
+  /**
+   * Calls the handler for each aggregate update that the transaction has collected. Updates are
+   * collected only in pipelines without retries, so a failure ends the pipeline.
+   */
   async emitAll(
     tx: OpenTransaction,
     tasks: Iterable<Task>,

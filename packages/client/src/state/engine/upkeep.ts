@@ -13,7 +13,10 @@ import { TimeKeeper } from "./time-keeper.ts";
 
 const probeIntervalMs = 500;
 const checkIntervalMs = 10_000;
-/** A standby's state is some seconds old, and needs the repartition records from there on. So they stay for this many checks. */
+/**
+ * For how many periodic checks processed repartition records are kept. A standby cluster's copy of
+ * the state is some seconds old, and needs those records to catch up.
+ */
 const keptChecks = 3;
 
 /** The trimming progress of one partition of the repartition topic. */
@@ -30,12 +33,15 @@ export interface UpkeepOptions {
   readonly tasks: TaskSet;
   readonly splitKeys: SplitKeyCheck;
   readonly eventTime: EventTimeSettings | undefined;
-  /** An entry may have come due. */
+  /** Wakes the processing loop, because a window, timer or expiry may have come due. */
   readonly wake: () => void;
   readonly warnOnce: (event: string, message: string) => void;
 }
 
-/** Runs until the member closes. A permanent error ends the pipeline. */
+/**
+ * Starts the pipeline's periodic time probes, topic checks and trimming. They run until the member
+ * closes, and a permanent error ends the pipeline.
+ */
 export function startUpkeep(options: UpkeepOptions): void {
   const { member, topics, tasks, eventTime, wake, warnOnce } = options;
   const keeper = eventTime && new TimeKeeper(member, topics, eventTime);
@@ -70,7 +76,10 @@ export function startUpkeep(options: UpkeepOptions): void {
   });
 }
 
-/** Deletes the records that the state includes. The topic has no retention, which could outrun its reader. */
+/**
+ * Deletes the repartition records that the state already includes. The topic has no retention,
+ * since retention could delete unread records.
+ */
 async function trimRepartition(
   { member, topics, warnOnce }: UpkeepOptions,
   trimmed: WeakMap<OwnedPartition, Trimming>,

@@ -5,7 +5,7 @@
 
 import { partitioners } from "./partitioners.ts";
 
-/** A key that was seen in a partition. */
+/** A sampled record key, and the partition in which it was found. */
 export interface Sighting {
   /** The key, shortened for a message. */
   readonly label: string;
@@ -24,19 +24,28 @@ export interface Diagnosis {
   readonly cause: string | undefined;
 }
 
-/** One of `partitioners`, at a partition count that the topics may have had. */
+/**
+ * A possible explanation of where keys were sent: an index into `partitioners`, and a partition
+ * count that the topics may have had.
+ */
 interface Placement {
   readonly index: number;
   readonly count: number;
 }
 
 const placementsMax = 4;
-/** Keys that an application has placed itself must be this unlikely to fit the placements. */
+/**
+ * A diagnosis of mixed partitioners counts as proved only if the probability that the sample fits
+ * them by chance is below this value.
+ */
 const chanceMax = 1e-9;
-/** Bounds the search for placements. */
+/** The most sampled keys against which each candidate partitioner and partition count is scored. */
 const searchedMax = 500;
 
-/** @returns undefined if no unread key of the sample is in two partitions. */
+/**
+ * Looks for a key that is in two partitions, and for the cause.
+ * @returns undefined if no unread key of the sample is in two partitions.
+ */
 export function diagnose(sample: readonly Sighting[], partitionCount: number): Diagnosis | undefined {
   const byKey = [...Map.groupBy(sample, ({ hashes }) => hashes.join()).values()];
   const places = (ofKey: readonly Sighting[]) => [...new Map(ofKey.map((one) => [one.partition, one])).values()];
@@ -53,7 +62,11 @@ export function diagnose(sample: readonly Sighting[], partitionCount: number): D
   return { example, cause: isProved ? `keys were spread ${names!.join(" and ")} partitions` : undefined };
 }
 
-/** Chooses greedily. @returns undefined unless a few placements explain every sighting. */
+/**
+ * Searches greedily for a few partitioners and partition counts that together explain where every
+ * sampled key was found.
+ * @returns undefined if there are none.
+ */
 function findPlacements(sightings: readonly Sighting[], partitionCount: number): Placement[] | undefined {
   const fits = ({ index, count }: Placement, { hashes, partition }: Sighting) => hashes[index]! % count === partition;
   const candidates = partitioners.flatMap((_, index) =>

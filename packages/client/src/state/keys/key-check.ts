@@ -12,16 +12,19 @@ import { allPartitioners, fittingPartitioners, ownPartitioner } from "./partitio
 import { labelOf, sampleKeys } from "./sample.ts";
 
 const sampleMsMax = 10_000;
-/** After a sample that proves nothing, the next one is taken at this many times as many misplaced records. */
+/**
+ * After an inconclusive sample of keys, the count of misplaced records must grow by this factor
+ * before the next sample is taken.
+ */
 const sampleBackoff = 20;
 
 export class KeyCheck {
-  /** Whether the pipeline waits for a sample. */
+  /** Whether processing is paused while the inputs' keys are sampled. */
   isSampling = false;
   readonly #member: Member;
   readonly #processor: Processor;
   readonly #onSampled: () => void;
-  /** The partitioners that fit this instance's records. The set is never empty. */
+  /** A bit set of the `partitioners` that fit this instance's records so far. Never empty. */
   #candidates: number;
   #misplaced = 0;
   #nextSampleAt = 1;
@@ -33,7 +36,10 @@ export class KeyCheck {
     this.#candidates = processor.topics.repartition === undefined ? allPartitioners : ownPartitioner;
   }
 
-  /** @returns false if the record must wait for a sample. */
+  /**
+   * Checks that the record's key was partitioned like the earlier keys.
+   * @returns false if the record must wait while the inputs' keys are sampled.
+   */
   admits(task: Task, record: ConsumerRecord): boolean {
     const { topics, operator } = this.#processor;
     const { partitionCount } = topics.changelog;
@@ -58,7 +64,10 @@ export class KeyCheck {
     return false;
   }
 
-  /** @throws {StateError} if the results would be wrong. */
+  /**
+   * Samples the inputs after a misplaced key, and warns unless the sample proves a fault.
+   * @throws {StateError} if the results would be wrong.
+   */
   async #investigate({ key, topic, partition }: ConsumerRecord): Promise<void> {
     const { topics, warnOnce } = this.#processor;
     const { context, closing } = this.#member;

@@ -4,11 +4,14 @@ import { murmur2 } from "@varve/record";
 
 export interface Partitioner {
   readonly name: string;
-  /** @returns a non-negative integer. */
+  /** Hashes a record's key to a non-negative integer. */
   hash(key: Uint8Array): number;
 }
 
-/** A set of partitioners is stored as bits in this order, so a new one goes last. The first one is the SDK's own. */
+/**
+ * The default partitioners of common Kafka clients, the SDK's own first. Sets of them are stored as
+ * bits in this order, so add new partitioners at the end.
+ */
 export const partitioners: readonly Partitioner[] = [
   { name: "murmur2", hash: (key) => murmur2(key) & 0x7fff_ffff },
   // librdkafka's default.

@@ -11,7 +11,10 @@ const recordsMax = 50_000;
 const labelBytesMax = 60;
 const utf8 = new TextDecoder();
 
-/** @param sample gets the keys as they are read, so that it is of use after a timeout too. */
+/**
+ * Reads the keys around the group's committed offset in every input partition.
+ * @param sample is filled as keys are read, so that a timeout leaves a usable part.
+ */
 export async function sampleKeys(
   { context, options: { isolation } }: Member,
   { id, admin, inputs, repartition, changelog: { partitionCount } }: StateTopics,

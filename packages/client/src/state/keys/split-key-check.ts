@@ -14,7 +14,7 @@ import { labelOf } from "./sample.ts";
 const lookupsMax = { commit: 200, sample: 10_000 };
 const sampleMsMax = 5_000;
 const sampleBackoffMs = { min: 10_000, max: 600_000 };
-/** Matches the entries of a key's value, collection and timer. */
+/** Matches the state entry ids of a key's value (`k`), collection (`c`) and timer (`t`). */
 const keyEntry = /^[kct]/;
 const utf8 = new TextEncoder();
 
@@ -23,9 +23,15 @@ export class SplitKeyCheck {
   readonly #processor: Processor;
   readonly #tasks: Iterable<Task>;
   #hasWarned = false;
-  /** Whether this instance has stored a key that hashes to another partition. Each split key has such a holder. */
+  /**
+   * Whether this instance has stored a key that hashes to another partition. If a key has state in
+   * two partitions, this is true of at least one of their owners.
+   */
   #hasForeignKey = false;
-  /** The monotonic time before which no sample is taken. */
+  /**
+   * The monotonic time before which the changelog is not sampled again for keys with state in two
+   * partitions.
+   */
   #nextSampleMs = 0;
   #backoffMs = sampleBackoffMs.min;
 
@@ -35,11 +41,14 @@ export class SplitKeyCheck {
     this.#tasks = tasks;
   }
 
-  /** Looks for some of the keys that the open transaction has changed in this instance's other partitions. */
+  /**
+   * Warns if a key that the open transaction has changed also has state in another partition of
+   * this instance. Only a sample of the keys is checked.
+   */
   checkChanges(changed: ReadonlySet<Task>): void {
     const { operator, topics } = this.#processor;
     const { partitionCount } = topics.changelog;
-    if (!operator.hasFreeKeys || operator.checkKeys === false || partitionCount === 1 || this.#hasWarned) return;
+    if (!operator.handlerChoosesKeys || operator.checkKeys === false || partitionCount === 1 || this.#hasWarned) return;
     const holders = this.#holders();
     for (const { state, partition, hasMisplacedKeys } of changed) {
       // Misplaced records have their own warning and remedy.
@@ -56,7 +65,10 @@ export class SplitKeyCheck {
     }
   }
 
-  /** Looks for the latest keys of the other instances' partitions in this instance's, if a sample is due. */
+  /**
+   * Warns if a key that another instance recently wrote to the changelog also has state in this
+   * instance. Does nothing until the next sample is due.
+   */
   async sampleChangelog(): Promise<void> {
     const { context, closing } = this.#member;
     const { clock } = context.ports;
@@ -92,7 +104,7 @@ export class SplitKeyCheck {
     return [...this.#tasks].filter(({ state, isOwned }) => state !== undefined && isOwned);
   }
 
-  /** Warns if one of `holders` has an entry that `partition` has too. */
+  /** Warns if the state entry `id` of `partition` also exists in another task among `holders`. */
   #lookUp(holders: readonly Task[], id: string, partition: number): void {
     const other = holders.find((task) => task.partition !== partition && task.state!.get(id) !== undefined);
     if (other === undefined || other.hasMisplacedKeys) return;

@@ -8,7 +8,7 @@ import type { StandardSchema } from "../../log/typed/standard-schema.ts";
 import type { TypedPipelineTransaction } from "../../log/typed/transactions.ts";
 import type { Operator, OperatorHost } from "../tasks/operator.ts";
 import { mayRetry } from "../tasks/processor.ts";
-import { type Aggregate, Folder, type WindowAggregate } from "./folder.ts";
+import { type Aggregate, Aggregator, type WindowAggregate } from "./aggregator.ts";
 import {
   checkDuration,
   checkStateOptions,
@@ -23,18 +23,25 @@ import { resolveSessions, sessionWindows } from "./session-windows.ts";
 import { resolveValue, runningTotals, timeWindows } from "./time-windows.ts";
 import { StateFormat } from "./value-format.ts";
 
-/** Bounds the work for one record. */
+/** The most hopping windows into which one record may fall, which bounds the work per record. */
 const windowsPerRecordMax = 1_000;
 
 export interface AggregateOptions<T, Value> extends Omit<StatefulOptions<RecordOf<T>>, "time"> {
+  /** The input topic or topics, as names or typed topics. */
   readonly topics: T;
-  /** The value before the first record. JSON must be able to hold it. */
+  /** The aggregate's value before its first record. Must be representable as JSON. */
   readonly initial: Value;
-  /** Returns the new value. It must be synchronous, and may change and return its argument. */
+  /**
+   * Adds a record to the aggregate, and returns the new value. Must be synchronous, and may change
+   * and return `value`.
+   */
   readonly add: (value: NoInfer<Value>, record: RecordOf<T>) => NoInfer<Value>;
   /** Only records for which this returns true are added. The others need no key, and still move stream time. */
   readonly filter?: ((record: RecordOf<T>) => boolean) | undefined;
-  /** As for `keyedState`. */
+  /**
+   * A synchronous Standard Schema validator for the aggregate's value, applied on writes and reads.
+   * The schema must accept its own output.
+   */
   readonly schema?: StandardSchema<unknown, Value> | undefined;
 }
 
@@ -48,7 +55,10 @@ export interface WindowOptions<T, Value>
    * - `{ gapMs }`: sessions, which end after a longer gap between two records. They need `merge`.
    */
   readonly window: { readonly sizeMs: number; readonly advanceMs?: number | undefined } | { readonly gapMs: number };
-  /** "close" (default) emits each window once. "update" emits it whenever it has changed. */
+  /**
+   * When the handler gets a window's result: once when the window closes ("close", the default), or
+   * whenever its value has changed ("update").
+   */
   readonly emit?: "close" | "update" | undefined;
   /** Combines two sessions that a record has bridged, the earlier one first. */
   readonly merge?: ((earlier: NoInfer<Value>, later: NoInfer<Value>) => NoInfer<Value>) | undefined;
@@ -64,7 +74,10 @@ type JsonInitial<Value, Member> = { readonly initial: Value | ReadonlySet<Member
 type MergeFor<Window> = { readonly window: Window } & ([Window] extends [{ readonly gapMs: number }]
   ? { readonly merge: object }
   : unknown);
-/** An empty array tells nothing about its items, so their type comes from `add` or `schema`. */
+/**
+ * The options of an aggregate that starts as `[]`. An empty array tells nothing about its items, so
+ * their type comes from `add` or `schema`.
+ */
 interface EmptyListOptions<T, List> {
   readonly initial: readonly [];
   readonly add: (list: List, record: RecordOf<T>) => NoInfer<List>;
@@ -87,7 +100,10 @@ export function aggregate<const T extends TopicRefs, List extends unknown[]>(
     Omit<AggregateOptions<T, List>, "initial" | "add"> & { readonly window?: undefined },
   handler: ResultHandler<Aggregate<List>>,
 ): WindowedPipeline;
-/** Without a window, `handler` gets a key's value whenever it has changed. */
+/**
+ * Starts a pipeline that keeps a running aggregate per key. `handler` gets a key's value whenever
+ * it has changed.
+ */
 export function aggregate<const T extends TopicRefs, Value, Member = never>(
   varve: Varve,
   options: AggregateOptions<T, Value> & { readonly window?: undefined } & JsonInitial<Value, Member>,
@@ -110,7 +126,7 @@ export function aggregate(varve: Varve, given: object, handler: unknown): Window
     if (typeof add !== "function" || initial === undefined || typeof initial === "function")
       throw invalidConfig("aggregate needs a value and a function, such as initial: 0, add: (count) => count + 1");
     const format = new StateFormat(host, options.schema);
-    const folder = new Folder({
+    const aggregator = new Aggregator({
       format,
       initial,
       add,
@@ -124,7 +140,7 @@ export function aggregate(varve: Varve, given: object, handler: unknown): Window
     const operator = {
       streams: [topics].flat(),
       filter: options.filter as Operator["filter"],
-      ...windowing(host, options, folder),
+      ...windowing(host, options, aggregator),
     };
     // A window that has waited for its close has had no update.
     const hasUpdates = window !== undefined && emit === "update";
@@ -135,21 +151,21 @@ export function aggregate(varve: Varve, given: object, handler: unknown): Window
 function windowing(
   host: OperatorHost,
   options: WindowOptions<TopicRefs, unknown>,
-  folder: Folder,
+  aggregator: Aggregator,
 ): Pick<Operator, "signature" | "eventTime" | "onRecord" | "onDue"> {
   const { window, merge } = options;
   if (window === undefined) {
     const unused = windowNames.find((name) => options[name as "emit"] !== undefined);
     if (unused !== undefined) throw invalidConfig(`${unused} needs the window option`);
-    return { signature: "aggregate", ...runningTotals(folder) };
+    return { signature: "aggregate", ...runningTotals(aggregator) };
   }
-  const eventTime = eventTimeOf(host, options, !folder.emitsUpdates);
+  const eventTime = eventTimeOf(host, options, !aggregator.emitsUpdates);
   const isSession = typeof window === "object" && window !== null && "gapMs" in window;
   checkStateOptions(isSession ? "a session window" : "window", window, isSession ? ["gapMs"] : ["sizeMs", "advanceMs"]);
   if (isSession) {
     const gapMs = checkDuration("window.gapMs", window.gapMs, 1);
     if (typeof merge !== "function") throw invalidConfig("sessions need a function such as merge: (a, b) => a + b");
-    return { signature: `sessions with gaps of ${gapMs} ms`, eventTime, ...sessionWindows(host, folder, gapMs) };
+    return { signature: `sessions with gaps of ${gapMs} ms`, eventTime, ...sessionWindows(host, aggregator, gapMs) };
   }
   if (merge !== undefined) throw invalidConfig("merge is only for sessions, which have window.gapMs");
   const sizeMs = checkDuration("window.sizeMs", window.sizeMs, 1);
@@ -158,6 +174,6 @@ function windowing(
   return {
     signature: `windows of ${sizeMs} ms every ${advanceMs} ms`,
     eventTime,
-    ...timeWindows(folder, sizeMs, advanceMs),
+    ...timeWindows(aggregator, sizeMs, advanceMs),
   };
 }

@@ -13,7 +13,10 @@ import type { StateFormat } from "./value-format.ts";
 export interface StateList<Item> extends Iterable<Item> {
   readonly length: number;
   push(item: Item): void;
-  /** A negative index counts from the end. */
+  /**
+   * Returns a copy of the item at `index`, or undefined if there is none. A negative index counts
+   * from the end.
+   */
   at(index: number): Item | undefined;
   clear(): void;
 }
@@ -41,9 +44,15 @@ export interface StateMap<Item> extends Iterable<[name: string, item: Item]> {
 
 /** What a collection needs from the handler's view of the state. */
 export interface CollectionHost {
-  /** @throws {ClusterError} INVALID_TXN_STATE after the handler has returned. */
+  /**
+   * Returns the partition's state.
+   * @throws {ClusterError} INVALID_TXN_STATE after the handler has returned.
+   */
   state(): PartitionState;
-  /** When a collection that changes now expires. */
+  /**
+   * Returns the expiry time for a collection that is changed now, or infinity without a time to
+   * live.
+   */
   dueMs(): number;
   isExpired(entry: Entry): boolean;
   readonly format: StateFormat<unknown>;
@@ -51,7 +60,10 @@ export interface CollectionHost {
 
 type Kind = "list" | "set" | "map";
 type Head = readonly [kind: Kind, size: number];
-/** An item of a list has no name, and a member of a set has no item. */
+/**
+ * The stored form of a collection's member. A list's members have no name, and a set's have no
+ * item.
+ */
 type Member = readonly [name: string | null, item: unknown];
 
 const headOf = (entry: Entry) => JSON.parse(jsonOf(entry)) as Head;
@@ -71,7 +83,7 @@ export function deleteMembers(state: PartitionState, key: string, countMax: numb
   state.put(`c${key}`, kept === 0 ? null : entryOf(JSON.stringify([kind, kept]), dueOf(entry)));
 }
 
-/** The stored form of all three kinds. Each interface shows the methods that suit its kind. */
+/** Implements `StateList`, `StateSet` and `StateMap`, which share one stored form. */
 export class Collection {
   readonly #host: CollectionHost;
   readonly #key: string;
@@ -85,7 +97,10 @@ export class Collection {
     if (entry !== undefined && host.isExpired(entry)) this.clear();
   }
 
-  /** @throws {ClusterError} INVALID_RECORD if the key has a collection of another kind. */
+  /**
+   * The number of members.
+   * @throws {ClusterError} INVALID_RECORD if the key has a collection of another kind.
+   */
   get size(): number {
     const entry = this.#host.state().get(`c${this.#key}`);
     const [kind, size] = entry === undefined ? [this.#kind, 0] : headOf(entry);

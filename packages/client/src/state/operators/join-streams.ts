@@ -25,6 +25,10 @@ import {
 } from "./options.ts";
 import { readStored } from "./stored-record.ts";
 
+/**
+ * Which records without a match a stream join emits: none ("inner"), those of the left topic
+ * ("left"), or all ("outer").
+ */
 export type JoinKind = "inner" | "left" | "outer";
 
 export interface JoinStreamsOptions<Left, Right, Kind>
@@ -45,9 +49,12 @@ const rematchWarning = "a record has matched one that was already emitted withou
 
 interface Stored {
   readonly timeMs: number;
-  /** Whether it is to be emitted alone, unless a match comes first. */
+  /**
+   * Whether the record has no match yet, and will be emitted without a partner when its window
+   * closes.
+   */
   readonly isWaiting: boolean;
-  /** Whether its window has closed while it was waiting. */
+  /** Whether the record's window closed before any match arrived. */
   readonly isEmittedAlone?: boolean;
   readonly record: RecordJson;
 }
@@ -143,7 +150,10 @@ class StreamJoin {
     }
   }
 
-  /** A record stays until the window of its latest possible match has closed too. */
+  /**
+   * Stores a record for later matches. The record is kept until the window of its latest possible
+   * match has closed too.
+   */
   #put(state: PartitionState, id: string, stored: Stored): void {
     const dueMs = stored.timeMs + (stored.isWaiting ? this.#withinMs + 1 : this.#bucketMs);
     state.put(id, entryOf(JSON.stringify(stored), dueMs));

@@ -17,21 +17,28 @@ import { readStored } from "./stored-record.ts";
 import { keepVersion, lastRecordOf, latestRow, putRow, rowAt, type StoredRow, sinceOf } from "./table-rows.ts";
 
 export interface JoinTableOptions<Stream, Table> extends StatefulOptions<RecordOf<Stream>> {
+  /** The topic whose records are looked up in the table. */
   readonly stream: Stream;
   /** A topic whose last record for each key is that key's row. It is read from its start. */
   readonly table: Table;
   /**
-   * Gives each record the row of its own time, if neither arrives more than this much out of order.
-   * A live record waits this long for rows that are on their way.
+   * How far, in milliseconds, records and table rows may arrive out of order. Within this limit,
+   * each record is joined with the row that was valid at the record's time. A live record waits
+   * this long for delayed rows.
    */
   readonly graceMs?: number | undefined;
   /** Reads the table to its end first, so that each record gets the latest row whatever their times are. */
   readonly tableFirst?: boolean | undefined;
 }
 
-/** How long old rows outlast the slowest source of `groupBy` by default. */
+/**
+ * How long, in stream time, a repartitioned join keeps replaced table rows if `graceMs` is not set.
+ */
 const regroupedGraceMs = 60_000;
-/** Bounds the keys without a row that are remembered for a warning. */
+/**
+ * The most keys without a table row that a join remembers, in order to warn if their row arrives
+ * later.
+ */
 const missesMax = 1_000;
 
 type LookupOptions = Pick<JoinTableOptions<never, never>, "graceMs" | "tableFirst" | "groupBy" | "repartition">;
@@ -76,7 +83,10 @@ export function joinTable<const Stream extends TopicRef, const Table extends Top
 
 /** Decides which row a record gets, and warns if a rebuild could decide otherwise. */
 class TableLookup {
-  /** Set if earlier versions of rows are kept. They end by stream time. */
+  /**
+   * The settings by which replaced versions of table rows expire. Undefined if the join keeps only
+   * the latest rows.
+   */
   readonly eventTime: EventTimeSettings | undefined;
   readonly #host: OperatorHost;
   readonly #options: LookupOptions;
@@ -127,7 +137,10 @@ class TableLookup {
     return latestRow(arrival, key);
   }
 
-  /** A row is out of order while the table is read again, or if its key is in two of the table's partitions. */
+  /**
+   * Whether the state has a newer table record for this key. That can happen while the table is
+   * read again, or if the key is in two of the table's partitions.
+   */
   #hasNewerRecord({ state, raw }: Arrival, key: string, sinceMs: number): boolean {
     const { table } = state.header;
     if (table !== undefined) return raw.offset < table.passEnd && raw.offset < (lastRecordOf(state, key)?.offset ?? 0);

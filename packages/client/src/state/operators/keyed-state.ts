@@ -18,7 +18,7 @@ import { checkDuration, checkStateOptions, durationsOf, type StoreOptions } from
 import { type CallTime, type PipelineState, StateView, type ViewSettings } from "./state-view.ts";
 import { StateFormat } from "./value-format.ts";
 
-/** The members of an expired collection that one step deletes. */
+/** The most members of an expired collection that are deleted in one step. */
 const expiredMembersMax = 1_000;
 
 type Handler<Event, Value> = (
@@ -33,18 +33,28 @@ export interface StateTimer {
 }
 
 export interface KeyedStateOptions<Value> extends StoreOptions {
-  /** A synchronous Standard Schema validator that accepts its own output. */
+  /**
+   * A synchronous Standard Schema validator for the state's values, applied on writes and reads.
+   * The schema must accept its own output.
+   */
   readonly schema?: StandardSchema<unknown, Value> | undefined;
   /** A value or collection expires this long after its last change. By default it stays. */
   readonly ttlMs?: number | undefined;
   /**
-   * With "event-time", the records' times count, so that an outage or a rebuild changes no result.
-   * The default is "clock", with a warning, unless `onTimer` or `onExpire` is set.
+   * Which time `ttlMs` is measured in. "event-time" uses the records' times, so that an outage or a
+   * rebuild changes no result; "clock" uses the wall clock. The default is "event-time" with
+   * `onTimer` or `onExpire`, and otherwise "clock", with a warning.
    */
   readonly expireBy?: "event-time" | "clock" | undefined;
-  /** How far stream time must be past a timer or an expiry by event time. Default 0. */
+  /**
+   * How far stream time (the highest event time so far) must be past a timer or an expiry before it
+   * fires, which leaves time for out-of-order records. Default 0.
+   */
   readonly graceMs?: number | undefined;
-  /** After this long without a record, stream time runs on with the clock. May be `Infinity`. Default 10,000. */
+  /**
+   * After this long without a record, stream time advances with the wall clock, so that timers fire
+   * on an idle input. May be `Infinity`. Default 10,000.
+   */
   readonly idleMs?: number | undefined;
   /** Gets each timer of `tx.state.setTimer` when its time has come, within a transaction. */
   readonly onTimer?: Handler<StateTimer, Value> | undefined;
@@ -88,7 +98,7 @@ export function keyedState<Value = unknown>(
         repartition,
         ttlMs,
         hasTimers,
-        hasFreeKeys: true,
+        handlerChoosesKeys: true,
         eventTime,
         onRecord({ state, record, timeMs, tx, late }) {
           if (eventTime === undefined) return call(handler, record, tx, new StateView(settings, state, undefined));
@@ -106,7 +116,10 @@ export function keyedState<Value = unknown>(
   );
 }
 
-/** @returns undefined if keys expire by the clock. @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Returns the event-time settings of keyed state, or undefined if keys expire by the wall clock.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 function eventTimeOf<Value>(options: KeyedStateOptions<Value>, hasTimers: boolean): EventTimeSettings | undefined {
   const { onTimer, onExpire, expireBy = hasTimers ? "event-time" : "clock" } = options;
   checkChoice("expireBy", expireBy, ["event-time", "clock"]);
@@ -116,7 +129,7 @@ function eventTimeOf<Value>(options: KeyedStateOptions<Value>, hasTimers: boolea
   if (expireBy === "event-time") {
     const lateWarning =
       "a record was handled after timers or expiries of a later time, which may have changed its result; raise graceMs or idleMs";
-    return { ...durationsOf(options), marginMs: 0, closeAtEnd: false, takesLeaps: true, lateWarning };
+    return { ...durationsOf(options), marginMs: 0, closeAtEnd: false, trustsLeaps: true, lateWarning };
   }
   const unused = (["graceMs", "idleMs", "onTimer", "onExpire"] as const).find((name) => options[name] !== undefined);
   if (unused !== undefined) throw invalidConfig(`${unused} needs expireBy: "event-time"`);
@@ -131,7 +144,7 @@ function viewSettingsOf<Value>(host: OperatorHost, options: KeyedStateOptions<Va
     format: new StateFormat(host, options.schema),
     itemFormat: new StateFormat(host, undefined),
     ttlMs: options.ttlMs ?? never,
-    takesTimers: options.onTimer !== undefined,
+    allowsTimers: options.onTimer !== undefined,
     onClockExpiry: () => (options.expireBy === undefined ? host.warnOnce("state.expiry", warning) : undefined),
   };
 }

@@ -8,7 +8,10 @@ import type { Entry } from "../stores/entry.ts";
 import type { DeferredValues, PartitionState } from "../tasks/partition-state.ts";
 import type { StateFormat } from "./value-format.ts";
 
-/** A value with less JSON is cheap enough to parse for each record. */
+/**
+ * The JSON length from which an aggregate's value stays decoded during a transaction. Shorter
+ * values are cheap enough to parse for each record.
+ */
 export const largeLengthMin = 256;
 
 /** Replaces the JSON of each value in an entry by what `resolve` returns for it. */
@@ -23,13 +26,16 @@ export class LargeValues implements DeferredValues {
   readonly #state: PartitionState;
   readonly #format: StateFormat<unknown>;
   readonly #resolveEntry: EntryResolver;
-  /** By reference: the value, and after `settle` its JSON. */
+  /** The decoded values by reference, such as `#3`. `settle` adds each value's JSON. */
   readonly #values = new Map<string, { value: unknown; json?: string }>();
-  /** The keys of the entries that hold references. */
+  /** The keys of the state entries that hold a reference such as `#3` in place of JSON. */
   readonly #keys = new Set<string>();
-  /** The changes of large values in the open transaction. */
+  /** The number of changes to large values in the open transaction. */
   #changes = 0;
-  /** How many changes must commit in the slower way before values stay decoded again. */
+  /**
+   * After a decoded value failed its check: how many changes must commit with a JSON round trip per
+   * record, before values may stay decoded again.
+   */
   #slowChanges = 0;
 
   constructor(state: PartitionState, format: StateFormat<unknown>, resolveEntry: EntryResolver) {
@@ -49,7 +55,9 @@ export class LargeValues implements DeferredValues {
     return reference;
   }
 
-  /** The value, for a function that may change it in place. */
+  /**
+   * Returns the decoded value behind a reference, and notes that the caller may change it in place.
+   */
   take(reference: string): unknown {
     this.isChanged = true;
     return this.#values.get(reference)!.value;
@@ -59,7 +67,7 @@ export class LargeValues implements DeferredValues {
     this.#values.get(reference)!.value = value;
   }
 
-  /** The JSON for a reference, after `settle`. */
+  /** Returns the JSON of a decoded value. Valid only after `settle` has encoded the values. */
   jsonOf(reference: string): string {
     return this.#values.get(reference)!.json!;
   }
@@ -93,8 +101,9 @@ export class LargeValues implements DeferredValues {
 }
 
 /**
- * False if a schema has changed the value, or the value shares an object, whose later changes would show twice.
- * @param objects those of the values that were compared so far.
+ * Whether `value` equals `copy`, its JSON round trip. Also false if the value shares an object with
+ * itself or another value, since a later change would then show in both places.
+ * @param objects the objects in all values compared so far.
  */
 function isCopyOf(copy: unknown, value: unknown, objects: Set<object>): boolean {
   if (typeof value !== "object" || value === null || typeof copy !== "object" || copy === null) return copy === value;

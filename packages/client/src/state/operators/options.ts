@@ -24,22 +24,31 @@ export interface StatefulOptions<Item>
     StateInputOptions<Item> {}
 
 export interface EventTimeOptions {
-  /** How far stream time must be past a window's end before it closes. Leaving it out warns. */
+  /**
+   * How far, in milliseconds, stream time must be past a window's end before the window closes.
+   * Records that arrive after that are late. The pipeline warns if this is not set.
+   */
   readonly graceMs?: number | undefined;
-  /** After this long without a record, stream time runs on with the clock. May be `Infinity`. Default 10,000. */
+  /**
+   * After this long without a record, stream time advances with the wall clock, so that windows
+   * close on an idle input. May be `Infinity`. Default 10,000.
+   */
   readonly idleMs?: number | undefined;
-  /** Gets the records that arrive after their window has closed. It is created if it is missing. */
+  /** The topic for records that arrive after their window has closed. Created if it is missing. */
   readonly lateTopic?: TopicRef | undefined;
   /** With `until`: whether the run's end closes every window. Otherwise open windows wait for the next run. */
   readonly closeAtEnd?: boolean | undefined;
 }
 
 export interface WindowedPipeline extends Pipeline {
-  /** The late records in the transactions that this instance has committed. */
+  /**
+   * The number of records that arrived after their window had closed, in the transactions that this
+   * instance has committed.
+   */
   readonly lateRecords: number;
 }
 
-/** Ten years, which keeps every due time a safe integer. */
+/** The limit of every duration option: ten years, which keeps due times safe integers. */
 const durationMsMax = 315_360_000_000;
 
 const eventTimeBounds = {
@@ -53,13 +62,19 @@ const eventTimeBounds = {
 } as const;
 eventTimeBounds satisfies BoundsTable;
 
-/** Without `graceMs`, the records of producers that send at the same moment must not be dropped as late. */
+/**
+ * The extra time that windows stay open when neither `graceMs` nor `lateTopic` is set. Without it,
+ * records of producers that send at the same moment would be dropped as late.
+ */
 const defaultMarginMs = 3_000;
 const lateWarning =
   "a record arrived after its window had closed, and is not in the results; raise graceMs, or keep such records with lateTopic; " +
   "if their producer pauses, raise idleMs; if it is a pipeline that changes keys, use groupBy here instead, or orderedPipeline there";
 
-/** @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Validates `graceMs` and `idleMs`, and fills in their defaults.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function durationsOf({ graceMs, idleMs }: EventTimeOptions): Pick<EventTimeSettings, "graceMs" | "idleMs"> {
   const isEndless = idleMs === Number.POSITIVE_INFINITY;
   const values = withDefaults(eventTimeBounds, { graceMs, idleMs: isEndless ? undefined : idleMs });

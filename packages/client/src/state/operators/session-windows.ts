@@ -4,7 +4,7 @@ import { dueOf, type Entry, entryOf, jsonOf } from "../stores/entry.ts";
 import type { Operator, OperatorHost } from "../tasks/operator.ts";
 import { keyOf } from "../tasks/origin.ts";
 import type { PartitionState } from "../tasks/partition-state.ts";
-import type { FoldedResult, Folder, WindowBounds } from "./folder.ts";
+import type { AggregateResult, Aggregator, WindowBounds } from "./aggregator.ts";
 import type { EntryResolver } from "./large-values.ts";
 
 type Session = readonly [startMs: number, endMs: number, json: string];
@@ -14,10 +14,13 @@ export const resolveSessions: EntryResolver = (entry, resolve) =>
 
 export function sessionWindows(
   host: OperatorHost,
-  folder: Folder,
+  aggregator: Aggregator,
   gapMs: number,
 ): Pick<Operator, "onRecord" | "onDue"> {
-  /** A record exactly one gap after the end still belongs to the session. */
+  /**
+   * The stream time at which a session closes. A record exactly one gap after its end still belongs
+   * to it.
+   */
   const dueAfter = (endMs: number) => endMs + gapMs + 1;
 
   function store(state: PartitionState, key: string, sessions: readonly Session[]): void {
@@ -43,40 +46,43 @@ export function sessionWindows(
           "a record past the grace period starts a session, which may belong to a closed one; raise graceMs",
         );
       const merged =
-        near.length === 0 ? undefined : near.map(([, , json]) => json).reduce((a, b) => folder.merge(state, a, b));
-      const json = folder.add(arrival, `s${key}`, merged);
+        near.length === 0 ? undefined : near.map(([, , json]) => json).reduce((a, b) => aggregator.merge(state, a, b));
+      const json = aggregator.add(arrival, `s${key}`, merged);
       const others = sessions
         .filter((session) => !near.includes(session))
-        .map(([start, end, other]) => [start, end, folder.hold(state, `s${key}`, other)] as const);
+        .map(([start, end, other]) => [start, end, aggregator.hold(state, `s${key}`, other)] as const);
       const kept = [...others, [startMs, endMs, json] as const];
       store(
         state,
         key,
         kept.sort((a, b) => a[1] - b[1]),
       );
-      if (!folder.emitsUpdates) return undefined;
-      const emittedForms = near.flatMap((session) => emittedFormsOf(state, key, session));
-      const replaces = emittedForms.filter((old) => old.startMs !== startMs || old.endMs !== endMs);
-      const result = folder.resultOf(state, key, json, { startMs, endMs, replaces });
-      result.emittedForms = emittedForms;
-      return folder.update(arrival, updateId(key, startMs, endMs), result);
+      if (!aggregator.emitsUpdates) return undefined;
+      const emittedBounds = near.flatMap((session) => emittedBoundsOf(state, key, session));
+      const replaces = emittedBounds.filter((old) => old.startMs !== startMs || old.endMs !== endMs);
+      const result = aggregator.resultOf(state, key, json, { startMs, endMs, replaces });
+      result.emittedBounds = emittedBounds;
+      return aggregator.update(arrival, updateId(key, startMs, endMs), result);
     },
     onDue(state, id, entry) {
       const key = id.slice(1);
       const [first, ...rest] = sessionsOf(entry);
       const [startMs, endMs, json] = first!;
       store(state, key, rest);
-      return folder.emitsUpdates ? undefined : folder.resultOf(state, key, json, { startMs, endMs });
+      return aggregator.emitsUpdates ? undefined : aggregator.resultOf(state, key, json, { startMs, endMs });
     },
   };
 }
 
-/** Withdraws the session's waiting update. @returns the sessions under which the handler knows its records. */
-function emittedFormsOf(state: PartitionState, key: string, [startMs, endMs]: Session): readonly WindowBounds[] {
+/**
+ * Withdraws the session's pending update.
+ * @returns the bounds with which the session's records were last emitted to the handler.
+ */
+function emittedBoundsOf(state: PartitionState, key: string, [startMs, endMs]: Session): readonly WindowBounds[] {
   const id = updateId(key, startMs, endMs);
-  const waiting = state.updates.get(id) as FoldedResult | undefined;
+  const waiting = state.updates.get(id) as AggregateResult | undefined;
   state.updates.delete(id);
-  return waiting?.emittedForms ?? [{ startMs, endMs }];
+  return waiting?.emittedBounds ?? [{ startMs, endMs }];
 }
 
 function updateId(key: string, startMs: number, endMs: number): string {

@@ -12,9 +12,16 @@ import type { StateFormat } from "./value-format.ts";
 
 /** The state of the record's partition. Changes commit with the transaction, and a failed attempt leaves none. */
 export interface KeyedState<Value> {
-  /** @returns a copy, so a change to it needs a `set`. */
+  /**
+   * Returns a copy of the key's value, or undefined if it is missing or expired. Call `set` to
+   * store a change.
+   */
   get(key: string): Value | undefined;
-  /** @throws {ClusterError} INVALID_RECORD unless JSON and the schema can hold the value; MESSAGE_TOO_LARGE. */
+  /**
+   * Stores the key's value. `options.ttlMs` overrides the state's time to live.
+   * @throws {ClusterError} INVALID_RECORD unless JSON and the schema can hold the value;
+   * MESSAGE_TOO_LARGE.
+   */
   set(key: string, value: Value, options?: { readonly ttlMs?: number | undefined }): void;
   /** Deletes the key's value. The key's timer and collection stay. */
   delete(key: string): void;
@@ -26,6 +33,7 @@ export interface PipelineState<Value> extends KeyedState<Value> {
   keys(options?: { readonly prefix?: string | undefined }): Promise<string[]>;
   /** Calls `onTimer` once stream time reaches `timeMs`, in milliseconds since the Unix epoch. It replaces the key's earlier timer. */
   setTimer(key: string, timeMs: number): void;
+  /** Cancels the key's timer, if it has one. */
   clearTimer(key: string): void;
   /** The key's list, which is empty at first. */
   listOf<Item = unknown>(key: string): StateList<Item>;
@@ -35,7 +43,7 @@ export interface PipelineState<Value> extends KeyedState<Value> {
   mapOf<Item = unknown>(key: string): StateMap<Item>;
 }
 
-/** What the views of one pipeline share. */
+/** The settings that all `tx.state` objects of one pipeline share. */
 export interface ViewSettings<Value> {
   readonly host: OperatorHost;
   readonly format: StateFormat<Value>;
@@ -43,14 +51,14 @@ export interface ViewSettings<Value> {
   readonly itemFormat: StateFormat<unknown>;
   /** The default time to live. May be infinite. */
   readonly ttlMs: number;
-  readonly takesTimers: boolean;
+  readonly allowsTimers: boolean;
   /** Called when a key gets a time to live by the clock. */
   onClockExpiry(): void;
 }
 
-/** The event times of one call. */
+/** The event times by which keys expire during one call of a handler. */
 export interface CallTime {
-  /** A time to live counts from here. */
+  /** The event time from which the time to live of a key written in this call counts. */
   readonly nowMs: number;
   /** Entries that are due up to this time have expired. */
   readonly expiredMs: number;
@@ -61,7 +69,10 @@ export class StateView<Value> implements PipelineState<Value> {
   readonly #time: CallTime | undefined;
   #state: PartitionState | undefined;
 
-  /** @param time undefined if keys expire by the clock. */
+  /**
+   * Creates `tx.state` for one call of a handler.
+   * @param time undefined if keys expire by the wall clock.
+   */
   constructor(settings: ViewSettings<Value>, state: PartitionState, time: CallTime | undefined) {
     this.#settings = settings;
     this.#state = state;
@@ -95,7 +106,7 @@ export class StateView<Value> implements PipelineState<Value> {
 
   setTimer(key: string, timeMs: number): void {
     const state = this.#stateFor(key);
-    if (!this.#settings.takesTimers) throw invalidConfig("setTimer needs a function in keyedState({ onTimer })");
+    if (!this.#settings.allowsTimers) throw invalidConfig("setTimer needs a function in keyedState({ onTimer })");
     checkDuration("the time of a timer", timeMs, 0, Number.MAX_SAFE_INTEGER);
     // A timer in the past fires as soon as time moves. One that sets itself again could otherwise fire forever.
     state.put(`t${key}`, entryOf(`${timeMs}`, Math.max(timeMs, this.#time!.expiredMs + 1)));

@@ -8,7 +8,11 @@ import type { OperatorHost } from "../tasks/operator.ts";
 
 const utf8 = new TextEncoder();
 
-/** @param stored the `toJSON` of a record. @throws {StateError} if it no longer fits its topic's schema. */
+/**
+ * Decodes a record that a join has kept in its state.
+ * @param stored the `toJSON` of a record.
+ * @throws {StateError} if it no longer fits its topic's schema.
+ */
 export function readStored(host: OperatorHost, stored: RecordJson): MaybePromise<ConsumerRecord> {
   const { topic, partition, offset, timestamp, key, value } = stored;
   const headers = stored.headers.map((header) => ({ key: header.key, value: bytesOf(header.value) }));

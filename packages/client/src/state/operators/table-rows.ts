@@ -6,11 +6,17 @@ import { dueOf, entryOf, jsonOf, never } from "../stores/entry.ts";
 import type { Arrival } from "../tasks/operator.ts";
 import type { PartitionState } from "../tasks/partition-state.ts";
 
-/** How long a repartitioned table remembers a deletion, against an older row from another partition. */
+/**
+ * How long a repartitioned table remembers a deletion, so that an older row from another partition
+ * cannot bring the key back.
+ */
 const deletionMs = 86_400_000;
 
 export interface StoredRow extends RecordJson {
-  /** The reading of the table in which the row was stored. A repartitioned table has only one. */
+  /**
+   * The number of the full read of the table (`TablePass.pass`) that stored this row. Undefined for
+   * a repartitioned table, which is read only once.
+   */
   readonly pass?: number | undefined;
   /** When the row took effect, if that is not its timestamp. */
   readonly sinceMs?: number | undefined;
@@ -31,7 +37,10 @@ export function latestRow({ state, firstInputOffset }: Arrival, key: string): St
   return row?.value === null || (row?.pass !== pass && firstInputOffset >= passEnd) ? undefined : row;
 }
 
-/** The oldest known version that had not ended at `timeMs`. It may have begun later. */
+/**
+ * Returns the oldest known version of the key's row that had not been replaced by `timeMs`. That
+ * version may have taken effect after `timeMs`.
+ */
 export function rowAt(arrival: Arrival, key: string, timeMs: number): StoredRow | undefined {
   const { state } = arrival;
   const count = state.get(`n${key}`);

@@ -4,25 +4,29 @@ import { isThenable } from "../../base/async/maybe-promise.ts";
 import { dueOf, entryOf, jsonOf } from "../stores/entry.ts";
 import type { Operator } from "../tasks/operator.ts";
 import { keyOf } from "../tasks/origin.ts";
-import type { Folder } from "./folder.ts";
+import type { Aggregator } from "./aggregator.ts";
 import type { EntryResolver } from "./large-values.ts";
 import { touchWindow } from "./touched-windows.ts";
 
 export const resolveValue: EntryResolver = (entry, resolve) => entryOf(resolve(jsonOf(entry)), dueOf(entry));
 
-export function runningTotals(folder: Folder): Pick<Operator, "onRecord"> {
+export function runningTotals(aggregator: Aggregator): Pick<Operator, "onRecord"> {
   return {
     onRecord(arrival) {
       const { state, raw, groupKey: key = keyOf(raw) } = arrival;
       const id = `k${key}`;
-      const json = folder.add(arrival, id, state.get(id));
+      const json = aggregator.add(arrival, id, state.get(id));
       state.put(id, json);
-      return folder.update(arrival, id, folder.resultOf(state, key, json, undefined));
+      return aggregator.update(arrival, id, aggregator.resultOf(state, key, json, undefined));
     },
   };
 }
 
-export function timeWindows(folder: Folder, sizeMs: number, advanceMs: number): Pick<Operator, "onRecord" | "onDue"> {
+export function timeWindows(
+  aggregator: Aggregator,
+  sizeMs: number,
+  advanceMs: number,
+): Pick<Operator, "onRecord" | "onDue"> {
   return {
     onRecord(arrival) {
       const { state, raw, timeMs, groupKey: key = keyOf(raw) } = arrival;
@@ -35,14 +39,14 @@ export function timeWindows(folder: Folder, sizeMs: number, advanceMs: number): 
         const { id } = touched;
         const entry = state.get(id);
         const stored = entry === touched.entry ? touched.json : entry && jsonOf(entry);
-        touched.json = folder.add(arrival, id, stored, advanceMs < sizeMs);
+        touched.json = aggregator.add(arrival, id, stored, advanceMs < sizeMs);
         touched.entry = touched.window.entryPrefix + touched.json;
         state.put(id, touched.entry);
         if (touched.update !== undefined) touched.update.stored = touched.json;
-        else if (folder.emitsUpdates) {
-          const update = folder.resultOf(state, key, touched.json, touched.window.bounds);
-          emitted = folder.update(arrival, id, update, emitted);
-          if (folder.isCoalescing) touched.update = update;
+        else if (aggregator.emitsUpdates) {
+          const update = aggregator.resultOf(state, key, touched.json, touched.window.bounds);
+          emitted = aggregator.update(arrival, id, update, emitted);
+          if (aggregator.isCoalescing) touched.update = update;
         }
       }
       if (firstMs + sizeMs > state.header.closedMs) return emitted;
@@ -50,9 +54,12 @@ export function timeWindows(folder: Folder, sizeMs: number, advanceMs: number): 
     },
     onDue(state, id, entry) {
       state.put(id, null);
-      if (folder.emitsUpdates) return undefined;
+      if (aggregator.emitsUpdates) return undefined;
       const endMs = dueOf(entry);
-      return folder.resultOf(state, id.slice(id.indexOf(" ") + 1), jsonOf(entry), { startMs: endMs - sizeMs, endMs });
+      return aggregator.resultOf(state, id.slice(id.indexOf(" ") + 1), jsonOf(entry), {
+        startMs: endMs - sizeMs,
+        endMs,
+      });
     },
   };
 }

@@ -3,9 +3,9 @@
 
 import { type Entry, entryOf } from "../stores/entry.ts";
 import type { PartitionState } from "../tasks/partition-state.ts";
-import type { FoldedResult, WindowBounds } from "./folder.ts";
+import type { AggregateResult, WindowBounds } from "./aggregator.ts";
 
-/** What all keys share in one window. */
+/** The cached bounds and string prefixes of a time window, which all its keys share. */
 interface TouchedWindow {
   readonly bounds: WindowBounds;
   readonly idPrefix: string;
@@ -13,17 +13,20 @@ interface TouchedWindow {
   readonly keys: Map<string, TouchedKey>;
 }
 
-/** One key in one window. */
+/** The cached state of one key in one time window, for the open transaction. */
 export interface TouchedKey {
   readonly window: TouchedWindow;
   /** The key of the entry in the state. */
   readonly id: string;
-  /** The entry that was written last. The state may hold another one, after a failed attempt. */
+  /**
+   * The state entry that was last written for this key and window. After a failed attempt, the
+   * state may hold an older entry.
+   */
   entry: Entry | undefined;
-  /** The value within `entry`. */
+  /** The aggregate's value within `entry`, without the prefix of its due time. */
   json: string | undefined;
-  /** The update that waits for the commit. */
-  update: FoldedResult | undefined;
+  /** The result for this key and window that will be emitted just before the commit. */
+  update: AggregateResult | undefined;
 }
 
 export function touchWindow(state: PartitionState, startMs: number, endMs: number, key: string): TouchedKey {

@@ -16,7 +16,7 @@ export class StateFormat<Value> {
   readonly #host: OperatorHost;
   readonly #schema: StandardSchema | undefined;
 
-  /** @throws {ClusterError} INVALID_CONFIG */
+  /** @throws {ClusterError} INVALID_CONFIG if `schema` is not a usable Standard Schema. */
   constructor(host: OperatorHost, schema: StandardSchema | undefined) {
     const problem = schema === undefined ? undefined : schemaProblem(schema);
     if (problem !== undefined) throw invalidConfig(`the schema of the state ${problem}`);
@@ -24,7 +24,10 @@ export class StateFormat<Value> {
     this.#schema = schema;
   }
 
-  /** @throws {ClusterError} INVALID_RECORD if the value would not come back from the store as it is. */
+  /**
+   * Validates a state value, and returns its JSON.
+   * @throws {ClusterError} INVALID_RECORD if the value would not come back from the store as it is.
+   */
   encode(value: Value): string {
     if (this.#schema === undefined && Number.isFinite(value)) return `${value}`;
     if (isThenable(value))
@@ -35,7 +38,10 @@ export class StateFormat<Value> {
     return encoded;
   }
 
-  /** Returns a new copy each time, so that changing it cannot outlast an abort. */
+  /**
+   * Parses and validates a stored value. Each call returns a new copy, so that a handler's changes
+   * to it cannot survive an abort.
+   */
   decode(json: string): Value {
     // Most state is a number, and this is several times faster for those.
     const value: unknown = json.charCodeAt(0) <= digitNine && json[0] !== '"' ? Number(json) : JSON.parse(json);
@@ -62,7 +68,10 @@ export class StateFormat<Value> {
   }
 }
 
-/** Without a schema, nothing would turn a string back into a `Date`. */
+/**
+ * Encodes a value that has no schema. Rejects what JSON would change, such as a `Date`, since
+ * nothing would convert it back.
+ */
 function plainJson(value: unknown): string | Rejection {
   const json = toJson(value);
   if (json instanceof Rejection) return json;

@@ -16,6 +16,7 @@ type Database = Level<string, string>;
 type StoreFailure = (action: string, error: unknown) => never;
 
 /**
+ * Opens the LevelDB database that holds a pipeline instance's state.
  * @param fail ends the pipeline and throws, so that a failed read is not blamed on a record.
  * @throws {StateError} if `level` is not installed, or another instance uses the directory.
  */
@@ -49,7 +50,10 @@ export async function openDiskStores(
   return { open: (partition) => new DiskStore(database, partition, failure).load(), close: () => database.close() };
 }
 
-/** A bundler would insist on resolving a literal name, also for an application that keeps its state in memory. */
+/**
+ * Imports an optional dependency by a variable name. A bundler would insist on resolving a literal
+ * name, also for an application that keeps its state in memory.
+ */
 function importOptional<Module>(name: string): Promise<Module> {
   return import(name);
 }
@@ -139,7 +143,10 @@ class DiskStore implements Store {
     });
   }
 
-  /** @param fromMs spares the scan of the deletions before it. */
+  /**
+   * Sets `nextDueMs` from the index of due times.
+   * @param fromMs where the scan starts, so that it skips LevelDB's tombstones of earlier entries.
+   */
   async #findNextDue(fromMs: number): Promise<void> {
     const range = { gte: this.#dueKey(fromMs, ""), lt: `${this.#prefix}e`, limit: 1 };
     const [first] = await this.#guard("read", () => this.#database.keys(range).all());

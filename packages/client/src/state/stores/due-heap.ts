@@ -8,7 +8,7 @@ export class DueHeap {
     return this.#keys.length;
   }
 
-  /** Infinite if the heap is empty. */
+  /** The earliest due time in the heap, or infinity if the heap is empty. */
   get firstMs(): number {
     return this.#times[0] ?? Number.POSITIVE_INFINITY;
   }

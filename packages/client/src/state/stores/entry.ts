@@ -1,7 +1,10 @@
 // An entry of a partition's state: JSON, and optionally the time at which it is due to close or
 // expire. See docs/formats/changelog.md.
 
-/** As stored, and as written to the changelog. */
+/**
+ * A state value as the store and the changelog hold it: JSON, prefixed with `@<dueMs> ` if the
+ * value closes or expires at some time.
+ */
 export type Entry = string;
 /** New entries by key. `null` deletes the key. */
 export type Changes = ReadonlyMap<string, Entry | null>;

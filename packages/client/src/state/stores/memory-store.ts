@@ -4,7 +4,7 @@ import { DueHeap } from "./due-heap.ts";
 import { type Changes, dueOf, type Entry, never } from "./entry.ts";
 import type { Store, StoreCheckpoint, Stores } from "./store.ts";
 
-/** Stale heap items that never cause a rebuild. */
+/** How many outdated items the heap of due times may always hold without being rebuilt. */
 const staleItemsMin = 1_024;
 
 export const memoryStores: Stores = { open: async () => new MemoryStore(), close: async () => {} };
@@ -12,7 +12,10 @@ export const memoryStores: Stores = { open: async () => new MemoryStore(), close
 class MemoryStore implements Store {
   checkpoint: StoreCheckpoint | undefined;
   readonly #entries = new Map<string, Entry>();
-  /** An item is stale once its entry is gone or has another due time. The first one never is. */
+  /**
+   * The entries' keys by due time. A heap item is stale once its entry is gone or has another due
+   * time. Invariant: the first item is never stale.
+   */
   #due = new DueHeap();
 
   get nextDueMs(): number {

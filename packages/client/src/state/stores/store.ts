@@ -4,25 +4,34 @@ import type { Changes, Entry } from "./entry.ts";
 
 /** Up to where a store reflects its changelog. */
 export interface StoreCheckpoint {
-  /** Names the cluster, the incarnation of the changelog topic, and its last promotion. */
+  /**
+   * Identifies the changelog that the store was built from: the cluster id, the topic id, and the
+   * epoch of the last mirror promotion.
+   */
   readonly source: string;
-  /** The next offset to apply. */
+  /** The next changelog offset to apply to the store. */
   readonly offset: number;
-  /** Wall time. The store has missed no deletion from before it. */
+  /**
+   * The wall time at which the store was last known to be current. If that is long ago, compaction
+   * may have removed tombstones that the store needs.
+   */
   readonly currentAtMs: number;
 }
 
 export interface Store {
-  /** Undefined for an empty store. */
+  /** How far the store has applied its changelog. Undefined for an empty store. */
   readonly checkpoint: StoreCheckpoint | undefined;
-  /** No entry is due earlier. */
+  /** The earliest time at which a stored entry may close or expire, or infinity if none will. */
   readonly nextDueMs: number;
   get(key: string): Entry | undefined;
   /** The keys of up to `countMax` entries that are due at `timeMs`, earliest first. */
   dueKeys(timeMs: number, countMax: number): Promise<readonly string[]>;
-  /** The keys with this prefix, in no particular order. Each that stays in the store meanwhile is among them. */
+  /**
+   * Yields the keys with this prefix, in no particular order. A key that stays in the store
+   * throughout the iteration is never missed.
+   */
   keys(prefix: string): AsyncGenerator<string, void>;
-  /** Atomic, also across a power failure. */
+  /** Stores the changes and the checkpoint atomically, also across a power failure. */
   apply(changes: Changes, checkpoint: StoreCheckpoint): Promise<void>;
   clear(): Promise<void>;
 }

@@ -13,9 +13,15 @@ export interface TableHeader {
 
 export class ChangelogPartition {
   readonly entries: Map<string, Entry> = new Map();
-  /** The changes that wait for the header which ends their transaction. */
+  /**
+   * The changes of a partly read transaction. They apply when its last changelog record, the state
+   * header, arrives.
+   */
   readonly pending: Map<string, Entry | null> = new Map();
-  /** The heap also holds the due times of replaced entries, until it is rebuilt. */
+  /**
+   * The entries' keys by expiry time. The heap also holds the times of replaced entries, until it
+   * is rebuilt.
+   */
   #due = new DueHeap();
   #header: TableHeader | undefined;
 

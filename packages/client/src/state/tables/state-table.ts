@@ -145,7 +145,10 @@ class ChangelogSource implements RowSource {
     this.#alarm.at(this.#host.context.ports.clock.monotonicMs() + waitMs);
   }
 
-  /** Each partition has its own state, so neither of two values for one key replaces the other. */
+  /**
+   * Returns the table's row for a key. A key with state in several partitions gives a `FailedRow`,
+   * since none of its values replaces the others.
+   */
   #rowOf(key: string): unknown {
     const holders = [...this.#partitions].filter(([, { entries }]) => entries.has(key));
     if (holders.length === 0) return undefined;

@@ -10,44 +10,63 @@ import type { Progress } from "../../log/transaction/pipeline-inputs.ts";
 import { type OffsetNote, parseNote } from "./offset-note.ts";
 import type { Original } from "./origin.ts";
 
-/** With this much waiting, the partition is paused, so that it cannot starve an input that its task waits for. */
+/**
+ * The queued bytes above which a partition's fetches pause, so that it cannot starve another input
+ * that its task waits for.
+ */
 const queuedBytesMax = 1_500_000;
-/** A leader that takes longer has stalled, so its last high watermark proves nothing. */
+/**
+ * How long past `maxWaitMs` a fetch response may take. After that the leader counts as stalled, and
+ * its last high watermark no longer shows that the input is drained.
+ */
 const responseMsMax = 1_000;
 
-/** A fetched record, with what `RecordTimes` has found out about it. */
+/** A fetched record that waits to be processed, with its event time once that is known. */
 export interface QueuedRecord {
   readonly record: ConsumerRecord;
   readonly batch: ConsumedBatch;
-  /** The event time, or `noTime` if the record is redriven or has no usable one. */
+  /**
+   * The record's event time, or `noTime` if the record is a redriven dead letter or has no usable
+   * time. Undefined until it has been read.
+   */
   timeMs: number | undefined;
-  /** The time by which the record is merged and moves stream time: `timeMs`, or less if its clock is fast. */
+  /**
+   * The time by which the record is merged and moves stream time: `timeMs`, or less if its
+   * producer's clock runs ahead.
+   */
   placeMs: number | undefined;
-  /** The typed record, if it was decoded for its time and no attempt has had it yet. */
+  /**
+   * The typed record, if it was decoded to read its event time. The first call of the handler uses
+   * and clears it.
+   */
   decoded: ConsumerRecord | undefined;
-  /** What a record of the repartition topic stands for. */
+  /** For a record of the repartition topic: the input record of which it is a copy. */
   original: Original | undefined;
 }
 
 export class InputQueue {
   readonly partition: OwnedPartition;
-  /** In the open transaction. */
+  /** The position that the open transaction will commit for this partition. */
   progress: Progress | undefined;
-  /** The note of the committed offset. */
+  /** The parsed metadata of the partition's committed offset. */
   note: OffsetNote;
   readonly #member: Member;
   #batches: ConsumedBatch[] = [];
   #bytes = 0;
   /** The unfinished records that were taken from the batches. */
   #taken: QueuedRecord[] = [];
-  /** The number of batches that have no record left to take, and the iterator of the next one. */
-  #emptied = 0;
+  /** The number of batches at the front of `#batches` whose records have all been read. */
+  #readBatchCount = 0;
+  /** The iterator over the first batch that still has unread records. */
   #records: Iterator<ConsumerRecord> | undefined;
-  /** Whether the first record cannot be placed without the next batch. */
+  /** Whether the next batch is needed to judge if the first record's event time is plausible. */
   #needsMore = false;
   #receivedEnd = 0;
   #seekCount: number;
-  /** Monotonic. What a fetch reported before the pause is out of date. */
+  /**
+   * The monotonic time at which fetching last resumed after a pause. A high watermark from before
+   * then is out of date.
+   */
   #resumedMs = Number.NEGATIVE_INFINITY;
 
   constructor(partition: OwnedPartition, member: Member) {
@@ -61,7 +80,10 @@ export class InputQueue {
     return this.#batches.length === 0;
   }
 
-  /** Whether a merge needs a record that the log may have, but that is not here yet. */
+  /**
+   * Whether merging by time must wait for this input, because its log may have a needed record that
+   * is not fetched yet.
+   */
   get isAwaited(): boolean {
     return this.isEmpty ? this.#isLagging : this.#needsMore && this.#isFetching;
   }
@@ -88,7 +110,10 @@ export class InputQueue {
     return this.#needsMore;
   }
 
-  /** The records of an open transaction count too. */
+  /**
+   * Whether the log may have records that are not fetched yet, including those of open
+   * transactions.
+   */
   get #isLagging(): boolean {
     const { highWatermark, end, next, respondedMs } = this.partition.position!;
     const receivedEnd = Math.max(next, this.#receivedEnd);
@@ -117,7 +142,7 @@ export class InputQueue {
     this.#receivedEnd = 0;
     this.#records = undefined;
     this.#taken = [];
-    this.#emptied = 0;
+    this.#readBatchCount = 0;
     this.#needsMore = false;
     this.#resume();
   }
@@ -129,18 +154,21 @@ export class InputQueue {
     return first;
   }
 
-  /** The unfinished record at this index, if it is here. */
+  /**
+   * Returns the unfinished record at this index of the queue, or undefined if it is not fetched
+   * yet.
+   */
   peekAt(index: number): QueuedRecord | undefined {
     const taken = this.#taken;
-    while (taken.length <= index && this.#emptied < this.#batches.length) {
-      const batch = this.#batches[this.#emptied]!;
+    while (taken.length <= index && this.#readBatchCount < this.#batches.length) {
+      const batch = this.#batches[this.#readBatchCount]!;
       this.#records ??= batch[Symbol.iterator]();
       const record = this.#records.next().value as ConsumerRecord | undefined;
       if (record !== undefined) {
         taken.push({ record, batch, timeMs: undefined, placeMs: undefined, decoded: undefined, original: undefined });
       } else {
         this.#records = undefined;
-        this.#emptied += 1;
+        this.#readBatchCount += 1;
       }
     }
     return taken[index];
@@ -160,7 +188,7 @@ export class InputQueue {
     this.progress!.leaderEpoch = batch.leaderEpoch;
     this.#batches.shift();
     this.#bytes -= batch.byteLength;
-    if (this.#emptied > 0) this.#emptied -= 1;
+    if (this.#readBatchCount > 0) this.#readBatchCount -= 1;
     else this.#records = undefined;
     if (this.#batches.length <= 1) this.#resume();
   }

@@ -7,20 +7,32 @@ const markHeader = "varve-state-letter";
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 
 export interface Redriven {
-  /** Without the mark, and with its first timestamp. */
+  /**
+   * The redriven dead letter with its original timestamp, and without the `varve-state-letter`
+   * header.
+   */
   readonly record: ConsumerRecord;
-  /** It failed before a `rebuildState`, whose replay has attempted the original again. */
+  /**
+   * Whether the record failed before a `rebuildState`, whose replay has already attempted the
+   * original again.
+   */
   readonly isOutdated: boolean;
 }
 
-/** A redriven record that fails again keeps its mark. */
+/**
+ * Adds the header by which this pipeline recognizes its dead letter after a redrive. A redriven
+ * record that fails again keeps its first header.
+ */
 export function withLetterMark(record: ConsumerRecord, topics: StateTopics): ConsumerRecord {
   if (redrivenOf(record, topics) !== undefined) return record;
   const value = encoder.encode(`${topics.changelog.topicId} ${record.timestamp} ${topics.id}`);
   return changed(record, record.timestamp, [...record.headers, { key: markHeader, value }]);
 }
 
-/** @returns undefined unless the record has this pipeline's mark. */
+/**
+ * Recognizes a redriven dead letter of this pipeline by its header.
+ * @returns undefined for any other record.
+ */
 export function redrivenOf(record: ConsumerRecord, { id, changelog }: StateTopics): Redriven | undefined {
   const at = record.headers.findLastIndex(({ key }) => key === markHeader);
   if (at < 0) return undefined;

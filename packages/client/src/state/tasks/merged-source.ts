@@ -17,8 +17,9 @@ export function sourcePartitions(member: Member, topics: StateTopics): (OwnedPar
 }
 
 /**
- * Whether this instance has read the sources up to `until`, and then its share of the repartition topic. Its tasks
- * then get their final time. Any other instance takes over the sources next, and so ends in the same way.
+ * Whether this instance has read the merged inputs up to `until`, and then its partitions of the
+ * repartition topic. If so, gives its tasks their final stream time. Another instance takes over
+ * the inputs next, and ends in the same way.
  */
 export async function hasMergedAll(member: Member, topics: StateTopics, all: Iterable<Task>): Promise<boolean> {
   const tasks = [...all];

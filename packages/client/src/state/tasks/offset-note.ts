@@ -5,15 +5,24 @@ import { type EventClock, unsetClock } from "../time/event-clock.ts";
 export interface OffsetNote extends EventClock {
   /** The id of the changelog topic that holds the state for this offset. */
   readonly changelog?: string | undefined;
-  /** For a topic that is repartitioned: `Changelog.promotedEpoch` at the commit. */
+  /**
+   * For a repartitioned input: the changelog's `mirror.promoted.epoch` at the commit, by which a
+   * later start detects a failover.
+   */
   readonly promotedEpoch?: number | undefined;
-  /** The group had no offset on a promoted cluster, so `from` chose this one. Unlike a seek, it accepts no loss. */
+  /**
+   * Whether the `from` option chose this offset, because the group had none after a mirror's
+   * promotion. Unlike an operator's seek, such an offset is no permission to skip records.
+   */
   readonly isDefault?: boolean | undefined;
   /** For a join that repartitions its table: the table's topic id, and the wall time of the commit. */
   readonly table?: { readonly topicId: string; readonly writtenMs: number } | undefined;
   /** The time from which `rebuildState` was told to replay. */
   readonly fromMs?: number | undefined;
-  /** For the first input of a task with state: what operators' tools show of that task. */
+  /**
+   * The task's statistics for monitoring tools. Committed only with the first input of a task that
+   * has state.
+   */
   readonly status?: TaskStatus | undefined;
 }
 
@@ -31,12 +40,18 @@ export function formatNote(note: Partial<OffsetNote>): string {
   return prefix + JSON.stringify(note);
 }
 
-/** Whether a task that repartitions has written the note. Only such a note has a clock. */
+/**
+ * Whether this offset metadata was committed by a task that repartitions its input. Only such a
+ * task stores its stream time there.
+ */
 export function isSourceNote(metadata: string): boolean {
   return metadata.startsWith(prefix) && "timeMs" in (JSON.parse(metadata.slice(prefix.length)) as object);
 }
 
-/** A seek and a pipeline without state leave no note. */
+/**
+ * Parses the metadata of a committed offset. Returns defaults for an offset that a seek or a
+ * stateless pipeline has committed.
+ */
 export function parseNote(metadata: string | undefined): OffsetNote {
   const note = metadata?.startsWith(prefix) ? (JSON.parse(metadata.slice(prefix.length)) as object) : undefined;
   return { ...unsetClock, ...note };

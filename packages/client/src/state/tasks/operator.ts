@@ -13,14 +13,18 @@ import type { PartitionState, Result } from "./partition-state.ts";
 /** One input record on its way into an operator. */
 export interface Arrival {
   readonly state: PartitionState;
-  /** Decoded, if its topic is typed. */
+  /** The input record, decoded if its topic is typed. */
   readonly record: ConsumerRecord;
+  /** The input record with its key and value as bytes. */
   readonly raw: ConsumerRecord;
   /** The key under which the record was repartitioned, if it was. */
   readonly groupKey: string | undefined;
-  /** The event time. */
+  /** The record's event time, in milliseconds since the Unix epoch. */
   readonly timeMs: number;
-  /** The event time, or about the time of writing if the record's clock is fast. */
+  /**
+   * The time by which the record advances stream time: its event time, or about the time of writing
+   * if its producer's clock runs ahead.
+   */
   readonly placeMs: number;
   /** How far the task has read its first input, which in a join is the table. */
   readonly firstInputOffset: number;
@@ -31,26 +35,43 @@ export interface Arrival {
 
 export interface EventTimeSettings {
   readonly graceMs: number;
-  /** May be infinite. */
+  /**
+   * After this long without a record, stream time advances with the wall clock. May be infinite.
+   */
   readonly idleMs: number;
   readonly lateTopic?: string | undefined;
-  /** A further grace period, which an input without a backlog needs only until the clock has passed it too. */
+  /**
+   * Extra time that windows stay open, on top of `graceMs`. On an input without a backlog, the
+   * margin also ends when the wall clock has passed it.
+   */
   readonly marginMs: number;
-  /** Whether a bounded run closes every entry at its end. If undefined, open entries cause a warning. */
+  /**
+   * Whether a run with `until` closes every window at its end. If undefined, open windows cause a
+   * warning.
+   */
   readonly closeAtEnd: boolean | undefined;
   /** Whether the entries are windows, rather than keyed state or the rows of a table. */
   readonly hasWindows?: boolean;
-  /** Whether a leap moves stream time without waiting for a second record. */
-  readonly takesLeaps?: boolean;
-  /** What a late record means for the results, and the remedy. */
+  /**
+   * Whether a jump of more than `leapMsMax` in event time advances stream time at once, without a
+   * second record to confirm it.
+   */
+  readonly trustsLeaps?: boolean;
+  /** The text of the warning about late records: their effect on the results, and the remedy. */
   readonly lateWarning: string;
 }
 
 export interface Operator extends StateInputOptions<ConsumerRecord> {
-  /** Stored with the state. A pipeline with another signature cannot use that state. */
+  /**
+   * Describes the operator, such as "sessions with gaps of 500 ms". The text is stored with the
+   * state, and a pipeline with another signature cannot use that state.
+   */
   readonly signature: string;
   readonly streams: readonly TopicRef[];
-  /** An input that is read from its start. `groupBy` and `time` do not apply to it. */
+  /**
+   * The table topic of a join, which is read from its start. `groupBy` and `time` do not apply to
+   * it.
+   */
   readonly table?: TopicRef | undefined;
   readonly directory: string | undefined;
   /** How far in time the table is read ahead of the streams. May be infinite. */
@@ -58,18 +79,30 @@ export interface Operator extends StateInputOptions<ConsumerRecord> {
   /** Records for which this returns false only move stream time. */
   readonly filter?: ((record: ConsumerRecord) => boolean) | undefined;
   /** Whether the handler chooses the keys of the state, so that they need not follow the records' keys. */
-  readonly hasFreeKeys?: boolean | undefined;
+  readonly handlerChoosesKeys?: boolean | undefined;
   /** The time to live for stored keys that have none. */
   readonly ttlMs?: number | undefined;
   /** Whether due entries must close in the order of their times, each before the first record that is past it. */
   readonly hasTimers?: boolean | undefined;
-  /** Set if the pipeline has no state, but only merges its inputs by time. It replaces `onRecord`. */
+  /**
+   * The handler of a stateless pipeline that only merges its inputs by time. Called instead of
+   * `onRecord`.
+   */
   readonly onMerged?: ((record: ConsumerRecord, tx: TypedPipelineTransaction) => unknown) | undefined;
-  /** Set if entries are due by stream time. Otherwise they are due by the wall clock. */
+  /**
+   * The settings for closing and expiring entries by stream time. If undefined, entries expire by
+   * the wall clock.
+   */
   readonly eventTime?: EventTimeSettings | undefined;
-  /** Also gets a table's tombstones, which no schema sees. */
+  /**
+   * Applies an input record to the state. Also called for a table's tombstones, which bypass the
+   * schema.
+   */
   onRecord?(arrival: Arrival): unknown;
-  /** Must delete the entry, or make progress towards a later due time. Default: deletes it. */
+  /**
+   * Handles a state entry whose due time has come, such as a window to close. Must delete the
+   * entry, or make progress towards a later due time. By default the entry is deleted.
+   */
   onDue?(state: PartitionState, key: string, entry: Entry): Result | undefined;
   /** Called after a transaction has committed, with the number of its late records. */
   onLate?(count: number): void;

@@ -8,7 +8,10 @@ const originHeader = "varve-origin";
 const originKeyHeader = "varve-origin-key";
 const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** @throws {ClusterError} INVALID_RECORD unless the record has a key, in UTF-8. */
+/**
+ * Returns the record's key as text.
+ * @throws {ClusterError} INVALID_RECORD unless the record has a key, in UTF-8.
+ */
 export function keyOf({ key }: ConsumerRecord): string {
   try {
     if (key !== null) return strictUtf8.decode(key);
@@ -39,11 +42,17 @@ export function repartitionCopyOf(key: string, { raw, source, placeMs, streamMs 
 
 export interface Original {
   readonly raw: ConsumerRecord;
-  /** The `partitionKey` of its partition. */
+  /** The `partitionKey` of the input partition that the record came from. */
   readonly source: string;
-  /** The record's `QueuedRecord.placeMs`. An SDK up to 0.3.0 has not written it. */
+  /**
+   * The time by which the record advances stream time. Undefined if an SDK up to 0.3.0
+   * repartitioned the record.
+   */
   readonly placeMs: number | undefined;
-  /** The stream time after the record, if one task has merged all sources. */
+  /**
+   * The stream time after this record. Set only if a single task has merged all input partitions by
+   * time.
+   */
   readonly streamMs: number | undefined;
 }
 

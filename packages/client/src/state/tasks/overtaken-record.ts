@@ -10,9 +10,11 @@ import type { OwnedPartition } from "../../log/group/owned-partition.ts";
 import { type Original, originalOf } from "./origin.ts";
 
 /**
- * Reads the partition from its position to its end.
- * @param offsets those of the state's header.
- * @returns the partition and offset of the first such record's origin, as text.
+ * Searches the rest of a repartition partition for an aborted record that a committed, later record
+ * of the same input partition has overtaken. The state would skip the aborted record as a duplicate
+ * when it is written again.
+ * @param offsets `StateHeader.offsets`.
+ * @returns the input partition and offset of the first such record, as text.
  */
 export async function findOvertakenRecord(
   context: ClientContext,
@@ -29,7 +31,9 @@ export async function findOvertakenRecord(
     );
   }
   const included = { ...offsets };
-  /** By source: the offsets of the aborted records that no committed one has replaced yet. */
+  /**
+   * By input partition: the original offsets of aborted records that have no committed copy yet.
+   */
   const aborted: Record<string, Set<number>> = {};
   const all = read("read-uncommitted");
   try {
@@ -53,7 +57,10 @@ export async function findOvertakenRecord(
   }
 }
 
-/** The pipeline reports another writer's record when it processes it. */
+/**
+ * Like `originalOf`, but returns undefined for a record that the pipeline did not write. Normal
+ * processing reports such a record later.
+ */
 function originalIfValid(record: ConsumerRecord): Original | undefined {
   try {
     return originalOf(record);

@@ -8,15 +8,24 @@ import type { Store } from "../stores/store.ts";
 import { DueEntries } from "../time/due-entries.ts";
 import { copyClock, type EventClock, noTime, unsetClock } from "../time/event-clock.ts";
 
-/** UTF-16 units of a key and its entry. As UTF-8 they fit into one batch. */
+/**
+ * The maximum length of a state key plus its entry, in UTF-16 units. As UTF-8, that still fits into
+ * one batch.
+ */
 export const entryLengthMax = 2_000_000;
 /** UTF-16 units of changed state at which a transaction ends. */
 export const changedLengthMax = 4_000_000;
-/** A state gets the second version with its first timer, collection or expiry by event time, which SDKs up to 0.3.0 would damage. */
+/**
+ * The versions of the changelog format. A state moves to the second with its first timer,
+ * collection or expiry by event time, which SDKs up to 0.3.0 would corrupt.
+ */
 export const formatVersions = { first: 1, second: 2 } as const;
 export const headerKey = "h";
 
-/** Written with every transaction. See docs/formats/changelog.md. */
+/**
+ * The metadata of one partition's state, written as the last changelog record of every transaction.
+ * See docs/formats/changelog.md.
+ */
 export interface StateHeader extends EventClock {
   version: number;
   readonly signature: string;
@@ -24,49 +33,79 @@ export interface StateHeader extends EventClock {
   closedMs: number;
   /** By `partitionKey` of an input: the offset below which the state includes its records. */
   readonly offsets: Record<string, number>;
-  /** Of a join with a table, as is `writtenMs`, the wall time of this header. */
+  /** For a join with a table: the current full read of the table's topic. */
   table?: TablePass | undefined;
+  /** For a join with a table: the wall time at which this header was written. */
   writtenMs?: number | undefined;
-  /** `Changelog.promotedEpoch` when this header was written. */
+  /**
+   * The changelog's `mirror.promoted.epoch` when this header was written, by which a later start
+   * detects a failover.
+   */
   promotedEpoch?: number | undefined;
-  /** The set of partitioners that fit the keys so far. */
+  /**
+   * A bit set of the known `partitioners` that would have sent the keys seen so far to this
+   * partition.
+   */
   partitioners?: number | undefined;
   /** Whether every value of keyed state has a time to live. */
   hasTtl?: true | undefined;
-  /** Whether due times are event times. */
+  /** Whether the state's entries close and expire by event time rather than by the wall clock. */
   expiresByEventTime?: true | undefined;
-  /** The latest time for which a join has looked up a row, or keyed state has run a callback. What belongs before it is late. */
+  /**
+   * The latest time for which a join has looked up a row, or keyed state has run a callback. An
+   * input that should have been handled before that time counts as late.
+   */
   usedMs?: number | undefined;
   lateRecords: number;
-  /** The number of entries, and the UTF-16 units of their keys and values. */
+  /** The number of entries in the partition's state. */
   entries: number;
+  /** The total length of the state's keys and values, in UTF-16 units. */
   size: number;
 }
 
 /** Values that an operator keeps decoded until the transaction ends. */
 export interface DeferredValues {
-  /** Whether the current attempt has changed one in place, which `undo` cannot take back. */
+  /**
+   * Whether handling the current record may have changed a decoded value in place, which
+   * `PartitionState.undo` cannot revert.
+   */
   isChanged: boolean;
-  /** Puts the values into their entries. @returns false if the transaction's records must be handled again. */
+  /**
+   * Encodes the decoded values back into their state entries before the commit.
+   * @returns false if the transaction's records must be handled again.
+   */
   settle(): boolean;
   end(isCommitted: boolean): void;
 }
 
-/** One reading of a table from its start. */
+/**
+ * One full read of a join's table topic. The table is read again if the state may have missed a
+ * tombstone.
+ */
 export interface TablePass {
   readonly topicId: string;
-  /** Each row is stored with it. */
+  /**
+   * The sequence number of this read of the table. Each row is stored with the number of the read
+   * that found it.
+   */
   readonly pass: number;
-  /** Once the table is read up to here, a row of an earlier pass is a deleted one. */
+  /**
+   * The table's end offset when this read began. Once the read gets there, rows that only earlier
+   * reads found count as deleted.
+   */
   readonly passEnd: number;
-  /** A row of a pass before this one is known to be deleted. */
+  /** Rows that were stored with a `pass` number below this value are known to be deleted. */
   readonly passMin: number;
 }
 
-/** A call of the application's handler that no single input record stands for. */
+/**
+ * A pending call of the application's handler that belongs to no single input record, as for a
+ * closed window or a timer.
+ */
 export interface Result {
-  /** The key and value of its dead letter. */
+  /** The result's key, which is also the key of its dead letter if the handler fails. */
   readonly key: string;
+  /** The result as JSON, which is the value of its dead letter if the handler fails. */
   readonly json: string;
   emit(tx: TypedPipelineTransaction): unknown;
 }
@@ -74,8 +113,9 @@ export interface Result {
 export class PartitionState {
   readonly store: Store;
   header: StateHeader;
-  /** Of the open transaction, as are `lateCount` and `updates`. */
+  /** The length of the keys and entries that the open transaction has changed, in UTF-16 units. */
   changedLength = 0;
+  /** The number of late records in the open transaction. */
   lateCount = 0;
   /** Results that are emitted before the commit, by the key of their entry. */
   readonly updates: Map<string, Result> = new Map();
@@ -87,13 +127,21 @@ export class PartitionState {
   /** The stored keys that the sweep for a new `ttlMs` has yet to visit. An abort starts it again. */
   sweeping: AsyncGenerator<string, void> | undefined;
   readonly #signature: string;
-  /** The totals for a stored header that has none. */
+  /**
+   * The entry count and size that `measure` has found, for state whose stored header lacks them.
+   */
   readonly #measured = { entries: 0, size: 0 };
-  /** The last read of the store, which a `put` of that key usually follows. */
+  /**
+   * The key that was last read from the store. Its entry is cached, since a `put` of the same key
+   * usually follows.
+   */
   #readKey: string | undefined;
   #readEntry: Entry | undefined;
   #changes = new Map<string, Entry | null>();
-  /** What the current attempt has replaced, if it may have to be undone. */
+  /**
+   * What `undo` restores if the handler fails on the current record. Undefined unless `save` was
+   * called in this transaction.
+   */
   #savepoint: Savepoint | undefined;
   #writtenEnd: number | undefined;
   #table: TablePass | undefined;
@@ -127,7 +175,10 @@ export class PartitionState {
     return keys;
   }
 
-  /** Counts the entries, unless the stored header has their totals. One of an SDK up to 0.3.0 has none. */
+  /**
+   * Counts the state's entries and their size, unless the stored header has these totals. SDKs up
+   * to 0.3.0 did not store them.
+   */
   async measure(): Promise<void> {
     if (this.header.entries > 0) return;
     for await (const key of this.store.keys("")) {
@@ -138,12 +189,19 @@ export class PartitionState {
     Object.assign(this.header, this.#measured);
   }
 
-  /** Sets `due` for the open transaction. Call it before the first change. */
+  /**
+   * Starts tracking the open transaction's entries by due time, as timers need. Must be called
+   * before the first change.
+   */
   trackDue(): void {
     this.due ??= new DueEntries(this.store, (key) => this.get(key));
   }
 
-  /** @param entry `null` deletes the key. @throws {ClusterError} MESSAGE_TOO_LARGE */
+  /**
+   * Changes an entry in the open transaction.
+   * @param entry `null` deletes the key.
+   * @throws {ClusterError} MESSAGE_TOO_LARGE
+   */
   put(key: string, entry: Entry | null): void {
     const length = key.length + (entry?.length ?? 0);
     if (length > entryLengthMax) {
@@ -167,12 +225,15 @@ export class PartitionState {
     offsets[source] = offset;
   }
 
-  /** It outlasts an abort, as does the seek that goes with it. */
+  /**
+   * Records that a new full read of the join's table has begun. This survives an abort, as does the
+   * seek to the table's start.
+   */
   setTable(table: TablePass): void {
     this.header.table = this.#table = table;
   }
 
-  /** Starts an attempt that `undo` can take back. */
+  /** Sets a savepoint, to which `undo` returns if the handler fails. */
   save(): void {
     const { closedMs, entries, size } = this.header;
     const fields = { ...copyClock(this.header), closedMs, entries, size };
@@ -205,7 +266,7 @@ export class PartitionState {
     });
   }
 
-  /** The transaction has committed. */
+  /** Applies the transaction's changes to the store, after the transaction has committed. */
   async commit(wallMs: number): Promise<void> {
     const { source, offset } = this.store.checkpoint!;
     // An older offset is safe: a restore applies the same changes again.
@@ -213,7 +274,7 @@ export class PartitionState {
     this.#endTransaction(true);
   }
 
-  /** The transaction has aborted. */
+  /** Drops the changes of a transaction that has aborted, or whose outcome is unknown. */
   discard(): void {
     this.#endTransaction(false);
     this.sweeping = undefined;

@@ -22,16 +22,22 @@ import { RecordTimes } from "./record-times.ts";
 import type { Task } from "./task.ts";
 import type { StateTopics } from "./topics.ts";
 
-/** A time in this range is early in 1970 if it is in milliseconds, and recent if it is in seconds. */
+/**
+ * The range of event times that were probably given in seconds by mistake. Read as milliseconds,
+ * they are early in 1970.
+ */
 const seconds = { min: 1e9, max: 1e10 };
 const utf8 = new TextEncoder();
 
 export class Processor {
   readonly topics: StateTopics;
   readonly operator: Operator;
-  /** As the untyped pipeline takes them. */
+  /** The options for the underlying untyped pipeline. */
   readonly options: PipelineOptions;
-  /** Whether a failed attempt can be followed by another step of the same transaction. */
+  /**
+   * Whether the transaction can continue after the handler fails, as with `retry` or `deadLetter`.
+   * The state then needs savepoints.
+   */
   readonly mayRetry: boolean;
   /** Whether the records' times matter: for merging inputs, or for closing entries. */
   readonly isTimed: boolean;
@@ -41,7 +47,7 @@ export class Processor {
   readonly #applyDecoded: PipelineHandler;
   readonly #decodeAndApply: PipelineHandler;
   readonly #emit: PipelineHandler;
-  /** What the current call of `handle` works on. */
+  /** The task that the current call of `handle` works on. */
   #task!: Task;
   #input!: OwnedPartition;
   #result: Result | undefined;
@@ -82,7 +88,10 @@ export class Processor {
     this.#result = undefined;
   }
 
-  /** Prepares the next call of `handle` for a result. */
+  /**
+   * Makes the next call of `handle` emit a result, such as a closed window, instead of processing a
+   * record.
+   */
   selectResult(task: Task, result: Result): void {
     this.#task = task;
     this.#result = result;
@@ -99,7 +108,7 @@ export class Processor {
     this.#raw = redriven?.record ?? record;
     this.#groupKey = this.#original = undefined;
     if (record.topic === this.topics.repartition && !this.#unwrap(this.#raw, redriven !== undefined)) return undefined;
-    if (redriven !== undefined && !this.#takes(redriven)) return undefined;
+    if (redriven !== undefined && !this.#acceptsRedriven(redriven)) return undefined;
     const raw = this.#raw;
     if (raw.topic === this.topics.table && (raw.value === null || this.#task.isSource))
       return this.#applyDecoded(raw, tx);
@@ -109,7 +118,10 @@ export class Processor {
     return decoded === undefined ? this.#decodeAndApply(raw, tx) : this.#applyDecoded(decoded, tx);
   };
 
-  /** The result as the record that `onError`, a `HandlerError` and a dead letter show. */
+  /**
+   * Wraps a result, such as a closed window, in a record for `onError`, `HandlerError` and the
+   * dead-letter topic.
+   */
   recordOf({ partition, state }: Task, result: Result): ConsumerRecord {
     const isShown = this.mayRetry || this.options.onError !== undefined;
     const [keyBytes, value] = isShown ? [utf8.encode(result.key), utf8.encode(result.json)] : [null, null];
@@ -126,23 +138,29 @@ export class Processor {
     return undefined;
   }
 
-  /** Whether a time is too far ahead of the clock to count. */
+  /** Whether an event time is too far ahead of the wall clock to advance stream time. */
   isFuture(timeMs: number): boolean {
     return timeMs > this.#wallMs + leapMsMax && timeMs > this.readWallClock() + leapMsMax;
   }
 
-  /** Moves the task's stream time to a record's place, and closes what that leaves behind. */
+  /**
+   * Advances the task's stream time to a record's `placeMs`, and with it the time up to which
+   * windows count as closed.
+   */
   advanceTime({ clock, state, keepsTime }: Task, placeMs: number, original: Original | undefined): void {
     const { eventTime } = this.operator;
     if (placeMs === noTime) return;
     const isCounted = observe(clock, placeMs, placeMs > this.#wallMs ? this.readWallClock() : this.#wallMs);
-    if (isCounted && eventTime?.takesLeaps) clock.timeMs = latestOf(clock);
+    if (isCounted && eventTime?.trustsLeaps) clock.timeMs = latestOf(clock);
     const streamMs = keepsTime ? clock.timeMs : original?.streamMs;
     if (state !== undefined && eventTime !== undefined && streamMs !== undefined)
       state.header.closedMs = Math.max(state.header.closedMs, streamMs - eventTime.graceMs - eventTime.marginMs);
   }
 
-  /** Sets the time with which the following records are compared. */
+  /**
+   * Reads the wall clock, and caches the time for checking the event times of the following
+   * records.
+   */
   readWallClock(): number {
     this.#wallMs = Math.floor(this.#context.ports.clock.wallMs());
     return this.#wallMs;
@@ -167,7 +185,7 @@ export class Processor {
     this.#context.warn(`pipeline ${this.topics.id}: ${counted}: ${eventTime!.lateWarning}`, fields);
   }
 
-  #takes({ isOutdated }: Redriven): boolean {
+  #acceptsRedriven({ isOutdated }: Redriven): boolean {
     const record = this.#raw;
     const skipped = `a redriven record of ${record.topic} is skipped`;
     if (isOutdated) this.warnOnce("letters.outdated", `${skipped}, since it failed before the state was rebuilt`);
@@ -177,7 +195,12 @@ export class Processor {
     return false;
   }
 
-  /** @param isRedriven puts it out of its source's order. @returns false if the state includes it already. */
+  /**
+   * Makes the original of a repartition record the current record.
+   * @param isRedriven skips the check for duplicates, since a redriven dead letter is out of offset
+   * order.
+   * @returns false if the state already includes the record.
+   */
   #unwrap(copy: ConsumerRecord, isRedriven: boolean): boolean {
     this.#original = this.#queued.original ?? originalOf(copy);
     const { raw, source } = this.#original;
@@ -201,7 +224,7 @@ export class Processor {
     const { state, clock } = this.#task;
     const raw = this.#raw;
     const queued = this.#queued;
-    const isKept = operator.filter === undefined || !this.#task.keepsTime || checkVerdict(operator.filter(record));
+    const isKept = operator.filter === undefined || !this.#task.keepsTime || checkFilterResult(operator.filter(record));
     let timeMs = queued.timeMs ?? noTime;
     // A join with a table takes a record without a time, and looks up the latest row.
     const needsTime =
@@ -230,8 +253,10 @@ export class Processor {
   }
 
   /**
-   * A seek to a time also reads the stragglers from just before it, which would emit the previous window again with
-   * a fraction of its value. Event times that are far from their timestamps have nothing to do with that seek.
+   * Whether the current record is skipped because it predates the `from` time of `rebuildState`. A
+   * seek to a time also reads stragglers from just before it, which would emit the previous window
+   * again with a fraction of its value. Records whose event times are far behind their timestamps
+   * are kept.
    */
   #isBeforeRebuild(timeMs: number): boolean {
     const { fromMs = 0 } = this.#task.inputs[0]!.note;
@@ -273,10 +298,13 @@ export class Processor {
   }
 }
 
-/** A promise or a forgotten `return` would otherwise keep or drop every record. */
-function checkVerdict(verdict: unknown): boolean {
-  if (typeof verdict === "boolean") return verdict;
-  throw new ClusterError("INVALID_RECORD", `filter returned ${describeValue(verdict)}; expected true or false`);
+/**
+ * Checks that `filter` returned a boolean. A promise or a forgotten `return` would otherwise keep
+ * or drop every record.
+ */
+function checkFilterResult(result: unknown): boolean {
+  if (typeof result === "boolean") return result;
+  throw new ClusterError("INVALID_RECORD", `filter returned ${describeValue(result)}; expected true or false`);
 }
 
 export function mayRetry({ retry, deadLetter }: { readonly retry?: unknown; readonly deadLetter?: unknown }): boolean {

@@ -16,17 +16,24 @@ import { formatNote, parseNote } from "./offset-note.ts";
 import type { StateHeader } from "./partition-state.ts";
 import type { StateTopics } from "./topics.ts";
 
-/** How far back an input is checked. Its last offsets may be markers, which a consumer does not see. */
+/**
+ * How many offsets before the state's position are read to check that a mirror has copied an input.
+ * One is too few: the last offsets may be transaction markers, which a consumer does not see.
+ */
 const checkedOffsets = 1_000;
 
 interface CheckedRange {
   readonly from: number;
   readonly below: number;
-  /** The promotions since the state was written, besides the last one. */
+  /** The number of mirror promotions since the state was written, not counting the latest. */
   readonly earlierPromotions: number;
 }
 
-/** @throws {StateError} if the mirror has not copied what the state depends on, or may not have. */
+/**
+ * After a mirror's promotion, seeks an input to the first record that the copied state does not
+ * include.
+ * @throws {StateError} if the mirror has not copied what the state depends on, or may not have.
+ */
 export async function alignPromotedInput(
   member: Member,
   topics: StateTopics,
@@ -61,9 +68,11 @@ export async function alignPromotedInput(
 }
 
 /**
- * The state would take new records of a repartitioned topic for repeats, if they had the offsets of lost ones.
- * @param offsets those of the state's header.
- * @throws {StateError} if the mirror has not copied a record that the state includes.
+ * After a mirror's promotion, checks that the repartitioned inputs have every record that the state
+ * includes. Otherwise new records would reuse the offsets of lost records, and be skipped as
+ * duplicates.
+ * @param offsets `StateHeader.offsets`.
+ * @throws {StateError} if the mirror has not copied such a record.
  */
 export async function checkPromotedSources(
   { context }: Member,
@@ -93,7 +102,11 @@ export async function checkPromotedSources(
   }
 }
 
-/** @throws {StateError} if a topic that is repartitioned would resume past records that the state may not include. */
+/**
+ * Checks an input's committed offset after a mirror's promotion.
+ * @throws {StateError} if a topic that is repartitioned would resume past records that the state
+ * may not include.
+ */
 export async function checkSourceOffset(
   { context }: Member,
   topics: StateTopics,
@@ -126,7 +139,10 @@ export function promotionError({ id }: StateTopics, problem: string): StateError
   return new StateError(id, "rewound", `the cluster was promoted from a mirror, and ${problem}; ${rebuildAdvice(id)}`);
 }
 
-/** Where the records from the mirror's source end within a range. Later ones were written in the place of lost ones. */
+/**
+ * Finds the offset within a range at which the mirrored records end. Records from there on were
+ * written after the promotion, at the offsets of lost records.
+ */
 async function copiedEnd(
   context: ClientContext,
   topics: StateTopics,

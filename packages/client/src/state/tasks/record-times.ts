@@ -20,16 +20,25 @@ import type { StateTopics } from "./topics.ts";
 
 /** The latest time of a `Date`. */
 const eventTimeMsMax = 8_640_000_000_000_000;
-/** How many of the following records are compared with one that is ahead of the stream time. */
+/**
+ * When a record jumps ahead of the stream time, up to this many later records are read to judge
+ * whether its producer's clock is wrong.
+ */
 const followersMax = 256;
-/** A smaller step ahead is never checked, so that a dense stream costs no look ahead. */
+/**
+ * A record that is at most this far ahead of the stream time is always trusted, so that a dense
+ * stream needs no look-ahead.
+ */
 const toleranceMsMin = 1_000;
 
 export class RecordTimes {
   readonly #topics: StateTopics;
   readonly #reader: TopicReader | undefined;
   readonly #time: Operator["time"];
-  /** A record that is ahead by no more than this makes no other record late. */
+  /**
+   * How far a record may be ahead of the stream time without a check of its clock: the grace
+   * period, but at least a second.
+   */
   readonly toleranceMs: number;
 
   constructor(topics: StateTopics, { time, eventTime }: Operator, reader: TopicReader | undefined) {
@@ -39,7 +48,11 @@ export class RecordTimes {
     this.toleranceMs = Math.max(toleranceMsMin, eventTime?.graceMs ?? 0);
   }
 
-  /** @param record decoded, if its topic is typed. @throws {ClusterError} INVALID_RECORD */
+  /**
+   * Returns the record's event time, from the `time` option or else its timestamp.
+   * @param record decoded, if its topic is typed.
+   * @throws {ClusterError} INVALID_RECORD
+   */
   eventTimeOf(record: ConsumerRecord): number {
     const timeMs = this.#isComputed(record) ? this.#time!(record) : record.timestamp;
     if (typeof timeMs === "number" && timeMs >= 0 && timeMs <= eventTimeMsMax) return Math.floor(timeMs);
@@ -47,7 +60,10 @@ export class RecordTimes {
     throw new ClusterError("INVALID_RECORD", `the event time is ${describeValue(timeMs)}; ${expected}`);
   }
 
-  /** Sets `placeMs` of the input's first record. If that takes records that are not fetched yet, the input is awaited. */
+  /**
+   * Sets `placeMs`, the time by which the input's first record is merged. If that needs later
+   * records that are not fetched yet, leaves it unset and makes the task wait for the input.
+   */
   place(input: InputQueue, first: QueuedRecord, clock: EventClock): MaybePromise<void> {
     const reading = first.timeMs === undefined ? this.#readTime(first) : undefined;
     if (reading !== undefined) return reading.then(() => this.place(input, first, clock));
@@ -78,7 +94,10 @@ export class RecordTimes {
     first.placeMs = witnesses.placeMs;
   }
 
-  /** Sets `timeMs`. A failure leaves it at `noTime`, and the record's own attempt reports that failure. */
+  /**
+   * Reads the record's event time into `queued.timeMs`. A failure leaves `noTime` there, and is
+   * reported when the record is handled.
+   */
   #readTime(queued: QueuedRecord): Promise<void> | undefined {
     const { record } = queued;
     queued.timeMs = noTime;

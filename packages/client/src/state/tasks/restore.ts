@@ -12,14 +12,21 @@ import type { Store } from "../stores/store.ts";
 import type { StateTopics } from "./topics.ts";
 
 const progressIntervalMs = 5_000;
-/** A shorter restore is not reported to the coordinator, and so costs no heartbeat. */
+/**
+ * How long a restore runs before it reports its progress to the group coordinator. Shorter restores
+ * cost no extra heartbeat.
+ */
 const reportAfterMs = 1_000;
-/** Small, since a fetch is decoded at once. */
+/**
+ * The fetch sizes for reading a changelog. They are small, since each fetch is decoded in one go.
+ */
 const fetchOptions = { partitionMaxBytes: 524_288, prefetchBytes: 1_048_576 };
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
- * Call it after fetching the committed offsets of the partition's inputs. Every transaction of an
+ * Brings a store up to the end of its changelog partition.
+ *
+ * Call this after fetching the committed offsets of the partition's inputs. Every transaction of an
  * earlier owner that can still commit has then written its changes, though perhaps not its marker.
  * So the restore reads committed records up to the high watermark.
  * @returns the leader epoch of the last change that it has read, or 0.

@@ -47,8 +47,9 @@ export async function alignTable(
 }
 
 /**
- * The same for a source that repartitions the table. The rows are then with other tasks, which cannot be told to read them again.
- * @throws {StateError} if those tasks may have a row that the table has lost.
+ * Positions a join's table topic for the task that repartitions it. The rows are stored by other
+ * tasks, which cannot be told to read the table again.
+ * @throws {StateError} if those tasks may hold a row that the table has deleted.
  */
 export async function alignMergedTable(
   member: Member,

@@ -17,7 +17,10 @@ import { alignMergedTable, alignTable } from "./table-input.ts";
 import { Task } from "./task.ts";
 import type { StateTopics } from "./topics.ts";
 
-/** Bounds the memory of fetched changelog records. */
+/**
+ * The most partitions that are restored at once, which bounds the memory of fetched changelog
+ * records.
+ */
 const restoresMax = 4;
 
 export interface TaskSetOptions {
@@ -25,7 +28,7 @@ export interface TaskSetOptions {
   readonly topics: StateTopics;
   readonly signature: string;
   readonly stores: () => Stores;
-  /** A task has become able to run. */
+  /** Called when a task has finished its restore or its offset checks, and can run. */
   readonly onReady: () => void;
   readonly warnOnce: (event: string, message: string) => void;
 }
@@ -33,12 +36,15 @@ export interface TaskSetOptions {
 export class TaskSet {
   readonly #options: TaskSetOptions;
   readonly #queues = new WeakMap<OwnedPartition, InputQueue>();
-  /** By the first input. */
+  /** The member's tasks, by their first input partition. */
   readonly #tasks = new Map<OwnedPartition, Task>();
   /** By partition: the last restore, which must end before the next one opens the same store. */
   readonly #restores = new Map<number, Promise<void>>();
   readonly #permits = new Semaphore(restoresMax);
-  /** Owned partitions whose task lacks another input. */
+  /**
+   * Owned partitions that cannot be processed yet, because this member lacks a partition that must
+   * be read together with them.
+   */
   incomplete: readonly OwnedPartition[] = [];
 
   constructor(options: TaskSetOptions) {
@@ -122,7 +128,10 @@ export class TaskSet {
     );
   }
 
-  /** @throws {StateError} if the source must not resume at its offsets. */
+  /**
+   * Checks the committed offsets of a stateless task that merges or repartitions inputs.
+   * @throws {StateError} if resuming there would give wrong results.
+   */
   async #checkSource(task: Task, signal: AbortSignal): Promise<void> {
     const { member, topics } = this.#options;
     const { topicId, promotedEpoch = 0 } = topics.changelog;

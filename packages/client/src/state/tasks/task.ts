@@ -11,36 +11,57 @@ import type { Operator } from "./operator.ts";
 import type { PartitionState } from "./partition-state.ts";
 import type { StateTopics } from "./topics.ts";
 
-/** Lets entries close although the task's own records have not moved its stream time. */
+/**
+ * Permission for a task to close windows and timers up to the event time `closedMs`, although its
+ * own records have not advanced stream time that far, as on an idle input.
+ */
 export interface TimeGrant {
   readonly closedMs: number;
-  /** For each input, the offset up to which the task must have committed first. */
+  /** For each input of the task, the offset that must be committed before the grant applies. */
   readonly ends: readonly number[];
 }
 
+/**
+ * The unit of processing: partition N of every input with its state, or a stateless "source" task
+ * that merges or repartitions inputs.
+ */
 export class Task {
   readonly partition: number;
   readonly inputs: readonly InputQueue[];
-  /** Whether it copies records to the repartition topic. It then has no state. */
+  /**
+   * Whether the task has no state, and only merges its inputs or copies them to the repartition
+   * topic.
+   */
   readonly isSource: boolean;
-  /** Undefined while it is being restored. */
+  /** The state of the task's partition. Undefined during a restore, and for a stateless task. */
   state: PartitionState | undefined;
   grant: TimeGrant | undefined;
-  /** Whether its own records move its stream time. Behind a repartition topic, the sources keep the time. */
+  /**
+   * Whether the task's own records advance its stream time. False if it reads a repartition topic,
+   * whose writers determine the time.
+   */
   readonly keepsTime: boolean;
   /** Whether the task commits its position once even without input, as after a promotion. */
   mustCommit = false;
-  /** Whether a source waits for the check of its offsets. */
+  /** Whether this stateless task is suspended while its committed offsets are checked. */
   isChecking = false;
   /** Whether a key has not fitted the partitioner of the others, or had state in two partitions, since the task started. */
   hasMisplacedKeys = false;
   /** The wall time until which the next record waits for rows of a table. */
   heldUntilMs = 0;
-  /** The stream time at which the sources of a bounded run have ended, once the task has read all that they wrote. */
+  /**
+   * In a run with `until`: the stream time at which the repartitioned inputs ended. Set once this
+   * task has read all their records.
+   */
   sourceFinalMs: number | undefined;
-  /** For a source with a table: how long compaction keeps the table's tombstones. */
+  /**
+   * For a task that repartitions a join's table: how long compaction keeps the table's tombstones.
+   */
   tombstoneMs: number = never;
-  /** A source's clock in the open transaction. */
+  /**
+   * The stream time of a stateless task in the open transaction. Other tasks keep theirs in the
+   * state's header.
+   */
   #clock: EventClock;
 
   constructor(inputs: readonly InputQueue[], { sources }: StateTopics) {
@@ -52,7 +73,7 @@ export class Task {
     this.#clock = this.#committedClock();
   }
 
-  /** The last stream time of a bounded run, once the task has no more input. */
+  /** The final stream time of a run with `until`. Undefined while the task has more input. */
   get finalMs(): number | undefined {
     const isExhausted = this.keepsTime && this.inputs.every((input) => input.isExhausted);
     return isExhausted ? this.clock.timeMs : this.sourceFinalMs;
@@ -66,13 +87,19 @@ export class Task {
     return this.inputs.every(({ partition }) => partition.state === "active");
   }
 
-  /** Whether it has a record, and need not wait for an earlier one of another input. */
+  /**
+   * Whether the task has a record to process, and need not wait for an earlier record of another
+   * input.
+   */
   get hasInput(): boolean {
     const { inputs } = this;
     return inputs.some(({ isEmpty }) => !isEmpty) && !inputs.some(({ isAwaited }) => isAwaited);
   }
 
-  /** The event time up to which the grant lets entries close now. */
+  /**
+   * The event time up to which `grant` lets the task close entries, or `noTime` if no grant applies
+   * yet.
+   */
   get grantedMs(): number {
     const { grant } = this;
     const isReached = grant?.ends.every((end, at) => this.inputs[at]!.partition.next! >= end);
@@ -91,8 +118,11 @@ export class Task {
     for (const input of this.inputs) input.progress = transaction.add(input.partition);
   }
 
-  /** Records the transaction's progress in the state, and the state's identity with the offsets. */
-  stamp(topics: StateTopics, operator: Operator, wallMs: number): void {
+  /**
+   * Prepares a commit: writes the input offsets into the state's header, and the changelog's topic
+   * id into the offsets' metadata. A later start uses both to detect a mismatch.
+   */
+  prepareCommit(topics: StateTopics, operator: Operator, wallMs: number): void {
     const { topicId: changelog, promotedEpoch } = topics.changelog;
     const { state } = this;
     const first = this.inputs[0]!.partition;
@@ -116,7 +146,10 @@ export class Task {
     }
   }
 
-  /** After an unknown outcome the older time is safe, since it only delays a close. */
+  /**
+   * Updates the task after a transaction. An unknown outcome counts as an abort: keeping the older
+   * stream time is safe, since that only delays closing windows.
+   */
   endTransaction(isCommitted: boolean): void {
     for (const input of this.inputs) {
       if (isCommitted) input.note = parseNote(input.progress!.metadata);
@@ -128,13 +161,19 @@ export class Task {
     this.#clock = this.#committedClock();
   }
 
-  /** A partition that was added to a merged source has no time yet. */
+  /**
+   * Returns the latest stream time that was committed with any input's offset. A newly added
+   * partition has none yet.
+   */
   #committedClock(): EventClock {
     const notes = this.inputs.map(({ note }) => note);
     return copyClock(notes.reduce((latest, note) => (latestOf(note) > latestOf(latest) ? note : latest)));
   }
 
-  /** The totals can be off if an older SDK has changed entries without counting them. */
+  /**
+   * Builds the task's statistics for monitoring. The totals can be off if an older SDK has changed
+   * entries without counting them.
+   */
   #statusOf({ header }: PartitionState): TaskStatus {
     return {
       streamTimeMs: latestOf(header) === noTime ? undefined : Math.max(latestOf(header), header.closedMs),

@@ -13,7 +13,10 @@ import { hasCode } from "../../log/transaction/errors.ts";
 import { topicName } from "../../log/typed/topic.ts";
 import type { Operator } from "./operator.ts";
 
-/** No cluster default may delete or reject what the state depends on. */
+/**
+ * The settings of the changelog and repartition topics. They override each cluster default that
+ * could delete or reject records that the state depends on.
+ */
 const ownConfig = {
   "max.message.bytes": producerBounds.batchBytesMax.default,
   "message.timestamp.type": "CreateTime",
@@ -31,13 +34,19 @@ export const repartitionOf = (id: string): string => `${id}.repartition`;
 export interface Changelog {
   readonly topicId: string;
   readonly partitionCount: number;
-  /** See `StoreCheckpoint.source`. */
+  /**
+   * Identifies this changelog in a store's checkpoint: the cluster id, the topic id, and the epoch
+   * of the last mirror promotion.
+   */
   readonly source: string;
   /** The topic's `delete.retention.ms`. */
   readonly tombstoneMs: number;
   /** The topic's `mirror.promoted.epoch`, which rises with each promotion of a mirror. Undefined before the first. */
   readonly promotedEpoch: number | undefined;
-  /** The earlier values of `promotedEpoch`, oldest first. A state from any of them was copied behind its output. */
+  /**
+   * Earlier values of `promotedEpoch`, oldest first, since which every mirror has copied the
+   * pipeline's output before its state. State from these epochs is never ahead of its output.
+   */
   readonly stagedEpochs: readonly number[];
 }
 
@@ -49,18 +58,27 @@ export class StateTopics {
   /** The topics that tasks without state read, usually to copy them to `repartition`. */
   readonly sources: readonly string[];
   readonly repartition: string | undefined;
-  /** Set if one task merges all partitions of the sources. See `MemberExtension.lockTopic`. */
+  /**
+   * The pipeline's own topic that elects the merging instance: the owner of its partition 0 reads
+   * all input partitions, in time order. Undefined if the inputs are not merged by one task.
+   */
   readonly lockTopic: string | undefined;
   /** The partition counts of merged sources, as last looked up. */
   sourceCounts: readonly number[] = [];
-  /** A task with state has one partition of each. The table comes first, so that it wins a tie in time. */
+  /**
+   * The topics that stateful tasks read, one partition of each per task. A join's table comes
+   * first, so that its rows precede records of the same time.
+   */
   readonly inputs: readonly string[];
-  /** Set by `prepare`. */
+  /** The identity and settings of the changelog topic. Set by `prepare`. */
   changelog!: Changelog;
   readonly #context: ClientContext;
   readonly #lateTopic: string | undefined;
 
-  /** @throws {ClusterError} INVALID_CONFIG, INVALID_TOPIC_EXCEPTION */
+  /**
+   * Derives the role of each topic from the operator.
+   * @throws {ClusterError} INVALID_CONFIG, INVALID_TOPIC_EXCEPTION
+   */
   constructor(
     context: ClientContext,
     id: string,
@@ -85,7 +103,11 @@ export class StateTopics {
     if (twice !== undefined) throw invalidConfig(`pipeline ${id} uses the topic ${twice} in two roles`);
   }
 
-  /** Creates what is missing. @throws {StateError} */
+  /**
+   * Creates the changelog, repartition and late-record topics if they are missing, and sets
+   * `changelog`.
+   * @throws {StateError} if the existing topics do not fit the pipeline.
+   */
   async prepare(signal: AbortSignal): Promise<void> {
     const { admin, changelogName: name, id, repartition } = this;
     const create = (spec: TopicSpec) =>
@@ -144,7 +166,10 @@ export class StateTopics {
     throw new StateError(id, "partition-count", `${problem}; ${repartitionAdvice(id)}`);
   }
 
-  /** Updates `sourceCounts`. @returns their sum. */
+  /**
+   * Looks up the current partition counts of the merged input topics, into `sourceCounts`.
+   * @returns their sum.
+   */
   async countSourcePartitions(signal: AbortSignal): Promise<number> {
     const lookUp = (name: string) => this.retry(signal, () => this.#context.metadata.resolveAtOnce(name, signal));
     this.sourceCounts = (await Promise.all(this.sources.map(lookUp))).map(({ partitions }) => partitions.length);

@@ -5,11 +5,17 @@ import { DueHeap } from "../stores/due-heap.ts";
 import { dueOf, type Entry, never } from "../stores/entry.ts";
 import type { Store } from "../stores/store.ts";
 
-/** An instance serves one transaction. */
+/**
+ * Orders a partition's state entries by due time, including uncommitted entries. An instance serves
+ * one transaction.
+ */
 export class DueEntries {
   readonly #store: Store;
   readonly #current: (key: string) => Entry | undefined;
-  /** An item is stale once its entry is gone or has another due time. */
+  /**
+   * The entries' keys by due time. A heap item is stale once its entry is gone or has another due
+   * time.
+   */
   readonly #heap = new DueHeap();
   /** Every stored entry that is due before this time has been added to the heap. */
   #loadedMs: number;
@@ -22,7 +28,7 @@ export class DueEntries {
     this.#loadedMs = store.nextDueMs;
   }
 
-  /** No entry is due earlier. */
+  /** A lower bound on the time at which the next entry closes or expires. */
   get nextMs(): number {
     return Math.min(this.#heap.firstMs, this.#loadedMs);
   }

@@ -1,15 +1,30 @@
 // The stream time of a partition: its highest event time, but no single outlier moves it.
 
-/** A longer leap ahead of the stream time needs a second record, and one ahead of the wall clock never counts. */
+/**
+ * The largest jump in event time that a single record may cause. One record with a wrong clock
+ * would otherwise close every window. So a larger jump counts only once a second record confirms
+ * it, and a time more than this far ahead of the wall clock never counts.
+ */
 export const leapMsMax = 60_000;
 /** The stream time before the first record. Event times are never negative. */
 export const noTime = -1;
 
+/**
+ * The stream time of a task: its highest event time, protected against single records with a wrong
+ * clock.
+ */
 export interface EventClock {
+  /** The stream time: the highest confirmed event time so far, or `noTime`. */
   timeMs: number;
-  /** The event time of the previous record, if it leapt ahead. Once the input is idle, it counts too. */
+  /**
+   * The event time of the previous record if it jumped more than `leapMsMax` ahead, and otherwise
+   * `noTime`. The jump counts once the next record confirms it, or the input goes idle.
+   */
   leapMs: number;
-  /** The wall time at which the last record that counted was handled. */
+  /**
+   * The wall time at which the last record with a usable event time was handled. Idleness is
+   * measured from here.
+   */
   seenMs: number;
 }
 
@@ -19,7 +34,10 @@ export function copyClock({ timeMs, leapMs, seenMs }: EventClock): EventClock {
   return { timeMs, leapMs, seenMs };
 }
 
-/** @returns false if the time is too far in the future to count. */
+/**
+ * Advances stream time for one record's event time.
+ * @returns false if that time is too far ahead of the wall clock to count.
+ */
 export function observe(clock: EventClock, eventMs: number, wallMs: number): boolean {
   if (eventMs > wallMs + leapMsMax) {
     // An idle input needs a time to advance from.

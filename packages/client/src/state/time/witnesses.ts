@@ -4,20 +4,31 @@
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { leapMsMax } from "./event-clock.ts";
 
-/** The lead that witnesses need, if the record is a leap ahead of them or less. */
+/**
+ * By how many the later records with earlier times must outnumber those that agree with a record,
+ * before its clock counts as fast. `leap` applies to jumps over `leapMsMax`, and `step` to smaller
+ * jumps.
+ */
 const leadMin = { leap: 3, step: 8 };
-/** A follower with the record's key may have the record's clock, so its agreement counts for less. */
+/**
+ * The weight with which a later record of the same key confirms a suspect event time. It is low,
+ * since both records may come from the same wrong clock.
+ */
 const sameKeyWeight = 0.25;
 
 interface Times {
-  /** The time of the record that is judged. */
+  /** The event time of the record whose producer's clock may run ahead. */
   readonly timeMs: number;
-  /** The stream time before that record. */
+  /** The stream time before the suspect record. */
   readonly streamMs: number;
-  /** Times that differ by no more than this agree. */
+  /** Two records whose event times differ by at most this much confirm each other's clocks. */
   readonly toleranceMs: number;
 }
 
+/**
+ * Judges whether a record's timestamp comes from a clock that runs ahead. A witness is a later
+ * record in the log that continues at the earlier time.
+ */
 export class Witnesses {
   readonly #record: ConsumerRecord;
   readonly #times: Times;
@@ -33,12 +44,19 @@ export class Witnesses {
     this.#earliestMs = times.timeMs;
   }
 
-  /** Whether further followers would change nothing. */
+  /**
+   * Whether enough later records have been seen to conclude that the suspect record's clock runs
+   * ahead.
+   */
   get areEnough(): boolean {
     return this.#lead >= leadMin.step;
   }
 
-  /** A record from a fast clock takes the time of its earliest witness, since the first one may be fast too. */
+  /**
+   * The time by which the suspect record advances stream time. If its clock runs ahead, that is the
+   * earliest time among the later records that contradict it, since the first of them may be ahead
+   * too.
+   */
   get placeMs(): number {
     return this.#isFast ? this.#earliestMs : this.#times.timeMs;
   }

@@ -8,14 +8,20 @@ import type { PartitionState, Result } from "../tasks/partition-state.ts";
 import { type EntryResolver, isReference, LargeValues, largeLengthMin } from "./large-values.ts";
 import type { StateFormat } from "./value-format.ts";
 
+/** A result of `aggregate`: a key and its aggregated value. */
 export interface Aggregate<Value> {
   readonly key: string;
   readonly value: Value;
 }
 
-/** In milliseconds since the Unix epoch. A time window excludes its end. A session ends with its last record. */
+/** The time range of a window or session. */
 export interface WindowBounds {
+  /** The window's start, inclusive, in milliseconds since the Unix epoch. */
   readonly startMs: number;
+  /**
+   * The window's end, in milliseconds since the Unix epoch. A time window excludes its end. A
+   * session ends at the time of its last record.
+   */
   readonly endMs: number;
 }
 
@@ -26,34 +32,44 @@ export interface WindowAggregate<Value> extends Aggregate<Value>, WindowBounds {
 
 export type ResultWindow = Omit<WindowAggregate<never>, "key" | "value">;
 
-export interface FolderOptions {
+export interface AggregatorOptions {
   readonly format: StateFormat<unknown>;
   readonly initial: unknown;
   readonly add: (value: unknown, record: ConsumerRecord) => unknown;
   readonly merge: (earlier: unknown, later: unknown) => unknown;
   readonly handler: (result: Aggregate<unknown>, tx: TypedPipelineTransaction) => unknown;
   readonly emit: "close" | "update";
-  /** Whether updates wait for the commit, which emits only the last of each entry. A retry needs its own record's. */
+  /**
+   * Whether updates are collected until the commit, so that only the last update per key and window
+   * is emitted. False with retries or dead letters, where a failure must be traced to one record.
+   */
   readonly isCoalescing: boolean;
   readonly reader: OperatorHost["reader"];
   readonly resolveEntry: EntryResolver;
 }
 
-/** Values pass in and out as JSON, or as references of `LargeValues`. An `id` is the key of the entry that holds a value. */
-export class Folder {
+/**
+ * Applies an aggregate's `add` and `merge` functions, and passes results to its handler. Values go
+ * in and out as JSON, or as references into `LargeValues`. An `id` is the key of the state entry
+ * that holds a value.
+ */
+export class Aggregator {
   readonly emitsUpdates: boolean;
   readonly isCoalescing: boolean;
-  readonly #options: FolderOptions;
+  readonly #options: AggregatorOptions;
   readonly #initial: string;
 
-  constructor(options: FolderOptions) {
+  constructor(options: AggregatorOptions) {
     this.emitsUpdates = options.emit === "update";
     this.isCoalescing = options.isCoalescing;
     this.#options = options;
     this.#initial = options.format.encode(options.initial);
   }
 
-  /** @param isShared whether other windows get the record too. */
+  /**
+   * Adds a record to the stored aggregate, and returns the new value as JSON or as a reference.
+   * @param isShared whether other windows get the record too.
+   */
   add(arrival: Arrival, id: string, stored: string | undefined, isShared = false): string {
     const { format, add, reader } = this.#options;
     const { state, record, raw } = arrival;
@@ -70,7 +86,10 @@ export class Folder {
     return json;
   }
 
-  /** @returns a reference if the value is large and can stay decoded, and otherwise `json`. */
+  /**
+   * Keeps a large value decoded until the transaction ends, to avoid parsing it for each record.
+   * @returns a reference into `LargeValues`, or `json` if the value is not kept.
+   */
   hold(state: PartitionState, id: string, json: string): string {
     if (json.length < largeLengthMin && !isReference(json)) return json;
     const { format, isCoalescing, resolveEntry } = this.#options;
@@ -86,13 +105,13 @@ export class Folder {
     return format.encode(merge(decode(earlier), decode(later)));
   }
 
-  resultOf(state: PartitionState, key: string, json: string, window: ResultWindow | undefined): FoldedResult {
-    return new FoldedResult(this.#options, state, key, json, window);
+  resultOf(state: PartitionState, key: string, json: string, window: ResultWindow | undefined): AggregateResult {
+    return new AggregateResult(this.#options, state, key, json, window);
   }
 
   /**
-   * Emits an update now, or before the commit.
-   * @param earlier what the record's previous update has returned.
+   * Passes an aggregate's update to the handler now, or collects it until the commit.
+   * @param earlier the handler's result for the record's previous window, which is awaited first.
    */
   update({ state, tx }: Arrival, id: string, result: Result, earlier?: unknown): unknown {
     if (this.isCoalescing) return void state.updates.set(id, result);
@@ -100,18 +119,24 @@ export class Folder {
   }
 }
 
-export class FoldedResult implements Result {
+export class AggregateResult implements Result {
   readonly key: string;
   readonly window: ResultWindow | undefined;
-  /** The value as JSON, or as a reference. A later record may replace it while an update waits for the commit. */
+  /**
+   * The aggregate's value, as JSON or as a reference into `LargeValues`. A later record may replace
+   * it while the update waits for the commit.
+   */
   stored: string;
-  /** For a waiting update of a session: the sessions under which the handler knows its records. */
-  emittedForms: readonly WindowBounds[] | undefined;
-  readonly #options: FolderOptions;
+  /**
+   * For a session's pending update: the bounds of the already emitted sessions that this session
+   * continues.
+   */
+  emittedBounds: readonly WindowBounds[] | undefined;
+  readonly #options: AggregatorOptions;
   readonly #state: PartitionState;
 
   constructor(
-    options: FolderOptions,
+    options: AggregatorOptions,
     state: PartitionState,
     key: string,
     stored: string,
