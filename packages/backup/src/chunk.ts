@@ -4,25 +4,42 @@
 import { ClusterError, type Offset } from "@varve/model";
 import { batchHeaderBytes, batchSize } from "@varve/record";
 
+/**
+ * Describes one immutable object in the backup store, which holds consecutive batches of one
+ * partition.
+ */
 export interface Chunk {
   readonly baseOffset: Offset;
   readonly endOffset: Offset;
   readonly bytes: number;
   /** The CRC-32C of the object. */
   readonly checksum: number;
-  /** The leader epoch and the CRC of its last batch, by which a later backup checks that the log is the same. */
+  /**
+   * The leader epoch of the chunk's last batch. A later backup compares it with the log before
+   * reusing the chunk.
+   */
   readonly lastEpoch: number;
+  /**
+   * The CRC of the chunk's last batch. A later backup compares it with the log before reusing the
+   * chunk.
+   */
   readonly lastCrc: number;
   /**
-   * The checksum of the chunk before it, or 0. Undefined in a compacted log, whose chunks are valid only
-   * together with those that were read at the same time.
+   * The checksum of the partition's preceding chunk, or 0 for the first. Undefined in a compacted
+   * log, whose chunks are valid only together with the others of the same backup.
    */
   readonly previous: number | undefined;
 }
 
-/** A chunk ends with the batch that reaches this size. With a batch of 1 MiB more, it still fits the largest slab. */
+/**
+ * The target size of a chunk, which ends with the batch that reaches this size. With one more batch
+ * of 1 MiB, a chunk still fits the largest pooled buffer.
+ */
 export const chunkBytes = 7_340_032;
-/** Each backup of a slow partition adds small chunks. This many are copied again, as one. */
+/**
+ * Each backup of a quiet partition adds a small chunk. Once this many have accumulated, they are
+ * copied again as a single chunk.
+ */
 export const smallChunksMax = 32;
 
 const namePattern = /^(\d{1,16})-(\d{1,16})-(\d{1,9})-(\d{1,10})-(\d{1,10})-(\d{1,10})-(\d{1,10}|x)$/;

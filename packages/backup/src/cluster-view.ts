@@ -17,12 +17,15 @@ export type Cluster = Varve["admin"]["backupCalls"];
 type Call<Result> = (api: BackupApi, signal: AbortSignal) => Promise<Result>;
 
 export interface MeasuredTopic extends ExportedTopic {
-  /** By partition. */
+  /** Each partition's start offset, high watermark and leader epoch, indexed by partition. */
   readonly extents: readonly LogExtent[];
 }
 
 const partitionsPerCallMax = 1_000;
-/** With their backoffs they last about three minutes, which covers a restart. */
+/**
+ * How often a step is attempted without progress. With backoffs this lasts about three minutes,
+ * which covers a broker's restart.
+ */
 const attemptsMax = 45;
 
 export class ClusterView {
@@ -44,7 +47,10 @@ export class ClusterView {
     this.#options = options;
   }
 
-  /** All pages, as one. */
+  /**
+   * Reads all pages of the cluster's metadata after the cursor `from`, and refreshes the known
+   * leaders.
+   */
   async metadata(from = ""): Promise<MetadataExport> {
     const pages: MetadataExport[] = [];
     for (let after = from; pages.length === 0 || after !== ""; after = pages.at(-1)!.next)
@@ -54,12 +60,14 @@ export class ClusterView {
     return { ...pages.at(-1)!, records: pages.flatMap((page) => page.records), topics };
   }
 
-  /** Only the selected ones. */
+  /** Reads the cluster's current topics, and returns those that the backup selects. */
   async topics(): Promise<readonly ExportedTopic[]> {
     return (await this.metadata(exportTopicsCursor)).topics.filter((topic) => this.#selection.has(topic));
   }
 
-  /** Asks all their leaders at once. */
+  /**
+   * Reads the start and end offsets of every partition of the topics, from all leaders in parallel.
+   */
   async measure(topics: readonly ExportedTopic[]): Promise<MeasuredTopic[]> {
     const extents = new Map(topics.map(({ topicId }) => [topicId, [] as LogExtent[]]));
     const ask = async ([leader, all]: readonly [NodeId, readonly PartitionId[]]) => {
@@ -79,13 +87,13 @@ export class ClusterView {
     return topics.map((topic) => ({ ...topic, extents: extents.get(topic.topicId)! }));
   }
 
-  /** @throws {ClusterError} LEADER_NOT_AVAILABLE */
+  /** Groups the topics' partitions by leader. @throws {ClusterError} LEADER_NOT_AVAILABLE */
   byLeader(topics: readonly ExportedTopic[]): ReadonlyMap<NodeId, readonly PartitionId[]> {
     const ids = topics.flatMap(({ topicId, leaders }) => leaders.map((_, partition) => ({ topicId, partition })));
     return Map.groupBy(ids, (id) => this.#leaderOf(id));
   }
 
-  /** The call must be idempotent. */
+  /** Runs a call on any broker. The call may be retried, and so must be idempotent. */
   onAnyBroker<Result>(what: string, call: Call<Result>): Promise<Result> {
     return this.#cluster.onAnyBroker(what, call, this.#options.signal);
   }
@@ -99,10 +107,11 @@ export class ClusterView {
   }
 
   /**
-   * Repeats `attempt` after the errors of a failover, or of a log that has moved on. It must read the topics again.
-   * @param progress if it has risen during an attempt, the failures so far are forgotten.
+   * Retries `attempt` with backoff after a failover, or after retention or compaction has removed
+   * what it was reading. Each attempt must reload the topics.
+   * @param progress a counter; if it rises during an attempt, the count of failures restarts.
    */
-  persist<Result>(attempt: () => Promise<Result>, progress: () => number = () => 0): Promise<Result> {
+  retryTransient<Result>(attempt: () => Promise<Result>, progress: () => number = () => 0): Promise<Result> {
     const { signal, onWait } = this.#options;
     const backoff = new Backoff(this.ports.entropy, 100, 5_000);
     let [failures, reached] = [0, progress()];

@@ -12,12 +12,14 @@ import { rangeOf } from "./verify.ts";
 
 export class Copies {
   readonly #context: CopyContext;
-  /** By `partitionPrefix`. */
+  /** The chunks that the store holds of each partition, by `partitionPrefix`. */
   readonly #stored = new Map<string, StoredChunks>();
   readonly #copies = new Map<string, PartitionCopy>();
   readonly #completed = new Set<PartitionCopy>();
   readonly #previousId: string | undefined;
-  /** The previous backup's chunks that the store lacked when this one began, by `partitionKey`. */
+  /**
+   * The previous backup's chunks that the store lacked when this backup began, by `partitionKey`.
+   */
   #missing = new Map<string, PlacedChunk[]>();
 
   private constructor(context: CopyContext, previousId: string | undefined) {
@@ -40,12 +42,16 @@ export class Copies {
     return copies;
   }
 
-  /** The partitions that have had a whole pass. */
+  /** The number of partitions that have been copied to their end at least once. */
   get completedCount(): number {
     return this.#completed.size;
   }
 
-  /** @returns a topic in which it met compacted records, if any. */
+  /**
+   * Copies every partition of the topics up to its measured end.
+   * @returns the name of a topic in which compaction had removed some of the records to copy, if
+   * any.
+   */
   async copy(topics: readonly MeasuredTopic[]): Promise<string | undefined> {
     let compacted: string | undefined;
     const partitions = topics
@@ -103,7 +109,10 @@ export class Copies {
     );
   }
 
-  /** Like any reader of a compacted topic, a backup sees every deletion only if it is done in time. */
+  /**
+   * Warns of compacted topics whose copy took longer than `delete.retention.ms`, and so may have
+   * missed tombstones.
+   */
   #latenessWarnings(cut: readonly MeasuredTopic[]): string[] {
     const isLate = (topic: MeasuredTopic) =>
       topic.extents.some(

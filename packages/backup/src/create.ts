@@ -12,16 +12,19 @@ import { Lock } from "./lock.ts";
 import type { Manifest } from "./manifest.ts";
 import { newBackupId, type Repository } from "./repository.ts";
 import { Selection } from "./selection.ts";
-import { holdsState, isBeingRestored, isCompacted } from "./topic-kinds.ts";
+import { isBeingRestored, isCompacted, isInternalTopic } from "./topic-kinds.ts";
 import { Transfer, type TransferOptions } from "./transfer.ts";
 import { missingChunks } from "./verify.ts";
 
 export interface CreateOptions extends TransferOptions {
-  /** A pattern such as `orders,logs-*,!logs-debug`, which makes the backup partial. */
+  /**
+   * Selects the topics to back up, such as `orders,logs-*,!logs-debug`. The backup is then partial.
+   * Default: all topics.
+   */
   readonly topics?: string | undefined;
-  /** Reuses no chunk. */
+  /** Whether to upload everything again, instead of reusing the chunks of earlier backups. */
   readonly isFull?: boolean | undefined;
-  /** Reuses chunks without reading them back. */
+  /** Whether to reuse stored chunks without reading them back to verify their checksums. */
   readonly trustsStore?: boolean | undefined;
 }
 
@@ -31,7 +34,11 @@ export interface CreatedBackup {
   readonly warnings: readonly string[];
 }
 
-/** After a failure, the next call reuses what this one uploaded. @throws {ClusterError}; the signal's reason. */
+/**
+ * Backs up the cluster into the repository. After a failure, the next call reuses what was already
+ * uploaded.
+ * @throws {ClusterError}; the signal's reason.
+ */
 export async function createBackup(
   cluster: Cluster,
   repository: Repository,
@@ -42,9 +49,9 @@ export async function createBackup(
   const selection = new Selection(options.topics);
   const view = new ClusterView(cluster, repository.ports, options, selection);
   const { clusterId, installationId, topics } = await view.metadata();
-  if (topics.some((topic) => holdsState(topic) && isBeingRestored(topic)))
+  if (topics.some((topic) => isInternalTopic(topic) && isBeingRestored(topic)))
     throw new ClusterError("INVALID_REQUEST", "the cluster is being restored; finish that first");
-  if (topics.some((topic) => holdsState(topic) && topic.config.has("mirror.name")))
+  if (topics.some((topic) => isInternalTopic(topic) && topic.config.has("mirror.name")))
     throw new ClusterError(
       "INVALID_REQUEST",
       "the cluster is a standby, which cannot be backed up; back up its source",
@@ -77,7 +84,7 @@ export async function createBackup(
     );
   };
   // Bytes would be no measure of progress: retention may delete them as fast as they are copied.
-  const { cut, timeMs } = await view.persist(attempt, () => (hasBulk ? 0 : copies.completedCount));
+  const { cut, timeMs } = await view.retryTransient(attempt, () => (hasBulk ? 0 : copies.completedCount));
   const latest = await view.metadata();
   if (latest.installationId !== installationId)
     throw new ClusterError("INCONSISTENT_CLUSTER_ID", "the cluster was replaced during its backup");
@@ -112,7 +119,10 @@ export async function createBackup(
   };
 }
 
-/** Tells the cluster of the backup. @returns a warning if that fails, since the backup stands. */
+/**
+ * Reports the finished backup to the cluster, for its metrics and health checks.
+ * @returns a warning if that fails, since the backup itself is valid.
+ */
 async function record(view: ClusterView, manifest: Manifest, signal: AbortSignal): Promise<string[]> {
   if (manifest.featureLevel < featureLevels.backupTimes) return [];
   const ageMs = Math.max(0, Math.floor(view.ports.clock.wallMs()) - manifest.timeMs);

@@ -12,25 +12,41 @@ import {
 } from "@varve/model";
 import type { ClusterView, MeasuredTopic } from "./cluster-view.ts";
 import { withLateSchemas } from "./late-schemas.ts";
-import { holdsState, isBeingRestored } from "./topic-kinds.ts";
+import { isBeingRestored, isInternalTopic } from "./topic-kinds.ts";
 
-/** The catalog stores its intents before it changes a queue, so it must not be the older of the two. */
+/**
+ * The order in which the internal topics' end offsets are read. The catalog records an intent
+ * before it changes a queue, so its backup must not be older than that of the queues.
+ */
 const stateOrder = [offsetsTopicName, queueTopicName, catalogTopicName];
-/** How many cuts are taken in search of one that has the schemas of all its records. */
+/**
+ * How often the backup's end offsets are chosen again, in search of a set that includes the schemas
+ * of all its records.
+ */
 const cutsMax = 10;
 
+/**
+ * A consistent cut: the offset at which each log of a backup ends. No committed offset or queue
+ * state in it is ahead of its records.
+ */
 export interface Cut {
   /** The topics of the backup. */
   readonly topics: readonly MeasuredTopic[];
   readonly warnings: readonly string[];
 }
 
-/** The transaction topic is left out: a restore aborts what is open, and its producers get new ids. */
+/**
+ * Whether a backup includes the topic. Topics that are being restored are left out. So is the
+ * transaction topic: a restore aborts open transactions, and producers get new ids.
+ */
 export function isBackedUp(topic: ExportedTopic): boolean {
   return !isTransactionTopic(topic) && !isBeingRestored(topic);
 }
 
-/** @throws {ClusterError} a retriable one if the cut must be taken again. */
+/**
+ * Chooses consistent end offsets for all logs, while transaction commits are held back.
+ * @throws {ClusterError} with a retriable code if the offsets must be chosen again.
+ */
 export async function takeCut(view: ClusterView): Promise<Cut> {
   for (let cuts = 1; ; cuts += 1) {
     const measured = await measureBetweenCommits(view);
@@ -78,16 +94,16 @@ async function measureBetweenCommits(view: ClusterView): Promise<MeasuredTopic[]
 async function measureInOrder(view: ClusterView, known: readonly ExportedTopic[]): Promise<MeasuredTopic[]> {
   const state: MeasuredTopic[] = [];
   for (const name of stateOrder)
-    state.push(...(await view.measure(known.filter((topic) => topic.name === name && holdsState(topic)))));
+    state.push(...(await view.measure(known.filter((topic) => topic.name === name && isInternalTopic(topic)))));
   // The state may name topics and partitions that were created a moment ago.
   const others = (await view.topics()).filter(
     (topic) => isBackedUp(topic) && !state.some(({ topicId }) => topicId === topic.topicId),
   );
-  const created = others.find(holdsState);
+  const created = others.find(isInternalTopic);
   if (created !== undefined) throw new ClusterError("NOT_COORDINATOR", `${created.name} was created during the cut`);
   return [...state, ...(await view.measure(others))];
 }
 
 function isTransactionTopic(topic: ExportedTopic): boolean {
-  return topic.name === transactionTopicName && holdsState(topic);
+  return topic.name === transactionTopicName && isInternalTopic(topic);
 }

@@ -7,24 +7,28 @@ import { lastOffsetOf, readRecords } from "@varve/record";
 import { release } from "@varve/runtime";
 import { batchPositions } from "./chunk.ts";
 import type { ClusterView, MeasuredTopic } from "./cluster-view.ts";
-import { holdsState } from "./topic-kinds.ts";
+import { isInternalTopic } from "./topic-kinds.ts";
 
-/** Unlike a schedule or a session, an entry of these tables may be ahead of the records. */
+/**
+ * The catalog tables that hold schemas. Unlike schedules or sessions, schemas may safely be newer
+ * than the backup's records.
+ */
 const schemaTables = ["schemas", "pulsar-schemas"];
 const entryType = 0;
 const readBytes = 1_048_576;
 const decoder = new TextDecoder();
 
 /**
- * @returns the cut with a later end for the catalog's shards that have new schemas. Undefined if that would also add
- * other entries, or if the catalog is newer than the cut.
- * @throws {ClusterError} a retriable one if a shard's leader has changed.
+ * Extends the backup's end offsets in the catalog topic, to include schemas that were registered
+ * while the offsets were chosen.
+ * @returns undefined if that would also add other entries, or if the catalog was created meanwhile.
+ * @throws {ClusterError} with a retriable code if a catalog partition's leader has changed.
  */
 export async function withLateSchemas(
   view: ClusterView,
   cut: readonly MeasuredTopic[],
 ): Promise<readonly MeasuredTopic[] | undefined> {
-  const current = (await view.topics()).filter((topic) => topic.name === catalogTopicName && holdsState(topic));
+  const current = (await view.topics()).filter((topic) => topic.name === catalogTopicName && isInternalTopic(topic));
   const [latest] = await view.measure(current);
   if (latest === undefined) return cut;
   const catalog = cut.find(({ topicId }) => topicId === latest.topicId);
@@ -39,7 +43,10 @@ export async function withLateSchemas(
   return cut.map((topic) => (topic === catalog ? { ...catalog, extents } : topic));
 }
 
-/** The end of the last schema between the extent's end and `belowOffset`. Undefined if another entry precedes it. */
+/**
+ * Returns the offset after the last schema that a catalog partition has between `endOffset` and
+ * `belowOffset`. Undefined if an entry of another kind precedes that schema.
+ */
 async function endOfSchemas(
   view: ClusterView,
   id: PartitionId,
@@ -63,7 +70,10 @@ async function endOfSchemas(
   return end;
 }
 
-/** Undefined for a record that is no entry. Layout: docs/formats/catalog.md. */
+/**
+ * Returns the table name in a catalog record's key, or undefined if the record is not a table
+ * entry. Layout: docs/formats/catalog.md.
+ */
 function tableOf(key: Uint8Array | null): string | undefined {
   if (key === null) return undefined;
   const fields = new DataView(key.buffer, key.byteOffset, key.length);

@@ -4,22 +4,25 @@ import { ClusterError, topicMatcher } from "@varve/model";
 import { bytesOf } from "./chunk.ts";
 import { chunksOf, type Manifest } from "./manifest.ts";
 import type { Repository } from "./repository.ts";
-import { holdsState } from "./topic-kinds.ts";
+import { isInternalTopic } from "./topic-kinds.ts";
 
 export type BackupSummary = { readonly id: string } & (
   | {
       readonly clusterId: string;
-      /** A cluster that is installed again may have the same id, but not this one. */
+      /**
+       * Tells installations apart: a reinstalled cluster may keep its cluster id, but gets a new
+       * installation id.
+       */
       readonly installationId: string;
       readonly timeMs: number;
-      /** Without the internal topics. */
+      /** The number of topics in the backup, without the internal topics. */
       readonly topicCount: number;
-      /** Other backups share most of them. */
+      /** The total size of the backup's chunks, including those shared with other backups. */
       readonly bytes: number;
       readonly partial: Manifest["partial"];
       readonly problem?: undefined;
     }
-  /** Its manifest cannot be read. */
+  /** A backup whose manifest cannot be read. */
   | { readonly problem: string }
 );
 
@@ -37,13 +40,13 @@ export function summaryOf({
     clusterId,
     installationId,
     timeMs,
-    topicCount: topics.filter((topic) => !holdsState(topic)).length,
+    topicCount: topics.filter((topic) => !isInternalTopic(topic)).length,
     bytes,
     partial,
   };
 }
 
-/** Oldest first. */
+/** Lists the backups in the store, oldest first. */
 export async function listBackups(repository: Repository, signal: AbortSignal): Promise<BackupSummary[]> {
   const summaries: BackupSummary[] = [];
   for (const id of await repository.backupIds(signal)) {
@@ -57,7 +60,10 @@ export async function listBackups(repository: Repository, signal: AbortSignal): 
   return summaries;
 }
 
-/** Finds the latest readable backup of this installation that has the same pattern, or likewise none. */
+/**
+ * Finds the latest readable backup of the same cluster installation with the same topic pattern, or
+ * the latest whole backup if there is no pattern.
+ */
 export async function findPreviousBackup(
   repository: Repository,
   { clusterId, installationId, partial }: Pick<Manifest, "clusterId" | "installationId" | "partial">,
@@ -76,7 +82,9 @@ export async function findPreviousBackup(
 }
 
 /**
- * @param id undefined for the latest, if all are of one cluster. A new cluster's first backup may be the latest, and empty.
+ * Reads a backup's manifest.
+ * @param id undefined selects the latest backup, but only if all are of one cluster: otherwise the
+ * latest could be the empty first backup of a replacement cluster.
  * @throws {ClusterError} RESOURCE_NOT_FOUND; INVALID_REQUEST; CORRUPT_MESSAGE.
  */
 export async function findBackup(
@@ -107,8 +115,9 @@ export async function findBackup(
 }
 
 /**
- * As `findBackup`. If the latest is partial, it finds the latest that selected `topic`. For a whole cluster it
- * then needs an id, unless all backups have the same pattern: a newer backup may lack what an older one holds.
+ * Finds the backup to restore: `id`, or by default the latest. A partial backup may lack what an
+ * older backup holds. So if the latest is partial, restoring `topic` uses the latest backup that
+ * selected it, and restoring a cluster needs an `id` unless all backups have the same pattern.
  */
 export async function findBackupToRestore(
   repository: Repository,

@@ -12,11 +12,17 @@ const prefix = "locks/";
 const keyPattern = /^locks\/(use|remove|released)-[\w-]{22}$/;
 const pollMs = 2_000;
 const renewalMs = 60_000;
-/** By the store's clock. A holder trusts its lock for half as long. */
+/**
+ * How long a lock lasts without renewal, by the object store's clock. Its holder relies on it for
+ * only half as long.
+ */
 export const lockLapseMs = 600_000;
 const content = new TextEncoder().encode("A lock of a varve backup command. It lapses after ten minutes.\n");
 const releaseMsMax = 5_000;
-/** A write that took this long may have been repeated. */
+/**
+ * A write of the lock that took this long may have been retried, and its first attempt could still
+ * reach the store.
+ */
 const slowWriteMs = 1_000;
 const idOf = (key: string) => key.slice(key.indexOf("-") + 1);
 const releasedKeyOf = (key: string) => `${prefix}released-${idOf(key)}`;
@@ -27,7 +33,10 @@ export class Lock implements AsyncDisposable {
   readonly #released = new AbortController();
   #renewing: Promise<unknown> | undefined;
   #renewedMs = Number.NEGATIVE_INFINITY;
-  /** Writes with an abandoned attempt, which the store may still apply after the lock is deleted. */
+  /**
+   * The number of lock writes that may have an abandoned attempt, which could recreate the lock
+   * after its deletion.
+   */
   #doubtfulWrites = 0;
 
   private constructor(repository: Repository, kind: Kind) {
@@ -35,7 +44,11 @@ export class Lock implements AsyncDisposable {
     this.#key = `${prefix}${kind}-${uuidToText(repository.ports.entropy.bytes(16))}`;
   }
 
-  /** Locks of one kind do not exclude each other. @throws {ClusterError} if the store rejects the write. */
+  /**
+   * Writes a lock to the store, and renews it until it is disposed. Locks of the same kind do not
+   * exclude each other.
+   * @throws {ClusterError} if the store rejects the write.
+   */
   static async write(repository: Repository, kind: Kind, signal: AbortSignal): Promise<Lock> {
     const lock = new Lock(repository, kind);
     await lock.renew(signal).catch(async (error: unknown) => {
@@ -46,7 +59,10 @@ export class Lock implements AsyncDisposable {
     return lock;
   }
 
-  /** False if the other side may have taken it for lapsed. It uses the wall clock, which counts a suspension. */
+  /**
+   * Whether the lock was renewed so recently that no other process can consider it expired. Uses
+   * the wall clock, which keeps running while this machine is suspended.
+   */
   get isFresh(): boolean {
     return this.#repository.ports.clock.wallMs() - this.#renewedMs < lockLapseMs / 2;
   }
@@ -59,8 +75,10 @@ export class Lock implements AsyncDisposable {
     this.#renewedMs = startMs;
   }
 
-  /** Whether a live lock of this kind exists. It deletes the lapsed ones that it finds. */
-  async sees(kind: Kind, signal: AbortSignal): Promise<boolean> {
+  /**
+   * Whether the store has an unexpired lock of this kind. Deletes the expired locks that it finds.
+   */
+  async hasLiveLock(kind: Kind, signal: AbortSignal): Promise<boolean> {
     const { store } = this.#repository;
     const locks = (await this.#repository.list(prefix, signal)).filter(({ key }) => keyPattern.test(key));
     const nowMs = locks.find(({ key }) => key === this.#key)?.modifiedMs;
@@ -71,16 +89,16 @@ export class Lock implements AsyncDisposable {
     return live.some((key) => key.startsWith(prefix + kind) && !live.includes(releasedKeyOf(key)));
   }
 
-  /** For a lock of the kind "use". */
+  /** Waits until no removal of backups is running. Called by the holder of a "use" lock. */
   async awaitRemovals({ signal, onWait }: TransferOptions): Promise<void> {
-    while (await this.sees("remove", signal)) {
+    while (await this.hasLiveLock("remove", signal)) {
       onWait?.("backups are being removed from the store");
       await sleep(this.#repository.ports.clock, pollMs, signal);
       await this.renew(signal);
     }
   }
 
-  /** Never rejects, since a lock that stays will lapse. */
+  /** Releases the lock. Never rejects, since a lock that cannot be deleted expires by itself. */
   async [Symbol.asyncDispose](): Promise<void> {
     const { ports, store } = this.#repository;
     const ended = new ClusterError("REQUEST_TIMED_OUT", "the lock is released");

@@ -7,7 +7,7 @@ import { release } from "@varve/runtime";
 import { batchPositions, type Chunk } from "./chunk.ts";
 import type { BackedUpTopic, Manifest } from "./manifest.ts";
 import type { Repository } from "./repository.ts";
-import { holdsState, isCompacted } from "./topic-kinds.ts";
+import { isCompacted, isInternalTopic } from "./topic-kinds.ts";
 import { Transfer, type TransferOptions } from "./transfer.ts";
 import { badChunks } from "./verify.ts";
 
@@ -38,8 +38,9 @@ export interface Gap {
 }
 
 /**
- * The entries of these topics depend on each other. With some of them, a queue would take unfinished jobs for
- * finished, and the registry would serve a subject without its schema. So a partition is restored whole or empty.
+ * The internal topics whose partitions are restored either whole or empty. With only some of their
+ * records, a queue would treat unfinished jobs as finished, and the registry would serve a subject
+ * without its schema.
  */
 const indivisibleTopics = [queueTopicName, catalogTopicName];
 
@@ -54,8 +55,10 @@ export const stateConsequences: Readonly<Record<string, string>> = {
 };
 
 /**
- * Reads every chunk, and the intact ones before a bad chunk twice.
- * @returns the losses in the backup's order. @throws {ClusterError} if the store fails.
+ * Reads every chunk of a backup, to find what a restore must leave out. Intact chunks before a bad
+ * chunk are read twice.
+ * @returns the losses in the backup's order.
+ * @throws {ClusterError} if the store fails.
  */
 export async function findLosses(
   repository: Repository,
@@ -70,7 +73,7 @@ export async function findLosses(
       const id = { topicId: topic.topicId, partition };
       const problems = new Map(bad.get(partitionKey(id))?.map(({ chunk, problem }) => [chunk, problem]));
       if (problems.size === 0) continue;
-      const isEmptied = holdsState(topic) && indivisibleTopics.includes(topic.name);
+      const isEmptied = isInternalTopic(topic) && indivisibleTopics.includes(topic.name);
       const lost = all.filter((chunk) => isEmptied || problems.has(chunk));
       const chunks = new Map(lost.map((chunk) => [chunk, problems.get(chunk) ?? "it depends on a lost range"]));
       const read = async (chunk: Chunk) => {
@@ -84,7 +87,10 @@ export async function findLosses(
   return losses;
 }
 
-/** If such a transaction were restored, its producer's next marker would decide it, and could commit aborted records. */
+/**
+ * Finds the transactions that are open where a lost chunk begins. If they were restored, their
+ * producer's next marker would decide them, and could commit aborted records.
+ */
 async function undecidedTransactions(
   chunks: readonly Chunk[],
   lost: PartitionLoss["chunks"],
@@ -111,7 +117,10 @@ async function undecidedTransactions(
   return undecided;
 }
 
-/** In offset order. Offsets below the log's start were deleted before the backup, and are no loss. */
+/**
+ * Lists the offset ranges that a partition loses in a restore, in order. Offsets below the log's
+ * start were deleted before the backup, and are no loss.
+ */
 export function gapsOf({ topic, id: { partition }, chunks, transactions }: PartitionLoss): Gap[] {
   const { startOffset } = topic.partitions[partition]!;
   const undecided = transactions.map((range) => {
@@ -136,6 +145,6 @@ export function lossWarnings(losses: readonly PartitionLoss[]): string[] {
     const consequence = isCompacted(topic)
       ? "keys may be missing or have older values, and deleted keys may be back; rebuild any state that is kept in it"
       : "its readers skip them, and a transaction that wrote there is incomplete";
-    return `topic ${topic.name} loses records: ${(holdsState(topic) && stateConsequences[topic.name]) || consequence}`;
+    return `topic ${topic.name} loses records: ${(isInternalTopic(topic) && stateConsequences[topic.name]) || consequence}`;
   });
 }

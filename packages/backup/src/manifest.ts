@@ -7,7 +7,10 @@ import { EnvelopeReader, EnvelopeWriter } from "@varve/tiered";
 import { type Chunk, nameOf, parseChunk } from "./chunk.ts";
 
 export interface BackedUpPartition extends LogExtent {
-  /** They cover the extent. The first may start below it. */
+  /**
+   * The chunks that cover the partition's offsets, in order. The first may start below
+   * `startOffset`.
+   */
   readonly chunks: readonly Chunk[];
 }
 
@@ -18,23 +21,27 @@ export interface BackedUpTopic extends Omit<ExportedTopic, "leaders"> {
 export interface Manifest {
   readonly id: string;
   readonly clusterId: string;
-  /** As in `MetadataExport`. */
+  /** Tells apart installations of a cluster that have the same `clusterId`. */
   readonly installationId: string;
   readonly featureLevel: number;
-  /** Of the cut. */
+  /** When the backup's end offsets were chosen, in Unix milliseconds. */
   readonly timeMs: number;
   readonly nextProducerId: number;
-  /** As in `MetadataExport`. */
+  /** The cluster-wide settings, as encoded metadata records. */
   readonly clusterSettings: readonly Uint8Array[];
+  /** The users, ACLs, quotas and group settings, as encoded metadata records. */
   readonly records: readonly Uint8Array[];
   readonly topics: readonly BackedUpTopic[];
-  /** Set if a pattern chose the topics. */
+  /** For a partial backup: the pattern that chose its topics, and the topics that were left out. */
   readonly partial?: { readonly pattern: string; readonly omittedTopics: readonly string[] } | undefined;
 }
 
-/** "VRVB" */
+/** The first four bytes of a manifest: "VRVB" in ASCII. */
 const magic = 0x5652_5642;
-/** A release that knows only version 1 rejects a partial backup, and so cannot take it for a whole one. */
+/**
+ * The manifest version of a partial backup. A release that knows only version 1 rejects it, and so
+ * cannot mistake it for a whole backup.
+ */
 const partialVersion = 2;
 
 export function encodeManifest(manifest: Manifest, compression: Compression): Uint8Array {
@@ -67,7 +74,7 @@ export function encodeManifest(manifest: Manifest, compression: Compression): Ui
   return writer.finish(compression);
 }
 
-/** @throws {ClusterError} CORRUPT_MESSAGE */
+/** Parses the manifest that is stored under `key`. @throws {ClusterError} CORRUPT_MESSAGE */
 export function decodeManifest(key: string, bytes: Uint8Array, compression: Compression): Manifest {
   const reader = new EnvelopeReader(key, bytes, magic, compression, partialVersion);
   const map = () => new Map(reader.array(() => [reader.text(), reader.text()] as const));

@@ -31,23 +31,29 @@ export interface CopyContext {
   readonly view: ClusterView;
   readonly repository: Repository;
   readonly transfer: Transfer;
-  /** Counts the stored chunks that are read back. Undefined if they are trusted instead. */
+  /**
+   * Tracks the progress of verifying reused chunks. Undefined if they are reused without
+   * verification.
+   */
   readonly checks: Transfer | undefined;
   readonly clusterId: string;
-  /** Reads and uploads everything again. */
+  /** Whether to upload everything again, instead of reusing the chunks of earlier backups. */
   readonly isFull: boolean;
   readonly signal: AbortSignal;
   uploadedBytes: number;
 }
 
 const readBytes = 4_194_304;
-/** Joining a batch's checksum to another costs about as much as computing that of this many bytes. */
+/** Combining two CRCs costs about as much as computing the CRC of this many bytes. */
 const joinCostBytes = 16_384;
 
 export class PartitionCopy {
-  /** Consecutive, and all in the store. */
+  /** The partition's chunks so far. Invariant: they are consecutive, and all are in the store. */
   chunks: Chunk[] = [];
-  /** From its first read to the last one that met compacted records. */
+  /**
+   * The time from this copy's first read to the last read that found compacted records. Beyond
+   * `delete.retention.ms`, tombstones may have been missed.
+   */
   compactedSpanMs = 0;
   readonly #corrupt: Chunk[] = [];
   readonly #context: CopyContext;
@@ -55,11 +61,16 @@ export class PartitionCopy {
   readonly #stored: StoredChunks;
   /** The names of the chunks that this backup has written or read back. */
   readonly #intact = new Set<string>();
-  /** A compacted log is read whole each time, since a tombstone that an earlier backup lacks may be gone. */
+  /**
+   * Whether the log is compacted. Every backup reads such a log whole, since tombstones written
+   * after the previous backup may already be gone.
+   */
   #isCompacted: boolean;
-  /** Some of `chunks` are from an earlier backup. */
-  #hasUnreadChunks = false;
-  /** In which `chunks` are known to match the log. */
+  /**
+   * Whether some of `chunks` were reused from an earlier backup instead of being read from the log.
+   */
+  #hasReusedChunks = false;
+  /** The leader epoch in which `chunks` were last known to match the log. */
   #leaderEpoch: number | undefined;
   #firstReadMs: number | undefined;
 
@@ -76,8 +87,9 @@ export class PartitionCopy {
   }
 
   /**
-   * Makes `chunks` cover the extent. After a failure, it keeps those that it has.
-   * @returns false if compaction had removed any of the records that this pass read.
+   * Uploads the batches of `extent` that `chunks` do not cover yet. After a failure, the next call
+   * continues from the finished chunks.
+   * @returns false if compaction had removed any of the records that this call was to read.
    */
   async copy(extent: LogExtent): Promise<boolean> {
     await this.#chooseChunks(extent);
@@ -89,7 +101,7 @@ export class PartitionCopy {
       for await (const batch of this.#batches(this.chunks.at(-1)?.endOffset ?? extent.startOffset, extent)) {
         this.#firstReadMs ??= clock.monotonicMs();
         if (recordCountOf(batch, 0) <= lastOffsetDeltaOf(batch, 0)) {
-          this.#metCompaction();
+          this.#markCompacted();
           isWhole = false;
           this.compactedSpanMs = clock.monotonicMs() - this.#firstReadMs;
         }
@@ -136,7 +148,7 @@ export class PartitionCopy {
 
   async #chooseChunks(extent: LogExtent): Promise<void> {
     const { startOffset, leaderEpoch } = extent;
-    const isUsable = !(this.#isCompacted && this.#hasUnreadChunks);
+    const isUsable = !(this.#isCompacted && this.#hasReusedChunks);
     this.chunks = this.chunks.filter(({ endOffset }) => isUsable && endOffset > startOffset);
     const [first, last] = [this.chunks[0], this.chunks.at(-1)];
     if (first !== undefined && last !== undefined && leaderEpoch !== this.#leaderEpoch) {
@@ -145,7 +157,7 @@ export class PartitionCopy {
     }
     this.#leaderEpoch = leaderEpoch;
     if (this.chunks.length > 0) return;
-    this.#hasUnreadChunks = false;
+    this.#hasReusedChunks = false;
     if (this.#isCompacted || this.#context.isFull) return;
     for (const chain of this.#stored.chains(extent)) {
       const tip = chain.at(-1);
@@ -155,18 +167,24 @@ export class PartitionCopy {
         continue;
       if (!(await this.#repair(chain, extent))) continue;
       this.chunks = chain;
-      this.#hasUnreadChunks = true;
+      this.#hasReusedChunks = true;
       return;
     }
   }
 
-  /** Rebuilds each corrupt chunk of the chain. @returns false if the log no longer has the bytes of one. */
+  /**
+   * Uploads each corrupt chunk of `chain` again from the log.
+   * @returns false if the log no longer has the bytes of such a chunk.
+   */
   async #repair(chain: readonly Chunk[], extent: LogExtent): Promise<boolean> {
     for (const chunk of chain) if (!(await this.#isIntact(chunk)) && !(await this.rebuild(chunk, extent))) return false;
     return true;
   }
 
-  /** Whether the store has the chunk. Only reading it finds a flipped bit. A corrupt one no longer counts as stored. */
+  /**
+   * Whether the store has an uncorrupted copy of the chunk. Reads the chunk back once, unless the
+   * store is trusted, and forgets it if it is corrupt.
+   */
   async #isIntact(chunk: Chunk): Promise<boolean> {
     const { repository, checks, clusterId, signal } = this.#context;
     if (!this.#stored.has(chunk)) return false;
@@ -181,14 +199,22 @@ export class PartitionCopy {
     return problem === undefined;
   }
 
-  /** A topic that is no longer compacted may have been since an earlier backup. */
-  #metCompaction(): void {
+  /**
+   * Notes that the log has compacted records, whatever its `cleanup.policy` is now. Reused chunks
+   * could then hold deleted keys.
+   * @throws {ClusterError} with a retriable code if chunks were reused, so that the log is copied
+   * whole.
+   */
+  #markCompacted(): void {
     this.#isCompacted = true;
-    if (this.#hasUnreadChunks)
+    if (this.#hasReusedChunks)
       throw new ClusterError("OFFSET_NOT_AVAILABLE", "a log was compacted since the last backup, and is copied whole");
   }
 
-  /** In a compacted log it keeps the boundaries of stored chunks, so that unchanged ranges need no upload. */
+  /**
+   * Whether the chunk being built ends at offset `end`. In a compacted log the boundaries of stored
+   * chunks are kept, so that unchanged ranges need no upload.
+   */
   #endsChunk(base: number, end: number, bytes: number): boolean {
     if (bytes >= chunkBytes || !this.#isCompacted) return bytes >= chunkBytes;
     const stored = this.#stored.endingAt(end);
@@ -229,7 +255,7 @@ export class PartitionCopy {
     return this.#context.view.onLeader(this.#id, "reading records", (api, signal) => api.readBatches(query, signal));
   }
 
-  /** Releases the batches. */
+  /** Stores the batches as the partition's next chunk, and releases their buffers. */
   async #upload(batches: readonly Uint8Array[]): Promise<void> {
     const { repository, isFull } = this.#context;
     const bytes = joinAndRelease(batches);
@@ -257,7 +283,10 @@ export class PartitionCopy {
   }
 }
 
-/** The CRC-32C of verified batches. That of a large batch follows from the one in its header. */
+/**
+ * Computes the CRC-32C of concatenated, verified batches. For large batches, combines the CRCs in
+ * their headers instead of reading every byte.
+ */
 function checksumOf(bytes: Uint8Array, batchCount: number, compression: Compression): number {
   if (bytes.length < batchCount * joinCostBytes) return crc32c(bytes, 0, bytes.length, compression) >>> 0;
   let checksum = 0;

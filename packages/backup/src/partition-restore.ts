@@ -24,7 +24,10 @@ export interface RestoreContext {
   readonly repository: Repository;
   readonly transfer: Transfer;
   readonly clusterId: string;
-  /** The cluster has producers of its own, whose ids must not be taken for those in the batches. */
+  /**
+   * Whether the batches' producer ids are rewritten, so that they cannot collide with those of the
+   * target cluster's own producers.
+   */
   readonly retiresProducers: boolean;
   readonly signal: AbortSignal;
 }
@@ -33,7 +36,10 @@ export interface PartitionRestore extends BackedUpPartition {
   readonly from: PartitionId;
   readonly to: PartitionId;
   readonly restoreId: string;
-  /** What is restored as gaps. */
+  /**
+   * The partition's lost chunks and undecided transactions, which are restored as gaps. Undefined
+   * if nothing is lost.
+   */
   readonly loss: PartitionLoss | undefined;
 }
 
@@ -112,7 +118,7 @@ async function load(
   return bytes;
 }
 
-/** Copies `bytes` with a gap in place of each batch of these transactions, and releases them. */
+/** Copies `bytes` with a gap in place of each batch of these transactions, and releases `bytes`. */
 function withoutTransactions(
   bytes: Uint8Array,
   transactions: readonly TransactionRange[],
@@ -133,7 +139,10 @@ function withoutTransactions(
   return joined;
 }
 
-/** Into whole batches. Only a single batch exceeds `bytesMax`. */
+/**
+ * Splits `bytes` at batch boundaries into pieces of at most `bytesMax`. A larger batch is a piece
+ * by itself.
+ */
 function* split(bytes: Uint8Array, bytesMax: number): Generator<Uint8Array> {
   let start = 0;
   for (const at of batchPositions(bytes)) {

@@ -11,9 +11,9 @@ export interface Removal {
 }
 
 /**
- * Only backups with `latest`'s pattern count towards `keep`. Whole ones hold every topic, so they also replace
- * older partial ones. Those of other clusters stay, even with the same id.
- * @returns the older backups of `latest`'s cluster, beyond the newest `keep`.
+ * Returns the ids of the backups of `latest`'s cluster that are older than the newest `keep`. Only
+ * backups with the same topic pattern count towards `keep`. Whole backups also supersede older
+ * partial backups. Backups of other installations never expire, even with the same cluster id.
  */
 export async function expiredBackups(
   repository: Repository,
@@ -31,8 +31,10 @@ export async function expiredBackups(
 }
 
 /**
- * It also deletes what interrupted backups and removals have left.
- * @throws {ClusterError} before it deletes anything, while a backup or restore is running, or another manifest is corrupt.
+ * Deletes the backups, and every chunk that no other backup uses, including leftovers of
+ * interrupted runs.
+ * @throws {ClusterError} before it deletes anything, while a backup or restore is running, or
+ * another manifest is corrupt.
  */
 export async function removeBackups(
   repository: Repository,
@@ -40,7 +42,7 @@ export async function removeBackups(
   signal: AbortSignal,
 ): Promise<Removal> {
   await using lock = await Lock.write(repository, "remove", signal);
-  if (await lock.sees("use", signal)) {
+  if (await lock.hasLiveLock("use", signal)) {
     const advice = `repeat this when it has ended, or ${lockLapseMs / 60_000} minutes after it was killed`;
     throw new ClusterError("INVALID_REQUEST", `a backup or restore is running in ${repository.store.url}; ${advice}`);
   }

@@ -10,7 +10,10 @@ const manifestPrefix = "backups/";
 const idPattern = /^\d{8}T\d{9}Z-[\da-f]{4}$/;
 const chunkPrefix = "chunks/";
 
-/** Calls throw CORRUPT_MESSAGE for a missing or corrupt object, KAFKA_STORAGE_ERROR, or the signal's reason. */
+/**
+ * The backups' manifests and chunks in an object store. Methods throw CORRUPT_MESSAGE for a missing
+ * or corrupt object, KAFKA_STORAGE_ERROR, or the signal's reason.
+ */
 export class Repository {
   readonly ports: ArchivePorts;
   readonly store: StoreClient;
@@ -26,7 +29,7 @@ export class Repository {
     return objects;
   }
 
-  /** Oldest first. Other programs' objects are left out. */
+  /** Lists the ids of the stored backups, oldest first. Ignores objects of other programs. */
   async backupIds(signal: AbortSignal): Promise<string[]> {
     const objects = await this.list(manifestPrefix, signal);
     return objects
@@ -55,7 +58,10 @@ export class Repository {
     return this.store.delete(manifestPrefix + id, signal);
   }
 
-  /** Of one cluster, or of all. Other programs' objects are left out. */
+  /**
+   * Lists the stored chunks of one cluster, or of all if `clusterId` is undefined. Ignores objects
+   * of other programs.
+   */
   async *listChunks(
     clusterId: string | undefined,
     signal: AbortSignal,
@@ -66,12 +72,18 @@ export class Repository {
     }
   }
 
-  /** Verified by its checksum. The result may be leased. */
+  /**
+   * Reads a chunk, and verifies its checksum. The result may be a pooled buffer, which the caller
+   * releases.
+   */
   getChunk(clusterId: string, id: PartitionId, chunk: Chunk, signal: AbortSignal): Promise<Uint8Array> {
     return this.store.getBlock(chunkKey(clusterId, id, chunk), { position: 0, ...chunk }, signal);
   }
 
-  /** Reads the whole object. @returns the problem if it is missing or corrupt, instead of throwing it. */
+  /**
+   * Reads a whole chunk to verify it.
+   * @returns a description of the problem if the chunk is missing or corrupt.
+   */
   async checkChunk(clusterId: string, id: PartitionId, chunk: Chunk, signal: AbortSignal): Promise<string | undefined> {
     try {
       release(await this.getChunk(clusterId, id, chunk, signal));
@@ -83,7 +95,7 @@ export class Repository {
   }
 }
 
-/** Ids sort by time. */
+/** Builds a backup's id from its time and a random suffix, so that ids sort by time. */
 export function newBackupId(timeMs: number, entropy: Entropy): string {
   const suffix = Array.from(entropy.bytes(2), (byte) => byte.toString(16).padStart(2, "0")).join("");
   return `${logTimeOf(timeMs, 0).slice(0, 23).replace(/[-:.]/g, "")}Z-${suffix}`;

@@ -11,20 +11,24 @@ import {
 import { murmur2 } from "@varve/record";
 import { type Gap, gapsOf, lossWarnings, type PartitionLoss, stateConsequences } from "./losses.ts";
 import type { BackedUpTopic, Manifest } from "./manifest.ts";
-import { holdsState, listedNames, settingOf } from "./topic-kinds.ts";
+import { isInternalTopic, listedNames, settingOf } from "./topic-kinds.ts";
 
 /**
- * A restore adds a leader epoch for each such part of the backup's age. Elections are rarer, so a second restore of one
- * backup starts above the epochs of the first, and readers can tell their records apart.
+ * A restore raises the leader epochs by one for each such interval of the backup's age. Elections
+ * are rarer than that, so a second restore of the same backup starts above the epochs of the first,
+ * and consumers can tell their records apart.
  */
 const msPerEpoch = 10_000;
 
 export interface PlanOptions {
   /** Restores only this topic, into a cluster that may have others. */
   readonly topic?: string | undefined;
-  /** Its new name. */
+  /** The name under which `topic` is restored. Default: its name in the backup. */
   readonly name?: string | undefined;
-  /** By default the backup's, as far as the cluster has nodes. */
+  /**
+   * The replication factor of the restored topics. Default: that in the backup, but at most the
+   * number of nodes.
+   */
   readonly replicationFactor?: number | undefined;
   /** Overrides the settings of all but the internal topics. */
   readonly config?: Readonly<Record<string, string>> | undefined;
@@ -36,11 +40,15 @@ export interface PlannedTopic {
 }
 
 export interface RestorePlan {
-  /** Internal topics first. Those that an earlier run has finished are left out. */
+  /**
+   * The topics to restore, internal topics first, without those that an earlier run has finished.
+   */
   readonly topics: readonly PlannedTopic[];
-  /** An earlier run has begun this restore. */
+  /** Whether this restore continues an interrupted run. */
   readonly isResumed: boolean;
-  /** What the restore leaves out, also of the topics that an earlier run has finished. */
+  /**
+   * The offset ranges that the restore leaves out, also in topics that an earlier run has finished.
+   */
   readonly gaps: readonly Gap[];
   readonly warnings: readonly string[];
 }
@@ -57,12 +65,16 @@ export function unfinishedBackupId(
 /** The backup's topics that the options select. @throws {ClusterError} RESOURCE_NOT_FOUND */
 export function sourcesOf({ id, topics }: Manifest, { topic: wanted }: PlanOptions): readonly BackedUpTopic[] {
   if (wanted === undefined) return topics;
-  const found = topics.find((topic) => topic.name === wanted && !holdsState(topic));
+  const found = topics.find((topic) => topic.name === wanted && !isInternalTopic(topic));
   if (found === undefined) throw new ClusterError("RESOURCE_NOT_FOUND", `backup ${id} has no topic ${wanted}`);
   return [found];
 }
 
-/** @throws {ClusterError} */
+/**
+ * Decides which topics a restore creates, with which names, settings and leader epochs.
+ * @throws {ClusterError} if the target cluster cannot take the backup, or has a different restore
+ * unfinished.
+ */
 export function planRestore(
   manifest: Manifest,
   target: MetadataExport,
@@ -75,7 +87,8 @@ export function planRestore(
     throw new ClusterError("UNSUPPORTED_VERSION", `backup ${manifest.id} needs ${levels}`);
   }
   const isWhole = options.topic === undefined;
-  // It would take the tiered objects and the later backups of the other cluster for its own.
+  // With the same id, the new cluster would treat the old cluster's tiered objects and backups as
+  // its own.
   if (isWhole && target.clusterId === manifest.clusterId) {
     const advice = "restore into an empty cluster with another cluster.id";
     throw new ClusterError(
@@ -122,12 +135,12 @@ function specOf(
   // Throttle lists name the other cluster's brokers, and a backup holds no mirror.
   const isDropped = (key: string) => key in throttledReplicasTable || (isManagedTopicKey(key) && !isPromotionKey(key));
   const own = [...source.config].filter(([key]) => !isDropped(key));
-  const overrides = holdsState(source) ? [] : Object.entries(options.config ?? {});
+  const overrides = isInternalTopic(source) ? [] : Object.entries(options.config ?? {});
   return {
     topicId: source.topicId,
     name: options.name ?? source.name,
     config: new Map([...own, ...overrides]),
-    inherited: holdsState(source) ? new Map() : source.inherited,
+    inherited: isInternalTopic(source) ? new Map() : source.inherited,
     replicationFactor: options.replicationFactor ?? Math.min(source.replicationFactor, nodeCount),
     restoreId,
     leaderEpochs: source.partitions.map(
@@ -138,8 +151,8 @@ function specOf(
 }
 
 /**
- * A later run can only continue with the same options, since the topics exist by then. With other gaps, it
- * would not name what the logs lack.
+ * Hashes a restore's options and gaps, which a resumed run must repeat. Other options could not
+ * apply to the topics that already exist, and other gaps would misreport what their logs lack.
  */
 function fingerprintOf({ topic, name, replicationFactor, config = {} }: PlanOptions, gaps: readonly Gap[]): string {
   const ranges = gaps.map((gap) => [gap.topic, gap.partition, gap.firstOffset, gap.lastOffset]);
@@ -160,7 +173,10 @@ function partialWarnings({ id, partial }: Manifest): string[] {
   return [`backup ${id} is partial: it has the topics ${pattern}, ${lacks}`, ...lostState];
 }
 
-/** Retention counts from the records' timestamps, and not from the restore. */
+/**
+ * Warns of topics that retention will soon empty, since it counts from the records' timestamps and
+ * not from the restore.
+ */
 function expiryWarnings(topics: readonly PlannedTopic[], ageMs: number): string[] {
   const expiring = topics.filter(({ source, spec }) => {
     const retentionMs = durationOf(settingOf(spec, "retention.ms"));

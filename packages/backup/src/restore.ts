@@ -19,19 +19,25 @@ import {
   sourcesOf,
   unfinishedBackupId,
 } from "./restore-plan.ts";
-import { holdsState } from "./topic-kinds.ts";
+import { isInternalTopic } from "./topic-kinds.ts";
 import { Transfer, type TransferOptions } from "./transfer.ts";
 import { missingChunks, verifyBackup } from "./verify.ts";
 
 export interface RestoreOptions extends PlanOptions, TransferOptions {
-  /** Of the backup. Defaults to that of an unfinished restore, or else to the latest. */
+  /**
+   * The id of the backup to restore. Default: the backup of an unfinished restore, or else the
+   * latest.
+   */
   readonly id?: string | undefined;
-  /** Restores what is intact of a backup with missing or corrupt chunks. The plan names the rest. */
+  /**
+   * Whether to restore the intact part of a backup with missing or corrupt chunks.
+   * `RestorePlan.gaps` lists what is left out.
+   */
   readonly allowGaps?: boolean | undefined;
   readonly onWarning?: ((warning: string) => void) | undefined;
 }
 
-/** Of one request about the metadata. */
+/** The most topics or metadata records in one request of a restore. */
 const requestItemsMax = 500;
 const requestBytesMax = 524_288;
 const requestPartitionsMax = 2_000;
@@ -42,7 +48,7 @@ export class Restore {
   readonly #view: ClusterView;
   readonly #repository: Repository;
   readonly #options: RestoreOptions;
-  /** By `partitionKey`. */
+  /** What each partition loses to missing or corrupt chunks, by `partitionKey`. */
   readonly #losses: ReadonlyMap<string, PartitionLoss>;
 
   private constructor(
@@ -62,8 +68,10 @@ export class Restore {
   }
 
   /**
-   * Changes nothing. It reads the chunks only with `allowGaps`.
-   * @throws {ClusterError} if the cluster would reject the backup, or without `allowGaps` if a chunk is missing.
+   * Plans and validates a restore without changing anything. Reads the chunks only with
+   * `allowGaps`.
+   * @throws {ClusterError} if the cluster would reject the backup, or without `allowGaps` if a
+   * chunk is missing.
    */
   static async prepare(cluster: Cluster, repository: Repository, options: RestoreOptions): Promise<Restore> {
     const view = new ClusterView(cluster, repository.ports, options);
@@ -92,7 +100,11 @@ export class Restore {
     return bytesOf(Array.from(chunksOf(this.#backup.topics), ({ chunk }) => chunk));
   }
 
-  /** A new restore first verifies all its chunks, unless `prepare` has. @throws {ClusterError}; the signal's reason. */
+  /**
+   * Creates the topics, fills them, and opens them to clients. A new restore first verifies all its
+   * chunks, unless `prepare` has.
+   * @throws {ClusterError}; the signal's reason.
+   */
   async run(): Promise<void> {
     const view = this.#view;
     await using lock = await this.#lock();
@@ -106,7 +118,7 @@ export class Restore {
     await this.#addRecords(false);
     // Coordinators first, since retention asks them about unfinished jobs.
     const [state, others] = [true, false].map((isState) =>
-      this.plan.topics.filter(({ source }) => holdsState(source) === isState),
+      this.plan.topics.filter(({ source }) => isInternalTopic(source) === isState),
     );
     for (const topics of [state!, ...slices(others!, () => 0)])
       await this.#send({ finishedTopicIds: topics.map(idOf) });
@@ -120,7 +132,10 @@ export class Restore {
     return { clusterId: this.manifest.clusterId, topics: this.plan.topics.map(({ source }) => source) };
   }
 
-  /** Undefined if the store is read-only, as it may well be after a disaster. */
+  /**
+   * Locks the store against the removal of backups. Warns and returns undefined if the store is
+   * read-only, as it may be after a disaster.
+   */
   #lock(): Promise<Lock | undefined> {
     const { signal, onWarning } = this.#options;
     return Lock.write(this.#repository, "use", signal).catch((error: unknown) => {
@@ -143,7 +158,10 @@ export class Restore {
     for (const topics of rest) await this.#send({ topics, validateOnly });
   }
 
-  /** They come last, so that the backup's ACLs and quotas do not apply to the restore. */
+  /**
+   * Restores users, ACLs, quotas and group settings. This follows the records, so that the backup's
+   * ACLs and quotas do not apply to the restore itself.
+   */
   async #addRecords(validateOnly: boolean): Promise<void> {
     if (!this.#isWhole) return;
     for (const records of slices(this.manifest.records, ({ length }) => length / requestBytesMax))
@@ -179,7 +197,7 @@ export class Restore {
         pending.delete(partition);
       });
     };
-    await view.persist(attempt, () => transfer.bytes - pending.size);
+    await view.retryTransient(attempt, () => transfer.bytes - pending.size);
   }
 
   #send(parts: Partial<MetadataRestore>): Promise<void> {
@@ -207,7 +225,7 @@ function deleted(name: string): never {
   throw new ClusterError("INVALID_REQUEST", `topic ${name} was deleted during its restore`);
 }
 
-/** Of what one request may carry. */
+/** The fraction of one request's byte or partition limit that this topic uses. */
 function shareOf({ name, config, leaderEpochs }: RestoredTopicSpec): number {
   const bytes = 256 + name.length + [...config].join().length;
   return Math.max(bytes / requestBytesMax, leaderEpochs.length / requestPartitionsMax);

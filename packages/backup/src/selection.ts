@@ -3,14 +3,18 @@
 import type { ExportedTopic } from "@varve/api";
 import { ClusterError, catalogTopicName, topicMatcher, topicPatternProblem, transactionTopicName } from "@varve/model";
 import type { Manifest } from "./manifest.ts";
-import { holdsState, listedNames } from "./topic-kinds.ts";
+import { isInternalTopic, listedNames } from "./topic-kinds.ts";
 
 export class Selection {
   readonly #pattern: string;
   readonly #parts: readonly string[];
   readonly #matches: (name: string) => boolean;
 
-  /** @throws {ClusterError} INVALID_REQUEST */
+  /**
+   * Parses a topic pattern.
+   * @throws {ClusterError} INVALID_REQUEST if it is malformed, or excludes a topic that every
+   * backup needs.
+   */
   constructor(pattern = "*") {
     const problem = topicPatternProblem(pattern);
     if (problem !== undefined) throw new ClusterError("INVALID_REQUEST", problem);
@@ -26,14 +30,18 @@ export class Selection {
       );
   }
 
-  /** An internal topic holds state of all others, so only its exact name excludes it. */
+  /**
+   * Whether the backup selects the topic. An internal topic holds state for all other topics, so
+   * only its exact name excludes it.
+   */
   has(topic: ExportedTopic): boolean {
-    return holdsState(topic) ? !this.#parts.includes(`!${topic.name}`) : this.#matches(topic.name);
+    return isInternalTopic(topic) ? !this.#parts.includes(`!${topic.name}`) : this.#matches(topic.name);
   }
 
   /**
-   * Undefined if the pattern selects every name. Otherwise the backup is partial even if it leaves out no topic
-   * today, since an earlier backup may hold one that has been deleted.
+   * Returns the manifest's `partial` field, or undefined if the pattern selects every name. Any
+   * other pattern makes the backup partial even if it omits no topic today, since an earlier backup
+   * may hold a topic that was deleted.
    */
   describe(topics: readonly ExportedTopic[]): Manifest["partial"] {
     if (this.#parts.every((part) => /^\.?\*$/.test(part))) return undefined;
@@ -43,7 +51,11 @@ export class Selection {
     };
   }
 
-  /** @returns a warning about likely typos. @throws {ClusterError} INVALID_REQUEST if no name in the pattern matches. */
+  /**
+   * Checks the pattern against the cluster's topics.
+   * @returns a warning for names that match nothing.
+   * @throws {ClusterError} INVALID_REQUEST if none of the included names matches.
+   */
   check(topics: readonly ExportedTopic[]): string[] {
     const named = this.#parts.filter((part) => !/^\.?\*$/.test(part));
     const unmatched = named.filter((part) => {

@@ -3,8 +3,8 @@
 import type { LogExtent } from "@varve/api";
 import { bytesOf, type Chunk, chunkBytes, nameOf, smallChunksMax } from "./chunk.ts";
 
-/** How many different ends are compared with the log. */
-const tipsMax = 3;
+/** The most candidate sequences of stored chunks that a backup tries to reuse for one partition. */
+const candidatesMax = 3;
 
 export class StoredChunks {
   readonly #names = new Set<string>();
@@ -32,7 +32,10 @@ export class StoredChunks {
     return this.#byEnd.get(offset) ?? [];
   }
 
-  /** Sequences that cover the extent from its start, the longest first. Each is valid if the log has its last batch. */
+  /**
+   * Yields sequences of stored chunks that cover the log from `startOffset`, the longest first. A
+   * sequence can be reused if the log still has its last batch.
+   */
   *chains({ startOffset, endOffset }: LogExtent): Generator<Chunk[]> {
     const ends = [...this.#byEnd.keys()].filter((end) => end > startOffset && end <= endOffset).sort((a, b) => b - a);
     let found = 0;
@@ -40,7 +43,7 @@ export class StoredChunks {
       for (const tip of this.#linked(end)) {
         const chain = this.#chainTo(tip, startOffset);
         if (chain !== undefined) yield withoutSmallTail(chain);
-        if (++found === tipsMax) return;
+        if (++found === candidatesMax) return;
       }
     }
   }
@@ -55,7 +58,7 @@ export class StoredChunks {
     return chain.reverse();
   }
 
-  /** The largest first. */
+  /** The stored chunks that end at offset `end` and record their predecessor, the longest first. */
   #linked(end: number): Chunk[] {
     return this.endingAt(end)
       .filter(({ previous }) => previous !== undefined)

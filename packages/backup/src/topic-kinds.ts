@@ -13,12 +13,18 @@ export function isCompacted(topic: Topic): boolean {
   return settingOf(topic, "cleanup.policy").includes("compact");
 }
 
-/** False for a user's topic of such a name from an older release. */
-export function holdsState(topic: Topic): boolean {
+/**
+ * Whether the topic is an internal topic of the cluster. False for a user's uncompacted topic of
+ * such a name from an older release.
+ */
+export function isInternalTopic(topic: Topic): boolean {
   return internalTopicNames.includes(topic.name) && isCompacted(topic);
 }
 
-/** It cannot be read yet, and its records are still where they come from. */
+/**
+ * Whether the topic is still being restored from a backup or from tiered storage, and so cannot be
+ * read yet.
+ */
 export function isBeingRestored({ config }: Topic): boolean {
   return config.has("restore.id") || config.get("remote.storage.restore") === "true";
 }

@@ -4,9 +4,12 @@ import { type Clock, sleep } from "@varve/runtime";
 
 export interface TransferProgress {
   readonly step: "copying" | "verifying" | "restoring";
-  /** In this step. */
+  /** The bytes transferred so far in the current step. */
   readonly bytes: number;
-  /** Undefined for a backup, which does not know it beforehand. */
+  /**
+   * The bytes that the step will transfer in all. Undefined if that is not known in advance, as
+   * when creating a backup.
+   */
   readonly totalBytes: number | undefined;
 }
 
@@ -14,7 +17,7 @@ export interface TransferOptions {
   readonly signal: AbortSignal;
   readonly bytesPerSecond?: number | undefined;
   readonly onProgress?: ((progress: TransferProgress) => void) | undefined;
-  /** Says what the work waits for, or is about to retry. */
+  /** Called with the reason whenever the backup or restore waits, or is about to retry. */
   readonly onWait?: ((cause: string) => void) | undefined;
 }
 
@@ -26,15 +29,15 @@ export class Transfer {
   readonly #options: TransferOptions;
   readonly #step: TransferProgress["step"];
   readonly #totalBytes: number | undefined;
-  /** When the bytes so far are within the rate. */
-  #paidMs: number;
+  /** The monotonic time until which the transfer must wait to stay within `bytesPerSecond`. */
+  #throttledUntilMs: number;
 
   constructor(clock: Clock, options: TransferOptions, step: TransferProgress["step"], totalBytes?: number) {
     this.#clock = clock;
     this.#options = options;
     this.#step = step;
     this.#totalBytes = totalBytes;
-    this.#paidMs = clock.monotonicMs();
+    this.#throttledUntilMs = clock.monotonicMs();
   }
 
   /** How much one request should carry, so that a throttled copy has no bursts. */
@@ -49,11 +52,14 @@ export class Transfer {
     onProgress?.({ step: this.#step, bytes: this.bytes, totalBytes: this.#totalBytes });
     if (bytesPerSecond === undefined) return;
     const nowMs = this.#clock.monotonicMs();
-    this.#paidMs = Math.max(this.#paidMs, nowMs - 100) + (1_000 * bytes) / bytesPerSecond;
-    if (this.#paidMs > nowMs) await sleep(this.#clock, this.#paidMs - nowMs, signal);
+    this.#throttledUntilMs = Math.max(this.#throttledUntilMs, nowMs - 100) + (1_000 * bytes) / bytesPerSecond;
+    if (this.#throttledUntilMs > nowMs) await sleep(this.#clock, this.#throttledUntilMs - nowMs, signal);
   }
 
-  /** After a failure it starts nothing more. @throws the first error, once the running copies have ended. */
+  /**
+   * Runs `copy` for each item, a few at a time, and starts no more after a failure.
+   * @throws the first error, once the running copies have ended.
+   */
   async each<Item>(items: Iterable<Item>, copy: (item: Item) => Promise<void>): Promise<void> {
     const pending = [...items].values();
     const errors: unknown[] = [];

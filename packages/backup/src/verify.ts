@@ -12,7 +12,10 @@ export interface BadChunk extends PlacedChunk {
   readonly problem: string;
 }
 
-/** Reads only the store's listing. @returns a line for each chunk that is missing or too short. */
+/**
+ * Checks a backup's chunks against the store's listing, without reading them.
+ * @returns a line for each chunk that is missing or too short.
+ */
 export async function missingChunks(repository: Repository, backup: Backup, signal: AbortSignal): Promise<string[]> {
   const missing = new Map(
     Array.from(chunksOf(backup.topics), (one) => [chunkKey(backup.clusterId, one.id, one.chunk), one]),

@@ -9,13 +9,16 @@ export interface MirrorPorts
   extends Pick<Ports, "clock" | "compression" | "entropy" | "logger" | "metrics" | "network"> {
   readonly tcp: TcpNetwork;
   readonly hashing: Hashing;
-  /** Without it, OAuth logins fail. */
+  /** Sends the HTTP requests for OAuth tokens. If undefined, OAuth logins to the source fail. */
   readonly post?: HttpPost | undefined;
-  /** This cluster's registry, with all permissions. */
+  /** Loads this cluster's schema registry, with all permissions. */
   readonly loadSchemas: () => Promise<SchemaImportApi>;
 }
 
-/** It lasts until the mirror's definition changes, or its promotion begins. */
+/**
+ * What the parts of one running mirror share. A context is replaced when the mirror's definition
+ * changes, or its promotion begins.
+ */
 export interface MirrorContext {
   readonly host: MirrorHost;
   readonly ports: MirrorPorts;
@@ -40,7 +43,10 @@ const noChange = {
   validateOnly: false,
 } as const;
 
-/** Resolves once this broker has applied the change. @throws {ClusterError} */
+/**
+ * Sends a change of the mirror to the controller. Resolves once this broker has applied the change.
+ * @throws {ClusterError}
+ */
 export function alterMirror(
   { host, mirror, signal }: MirrorContext,
   parts: Partial<MirrorChange>,
@@ -49,7 +55,10 @@ export function alterMirror(
   return host.alterMirror({ ...noChange, name, mirrorId, revision, ...parts }, signal);
 }
 
-/** @throws {ClusterError} also if another cluster has taken the source's address. */
+/**
+ * Reads the source cluster's id and topics.
+ * @throws {ClusterError} also if another cluster has taken the source's address.
+ */
 export async function describeSource({ source, mirror, signal }: MirrorContext): Promise<SourceCluster> {
   const cluster = await source.describe(signal);
   const expected = mirror["source.cluster.id"];
@@ -60,7 +69,10 @@ export async function describeSource({ source, mirror, signal }: MirrorContext):
   );
 }
 
-/** Into runs whose weights add up to at most `weightMax`, unless one item exceeds it. */
+/**
+ * Splits items into consecutive groups whose weights add up to at most `weightMax`. A heavier item
+ * is a group by itself.
+ */
 export function slices<Item>(items: Iterable<Item>, weightMax: number, weigh = (_: Item): number => 1): Item[][] {
   const all: Item[][] = [];
   let weight = Number.POSITIVE_INFINITY;
@@ -75,7 +87,7 @@ export function slices<Item>(items: Iterable<Item>, weightMax: number, weigh = (
   return all;
 }
 
-/** The first `countMax` lines, and one that counts the rest. */
+/** Returns the first `countMax` lines, followed by a line that counts the omitted rest. */
 export function abridge(lines: readonly string[], countMax: number): string[] {
   return [...lines.slice(0, countMax), ...(lines.length > countMax ? [`${lines.length - countMax} more`] : [])];
 }

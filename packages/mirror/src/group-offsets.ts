@@ -23,7 +23,9 @@ import {
 import type { Clock } from "@varve/runtime";
 import { alterMirror, type MirrorContext, slices } from "./context.ts";
 
-/** Of one request. A group counts as `groupWeight` offsets more. */
+/**
+ * The most group offsets in one request to a coordinator. Each group counts as `groupWeight` more.
+ */
 const requestOffsetsMax = 2_000;
 const groupWeight = 4;
 /** An offset that the source still has must not expire here, so it is committed again after this share of its retention. */
@@ -35,7 +37,14 @@ const activeCodes: readonly ErrorCode[] = [
   "GROUP_SUBSCRIBED_TO_TOPIC",
 ];
 
-/** `MirroredOffsets` describes the last two arguments. @returns the groups with members. @throws {ClusterError} */
+/**
+ * Sends the source's group offsets to their coordinators in this cluster.
+ * @param nextSequence numbers the requests, so that a coordinator can reject a late request.
+ * @param kind "provisional" stores only offsets that the group lacks, and "deletion" removes
+ * offsets.
+ * @returns the ids of the groups that have members here.
+ * @throws {ClusterError}
+ */
 export async function sendOffsets(
   context: MirrorContext,
   groups: readonly SourceGroup[],
@@ -78,7 +87,10 @@ export async function sendOffsets(
   return allActive;
 }
 
-/** Calls `MirrorPeerApi.rewindGroups` on every coordinator. @throws {ClusterError} */
+/**
+ * Has every coordinator move its groups' offsets back to the end of a truncated partition.
+ * @throws {ClusterError}
+ */
 export async function rewindGroups({ host, signal }: MirrorContext, copy: Omit<GroupRewind, "shards">): Promise<void> {
   const { image } = host.metadata;
   const partitions = offsetsTopicOf(image)?.partitions;
@@ -89,7 +101,7 @@ export async function rewindGroups({ host, signal }: MirrorContext, copy: Omit<G
   }
 }
 
-/** Why this cluster cannot have the group, if it cannot. */
+/** Returns why a source's group id is invalid in this cluster, or undefined if it is valid. */
 export function groupIdProblem(groupId: string): string | undefined {
   try {
     validateGroupId(groupId);
@@ -99,13 +111,19 @@ export function groupIdProblem(groupId: string): string | undefined {
   }
 }
 
-/** A coordinator's side. */
+/** Stores mirrored group offsets, on the broker that coordinates those groups. */
 export class OffsetReceiver {
   readonly #host: MirrorHost;
   readonly #clock: Clock;
-  /** The highest sequence, by mirror and by the supervisor's incarnation. */
+  /**
+   * By mirror name: the highest request number received, and the incarnation of the supervising
+   * broker that sent it.
+   */
   readonly #latest = new Map<string, { readonly incarnation: string; readonly sequence: number }>();
-  /** The groups that have been reset under a standby's current definition. A cluster has one standby at most. */
+  /**
+   * The groups whose members were already restarted at the source's offsets, under the standby's
+   * current definition. A cluster has at most one standby mirror.
+   */
   #reset = { definition: "", groupIds: new Set<string>() };
 
   constructor(host: MirrorHost, clock: Clock) {
@@ -113,13 +131,16 @@ export class OffsetReceiver {
     this.#host = host;
   }
 
-  /** As `MirrorPeerApi.storeMirroredOffsets`. */
+  /**
+   * Stores or deletes the mirrored offsets of the request's groups.
+   * @returns the ids of the groups that have members here.
+   */
   async store(request: MirroredOffsets, signal: AbortSignal): Promise<readonly string[]> {
     const stored = await Promise.all(request.groups.map((group) => this.#storeGroup(request, group, signal)));
     return request.groups.filter((_, at) => !stored[at]).map(({ groupId }) => groupId);
   }
 
-  /** @returns false if the group has members. */
+  /** Applies one group's mirrored offsets. @returns false if the group has members. */
   async #storeGroup(
     request: MirroredOffsets,
     { groupId, offsets }: SourceGroup,
@@ -166,8 +187,10 @@ export class OffsetReceiver {
   }
 
   /**
-   * A member that has outlived a return may hold discarded records, or have finished some whose output is discarded.
-   * So each group starts once from its source's offsets, when the first cut shows that all logs are truncated.
+   * Whether the group's members must be removed, and restarted at the source's offsets. When a
+   * former primary returns as a standby and truncates its logs, surviving members may hold
+   * discarded records, or have lost their output. So each group is reset once, after all logs are
+   * truncated.
    */
   #needsReset({ name, isProvisional, isDeletion }: MirroredOffsets, groupId: string): boolean {
     const { id, revision, isStandby, discard } = mirrorOf(this.#host.metadata.image, name)!;
@@ -177,7 +200,10 @@ export class OffsetReceiver {
     return !this.#reset.groupIds.has(groupId);
   }
 
-  /** A late request, or one of a deposed supervisor, would rewind a group. */
+  /**
+   * Rejects a request that is out of order, or from a deposed supervisor, since its old offsets
+   * would rewind a group.
+   */
   #requireCurrent({ name, supervisor, sequence }: MirroredOffsets): void {
     const { image } = this.#host.metadata;
     const incarnation = image.brokers.get(supervisor)?.incarnation ?? "";
@@ -199,7 +225,10 @@ function requireAll(groupId: string, outcomes: readonly Outcome<void>[]): void {
       throw new ClusterError(outcome.failure.code, `group ${groupId}: ${outcome.failure.message}`);
 }
 
-/** Its consumers have run here, so the source can only move it forward. */
+/**
+ * Whether the group's consumers have run in this cluster. The source's offsets may then only move
+ * it forward.
+ */
 function hasMoved({ metadata }: MirrorHost, mirrorName: string, groupId: string): boolean {
   return settingsOf(metadata.image, "mirror-notes", mirrorName).has(movedGroupPrefix + groupId);
 }

@@ -36,7 +36,9 @@ export class Mirrors implements MirrorService {
   readonly #supervisors = new Map<string, Running<Supervisor>>();
   #sequence = 0;
 
-  /** Runs until the broker closes. */
+  /**
+   * Starts this broker's part in every mirror, and follows the metadata until the broker closes.
+   */
   constructor(host: MirrorHost, ports: MirrorPorts) {
     this.#host = host;
     this.#ports = ports;

@@ -5,7 +5,10 @@ import type { LocalFinding } from "@varve/broker";
 import type { Metrics } from "@varve/runtime";
 import type { Supervisor } from "./supervising/supervisor.ts";
 
-/** A failover in either cluster is over by then. */
+/**
+ * How far a mirror may fall behind before health checks warn. A failover in either cluster takes
+ * less.
+ */
 const warnAfterMs = 30_000;
 
 export function exportMirrors(metrics: Metrics, supervisors: () => readonly Supervisor[]): void {

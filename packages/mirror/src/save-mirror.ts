@@ -23,16 +23,27 @@ import { staleWarnings } from "./supervising/observations.ts";
 import { importsSchemas, SchemaImport, schemaWarnings } from "./supervising/schemas.ts";
 import { deletionsOf, inRequests, selectedTopics, specsOf, type TopicSpecs } from "./supervising/topics.ts";
 
-/** Below the SDK's request timeout, so that the caller learns the cause. */
+/**
+ * The time limit for checking a new mirror's source. It is below the SDK's request timeout, so that
+ * the caller learns the cause of a failure.
+ */
 const checkMsMax = 20_000;
-/** Kafka does not tell how many ids it has issued. It takes them in blocks of 1,000. */
+/**
+ * An assumed upper bound on the producer ids that a Kafka source has issued. Kafka allocates them
+ * in blocks of 1,000, and does not report the highest.
+ */
 const kafkaProducerIds = 2 ** 31;
-/** Keeps the response within the size of a message. */
+/**
+ * The most warnings in the response to saving a mirror, which keeps it within the message size
+ * limit.
+ */
 const warningsMax = 5_000;
 const probedTopicsMax = 500;
 const standbyAdvice = "start a standby with empty data directories, or name the topics to copy with --topics";
 
-/** As `MirrorApi.saveMirror`. */
+/**
+ * Checks a mirror's definition against both clusters, and stores it unless `validateOnly` is set.
+ */
 export async function saveMirror(
   host: MirrorHost,
   ports: MirrorPorts,
@@ -105,7 +116,10 @@ interface SourceReading extends TopicSpecs {
   readonly schemas: SourceSchemas | undefined;
 }
 
-/** Makes each kind of call once, so that a missing permission shows now. */
+/**
+ * Makes each kind of call to the source once, so that a missing permission fails the mirror's
+ * creation.
+ */
 async function readSource(context: MirrorContext): Promise<SourceReading> {
   const { source, mirror, signal } = context;
   const cluster = await source.describe(signal);
@@ -135,7 +149,10 @@ async function readSource(context: MirrorContext): Promise<SourceReading> {
   return { ...found, cluster, topics, access, schemas };
 }
 
-/** Any other failure may be a failover, which the mirror outlasts. */
+/**
+ * Throws if the source has denied access to any item. Other failures are ignored, since they may
+ * come from a passing failover.
+ */
 function rejectDenied(outcomes: readonly Outcome<unknown>[]): void {
   for (const outcome of outcomes) {
     if (outcome.kind === "failed" && /AUTHORIZATION_FAILED$|^POLICY_VIOLATION$/.test(outcome.failure.code))

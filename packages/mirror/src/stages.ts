@@ -6,9 +6,13 @@ import { type MetadataImage, topicByName } from "@varve/metadata";
 import { catalogTopicName, featureLevels, isStateTopic, type MirrorConfig, queueTopicName } from "@varve/model";
 
 /**
- * A cut is measured from the last stage to the first, and copied from the first to the last. The catalog stores its
- * intents before it changes a queue. A pipeline deletes the repartition records that its state includes, so the state
- * must arrive before that deletion. It may be ahead of those records, since the pipeline can derive them again.
+ * The kinds of topics, in the order in which a mirror copies them. Their end offsets in the source
+ * are read in reverse order, so that state never gets ahead of the records that it refers to.
+ *
+ * The catalog precedes the queues, since it records an intent before it changes a queue. Changelogs
+ * precede repartition topics: a pipeline deletes the repartition records that its state includes,
+ * so the state must arrive before that deletion. State may be ahead of those records, since the
+ * pipeline can derive them again.
  */
 export const stages = ["records", "catalog", "queues", "changelogs", "repartitions"] as const;
 export type Stage = (typeof stages)[number];
@@ -23,7 +27,11 @@ export function pipelineOf(topicName: string): string | undefined {
   return pipelineTopic.exec(topicName)?.[1];
 }
 
-/** The supervisor and the partitions' leaders must agree on this, so the stages of pipelines wait for their level. */
+/**
+ * Returns the stage in which a topic is copied. The supervisor and the partitions' leaders must
+ * agree on it, so pipelines' topics get their own stages only from the feature level that all of
+ * them understand.
+ */
 export function stageOf(image: MetadataImage, mirror: MirrorConfig, topicName: string): Stage {
   const isCompacted = (name: string) => topicByName(image, name)?.config["cleanup.policy"].includes("compact");
   const config = topicByName(image, topicName)?.config;

@@ -46,7 +46,10 @@ export function backupApi(context: BrokerContext): BackupApi {
   };
 }
 
-/** Only the first live broker reports. */
+/**
+ * Yields a health warning while topics are being restored. Only the first live broker reports it,
+ * so that it appears once.
+ */
 export function* restoreFindings({ brokers, topics }: MetadataImage, nodeId: NodeId): Iterable<LocalFinding> {
   if ([...brokers.values()].find(({ isFenced }) => !isFenced)?.id !== nodeId) return;
   const [first, ...others] = [...topics.values()].filter(({ config }) => config["restore.id"] !== "");

@@ -12,11 +12,14 @@ import {
 import { countNodes, printValue, quotaEntityOf, type TopicConfigKey, topicKeyOfDefault } from "@varve/model";
 import { murmur2 } from "@varve/record";
 
-/** Bounds the time that a page takes to encode, and its size. */
+/** The target size of one page of exported metadata, which also bounds the time to encode it. */
 const pageBytes = 262_144;
-/** A copy's cluster may have other defaults. */
+/**
+ * The topic settings whose defaults come from the cluster. Their values are exported too, since the
+ * target of a restore or mirror may have other defaults.
+ */
 const inheritedKeys: readonly TopicConfigKey[] = Object.values(topicKeyOfDefault);
-/** An estimate for one of them, with its value. */
+/** The estimated size of one inherited topic setting with its value. */
 const inheritedKeyBytes = 40;
 
 export function exportMetadata(image: MetadataImage, after: string): MetadataExport {
@@ -54,7 +57,10 @@ export function exportMetadata(image: MetadataImage, after: string): MetadataExp
   };
 }
 
-/** With ascending cursors. */
+/**
+ * Yields the ACLs, group settings, quotas, users and topics to export, in ascending order of their
+ * page cursors.
+ */
 function* itemsOf(image: MetadataImage): Generator<readonly [cursor: string, item: MetadataRecord | TopicImage]> {
   for (const [key, acl] of image.acls) yield [`a${key}`, { kind: "acl", acl }];
   for (const [resourceName, texts] of image.settings.group) {

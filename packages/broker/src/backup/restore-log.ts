@@ -32,7 +32,10 @@ export async function restoreBatches(
   return copy.commit();
 }
 
-/** Keeps a first half until the next request. */
+/**
+ * Returns the batches that a restore request appends. A very large batch arrives in two requests,
+ * so its first half is kept until the second.
+ */
 function wholeBatches(partition: Partition, { batches, half }: BatchRestore): Uint8Array {
   const first = firstHalves.get(partition);
   if (half === 1) firstHalves.set(partition, new Uint8Array(batches));

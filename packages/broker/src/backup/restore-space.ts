@@ -5,7 +5,11 @@ import { ClusterError, failureOf } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 import { logSizes } from "../handlers/log-sizes.ts";
 
-/** @param neededBytes of all replicas. @throws {ClusterError} INVALID_REPLICA_ASSIGNMENT */
+/**
+ * Checks that the brokers have enough free disk space for a restore.
+ * @param neededBytes the total size of all replicas.
+ * @throws {ClusterError} INVALID_REPLICA_ASSIGNMENT
+ */
 export async function requireSpace(context: BrokerContext, neededBytes: number, signal: AbortSignal): Promise<void> {
   const brokers = [...context.metadata.image.brokers.values()];
   const responses = brokers.map(async ({ id }) => {

@@ -34,15 +34,25 @@ import { rewindGroups } from "./rewind-groups.ts";
 /** The offsets of one group, on its coordinator. */
 export interface HostedGroup {
   offsets(): Promise<readonly CommittedOffset[]>;
-  /** Decides before it returns. @throws {ClusterError} UNKNOWN_MEMBER_ID or ILLEGAL_GENERATION if it has members. */
+  /**
+   * Commits offsets for a group without members. The decision is made synchronously, so checks just
+   * before the call still hold.
+   * @throws {ClusterError} UNKNOWN_MEMBER_ID or ILLEGAL_GENERATION if the group has members.
+   */
   commit(offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]>;
-  /** Like `commit`, for a group with members. It leaves the offsets of the topics that they read as they are. */
+  /** Commits offsets for a group that has members, but skips the topics that those members read. */
   commitUnread(offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]>;
   /** Removes the group's members, which join again and continue at these offsets. */
   reset(offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]>;
-  /** Decides before it returns. A topic that a member reads fails with GROUP_SUBSCRIBED_TO_TOPIC. */
+  /**
+   * Deletes the group's offsets in these partitions. The decision is made synchronously. A topic
+   * that a member reads fails with GROUP_SUBSCRIBED_TO_TOPIC.
+   */
   deleteOffsets(partitions: readonly NamedPartition[]): Promise<readonly Outcome<void>[]>;
-  /** Decides before it returns. @throws {ClusterError} NON_EMPTY_GROUP */
+  /**
+   * Deletes the group. The decision is made synchronously.
+   * @throws {ClusterError} NON_EMPTY_GROUP
+   */
   delete(): Promise<void>;
 }
 
@@ -53,15 +63,21 @@ export interface MirrorHost extends MirrorChanges, Pick<BrokerContext, "metadata
   /** Aborts when the broker closes. */
   readonly signal: AbortSignal;
   copyTo(partition: Partition, problem: () => string | undefined, signal: AbortSignal): LogCopy;
-  /** One attempt, with a timeout. */
+  /** Calls a broker of this cluster, possibly this one, with a timeout and without retries. */
   onBroker<T>(
     id: NodeId,
     call: (api: MirrorPeerApi, signal: AbortSignal) => Promise<T>,
     signal: AbortSignal,
   ): Promise<T>;
-  /** Creates the offsets topic on first use. @throws {ClusterError} */
+  /**
+   * Finds the broker that coordinates a group. Creates the offsets topic on first use.
+   * @throws {ClusterError}
+   */
   coordinatorOf(groupId: string): Promise<NodeId>;
-  /** @throws {ClusterError} unless this broker coordinates the group. */
+  /**
+   * Gives access to a group's offsets.
+   * @throws {ClusterError} unless this broker coordinates the group.
+   */
   group(groupId: string, signal: AbortSignal): Promise<HostedGroup>;
   addHealthSource(source: HealthSource): void;
 }

@@ -6,7 +6,10 @@ import type { Partition } from "@varve/partition";
 import type { BrokerContext } from "../context.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 
-/** Once the promotion has begun, a client retries. */
+/**
+ * Returns the error for a client's write to a mirrored partition, or undefined if the partition is
+ * writable. During a promotion the error is retriable.
+ */
 export function readOnlyFailure(image: MetadataImage, { config, topicName }: Partition): Failure | undefined {
   const name = config["mirror.name"];
   if (name === "") return undefined;
@@ -19,8 +22,9 @@ export function readOnlyFailure(image: MetadataImage, { config, topicName }: Par
 }
 
 /**
- * A broker that is cut off from the controllers has not heard of a promotion, and its rejection would end a client that
- * the promoted cluster serves. So a write fails for good only by current metadata. Otherwise the client retries.
+ * Rechecks the rejection of a write to a mirrored partition. A broker that is cut off from the
+ * controllers may have missed a promotion, and a permanent error would then end a healthy client.
+ * So the error is retriable unless current metadata confirms it.
  */
 export async function confirmReadOnly(context: BrokerContext, id: PartitionId): Promise<Failure> {
   const doubt = await awaitCurrentMetadata(context, new AbortController().signal);
@@ -31,7 +35,10 @@ export async function confirmReadOnly(context: BrokerContext, id: PartitionId): 
   );
 }
 
-/** A pipeline learns of a promotion from the settings of such a topic, so only current metadata may describe them. */
+/**
+ * Whether the topic is a mirrored changelog or repartition topic. A pipeline learns of a promotion
+ * from such a topic's settings, so they must be described from current metadata.
+ */
 export function isPipelineCopy(image: MetadataImage, topicName: string): boolean {
   return /\.(changelog|repartition)$/.test(topicName) && Boolean(topicByName(image, topicName)?.config["mirror.name"]);
 }

@@ -7,7 +7,10 @@ import type { BrokerContext } from "../context.ts";
 import { loadedShard } from "../coordinators/loaded-shard.ts";
 import type { GroupCoordinator } from "../groups/group-coordinator.ts";
 
-/** Serves `MirrorPeerApi.rewindGroups`. */
+/**
+ * Moves groups' committed offsets back to the end of a truncated, mirrored partition. Otherwise
+ * consumers would skip the source's records that reuse the discarded offsets.
+ */
 export async function rewindGroups(
   { clock, metadata }: BrokerContext,
   groups: GroupCoordinator,

@@ -12,29 +12,50 @@ import { compareKeys } from "./compare-keys.ts";
 import { CopyError } from "./continue-log.ts";
 import type { SourceLog } from "./source-log.ts";
 
-/** How often a copy that follows cuts asks for its source's end, within one `delete.retention.ms` and at most. */
+/**
+ * How many times per `delete.retention.ms` the copy of a compacted state topic asks for its
+ * source's end offset, to prove that it has missed no tombstone.
+ */
 const probesPerRetention = 8;
 const probeIntervalMsMin = 500;
-/** A changelog accepts any timestamp, but its pipeline writes only the time of its own clock. */
+/**
+ * How far ahead a changelog record's timestamp is assumed to be at most. The topic accepts any
+ * timestamp, but its pipeline writes only the time of its own clock.
+ */
 const clockSkewMsMax = 3_600_000;
 
 interface Freshness {
-  /** By the wall clock: every tombstone that the copy still needs was first compacted after this time. */
+  /**
+   * A wall time at which the copy was known to be current. The source keeps every tombstone that
+   * the copy needs for at least `delete.retention.ms` after it.
+   */
   currentAtMs: number;
-  /** An end of the source that the copy has yet to reach, and when the leader asked for it. */
+  /**
+   * An end offset of the source, and the wall time at which it was requested. When the copy reaches
+   * `end`, it is current as of `askedMs`.
+   */
   goal?: { readonly end: Offset; readonly askedMs: number } | undefined;
 }
 
-/** A partition's freshness outlasts its leader epoch. */
+/**
+ * When each mirrored partition was last known to be current. Kept per partition, so that it
+ * survives a change of leader epoch.
+ */
 const freshness = new WeakMap<Partition, Freshness>();
 
-/** The state of a copy's `compareKeys`, until `checkTombstones` has taken its outcome. */
+/**
+ * The state of a background comparison of a copy's keys with the source's, until `checkTombstones`
+ * consumes the result.
+ */
 type Comparison =
   | { readonly kind: "running" }
   | { readonly kind: "failed"; readonly failure: Failure }
   | { readonly kind: "done"; readonly currentAtMs: number };
 
-/** Each mirror's last comparison on this broker. They run in turn, since each holds a partition's keys in memory. */
+/**
+ * Each mirror's latest `compareKeys` on this broker. Comparisons run one at a time, since each
+ * holds a partition's keys in memory.
+ */
 const lastComparisons = new WeakMap<MirrorContext, Promise<void>>();
 
 export class CompactionGuard {
@@ -51,16 +72,26 @@ export class CompactionGuard {
     freshness.set(copy.partition, this.#freshness);
   }
 
-  /** Nothing may be appended while the copy's keys are compared with the source's. */
+  /**
+   * Whether the copy's keys are being compared with the source's. Nothing may be appended
+   * meanwhile.
+   */
   get isComparing(): boolean {
     return this.#comparison?.kind === "running";
   }
 
+  /**
+   * The offsets that were copied after the source had compacted them, if any. While the log ends
+   * inside this range, it lacks values whose replacements have not arrived.
+   */
   get tornRange(): TornRange | undefined {
     return tornRangeOf(this.#context.host.metadata.image, this.#copy.partition.id);
   }
 
-  /** What takes a log that ends within its torn range back to its last consistent state. */
+  /**
+   * The truncation that returns the log to its last consistent state, if the log ends partway
+   * through a range that the source had compacted. Otherwise undefined.
+   */
   get rollback(): Truncation | undefined {
     const { log, config } = this.#copy.partition;
     const [range, epoch] = [this.tornRange, log.latestEpoch?.epoch ?? 0];
@@ -70,8 +101,11 @@ export class CompactionGuard {
     return truncationFor(log, { epoch, endOffset: range.startOffset });
   }
 
-  /** Whether to ask for the source's end now. An idle copy that follows cuts learns from no fetch that it is current. */
-  claimProbe(nowMs: number): boolean {
+  /**
+   * Whether a lookup of the source's end offset is due; if so, restarts the interval. An idle copy
+   * of a state topic sends no fetches, and so needs these lookups to know that it is current.
+   */
+  startProbeIfDue(nowMs: number): boolean {
     const { config } = this.#copy.partition;
     const intervalMs = Math.max(probeIntervalMsMin, config["delete.retention.ms"] / probesPerRetention);
     const isDue = config["cleanup.policy"].includes("compact") && Math.abs(nowMs - this.#probedMs) >= intervalMs;
@@ -79,7 +113,10 @@ export class CompactionGuard {
     return isDue;
   }
 
-  /** Every record from `end` on was committed in the source after `askedMs`. */
+  /**
+   * Records that the source's log ended at `end` at the wall time `askedMs`. Once the copy reaches
+   * that offset, it is current as of that time.
+   */
   noteSourceEnd(end: Offset, askedMs: number): void {
     this.#reachGoal();
     if (this.#freshness.goal === undefined || this.#copy.partition.log.logEnd >= end)
@@ -87,15 +124,20 @@ export class CompactionGuard {
     this.#reachGoal();
   }
 
-  /** An empty log needs no tombstone that was compacted before its first fetch, since the key's values went then. */
+  /**
+   * Marks an empty log as current as of this fetch. An empty log holds no values, and so cannot
+   * miss tombstones that the source removed earlier.
+   */
   noteFetch(askedMs: number): void {
     if (this.#copy.partition.log.logEnd <= this.#copy.partition.log.logStart) this.noteSourceEnd(offsetZero, askedMs);
   }
 
   /**
-   * Precedes the append of compacted batches, and marks the copy as stale if the source may have removed a tombstone
-   * for one of its keys. The copy keeps its records: they may be the last ones.
-   * @throws {ClusterError} also when it starts a comparison of keys, after which the caller must fetch again.
+   * Marks the copy as stale if the source may have removed a tombstone for one of its keys. Called
+   * before compacted batches are appended. A stale copy keeps its records, since the source could
+   * be lost.
+   * @throws {ClusterError} also after starting a comparison of keys, and the caller must then fetch
+   * again.
    */
   async checkTombstones(sourceStart: Offset, source: SourceLog): Promise<void> {
     const { host, mirror, ports } = this.#context;
@@ -121,7 +163,12 @@ export class CompactionGuard {
     ports.logger.warn("a copy may hold keys that its source has deleted", { topic: topicName });
   }
 
-  /** Precedes the append of compacted batches. @param sourceEnd read after their fetch. @throws {ClusterError} */
+  /**
+   * Records in the metadata that the log is inconsistent until it reaches `sourceEnd`, since it
+   * lacks compacted values whose replacements come later. Called before such batches are appended.
+   * @param sourceEnd the source's end offset, read after fetching the batches.
+   * @throws {ClusterError}
+   */
   async openTornRange(sourceEnd: Offset): Promise<void> {
     if (this.#context.host.metadata.image.featureLevel < featureLevels.mirroredPipelines) return;
     const logEnd = await this.#copy.commit();
@@ -131,14 +178,19 @@ export class CompactionGuard {
     await this.#store({ startOffset: isOpen ? range.startOffset : logEnd, endOffset: sourceEnd });
   }
 
-  /** Removes a range that the log has passed, which lets this cluster compact it again. @throws {ClusterError} */
+  /**
+   * Clears the record of an inconsistent range once the log has passed its end, which lets this
+   * cluster compact the log again.
+   * @throws {ClusterError}
+   */
   async closeTornRange(): Promise<void> {
     if (this.#copy.leadership.highWatermark >= (this.tornRange?.endOffset ?? Number.POSITIVE_INFINITY))
       await this.#store({ startOffset: offsetZero, endOffset: offsetZero });
   }
 
   /**
-   * Returns the result of `compareKeys`. That runs in the background, so that the lane's other partitions go on.
+   * Returns the result of `compareKeys`, or starts it in the background so that other partitions
+   * keep copying.
    * @throws {ClusterError} until there is a result.
    */
   #takeComparison(source: SourceLog): number {

@@ -28,19 +28,27 @@ interface KeyVersion {
 }
 
 const readBytes = 1_048_576;
-/** The most memory that the live keys may take, and also the records of undecided transactions. */
+/**
+ * The memory limit for a partition's live keys during a comparison. The keys of undecided
+ * transactions may use as much again.
+ */
 const heldBytesMax = 67_108_864;
 const bytesPerVersion = 96;
-/** This encoding gives each byte a character of its own, so different binary keys stay different. */
+/**
+ * Decodes keys for use in a map. Latin-1 gives each byte its own character, so different binary
+ * keys stay different.
+ */
 const keyDecoder = new TextDecoder("latin1");
 
 /** The logs cannot be compared, and a retry would not change that. */
 class Incomparable extends Error {}
 
 /**
- * Reads the whole copy, which must not grow meanwhile, and the source until it has shown every key.
- * @returns a wall-clock time before which the source compacted no tombstone that the copy needs. It is 0 if the
- * source lacks a key, or if the logs cannot be compared.
+ * Checks that a mirrored partition has missed no tombstone, by finding each of its live keys in the
+ * source. Reads the whole copy, which must not grow meanwhile, and the source until it has shown
+ * every key.
+ * @returns a wall-clock time before which the source compacted no tombstone that the copy needs. It
+ * is 0 if the source lacks a key, or if the logs cannot be compared.
  * @throws {ClusterError}
  */
 export async function compareKeys(context: MirrorContext, copy: LogCopy, source: SourceLog): Promise<number> {
@@ -77,7 +85,11 @@ async function liveKeys(context: MirrorContext, copy: LogCopy, sourceStart: Offs
   return live;
 }
 
-/** Removes from `unseen` the keys that the source has. @returns as `compareKeys`. */
+/**
+ * Reads the source's log, and removes from `unseen` each key found at the same or a later offset.
+ * @returns a wall time as of which the copy has missed no tombstone, or 0 if the source lacks a
+ * key.
+ */
 async function findInSource(
   context: MirrorContext,
   copy: LogCopy,
@@ -122,7 +134,7 @@ class CommittedVersions {
     this.#reader = new RecordReader(ports.compression);
   }
 
-  /** @returns the offset after the last batch. */
+  /** Visits the committed records of the next batches. @returns the offset after the last batch. */
   async add(batches: readonly Uint8Array[]): Promise<Offset> {
     const slicer = new TimeSlicer(this.#ports.clock);
     for (const batch of batches) {

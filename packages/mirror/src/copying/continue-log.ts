@@ -13,7 +13,10 @@ import {
   stampBatch,
 } from "@varve/record";
 
-/** What no retry can change. The topic is paused with its message. */
+/**
+ * A failure of copying that no retry can fix. The mirror pauses the topic, with this error's
+ * message as the cause.
+ */
 export class CopyError extends ClusterError {
   constructor(message: string) {
     super("INVALID_RECORD", message);
@@ -22,24 +25,31 @@ export class CopyError extends ClusterError {
 
 export interface LogEnd {
   readonly offset: number;
-  /** Of the last batch; 0 for an empty log. */
+  /** The leader epoch of the log's last batch; 0 for an empty log. */
   readonly epoch: number;
 }
 
 export interface CopyLimits {
-  /** No batch starts at or past it. */
+  /** Copying stops at the first batch that starts at or after this offset. */
   readonly offset: number;
-  /** Every batch has a lower one. */
+  /** Copying stops at the first batch with this leader epoch or a higher one. */
   readonly epoch: number;
 }
 
 const magicBytes = 17;
 const gapOffsetsMax = 2 ** 31;
-/** Each gap batch this long takes a segment. */
+/**
+ * The largest hole in the source's offsets that a mirror fills. Every 2^31 missing offsets cost a
+ * gap batch and a segment.
+ */
 const holeOffsetsMax = 2 ** 45;
 const batchBytesMax = topicConfigTable["max.message.bytes"].max;
 
-/** Yields views of `chunk`, and gap batches. Checksums are left to the log. @throws {ClusterError} */
+/**
+ * Turns fetched bytes into batches that continue the local log: views of `chunk`, and empty gap
+ * batches for missing offsets. The log verifies the checksums later.
+ * @throws {ClusterError}
+ */
 export function* continueLog(
   chunk: Uint8Array,
   end: LogEnd,

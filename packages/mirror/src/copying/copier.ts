@@ -7,22 +7,29 @@ import type { Partition } from "@varve/partition";
 import { sleep } from "@varve/runtime";
 import { describeSource, type MirrorContext } from "../context.ts";
 import { stageOf } from "../stages.ts";
-import { copyOnce, type Follow } from "./lane.ts";
+import { copyOnce, type FetchTarget } from "./lane.ts";
 import { PartitionCopy } from "./partition-copy.ts";
 
+/** One fetch loop, for some of the partitions that have the same leader in the source. */
 interface Lane {
   readonly leader: NodeId;
-  follows: readonly Follow[];
+  targets: readonly FetchTarget[];
 }
 
 const planIntervalMs = 250;
 const describeIntervalMs = 1_000;
-/** For a topic that the source has not listed for a while. */
+/** How often the source's metadata is reloaded for a topic that it has not listed for a while. */
 const goneIntervalMs = 15_000;
 const lanePartitionsMax = 500;
-/** For each leader in the source, so that one fetch is appended while the other is on its way. */
+/**
+ * The minimum number of parallel fetch loops per source broker, so that one response is appended
+ * while another is in flight.
+ */
 const lanesMin = 2;
-/** Of all fetches in flight, and the least and most of one. */
+/**
+ * The byte limits of fetches from the source: `all` is shared by the fetches in flight, and `min`
+ * and `max` bound each.
+ */
 const fetchBytes = { all: 33_554_432, min: 262_144, max: 6_291_456 };
 const internalReadsMax = 16;
 
@@ -32,18 +39,21 @@ export class Copier {
   readonly #lanes = new Map<string, Lane>();
   readonly #limits = new Map<string, CopyLimit>();
   #topics = new Map<string, SourceTopic>();
-  /** Infinite during a call. */
+  /**
+   * The monotonic time at which the source's metadata was last read. Infinite during a read, so
+   * that no second read starts.
+   */
   #describedMs = Number.NEGATIVE_INFINITY;
   /** Why the source could not be described. */
   #failure: ClusterError | undefined;
-  /** Resolves at the next plan. */
+  /** Resolves when partitions are next assigned to fetch loops. Idle loops wait for it. */
   #planned: PromiseWithResolvers<void> = Promise.withResolvers();
 
   constructor(context: MirrorContext) {
     this.#context = context;
   }
 
-  /** Until the context's signal aborts. */
+  /** Copies the mirror's partitions that this broker leads, until the context's signal aborts. */
   async run(): Promise<void> {
     const { ports, signal } = this.#context;
     try {
@@ -69,8 +79,8 @@ export class Copier {
       if (led.kind === "failed" || led.leadership !== log.leadership) this.#copies.delete(partition);
     }
     for (const partition of host.partitions.all()) {
-      if (this.#copies.has(partition) || !this.#isOurs(partition)) continue;
-      const problem = () => (this.#isOurs(partition) ? undefined : "its mirror has changed");
+      if (this.#copies.has(partition) || !this.#leadsForMirror(partition)) continue;
+      const problem = () => (this.#leadsForMirror(partition) ? undefined : "its mirror has changed");
       this.#copies.set(partition, new PartitionCopy(this.#context, host.copyTo(partition, problem, signal)));
     }
     if (mirror.promoting) for (const copy of this.#copies.values()) void this.#seal(copy);
@@ -79,8 +89,11 @@ export class Copier {
     this.#planned = Promise.withResolvers();
   }
 
-  /** Roles change before the image is published, so the leadership must be the one that the image names. */
-  #isOurs(partition: Partition): boolean {
+  /**
+   * Whether this broker leads the partition for the current version of this mirror. Roles change
+   * before the metadata image is published, so the leader epoch must match the image's too.
+   */
+  #leadsForMirror(partition: Partition): boolean {
     const { host, mirror } = this.#context;
     if (partition.config["mirror.name"] !== mirror.name) return false;
     const { image } = host.metadata;
@@ -104,26 +117,26 @@ export class Copier {
   }
 
   #assignLanes(): void {
-    const groups = new Map<string, { leader: NodeId; follows: Follow[] }>();
+    const groups = new Map<string, { leader: NodeId; targets: FetchTarget[] }>();
     for (const copy of this.#copies.values()) {
       const found = copy.partition.config["mirror.paused"] === "" ? this.#locate(copy) : undefined;
       if (found === undefined) continue;
-      const key = `${found.leader} ${found.follow.below === undefined} ${found.follow.isInternal}`;
-      if (!groups.has(key)) groups.set(key, { leader: found.leader, follows: [] });
-      groups.get(key)!.follows.push(found.follow);
+      const key = `${found.leader} ${found.target.below === undefined} ${found.target.isInternal}`;
+      if (!groups.has(key)) groups.set(key, { leader: found.leader, targets: [] });
+      groups.get(key)!.targets.push(found.target);
     }
-    for (const lane of this.#lanes.values()) lane.follows = [];
-    for (const [key, { leader, follows }] of groups) {
-      const count = Math.max(lanesMin, Math.ceil(follows.length / lanePartitionsMax));
-      for (const [index, share] of Map.groupBy(follows, (_, at) => at % count)) {
+    for (const lane of this.#lanes.values()) lane.targets = [];
+    for (const [key, { leader, targets }] of groups) {
+      const count = Math.max(lanesMin, Math.ceil(targets.length / lanePartitionsMax));
+      for (const [index, share] of Map.groupBy(targets, (_, at) => at % count)) {
         const lane = this.#lanes.get(`${key} ${index}`);
-        if (lane === undefined) void this.#runLane(`${key} ${index}`, { leader, follows: share });
-        else lane.follows = share;
+        if (lane === undefined) void this.#runLane(`${key} ${index}`, { leader, targets: share });
+        else lane.targets = share;
       }
     }
   }
 
-  #locate(copy: PartitionCopy): { leader: NodeId; follow: Follow } | undefined {
+  #locate(copy: PartitionCopy): { leader: NodeId; target: FetchTarget } | undefined {
     const { id, topicName, config } = copy.partition;
     const topic = this.#topics.get(config["mirror.source.id"]);
     const { leader, leaderEpoch = 0 } = topic?.partitions[id.partition] ?? {};
@@ -140,7 +153,7 @@ export class Copier {
     const noCut = { id, startOffset: offsetZero, endOffset: offsetZero };
     copy.limit = followsCuts ? (this.#limits.get(partitionKey(id)) ?? noCut) : undefined;
     const below = copy.limit?.endOffset;
-    return { leader, follow: { copy, source, below, isInternal: isStateTopic(topicName, config) } };
+    return { leader, target: { copy, source, below, isInternal: isStateTopic(topicName, config) } };
   }
 
   async #describe(intervalMs: number): Promise<void> {
@@ -161,28 +174,31 @@ export class Copier {
 
   async #runLane(key: string, lane: Lane): Promise<void> {
     this.#lanes.set(key, lane);
-    for (let round = 0; lane.follows.length > 0 && !this.#context.signal.aborted; round += 1) {
-      const ready = lane.follows.filter(({ copy }) => copy.isReady);
+    for (let round = 0; lane.targets.length > 0 && !this.#context.signal.aborted; round += 1) {
+      const ready = lane.targets.filter(({ copy }) => copy.isReady);
       // Earlier entries are served first, so each gets its turn at the front.
       const rotated = [...ready.slice(round % ready.length), ...ready.slice(0, round % ready.length)];
-      const follows = boundInternalReads(rotated);
+      const targets = boundInternalReads(rotated);
       const maxBytes = Math.min(
         fetchBytes.max,
         Math.max(fetchBytes.min, Math.floor(fetchBytes.all / this.#lanes.size)),
       );
-      for (const { copy } of follows) copy.isBusy = true;
-      const hasFetched = await copyOnce(this.#context, lane.leader, follows, maxBytes);
-      for (const { copy } of follows) copy.isBusy = false;
+      for (const { copy } of targets) copy.isBusy = true;
+      const hasFetched = await copyOnce(this.#context, lane.leader, targets, maxBytes);
+      for (const { copy } of targets) copy.isBusy = false;
       if (!hasFetched && !this.#context.signal.aborted) await this.#planned.promise;
     }
     this.#lanes.delete(key);
   }
 }
 
-/** Each is a call of its own. */
-function boundInternalReads(follows: readonly Follow[]): readonly Follow[] {
+/**
+ * Limits how many partitions of internal topics are read in one round, since each needs a request
+ * of its own.
+ */
+function boundInternalReads(targets: readonly FetchTarget[]): readonly FetchTarget[] {
   let reads = 0;
-  return follows.filter(
+  return targets.filter(
     ({ copy, below, isInternal }) => !isInternal || !copy.needsFetch(below) || ++reads <= internalReadsMax,
   );
 }

@@ -8,34 +8,44 @@ import type { MirrorContext } from "../context.ts";
 import type { PartitionCopy } from "./partition-copy.ts";
 import { SourceLog, unwrap } from "./source-log.ts";
 
-export interface Follow {
+export interface FetchTarget {
   readonly copy: PartitionCopy;
   readonly source: SourcePartition;
-  /** How far a topic that follows cuts may be copied. */
+  /**
+   * The offset up to which the supervisor lets a state topic be copied, so that state never gets
+   * ahead of its records. Undefined for ordinary topics.
+   */
   readonly below: Offset | undefined;
   readonly isInternal: boolean;
 }
 
 const maxWaitMs = 500;
 const partitionBytesMax = 2_097_152;
-/** A partition whose followers take longer sits out the next fetch, and holds up no other. */
+/**
+ * How long a fetch loop waits for local replication. A slower partition skips the next fetch, so
+ * that it does not delay the others.
+ */
 const replicationWaitMs = 500;
 
-/** A failure stays with its partition. @returns whether it has fetched. */
+/**
+ * Fetches once from a source broker, and appends the results. A partition's failure affects only
+ * that partition.
+ * @returns whether a fetch was sent.
+ */
 export async function copyOnce(
   context: MirrorContext,
   leader: NodeId,
-  follows: readonly Follow[],
+  targets: readonly FetchTarget[],
   maxBytes: number,
 ): Promise<boolean> {
   const { source, ports, signal } = context;
-  await verify(context, leader, follows);
-  const cutFollows = follows.filter(({ below }) => below !== undefined);
-  await forEach(cutFollows, ({ copy }) => copy.compaction.closeTornRange());
-  await probeEnds(context, leader, cutFollows);
-  const reading = follows.filter(({ copy, source: partition, below }) => {
+  await verify(context, leader, targets);
+  const limitedTargets = targets.filter(({ below }) => below !== undefined);
+  await forEach(limitedTargets, ({ copy }) => copy.compaction.closeTornRange());
+  await probeEnds(context, leader, limitedTargets);
+  const reading = targets.filter(({ copy, source: partition, below }) => {
     if (!copy.isVerifiedIn(partition)) return false;
-    if (!copy.needsFetch(below)) copy.rest();
+    if (!copy.needsFetch(below)) copy.clearFailure();
     return copy.needsFetch(below);
   });
   if (reading.length === 0) return false;
@@ -59,14 +69,14 @@ export async function copyOnce(
   return true;
 }
 
-async function verify({ source, signal }: MirrorContext, leader: NodeId, all: readonly Follow[]): Promise<void> {
-  const follows = all.filter(({ copy, source: partition }) => !copy.isVerifiedIn(partition));
-  if (follows.length === 0) return;
-  const lookups = follows.map(({ copy, source: partition }) => ({ ...partition, epoch: copy.lastEpoch ?? 0 }));
+async function verify({ source, signal }: MirrorContext, leader: NodeId, all: readonly FetchTarget[]): Promise<void> {
+  const targets = all.filter(({ copy, source: partition }) => !copy.isVerifiedIn(partition));
+  if (targets.length === 0) return;
+  const lookups = targets.map(({ copy, source: partition }) => ({ ...partition, epoch: copy.lastEpoch ?? 0 }));
   // The start is read last: an epoch that retention has just removed must not look like a truncation.
   const ends = await orFailed(lookups, () => source.describeEpochEnds(leader, lookups, signal));
   const bounds = await orFailed(lookups, () => source.describeBounds(leader, lookups, signal));
-  await forEach(follows, ({ copy, source: partition }, at) =>
+  await forEach(targets, ({ copy, source: partition }, at) =>
     copy.verify(partition, unwrap(bounds[at]), unwrap(ends[at])),
   );
 }
@@ -74,29 +84,34 @@ async function verify({ source, signal }: MirrorContext, leader: NodeId, all: re
 async function probeEnds(
   { source, ports, signal }: MirrorContext,
   leader: NodeId,
-  all: readonly Follow[],
+  all: readonly FetchTarget[],
 ): Promise<void> {
   const askedMs = ports.clock.wallMs();
-  const due = all.filter((one) => one.copy.isVerifiedIn(one.source) && one.copy.compaction.claimProbe(askedMs));
+  const due = all.filter((one) => one.copy.isVerifiedIn(one.source) && one.copy.compaction.startProbeIfDue(askedMs));
   if (due.length === 0) return;
   const partitions = due.map((one) => one.source);
   const bounds = await orFailed(due, () => source.describeBounds(leader, partitions, signal));
   await forEach(due, async ({ copy }, at) => copy.compaction.noteSourceEnd(unwrap(bounds[at]).highWatermark, askedMs));
 }
 
-async function forEach(follows: readonly Follow[], work: (follow: Follow, at: number) => Promise<void>): Promise<void> {
-  const run = async (follow: Follow, at: number) => {
+async function forEach(
+  targets: readonly FetchTarget[],
+  work: (target: FetchTarget, at: number) => Promise<void>,
+): Promise<void> {
+  const run = async (target: FetchTarget, at: number) => {
     try {
-      await work(follow, at);
+      await work(target, at);
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
-      await follow.copy.fail(error).catch(failureOf);
+      await target.copy.fail(error).catch(failureOf);
     }
   };
-  await Promise.all(follows.map(run));
+  await Promise.all(targets.map(run));
 }
 
-/** Turns the failure of a call into that of each item. */
+/**
+ * Runs a batched call. If the whole call fails, returns that failure as the outcome of each item.
+ */
 export async function orFailed<Value>(
   items: readonly unknown[],
   call: () => Promise<readonly Outcome<Value>[]>,

@@ -28,7 +28,7 @@ import { CompactionGuard, lacksRecords } from "./compaction-guard.ts";
 import { CopyError, continueLog, gapBatches, type LogEnd } from "./continue-log.ts";
 import type { SourceLog } from "./source-log.ts";
 
-/** A failover takes less, and is no problem to report. */
+/** How long a partition must keep failing before that is reported. A normal failover takes less. */
 const quietFailureMs = 5_000;
 const retryMs = 500;
 
@@ -36,16 +36,22 @@ export class PartitionCopy {
   readonly log: LogCopy;
   readonly partition: Partition;
   readonly compaction: CompactionGuard;
-  /** The last limit of a topic that follows cuts. */
+  /**
+   * How far the supervisor currently lets this partition of a state topic be copied. Undefined for
+   * ordinary topics.
+   */
   limit: CopyLimit | undefined;
-  /** A request for it is in flight. */
+  /** Whether a fetch or a promotion step is in progress for this partition. */
   isBusy = false;
   isSealed = false;
   readonly #context: MirrorContext;
-  /** The source's leader epoch in which the log was found to match. */
+  /** The source's leader epoch in which the local log was found to be a prefix of the source's. */
   #verifiedEpoch: number | undefined;
   #sourceStart: Offset = offsetZero;
-  /** Set until the source has sent this batch again. Equal epochs prove nothing if it was restored from a snapshot. */
+  /**
+   * The header of the local log's last batch, until it has been fetched again and compared. Equal
+   * leader epochs do not prove equal logs if the source was restored from a snapshot.
+   */
   #lastBatch: BatchHeader | undefined;
   /** The log's end before the last append. Until that is committed, nothing more is fetched. */
   #earlierEnd: Offset = offsetZero;
@@ -69,7 +75,7 @@ export class PartitionCopy {
     );
   }
 
-  /** Of the last batch; undefined for an empty log. */
+  /** The leader epoch of the log's last batch; undefined for an empty log. */
   get lastEpoch(): number | undefined {
     const { logStart, logEnd, latestEpoch } = this.partition.log;
     return logStart === logEnd ? undefined : latestEpoch?.epoch;
@@ -94,7 +100,10 @@ export class PartitionCopy {
     };
   }
 
-  /** @param below the limit of a topic that follows cuts. */
+  /**
+   * Whether the partition takes part in the next fetch.
+   * @param below the offset up to which a state topic may be copied.
+   */
   needsFetch(below: Offset | undefined): boolean {
     if (this.#awaitsState) return false;
     return below === undefined || this.partition.log.logEnd < below || this.#lastBatch !== undefined;
@@ -104,7 +113,12 @@ export class PartitionCopy {
     return this.#verifiedEpoch === leaderEpoch;
   }
 
-  /** @param epochEnd where the source ends `lastEpoch`. @throws {ClusterError} */
+  /**
+   * Checks that the local log is a prefix of the source's (KIP-320). If it has diverged, starts a
+   * truncation where that is allowed, and throws.
+   * @param epochEnd where `lastEpoch` ends in the source.
+   * @throws {ClusterError}
+   */
   async verify(source: SourcePartition, bounds: SourceBounds, epochEnd: EpochEndOffset | undefined): Promise<void> {
     const { log } = this.partition;
     const { lastEpoch } = this;
@@ -134,8 +148,8 @@ export class PartitionCopy {
   }
 
   /**
-   * Borrows the chunks.
-   * @param cutEnd the limit of a topic that follows cuts.
+   * Appends fetched batches to the local log. The caller still owns the chunks.
+   * @param cutEnd the offset up to which a state topic may be copied.
    * @throws {ClusterError}
    */
   async append(
@@ -171,7 +185,11 @@ export class PartitionCopy {
     this.#failure = undefined;
   }
 
-  /** Does a promotion's work on the log. Call it until `isSealed`. @throws {ClusterError} */
+  /**
+   * Prepares the log for promotion: discards an inconsistent tail, and aborts open transactions.
+   * Repeat the call until `isSealed`.
+   * @throws {ClusterError}
+   */
   async seal(): Promise<void> {
     const { rollback, tornRange } = this.compaction;
     if (rollback !== undefined) {
@@ -183,13 +201,16 @@ export class PartitionCopy {
     this.isSealed = true;
   }
 
-  /** Resolves when the append before the last is committed, so that one can replicate during the next fetch. */
+  /**
+   * Resolves when all but the latest append is committed. The latest may replicate during the next
+   * fetch.
+   */
   async whenReplicated(): Promise<void> {
     await this.log.commit(this.#earlierEnd);
   }
 
-  /** The source has nothing to send. */
-  rest(): void {
+  /** Clears the partition's failure, when its log is verified and needs no fetch. */
+  clearFailure(): void {
     this.#failure = undefined;
   }
 
@@ -209,7 +230,10 @@ export class PartitionCopy {
     return this.#context.ports.clock.monotonicMs();
   }
 
-  /** A follower reports to a new leader only once its log matches. */
+  /**
+   * Whether the followers have applied the leader's truncation. A follower reports to a new leader
+   * only once its log matches.
+   */
   get #haveFollowersTruncated(): boolean {
     return this.log.leadership.durableEnd !== undefined;
   }
@@ -225,7 +249,10 @@ export class PartitionCopy {
     return { offset: logEnd, epoch: latestEpoch?.epoch ?? 0 };
   }
 
-  /** Whether the last batch is this cluster's own, from before the source was promoted. */
+  /**
+   * Whether the log's last batch predates the source's promotion, as when a former primary returns
+   * as a standby.
+   */
   get #isReturning(): boolean {
     return (this.lastEpoch ?? 0) < this.partition.config["mirror.promoted.epoch"];
   }
@@ -276,7 +303,11 @@ export class PartitionCopy {
     throw new ClusterError("NOT_LEADER_OR_FOLLOWER", "its log is being truncated");
   }
 
-  /** The source starts at or past this log's end. Only retention and deletions move a start, so the copy follows it. */
+  /**
+   * Handles a source whose log starts at or after the local log's end, and warns of the offsets
+   * that were never copied.
+   * @throws {CopyError} if following the source could silently discard this cluster's own records.
+   */
   async #checkMissed({ logStart }: SourceBounds): Promise<void> {
     const { log, config, topicName } = this.partition;
     const { mirror, ports } = this.#context;

@@ -6,7 +6,10 @@ import { checkStoredBatch, lastOffsetOf, walkBatches } from "@varve/record";
 import { releaseAll } from "@varve/runtime";
 import type { MirrorContext } from "../context.ts";
 
-/** A `SourceLog` lasts for one epoch of the source's leader. Its methods throw `ClusterError`. */
+/**
+ * Reads one partition of the source cluster, within one epoch of its leader. Methods throw
+ * `ClusterError`.
+ */
 export class SourceLog {
   readonly #context: MirrorContext;
   readonly #leader: NodeId;

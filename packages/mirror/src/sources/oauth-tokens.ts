@@ -5,15 +5,21 @@ import { ClusterError, type MirrorConfig } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
 import type { MirrorPorts } from "../context.ts";
 
-/** Below the time that either protocol allows for a login, so that the operator sees this cause. */
+/**
+ * The time limit for a token request. It is below both protocols' login timeouts, so that the
+ * operator sees the real cause of a failure.
+ */
 const requestMsMax = 4_000;
-/** A token serves new logins for no longer, so that one which the source has stopped accepting is soon replaced. */
+/**
+ * The longest time for which a token is reused for new logins, so that a revoked token is soon
+ * replaced.
+ */
 const reuseMsMax = 60_000;
 const retryMs = 5_000;
 
 interface Token {
   readonly text: string;
-  /** Monotonic. */
+  /** When the token expires, by the monotonic clock. */
   readonly expiresMs: number;
 }
 
@@ -36,13 +42,18 @@ export class OAuthTokens {
     this.#checkAddress = checkAddress;
   }
 
-  /** @throws {ClusterError} whose message quotes neither the secret nor a token. */
+  /**
+   * Returns a cached access token, or requests a new one.
+   * @throws {ClusterError} whose message quotes neither the secret nor a token.
+   */
   get(signal?: AbortSignal): Promise<string> {
     if (this.#current === undefined || this.#ports.clock.monotonicMs() >= this.#renewMs) this.#current = this.#renew();
     return signal === undefined ? this.#current : untilAborted(this.#current, signal);
   }
 
-  /** While the endpoint fails, the last token is used until it expires. */
+  /**
+   * Requests a new access token. While the endpoint fails, the last token is used until it expires.
+   */
   async #renew(): Promise<string> {
     const { clock } = this.#ports;
     const startMs = clock.monotonicMs();
@@ -108,7 +119,7 @@ export class OAuthTokens {
   }
 }
 
-/** RFC 6749, section 5.2. */
+/** The error codes that an OAuth token endpoint may return (RFC 6749, section 5.2). */
 const errorCodes = [
   "invalid_request",
   "invalid_client",

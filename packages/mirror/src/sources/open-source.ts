@@ -8,7 +8,7 @@ import type { MirrorPorts } from "../context.ts";
 import { OAuthTokens } from "./oauth-tokens.ts";
 import { VarveSource } from "./varve-source.ts";
 
-/** Connects on first use. */
+/** Creates the client for a mirror's Kafka or Varve source, which connects on first use. */
 export function openSource(host: MirrorHost, ports: MirrorPorts, mirror: MirrorConfig): MirrorSource {
   const pem = (part: "ca" | "cert" | "key") => mirror[`tls.${part}`] || undefined;
   const tokens = new OAuthTokens(ports, mirror, (address) => checkAddress(host, address, "the token endpoint"));
@@ -31,7 +31,10 @@ function loginOf(mirror: MirrorConfig, tokens: OAuthTokens): SourceAccess["login
   return username === "" ? undefined : { mechanism, username, password };
 }
 
-/** @param what the operator must list. */
+/**
+ * Rejects an address that is not in `mirror.allowed.hosts`.
+ * @param what names the hosts that the operator must add, for the error message.
+ */
 function checkAddress({ settings, nodeId }: MirrorHost, address: string, what: string): void {
   const at = address.lastIndexOf(":");
   if (isListedHost(settings["mirror.allowed.hosts"], address.slice(0, at), Number(address.slice(at + 1)))) return;

@@ -41,7 +41,10 @@ export class VarveBrokers {
     });
   }
 
-  /** Tries each known broker once, and learns the others from the first that responds. */
+  /**
+   * Runs a call on any broker of the source. Tries each known address once, and updates the broker
+   * list from those that respond.
+   */
   async onAny<Result>(
     call: (caller: GrpcCaller, cluster: ClusterDescription) => Promise<Result>,
     signal: AbortSignal,
@@ -66,12 +69,18 @@ export class VarveBrokers {
     throw firstError;
   }
 
-  /** @throws {ClusterError} */
+  /**
+   * Returns the connection to a broker of the source.
+   * @throws {ClusterError} if the broker is unknown, or its host is not allowed.
+   */
   caller(id: NodeId): GrpcCaller {
     return this.#callerAt(this.#addressOf(id));
   }
 
-  /** The caller releases the chunks. @throws {ClusterError} */
+  /**
+   * Fetches from a broker of the source. The caller must release the returned buffers.
+   * @throws {ClusterError}
+   */
   async fetch(id: NodeId, request: FetchRequest, signal: AbortSignal): Promise<readonly FetchResult[]> {
     const address = this.#addressOf(id);
     const stream =

@@ -47,7 +47,10 @@ interface Snapshot {
 }
 
 const anyOffset = Number.MAX_SAFE_INTEGER as Offset;
-/** Of shards, and of groups in each. */
+/**
+ * How many partitions of the source's offsets topic are queried at once, and how many groups within
+ * each.
+ */
 const concurrentCallsMax = 8;
 const listedSchedulesMax = 100;
 const internalReadBytes = 1_048_576;
@@ -58,7 +61,10 @@ export class VarveSource implements MirrorSource {
   #snapshot: Snapshot | undefined;
   #schemas = new Map<string, VersionedSchema>();
 
-  /** @param localDefaults a default that both clusters share stays one, since queues treat overrides differently. */
+  /**
+   * @param localDefaults returns this cluster's topic defaults. A default that both clusters share
+   * is not copied as an override, since queues treat overrides differently.
+   */
   constructor(ports: MirrorPorts, access: SourceAccess, localDefaults: () => TopicConfig) {
     this.#brokers = new VarveBrokers(ports, access);
     this.#localDefaults = localDefaults;
@@ -72,7 +78,7 @@ export class VarveSource implements MirrorSource {
     return this.#snapshot.cluster;
   }
 
-  /** As of the last `describe`. */
+  /** Returns the settings to copy for each topic, as of the last `describe`. */
   async describeConfigs(names: readonly string[]): Promise<readonly Outcome<ReadonlyMap<string, string>>[]> {
     const defaults = this.#localDefaults();
     return names.map((name) => {
@@ -122,7 +128,11 @@ export class VarveSource implements MirrorSource {
     return results.map((result) => (result.kind === "failed" ? result : { kind: "ok", value: result }));
   }
 
-  /** Waits for commits at the coordinators that the last `describe` found. */
+  /**
+   * Waits until the source's transaction commits in progress have written their markers, at the
+   * coordinators that the last `describe` found.
+   * @returns false if the source is too old to support this.
+   */
   async awaitCommits(signal: AbortSignal): Promise<boolean> {
     const { featureLevel = 0, transactionTopic: topic } = this.#snapshot ?? {};
     if (featureLevel < featureLevels.mirroredPipelines) return false;
@@ -163,7 +173,10 @@ export class VarveSource implements MirrorSource {
     }, signal);
   }
 
-  /** As of the last `describe`. The ACLs are among the records. */
+  /**
+   * Returns the source's ACLs, users, quotas and settings as metadata records, as of the last
+   * `describe`.
+   */
   async describeAccess(): ReturnType<MirrorSource["describeAccess"]> {
     return { acls: [], held: [], leftOut: [], warnings: [], problems: [], records: this.#snapshot?.records ?? [] };
   }
@@ -185,7 +198,10 @@ export class VarveSource implements MirrorSource {
     }, signal);
   }
 
-  /** A listing omits the subjects that the login may not describe, whereas a lookup fails with another code. */
+  /**
+   * Whether the source has permanently deleted a schema version. This needs a lookup, since
+   * listings also omit the subjects that the login may not describe.
+   */
   hasDeletedSchema({ subject, version, id }: ImportedVersion, signal: AbortSignal): Promise<boolean> {
     return this.#brokers.onAny(async ({ schemas }) => {
       const found = await schemas.getVersion({ subject, version, includeDeleted: true }, signal).catch(failureOf);
@@ -197,7 +213,10 @@ export class VarveSource implements MirrorSource {
     this.#brokers.close();
   }
 
-  /** A fetch cannot read the catalog. The read has no bound, since a compacted range may span any offset. */
+  /**
+   * Reads internal topics through the backup API, since a fetch cannot read the catalog. No end
+   * offset is given, since a compacted batch may span any offset.
+   */
   #readInternal(
     leader: NodeId,
     reads: readonly SourceRead[],

@@ -17,14 +17,20 @@ import { abridge, alterMirror, type MirrorContext, slices } from "../context.ts"
 
 const requestChangesMax = 500;
 const listedProblemsMax = 10;
-/** The principal of the rules that only keep a resource from having none. */
+/**
+ * The principal of placeholder ACLs, which stand in for rules that cannot be copied. With
+ * `allow.everyone.if.no.acl.found`, a resource without any ACL would be open to all.
+ */
 const placeholder = "User:varve-mirror-placeholder";
 
 export interface WantedAccess extends Pick<SourceAcls, "warnings" | "problems"> {
   readonly records: readonly CopiedRecord[];
 }
 
-/** @throws {ClusterError} */
+/**
+ * Reads the ACLs to copy from the source, and for a standby also its users, quotas and settings.
+ * @throws {ClusterError}
+ */
 export async function readAccess({ host, source, mirror, signal }: MirrorContext): Promise<WantedAccess> {
   const { acls: exact, held, leftOut, records, warnings, problems } = await source.describeAccess(signal);
   const acls = [...exact, ...held.filter((acl) => host.metadata.image.acls.has(aclKey(acl)))];
@@ -43,7 +49,8 @@ export async function readAccess({ host, source, mirror, signal }: MirrorContext
 }
 
 /**
- * A problem with some rules does not hold back the others, since a revocation must arrive.
+ * Applies the source's ACLs, and on a standby its users, quotas and settings. A problem with some
+ * rules does not hold back the others, since a revocation must arrive.
  * @throws {ClusterError}
  */
 export async function followAccess(
@@ -66,7 +73,7 @@ export async function followAccess(
   rejectProblems(problems);
 }
 
-/** @throws {ClusterError} unless there are none. */
+/** @throws {ClusterError} INVALID_CONFIG listing the problems, if there are any. */
 export function rejectProblems(problems: readonly string[]): void {
   if (problems.length > 0)
     throw new ClusterError("INVALID_CONFIG", abridge(problems, listedProblemsMax).join(". Also, "));
@@ -100,7 +107,10 @@ function changesOf({ host, mirror }: MirrorContext, image: MetadataImage, wanted
   return changes.sort((one, other) => Number(grants(one)) - Number(grants(other)));
 }
 
-/** What takes a permission away comes first, so that no state in between allows more than either end. */
+/**
+ * Whether the change may widen access. Such changes are applied last, so that no intermediate state
+ * allows more than the old or the new rules.
+ */
 function grants({ record, isRemoval }: Change): boolean {
   return record.kind !== "acl" || (record.acl.permission === "allow") !== isRemoval;
 }

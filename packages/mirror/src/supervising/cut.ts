@@ -10,7 +10,7 @@ import { copyOf } from "./topics.ts";
 
 /** Where a partition ends in the source. */
 export interface End {
-  /** Of the copy. */
+  /** The partition's id in this cluster, whose topic id may differ from the source's. */
   readonly id: PartitionId;
   readonly topicName: string;
   readonly startOffset: Offset;
@@ -19,27 +19,40 @@ export interface End {
 
 export interface Measurement {
   readonly ends: readonly End[];
-  /** The first for each topic that could not be measured, by name. */
+  /** By topic name: why the end offset of one of the topic's partitions could not be read. */
   readonly problems: ReadonlyMap<string, string>;
 }
 
+/**
+ * A consistent snapshot of the source's end offsets and group offsets, which the mirror copies
+ * stage by stage.
+ */
 export interface Cut {
-  /** By the monotonic clock, before anything was read. */
+  /** The monotonic time just before this snapshot of the source's offsets was read. */
   readonly takenMs: number;
-  /** In the order of `stages`. */
+  /** The source's end offsets, grouped by the stage in which their topics are copied. */
   stages: readonly (readonly End[])[];
-  /** How many of them are here. */
+  /** The number of stages whose partitions are copied up to their end offsets. */
   reached: number;
   readonly groups: readonly SourceGroup[];
-  /** The topics that `withhold` has taken out. */
+  /**
+   * The topics with a partition that is deferred to a later snapshot, because the source removed
+   * records before they were copied.
+   */
   readonly withheld: Set<string>;
-  /** Whether every commit that its state may depend on has its markers below these ends. Otherwise it waits for all open transactions. */
+  /**
+   * Whether the snapshot's end offsets include the commit markers of all transactions that its
+   * state may depend on. If not, copying state waits for all open transactions.
+   */
   readonly hasAllMarkers: boolean;
 }
 
 const partitionsPerCallMax = 1_000;
 
-/** Leaves out the topics that have no copy, or are paused. */
+/**
+ * Reads the start and end offsets of the topics' partitions in the source. Skips topics that have
+ * no local copy, or are paused.
+ */
 export async function measure(context: MirrorContext, topics: readonly SourceTopic[]): Promise<Measurement> {
   const { host, mirror, source, signal } = context;
   const ends: End[] = [];
@@ -77,7 +90,10 @@ export async function measure(context: MirrorContext, topics: readonly SourceTop
   return { ends, problems };
 }
 
-/** How far the leaders may copy, up to the stage that the cut has reached. */
+/**
+ * Returns the offsets up to which state topics may be copied now. A stage gets its limits only once
+ * all earlier stages are copied.
+ */
 export function limitsOf({ stages: all, reached, groups }: Cut): CopyLimit[] {
   const limitOf = ({ id, topicName, startOffset, endOffset }: End): CopyLimit => {
     if (!topicName.endsWith(".repartition")) return { id, endOffset };
@@ -92,7 +108,10 @@ export function limitsOf({ stages: all, reached, groups }: Cut): CopyLimit[] {
     .map(limitOf);
 }
 
-/** Leaves a partition to a later cut, with the topic that depends on it. The rest of the cut goes on. */
+/**
+ * Defers a partition, and the topic that depends on it, to a later snapshot of the source. The rest
+ * of `cut` is still copied.
+ */
 export function withhold(cut: Cut, end: End): void {
   const { topicName } = end;
   const dependent = topicName === catalogTopicName ? queueTopicName : topicName.replace(/\.changelog$/, ".repartition");
@@ -102,7 +121,10 @@ export function withhold(cut: Cut, end: End): void {
   );
 }
 
-/** What the partition lacks of its end, if anything. */
+/**
+ * Describes why a partition's copy has not reached the given end offset, or returns undefined if it
+ * has.
+ */
 export function shortfallOf(
   { id, topicName, endOffset }: End,
   reports: ReadonlyMap<string, CopyReport>,
@@ -119,7 +141,10 @@ export function shortfallOf(
   return report.isVerified ? undefined : `${name} is being compared with the source`;
 }
 
-/** Equal for two cuts between which no record was written, no offset committed, and no job moved. */
+/**
+ * Summarizes a snapshot of the source as text. Two results are equal if no record was written, no
+ * offset committed and no job changed in between.
+ */
 export function fingerprintOf({ stages: ends, groups }: Cut): string {
   // An idle cluster renews leases in its catalog.
   const logs = ends.toSpliced(stages.indexOf("catalog"), 1).flat();
@@ -129,7 +154,7 @@ export function fingerprintOf({ stages: ends, groups }: Cut): string {
   return [...logs.map(({ id, endOffset }) => `${partitionKey(id)} ${endOffset}`), ...offsets].sort().join("\n");
 }
 
-/** The topics that were written between two cuts. */
+/** Returns the topics that were written between two snapshots of the source's end offsets. */
 export function grownTopics(before: Cut, after: Cut): Set<string> {
   const ends = new Map(before.stages.flat().map(({ id, endOffset }) => [partitionKey(id), endOffset]));
   const grown = after.stages.flat().filter(({ id, endOffset }) => ends.get(partitionKey(id)) !== endOffset);

@@ -18,7 +18,10 @@ interface Shard {
   readonly deleted: Map<string, OffsetPlace>;
 }
 
-/** A new supervisor reads the whole topic, and spends this much of each round on it. */
+/**
+ * The time per supervisor round for reading the source's offsets topic. A new supervisor must read
+ * the whole topic, which may take many rounds.
+ */
 const readMsMax = 1_000;
 const fetchLimits = { maxWaitMs: 0, maxBytes: 262_144, partitionBytesMax: 262_144 };
 
@@ -35,7 +38,10 @@ export class GroupDeletions {
     return this.#shards.every(({ isCurrent }) => isCurrent);
   }
 
-  /** Only the topics and partitions of the offsets have a meaning. */
+  /**
+   * The group offsets that the source has deleted, and this cluster has yet to delete. Their
+   * `offset` and `metadata` are placeholders.
+   */
   get pending(): SourceGroup[] {
     const places = this.#shards.flatMap(({ isCurrent, deleted }) => (isCurrent ? [...deleted.values()] : []));
     return Array.from(
@@ -53,7 +59,10 @@ export class GroupDeletions {
       for (const [key, { groupId }] of deleted) if (!keptGroupIds.has(groupId)) deleted.delete(key);
   }
 
-  /** @throws {ClusterError} for one broker of the source, after reading from the others. */
+  /**
+   * Reads on in the source's offsets topic, and collects its tombstones.
+   * @throws {ClusterError} if a source broker fails, after reading from the others.
+   */
   async read(topic: SourceTopic | undefined): Promise<void> {
     const { topicId, name: topicName = "", partitions = [] } = topic ?? {};
     if (topicId !== this.#topicId || partitions.length !== this.#shards.length)

@@ -15,9 +15,12 @@ import { abridge, type MirrorContext } from "../context.ts";
 import type { Measurement } from "./cut.ts";
 import type { SchemaImport } from "./schemas.ts";
 
-/** A failover in either cluster takes less. */
+/**
+ * How long an activity must keep failing before that is logged. A failover in either cluster takes
+ * less.
+ */
 const lastingMs = 10_000;
-/** A cut that takes longer is reported with what it waits for. */
+/** When a mirror is further behind than this, its status reports what it is waiting for. */
 const slowCutMs = 30_000;
 
 interface Ends {
@@ -28,16 +31,22 @@ interface Ends {
 
 export class Observations {
   cluster: SourceCluster | undefined;
-  /** Those of the source that match. */
+  /** The source's topics that the mirror selects. */
   topics: readonly SourceTopic[] = [];
   readonly #context: MirrorContext;
   readonly #startMs: number;
-  /** By the activity that fails. */
+  /** The current failures, by activity, such as "reading groups". */
   readonly #problems = new Map<string, { readonly message: string; readonly sinceMs: number; isLogged: boolean }>();
-  /** By topic name: why it cannot follow, and why it could not be measured. */
+  /**
+   * By topic name: why the local copy cannot be created, or updated to match the source's metadata.
+   */
   #unfollowed: ReadonlyMap<string, string> = new Map();
+  /** By topic name: why the topic's end offsets could not be read from the source. */
   #unmeasured: ReadonlyMap<string, string> = new Map();
-  /** By partition. They outlast an outage, so that the lag stays the last known one. */
+  /**
+   * The last known end offsets in both clusters, by `partitionKey`. Kept during an outage, so that
+   * lag is still reported.
+   */
   readonly #ends = new Map<string, Ends>();
   #reports: ReadonlyMap<string, CopyReport> = new Map();
   #applied: { readonly takenMs: number; readonly groupCount: number } | undefined;
@@ -48,7 +57,10 @@ export class Observations {
     this.#startMs = this.#nowMs;
   }
 
-  /** Notes how `work` ends, in place of throwing. */
+  /**
+   * Runs `work`, and records its failure or success under `activity` for the mirror's status,
+   * instead of throwing.
+   */
   async attempt(activity: string, work: () => Promise<void>): Promise<void> {
     const failure = await work().catch(failureOf);
     this.#context.signal.throwIfAborted();
@@ -94,13 +106,16 @@ export class Observations {
     this.#aclWarnings = warnings;
   }
 
-  /** Whether applications may stay on the source. Topics that start with `_` are taken to be internal. */
-  get leavesTopics(): boolean {
+  /**
+   * Whether the source has topics that the mirror does not copy, so that applications may keep
+   * using it after a promotion. Names that start with `_` count as internal.
+   */
+  get hasUncopiedTopics(): boolean {
     const copied = new Set(this.topics.map(({ name }) => name));
     return this.cluster?.topics.some(({ name }) => !copied.has(name) && !name.startsWith("_")) ?? true;
   }
 
-  /** Why a promotion would lose something, however long it waited. */
+  /** The failure, paused topic or stale copy that blocks a promotion without force, if any. */
   get obstacle(): string | undefined {
     const [failing] = this.#problems;
     if (failing !== undefined) return `${failing[0]}: ${failing[1].message}`;
@@ -177,7 +192,10 @@ export class Observations {
     return this.#context.ports.clock.monotonicMs();
   }
 
-  /** A partition whose leader has not reported counts as incomplete. */
+  /**
+   * Warns of partitions that are partway through a range that the source had compacted, which a
+   * forced promotion would discard. A partition whose leader has not reported counts as incomplete.
+   */
   #tornWarnings(): string[] {
     const { image } = this.#context.host.metadata;
     return mirroredTopics(image, this.#context.mirror.name).flatMap(({ topicId, name, partitions }) =>
@@ -244,7 +262,10 @@ export class Observations {
   }
 }
 
-/** One warning for each stale copy. A mirror never deletes one, since the source may fail before it has sent the topic again. */
+/**
+ * Returns a warning for each copy that may have missed a tombstone. A mirror never deletes such a
+ * copy itself, since the source may fail before it has sent the topic again.
+ */
 export function staleWarnings({ host, mirror }: MirrorContext): string[] {
   const problem = "may hold keys that the source has deleted, since it was behind for longer than delete.retention.ms";
   const remedy = `back up ${mirror.isStandby ? "the source" : "this cluster"}, and then delete the topic here to copy it again`;

@@ -15,9 +15,12 @@ export class GroupOffsets {
   readonly #seen: Observations;
   readonly #nextSequence: () => number;
   readonly #deletions: GroupDeletions;
-  /** By group: the partitions in which it is known to have an offset here. */
+  /** By group id: the partitions in which the group is known to have an offset in this cluster. */
   #stored = new Map<string, Set<string>>();
-  /** The groups that have no offsets from a cut of this supervisor in some partition. */
+  /**
+   * The groups whose real offsets are not all stored yet, because the records that they point to
+   * are still being copied.
+   */
   readonly #waiting = new Set<string>();
 
   constructor(context: MirrorContext, seen: Observations, nextSequence: () => number) {
@@ -36,7 +39,10 @@ export class GroupOffsets {
     return this.#deletions.isCurrent;
   }
 
-  /** Call it after reading a cut's groups, so that no deletion is older than an offset of the cut. */
+  /**
+   * On a standby, reads which group offsets the source has deleted. Must be called after reading
+   * the groups' offsets, so that an old deletion cannot remove a newer offset.
+   */
   async readDeletions({ offsetsTopic }: SourceCluster): Promise<void> {
     const { mirror, host } = this.#context;
     if (!mirror.isStandby || host.metadata.image.featureLevel < featureLevels.deletedOffsets) return;
@@ -44,8 +50,10 @@ export class GroupOffsets {
   }
 
   /**
-   * @param withheld the groups that stay as they are.
-   * @returns the groups' offsets in these partitions. None is past its end, or it would skip later records.
+   * Stores the source's group offsets, and applies its deletions. Offsets are capped at `ends`,
+   * since a group that is past the end would skip later records.
+   * @param withheld the ids of groups to leave unchanged.
+   * @returns the capped offsets.
    */
   async store(
     all: readonly SourceGroup[],
@@ -70,8 +78,9 @@ export class GroupOffsets {
   }
 
   /**
-   * After a forced promotion, a group without an offset would start at the end of the log, and skip records. So while
-   * a cut waits, each group gets the start of the logs in which it has no offset yet.
+   * After a forced promotion, a group without an offset would start at the end of the log, and skip
+   * records. So while its real offsets wait for their records to be copied, each group gets the
+   * start of the logs in which it has no offset yet.
    */
   async storeProvisional(all: readonly SourceGroup[], ends: readonly End[]): Promise<void> {
     const groups = this.#select(all, ends, (one, { startOffset }, groupId) =>
@@ -87,7 +96,10 @@ export class GroupOffsets {
     });
   }
 
-  /** Leaves out the partitions that are not copied, and the groups that this cluster cannot have. */
+  /**
+   * Maps the groups' offsets through `convert`. Leaves out partitions that are not mirrored, and
+   * groups whose ids are invalid in this cluster.
+   */
   #select(
     groups: readonly SourceGroup[],
     ends: readonly End[],
@@ -109,8 +121,9 @@ export class GroupOffsets {
 }
 
 /**
- * Drops the metadata of offsets that were moved to the start of their logs. A pipeline whose input has expired cannot
- * build its state again, so its notes go on naming the changelog, and it stops if that is empty. See docs/formats/changelog.md.
+ * Drops the metadata of offsets that were moved to the start of their logs. A pipeline whose input
+ * has expired cannot build its state again, so its offsets' metadata goes on naming the changelog,
+ * and it stops if that is empty. See docs/formats/changelog.md.
  */
 function toProvisional({ groupId, offsets }: SourceGroup): SourceGroup {
   // The copy of a repartition topic may end before the source's start.

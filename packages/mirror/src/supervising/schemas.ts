@@ -29,19 +29,25 @@ export function schemaWarnings({ contextSubjects }: SourceSchemas): string[] {
 
 export class SchemaImport {
   warnings: readonly string[] = ["the source's schemas have not been read lately, so some may be missing here"];
-  /** The source's versions that could not be imported, as of the last look at it. */
+  /** Describes the source's schema versions that could not be imported at the last attempt. */
   missing: readonly string[] = [];
   readonly #context: MirrorContext;
   /** The versions whose id is known to name the same schema in both clusters. */
   readonly #verified = new Set<string>();
-  /** The highest id after the last `skipIds`. */
+  /**
+   * The highest schema id that `skipIds` has reserved, so that a repeated call does not skip
+   * further.
+   */
   #skippedId: number | undefined;
 
   constructor(context: MirrorContext) {
     this.#context = context;
   }
 
-  /** @throws {ClusterError} for the first schema that failed, after trying all. */
+  /**
+   * Imports the source's new schema versions, and applies its deletions.
+   * @throws {ClusterError} for the first schema that failed, after trying all.
+   */
   async follow(): Promise<void> {
     const { ports, source, signal } = this.#context;
     const registry = await ports.loadSchemas();
@@ -106,8 +112,10 @@ export class SchemaImport {
   }
 
   /**
-   * Precedes `finish`, and leaves the next ids to the source unless it is done with them.
-   * @param isSourceDone all of the source is here, and it has stopped changing.
+   * Skips a range of schema ids before the registry opens for writes, so that this cluster never
+   * issues an id that a source may still issue.
+   * @param isSourceDone whether the source is fully copied and has stopped changing. Unless another
+   * mirror imports schemas, nothing is skipped then.
    * @throws {ClusterError}
    */
   async skipIds(isSourceDone: boolean): Promise<void> {
@@ -121,7 +129,7 @@ export class SchemaImport {
     await registry.reserveIds(this.#skippedId, signal);
   }
 
-  /** Hands the registry over to its own clients. @throws {ClusterError} */
+  /** Switches the schema registry from mode IMPORT to READWRITE. @throws {ClusterError} */
   async finish(): Promise<void> {
     const { ports, signal } = this.#context;
     const registry = await ports.loadSchemas();
@@ -134,8 +142,9 @@ export class SchemaImport {
   }
 
   /**
-   * A version that was imported below feature level 7 names no source. It counts if this supervisor has seen it in the
-   * source, or if it belongs to a copied topic and has an id that the source has issued and dropped.
+   * Whether a schema version came from this mirror's source. A version that was imported below
+   * feature level 7 names no source. It counts if this supervisor has seen it in the source, or if
+   * it belongs to a copied topic and has an id that the source has issued and dropped.
    */
   #isImported(one: ImportedVersion, sourceIds: ReadonlySet<number>, sourceHighestId: number): boolean {
     if (one.source !== undefined) return one.source === this.#sourceId;
@@ -144,7 +153,10 @@ export class SchemaImport {
     return this.#verified.has(keyOf(one)) || (isOfCopy && one.id <= sourceHighestId && !sourceIds.has(one.id));
   }
 
-  /** The applications that have moved need their schemas, also if those are cleared out of the source. */
+  /**
+   * Whether an already promoted topic may use this schema version. Such a version is kept even if
+   * the source deletes it.
+   */
   #mayBeNeeded(one: ImportedVersion): boolean {
     const { image } = this.#context.host.metadata;
     const isPromoted = (topic: TopicImage | undefined) =>
@@ -162,7 +174,10 @@ export class SchemaImport {
     await registry.reserveIds(sourceHighestId, signal);
   }
 
-  /** Tells the versions that the source has deleted from those that it has lost or hides. Referrers come first. */
+  /**
+   * Separates the schema versions that the source has deleted from those that it has lost or hides.
+   * Higher ids come first, so that a schema is removed before the schemas that it references.
+   */
   async #classify(
     gone: readonly ImportedVersion[],
     sourceHighestId: number,
@@ -181,7 +196,10 @@ export class SchemaImport {
   }
 }
 
-/** Undefined for a subject that is not named after a topic, and so may serve any. */
+/**
+ * Returns the topic of a subject named `<topic>-key` or `<topic>-value`. Undefined for other
+ * subjects, which any topic may use.
+ */
 function topicOf({ subject }: SubjectVersion): string | undefined {
   return /^(.+)-(key|value)$/.exec(subject)?.[1];
 }

@@ -26,13 +26,19 @@ import { copyOf, followDeletions, followTopics, hiddenTopics, selectedTopics } f
 
 const roundIntervalMs = 1_000;
 const pollIntervalMs = 200;
-/** For what takes a Kafka source longer to tell: the topics' settings, ACLs and schemas. */
+/** The interval of the expensive reads from the source: topic settings, ACLs and schemas. */
 const slowIntervalMs = 10_000;
-/** A large source spends at most a fifth of its time on the supervisor's questions. */
-const restFactor = 4;
+/**
+ * After reading the source, the supervisor waits this many times as long as the read took (up to
+ * `slowIntervalMs`), which bounds the load on a large source.
+ */
+const idleFactor = 4;
 const promotionLeaseMs = 3_000;
 const stateAgeMsMax = 30_000;
-/** A cut normally takes less, and then no group sees a provisional offset. */
+/**
+ * When a mirror is further behind than this, groups without offsets get provisional offsets at the
+ * start of their logs. A healthy mirror stays below it.
+ */
 const provisionalAfterMs = 3_000;
 const namedSchedulesMax = 5;
 
@@ -40,9 +46,15 @@ const namedSchedulesMax = 5;
 interface PromotionRequest {
   readonly sinceMs: number;
   untilMs: number;
-  /** The last cut taken since the caller asked. */
+  /**
+   * The last fully copied snapshot of the source's offsets since the promotion was requested. Two
+   * equal snapshots show that the source is quiet.
+   */
   cut?: Cut;
-  /** Names the source's schedules whose topics grew between the last two cuts. */
+  /**
+   * Advice to pause the source's schedules whose topics are still growing, and so delay the
+   * promotion.
+   */
   scheduleAdvice?: string | undefined;
 }
 
@@ -53,10 +65,13 @@ export class Supervisor {
   readonly #offsets: GroupOffsets;
   #cut: Cut | undefined;
   #hasDroppedCut = false;
-  /** How many cuts in a row have ended with no changelog past its limit. */
+  /**
+   * How many consecutive snapshots of the source were copied without any changelog being ahead of
+   * the snapshot's end offsets.
+   */
   #stagedCuts = 0;
   #slowAtMs = Number.NEGATIVE_INFINITY;
-  /** By topic name, from the last round that read all settings. */
+  /** Each topic's problem, by name, from the last round that read all topics' settings. */
   #slowProblems: ReadonlyMap<string, string> = new Map();
   #sourceProducerId = 0;
   #waitsFor: string;
@@ -74,15 +89,15 @@ export class Supervisor {
     return this.seen.status(this.#waitsFor, this.#schemas, this.#offsets.warnings);
   }
 
-  /** Until the context's signal aborts. */
+  /** Follows the source, or finishes a promotion, until the context's signal aborts. */
   async run(): Promise<never> {
     const { mirror, ports, signal } = this.#context;
     for (;;) {
       const startMs = this.#nowMs;
       if (mirror.promoting) await this.seen.attempt("promoting", () => this.#finishPromotion());
       else if (!mirror.paused) await this.seen.attempt("reading the source", () => this.#readSource());
-      const restMs = this.#isPromotionWanted ? 0 : Math.min(restFactor * (this.#nowMs - startMs), slowIntervalMs);
-      const endMs = mirror.promoting ? 0 : Math.max(startMs + roundIntervalMs, this.#nowMs + restMs);
+      const idleMs = this.#isPromotionWanted ? 0 : Math.min(idleFactor * (this.#nowMs - startMs), slowIntervalMs);
+      const endMs = mirror.promoting ? 0 : Math.max(startMs + roundIntervalMs, this.#nowMs + idleMs);
       do {
         if (!mirror.promoting) await this.seen.attempt("applying a cut", () => this.#applyCut());
         await sleep(
@@ -94,7 +109,11 @@ export class Supervisor {
     }
   }
 
-  /** As `MirrorSupervision.promoteMirror`. */
+  /**
+   * Requests the mirror's promotion. The caller repeats the call until the mirror is gone;
+   * otherwise a request without force expires.
+   * @returns what the promotion is waiting for.
+   */
   async promote(isForced: boolean): Promise<string> {
     if (this.#context.mirror.promoting) return this.#waitsFor;
     if (isForced) {
@@ -118,7 +137,10 @@ export class Supervisor {
     return this.#promotion !== undefined && this.#nowMs < this.#promotion.untilMs;
   }
 
-  /** Also takes the next cut, unless the last is still on its way. */
+  /**
+   * Follows the source's metadata, and takes a new snapshot of its offsets (a `Cut`) unless the
+   * previous one is still being copied.
+   */
   async #readSource(): Promise<void> {
     const context = this.#context;
     const takenMs = this.#nowMs;
@@ -154,7 +176,11 @@ export class Supervisor {
     else this.#cut = { takenMs, stages: ends, reached: 0, groups, withheld: new Set(), hasAllMarkers };
   }
 
-  /** As `MirrorSource.awaitCommits`, but undefined if it fails. No cut is taken then, while the metadata still follows. */
+  /**
+   * Waits for the source's transaction commits in progress.
+   * @returns false if the source does not support that. Undefined on failure: this round then
+   * copies metadata, but takes no snapshot of offsets.
+   */
   async #awaitCommits(): Promise<boolean | undefined> {
     const { source, signal } = this.#context;
     let isKnown: boolean | undefined;
@@ -195,7 +221,10 @@ export class Supervisor {
     return topics;
   }
 
-  /** Also if it was recreated, or its name is taken here. */
+  /**
+   * Whether copying the topic waits for an operator: it is paused, was recreated in the source, or
+   * its name is taken in this cluster.
+   */
   #isPaused(topic: SourceTopic): boolean {
     const { host, mirror } = this.#context;
     const local = topicByName(host.metadata.image, topic.name);
@@ -263,8 +292,9 @@ export class Supervisor {
   }
 
   /**
-   * A mirror from a lower feature level has copied changelogs without limits, and the other topics must overtake them.
-   * One cut does not prove that, since a fetch without a limit may still have been on its way.
+   * Records in the metadata when no changelog is ahead of the other topics any more. Below
+   * `featureLevels.mirroredPipelines`, changelogs were copied without limits. Two snapshots in a
+   * row must show this, since an unlimited fetch may have been in flight during the first.
    */
   async #noteIfStaged(cut: Cut, reports: ReadonlyMap<string, CopyReport>): Promise<void> {
     const { host, mirror } = this.#context;
@@ -277,15 +307,19 @@ export class Supervisor {
   }
 
   /**
-   * The source may have compacted a key out of an old cut's state, in favour of a version beyond it. The next cut is
-   * likely to be quick, but a mirror that stays behind must still get its state.
+   * Whether to drop a snapshot of the source as too old: compaction may have replaced some of its
+   * state with versions beyond its end offsets. Never true twice in a row, so that a mirror that
+   * stays behind still gets state.
    */
   #isOutdated({ stages: [, ...state], takenMs }: Cut): boolean {
     this.#hasDroppedCut = !this.#hasDroppedCut && state.flat().length > 0 && this.#nowMs - takenMs > stateAgeMsMax;
     return this.#hasDroppedCut;
   }
 
-  /** Two cuts since the request must be equal: a source that is still written has no last record. */
+  /**
+   * Begins a requested promotion once two consecutive snapshots of the source are equal. Promoting
+   * while the source is still written would lose records.
+   */
   async #promoteIfQuiet(cut: Cut): Promise<void> {
     const promotion = this.#promotion;
     this.#waitsFor = "checking that the source has stopped changing";
@@ -300,7 +334,10 @@ export class Supervisor {
     else if (this.seen.obstacle === undefined) await this.#beginPromotion(false);
   }
 
-  /** A schedule goes on writing after every application has stopped. */
+  /**
+   * Returns advice to pause the source's schedules that write to these topics, since schedules go
+   * on after all applications have stopped.
+   */
   async #adviseOnSchedules(topicNames: ReadonlySet<string>): Promise<string | undefined> {
     const { source, signal } = this.#context;
     const all = topicNames.size === 0 ? [] : ((await source.describeSchedules?.(signal).catch(failureOf)) ?? []);
@@ -311,7 +348,7 @@ export class Supervisor {
   }
 
   async #beginPromotion(isForced: boolean): Promise<void> {
-    await this.#schemas?.skipIds(!isForced && !this.seen.leavesTopics);
+    await this.#schemas?.skipIds(!isForced && !this.seen.hasUncopiedTopics);
     await alterMirror(this.#context, { sourceProducerId: this.#sourceProducerId, promotion: "begin" });
   }
 
@@ -331,7 +368,10 @@ export class Supervisor {
     await alterMirror(this.#context, { promotion: "finish" });
   }
 
-  /** A broker that does not respond reports nothing. */
+  /**
+   * Sends the copy limits to all live brokers, and collects their partitions' progress by
+   * `partitionKey`. The partitions of a broker that does not respond are missing.
+   */
   async #poll(limits: MirrorPoll["limits"]): Promise<ReadonlyMap<string, CopyReport>> {
     const { host, mirror, signal } = this.#context;
     const poll = { name: mirror.name, mirrorId: mirror.id, limits };

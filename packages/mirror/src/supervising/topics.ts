@@ -26,12 +26,17 @@ import {
 } from "@varve/model";
 import { alterMirror, type MirrorContext, slices } from "../context.ts";
 
-/** Of one request to the controller. A topic counts as `topicWeight` partitions more. */
+/**
+ * The most partitions in one request to the controller. Each topic counts as `topicWeight` more.
+ */
 const requestPartitionsMax = 4_000;
 const topicWeight = 20;
 const requestDeletionsMax = 1_000;
 
-/** A topic that has a copy stays selected when the pattern changes. One that was split off is left alone while it exists. */
+/**
+ * Returns the source's topics that the mirror copies. A topic that has a copy stays selected when
+ * the pattern changes. A topic that was promoted separately is left out while it exists here.
+ */
 export function selectedTopics({ host, mirror }: MirrorContext, { topics }: SourceCluster): SourceTopic[] {
   const matches = topicMatcher(mirror.topics);
   const hasCopy = (name: string) => topicByName(host.metadata.image, name)?.config["mirror.name"] === mirror.name;
@@ -43,14 +48,17 @@ export function selectedTopics({ host, mirror }: MirrorContext, { topics }: Sour
   );
 }
 
-/** The topic that the mirror has made of this one. */
+/** Returns the mirror's local copy of a source topic, if there is one. */
 export function copyOf(image: MetadataImage, mirror: MirrorConfig, source: SourceTopic): TopicImage | undefined {
   const topic = topicByName(image, source.name);
   const isCopy = topic?.config["mirror.name"] === mirror.name && topic.config["mirror.source.id"] === source.topicId;
   return isCopy ? topic : undefined;
 }
 
-/** The topics here that go because the source has deleted them, as many as fit one request. */
+/**
+ * Returns the local topics to delete because the source has deleted them, as many as fit in one
+ * request.
+ */
 export function deletionsOf(
   { host, mirror }: MirrorContext,
   { deletedTopicIds = [], topics }: SourceCluster,
@@ -62,7 +70,7 @@ export function deletionsOf(
     .slice(0, requestDeletionsMax);
 }
 
-/** @throws {ClusterError} */
+/** Deletes the local topics that must follow a deletion in the source. @throws {ClusterError} */
 export async function followDeletions(context: MirrorContext, cluster: SourceCluster): Promise<void> {
   const deletions = deletionsOf(context, cluster);
   if (deletions.length === 0) return;
@@ -73,13 +81,16 @@ export async function followDeletions(context: MirrorContext, cluster: SourceClu
 
 export interface TopicSpecs {
   readonly specs: readonly MirroredTopicSpec[];
-  /** By topic name. */
+  /** By topic name: why the topic's settings or partitions could not be read from the source. */
   readonly problems: Map<string, string>;
-  /** Each key that was left out of some topic, with the reason. */
+  /** The topic settings that cannot be copied, each with the reason. */
   readonly dropped: ReadonlyMap<string, string>;
 }
 
-/** @throws {ClusterError} */
+/**
+ * Reads the topics' settings from the source, and builds the specifications of their local copies.
+ * @throws {ClusterError}
+ */
 export async function specsOf(
   { host, source, signal }: MirrorContext,
   topics: readonly SourceTopic[],
@@ -113,8 +124,10 @@ export function inRequests(specs: readonly MirroredTopicSpec[]): MirroredTopicSp
 }
 
 /**
+ * Creates and updates the local copies to match the source's partitions, epochs and settings.
  * @param readsAll also compares the settings of the topics that seem up to date.
- * @returns the problem of each topic that cannot follow, by name. @throws {ClusterError}
+ * @returns the problem of each topic that cannot follow, by name.
+ * @throws {ClusterError}
  */
 export async function followTopics(
   context: MirrorContext,
@@ -136,7 +149,10 @@ export async function followTopics(
   return problems;
 }
 
-/** Kafka lists no topic that the login may not describe, and that must not look like a deletion. */
+/**
+ * Finds mirrored topics that the source no longer lists but has not deleted, each with the reason.
+ * Kafka omits topics that the login may not describe, which must not look like a deletion.
+ */
 export async function hiddenTopics(
   context: MirrorContext,
   listed: readonly SourceTopic[],
@@ -167,13 +183,19 @@ function hasConfigOf(local: TopicImage | undefined, { config }: MirroredTopicSpe
   return copied.length === config.size && copied.every(([key, text]) => config.get(key) === text);
 }
 
-/** Throttles name the source's brokers, and a mirror keeps its records on disk. */
+/**
+ * Whether a topic setting is copied from the source. Replica throttles are not, since they name the
+ * source's brokers. Nor is tiering, since a mirror keeps its records on disk.
+ */
 function isCopied(key: string): boolean {
   if (isManagedTopicKey(key)) return isPromotionKey(key);
   return !(key in throttledReplicasTable) && !/^(remote|local\.retention)\./.test(key);
 }
 
-/** In the stored form. A number beyond Varve's range becomes the nearest within it. */
+/**
+ * Converts a source topic's settings to Varve's stored form. Numbers are clamped to Varve's ranges,
+ * and unusable settings are added to `dropped`.
+ */
 function localConfig(texts: ReadonlyMap<string, string>, dropped: Map<string, string>): Map<string, string> {
   const config = new Map<string, string>();
   if (texts.get("remote.storage.enable") === "true")
