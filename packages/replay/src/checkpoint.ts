@@ -10,12 +10,13 @@ import type { Step } from "./targets/target.ts";
 
 /** Totals over all runs of a replay. */
 export interface ReplayCounts {
+  /** The number of records written to the target. */
   written: number;
   /** Bytes of the written keys and values. */
   bytes: number;
-  /** Records that the filter left out, including those that it could not evaluate. */
+  /** The number of records that the filter left out, including those that it could not evaluate. */
   filtered: number;
-  /** Offsets skipped because retention had deleted them. */
+  /** The number of offsets skipped because retention had deleted them. */
   expired: number;
 }
 

@@ -7,9 +7,12 @@ import type { RecordFilter } from "./filter.ts";
 export type Directory = Pick<Disk, "open" | "rename" | "syncDirectory" | "lock">;
 
 export interface ReplayPorts {
-  /** @returns undefined if the directory does not exist. */
+  /** Opens an existing directory, or returns undefined if there is none. */
   findDirectory(path: string): Directory | undefined;
-  /** The names in a directory, if it exists. Without this port, a replay starts over on a copy of its cluster. */
+  /**
+   * Lists the names in a directory, if it exists. Without this method, a replay cannot find its
+   * checkpoint on a restored or mirrored cluster, and starts over.
+   */
   listDirectory?(path: string): Promise<readonly string[]>;
   /** Creates the directory and its parents if needed. */
   makeDirectory(path: string): Directory;

@@ -14,10 +14,11 @@ import { checkSource, sourceLossError } from "./source-loss.ts";
 import type { Sink } from "./targets/target.ts";
 
 export interface ReplayProgress extends Readonly<ReplayCounts> {
-  /** Offsets in the range, and those not yet processed. */
+  /** The number of offsets in the replay's range. */
   readonly total: number;
+  /** The number of offsets that the replay has yet to process. */
   readonly remaining: number;
-  /** Estimated from this run's average pace; undefined until it has one. */
+  /** The time left, estimated from this run's average rate; undefined until that is known. */
   readonly timeLeftMs: number | undefined;
 }
 

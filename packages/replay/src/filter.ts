@@ -8,17 +8,21 @@ import { methodCalls, parseWithRe2 } from "./filter-regex.ts";
 
 /** Records that a filter left out because it could not evaluate them. */
 export interface FilterFailures {
-  /** The expression needed `value`, and the value is not JSON. */
+  /** The number of records whose value the filter needed, but which is not JSON. */
   notJson: number;
-  /** The expression needed a field or header that the record lacks. */
+  /** The number of records that lack a field or header that the filter needed. */
   missingField: number;
-  /** Any other evaluation error, such as comparing a string with a number. */
+  /**
+   * The number of records with any other evaluation error, such as comparing a string with a
+   * number.
+   */
   otherError: number;
 }
 
 export interface RecordFilter {
   /**
-   * Never throws: a record that cannot be evaluated does not match and is counted.
+   * Whether the record passes the filter. Never throws: a record that cannot be evaluated does not
+   * match and is counted.
    * @param decoded what a `RecordDecoder` gives for `needs`.
    */
   matches(partition: number, record: RecordView, decoded?: DecodedRecord): boolean;
@@ -43,6 +47,7 @@ const variableTypes = {
 let sharedEnvironment: Promise<Environment> | undefined;
 
 /**
+ * Compiles a CEL expression into a record filter.
  * @param recordBytesMax a record with a larger key, value and headers counts as a failure.
  * @throws {ClusterError} INVALID_CONFIG for bad syntax, an unknown name or a non-boolean result.
  */

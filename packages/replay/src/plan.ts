@@ -12,14 +12,19 @@ import type { Guarantee } from "./targets/target.ts";
 import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
 
 export interface ReplayPlan {
-  /** A run of a finished replay does nothing. */
+  /** How far earlier runs have taken this replay. Running a finished replay does nothing. */
   readonly status: "new" | "unfinished" | "finished";
   readonly source: string;
   readonly target: string;
   readonly guarantee: Guarantee;
+  /** Each partition's offset range, and in `next` the offset at which the replay continues. */
   readonly partitions: readonly (PartitionRange & { readonly next: number })[];
-  /** Offsets in the range. A filter, compaction or transactions leave fewer records. */
+  /**
+   * The number of offsets in the replay's range. A filter, compaction or transactions leave fewer
+   * records.
+   */
   readonly total: number;
+  /** The number of offsets that the replay has yet to process. */
   readonly remaining: number;
   /** The directory of the checkpoint. */
   readonly checkpoint: string | undefined;
@@ -32,7 +37,10 @@ export interface Prepared {
   readonly saved: Checkpoint | undefined;
 }
 
-/** @throws {ReplayError | ClusterError} what would stop `runReplay` from starting. */
+/**
+ * Previews a replay without running it.
+ * @throws {ReplayError | ClusterError} what would stop `runReplay` from starting.
+ */
 export function planReplay<T extends TopicRef>(
   varve: Varve,
   spec: TypedReplaySpec<T>,

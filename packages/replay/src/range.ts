@@ -9,7 +9,7 @@ import type { Bound, Selection } from "./spec.ts";
 export interface PartitionRange {
   readonly partition: number;
   readonly from: number;
-  /** Exclusive. */
+  /** The offset at which the range ends, exclusive. */
   readonly until: number;
 }
 

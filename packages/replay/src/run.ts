@@ -14,23 +14,27 @@ import type { ReplaySpec } from "./spec.ts";
 import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
 
 export interface RunOptions extends ReplayOptions {
-  /** Called once, before the target is touched. */
+  /** Called once with the replay's plan, before the target is changed. */
   readonly onPlan?: ((plan: ReplayPlan) => void) | undefined;
   /** Called after each step is written: at least once a second while records flow. */
   readonly onProgress?: ((progress: ReplayProgress) => void) | undefined;
 }
 
 export interface ReplayResult extends Readonly<ReplayCounts> {
-  /** As of the start of this run. */
+  /** The replay's plan as of the start of this run. */
   readonly plan: ReplayPlan;
-  /** Records that the filter could not evaluate in this run, as counts and as a sentence. */
+  /** The numbers of records that the filter could not evaluate in this run, by cause. */
   readonly filterFailures: Readonly<FilterFailures> | undefined;
+  /**
+   * A sentence on the records that the filter could not evaluate in this run, if there were any.
+   */
   readonly filterWarning: string | undefined;
 }
 
 /**
- * Resolves when the target has the whole range. With a `stateDirectory`, the same call resumes
- * after an error, an abort or a crash, and does nothing once the replay has finished.
+ * Replays a range of a topic to a target. Resolves when the target has the whole range. With a
+ * `stateDirectory`, the same call resumes after an error, an abort or a crash, and does nothing
+ * once the replay has finished.
  * @throws {ReplayError | ClusterError} or the signal's reason.
  */
 export function runReplay<T extends TopicRef>(

@@ -3,74 +3,90 @@
 import type { Codec, ConsumerRecord, Isolation, LogPlaceInput } from "@varve/client";
 import { ReplayError } from "./error.ts";
 
-/** One end of a range. A relative time counts back from the first run; `group` is its committed offsets. */
+/**
+ * The start or end of a replay's range. A relative time counts back from the first run. `{ group }`
+ * stands for that group's committed offsets.
+ */
 export type Bound = LogPlaceInput | { readonly group: string };
 
-/** Records of one topic. */
+/** Selects the records of one topic to replay or compare. */
 export interface Selection {
   readonly topic: string;
-  /** Inclusive. Default "earliest". */
+  /** Where the range starts, inclusive. Default "earliest". */
   readonly from?: Bound | undefined;
-  /** Exclusive. Default "latest". */
+  /** Where the range ends, exclusive. Default "latest". */
   readonly until?: Bound | undefined;
-  /** Default: all. */
+  /** The partitions to read. Default: all. */
   readonly partitions?: readonly number[] | undefined;
-  /** A CEL filter. */
+  /** A CEL expression. Only records for which it is true are selected. */
   readonly where?: string | undefined;
-  /** Default "read-committed": no aborted records, and "latest" is the last stable offset. */
+  /**
+   * Which transactional records are read. Default "read-committed": no aborted records, and
+   * "latest" is the last stable offset.
+   */
   readonly isolation?: Isolation | undefined;
   /** Skips offsets that retention has deleted instead of failing. */
   readonly skipExpired?: boolean | undefined;
 }
 
 export interface TopicTarget {
-  /** Created like the source if it is missing. */
+  /** The topic to write to. If it is missing, it is created like the source topic. */
   readonly topic: string;
-  /** Default "none". */
+  /** The codec for the written batches. Default "none". */
   readonly compression?: Codec | undefined;
 }
 
 export interface FileTarget {
-  /** Receives one JSON object per line. */
+  /** The path of the file to write, with one JSON object per line. */
   readonly file: string;
   /** Allows a new replay to replace a file that is not empty. */
   readonly overwrite?: boolean | undefined;
 }
 
 export interface OutputTarget {
-  /** Receives whole JSON lines. This target keeps no checkpoint. */
+  /** Called with the replayed records as whole JSON lines. This target keeps no checkpoint. */
   readonly output: (lines: Uint8Array) => unknown;
 }
 
 export interface HttpTarget {
-  /** Receives one POST per record. */
+  /** The URL that receives one POST per record. */
   readonly url: string;
-  /** Sent with every request and never stored. */
+  /** HTTP headers for every request. They are never stored in the checkpoint. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
-  /** Attempts per record. Default 5. */
+  /** The most requests for one record, including the first. Default 5. */
   readonly attempts?: number | undefined;
-  /** Per attempt. Default 10,000. */
+  /** The time limit for one HTTP request. Default 10,000. */
   readonly timeoutMs?: number | undefined;
 }
 
-/** Awaited for each record. If it throws, the replay stops and resumes at that record. */
+/**
+ * A replay's handler, which is awaited for each record. If it throws, the replay stops and resumes
+ * at that record.
+ */
 export type Handler = (record: ConsumerRecord, context: { readonly signal: AbortSignal }) => unknown;
 
 export interface HandlerTarget {
   readonly handler: Handler;
-  /** Tells this handler's checkpoint from another's. Required with `stateDirectory`. */
+  /**
+   * A name that tells this handler's checkpoint from those of other handlers. Required with
+   * `stateDirectory`.
+   */
   readonly name?: string | undefined;
 }
 
 export type ReplayTarget = TopicTarget | FileTarget | OutputTarget | HttpTarget | HandlerTarget;
 
 export interface ReplaySpec extends Selection {
+  /** Where the records go: a topic, a file, an output function, a URL or a handler. */
   readonly to: ReplayTarget;
-  /** At most this many records per second. */
+  /** Limits the replay to this many records per second. */
   readonly rate?: number | undefined;
   /** Reproduces the original timing, this many times faster. */
   readonly speed?: number | undefined;
-  /** Holds a checkpoint per replay. Without it, every run starts from the beginning. */
+  /**
+   * The directory that holds a checkpoint per replay. Without it, every run starts from the
+   * beginning.
+   */
   readonly stateDirectory?: string | undefined;
   /** Ignores an existing checkpoint and replays the range again. */
   readonly restart?: boolean | undefined;

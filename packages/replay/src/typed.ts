@@ -14,7 +14,10 @@ export interface TypedSelection<T extends TopicRef = TopicRef> extends Omit<Sele
   readonly topic: T;
 }
 
-/** An invalid record stops the replay, unless `onInvalid` returns for it. */
+/**
+ * A replay target that passes typed records to a handler. An invalid record stops the replay,
+ * unless `onInvalid` returns for it.
+ */
 export interface TypedHandlerTarget<T> extends Omit<HandlerTarget, "handler">, InvalidRecordOptions {
   readonly handler: (record: RecordOf<T>, context: Parameters<Handler>[1]) => unknown;
 }

@@ -15,8 +15,8 @@ import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
 type VerifyOptions = ReplayOptions & Omit<DiffOptions, "timestamps">;
 
 /**
- * Ignores newer source records and other writers on the target. Timestamps are compared unless
- * the target replaces them.
+ * Compares a replay's target topic with its source range. Ignores newer source records and other
+ * writers on the target. Timestamps are compared unless the target replaces them.
  * @param spec as given to `runReplay`.
  * @throws {ReplayError} "not-found" if it has no checkpoint.
  */

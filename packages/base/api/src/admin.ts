@@ -6,7 +6,9 @@ import type { SettingSource } from "./settings.ts";
 
 export interface BrokerDescription {
   readonly id: NodeId;
+  /** The `host:port` at which clients reach the broker. */
   readonly address: string;
+  /** The broker epoch, which rises each time the broker registers with the controller. */
   readonly epoch: number;
 }
 
@@ -18,8 +20,12 @@ export interface ClusterDescription {
 
 /** A broker as an operator sees it. */
 export interface BrokerHealth extends BrokerDescription {
-  /** Failure domains; empty if not configured. */
+  /** The broker's rack or zone, a failure domain for replica placement; empty if not configured. */
   readonly rack: string;
+  /**
+   * The machine that the broker runs on, a failure domain for replica placement; empty if not
+   * configured.
+   */
   readonly host: string;
   /** The controller lost contact with the broker, which now leads nothing and is in no ISR. */
   readonly isFenced: boolean;
@@ -30,58 +36,71 @@ export interface BrokerHealth extends BrokerDescription {
 /** Partitions that fail one health check. */
 export interface AffectedPartitions {
   readonly count: number;
-  /** The first 100, ordered by topic name. */
+  /** The first 100 affected partitions, ordered by topic name. */
   readonly first: readonly { readonly topicName: string; readonly id: PartitionId }[];
 }
 
-/** A quorum member. Its process may also run a broker. */
+/** A member of the controller quorum. Its process may also run a broker. */
 export interface ControllerHealth {
   readonly id: NodeId;
-  /** Reachable from the responding broker. */
+  /** Whether the responding broker can reach this controller. */
   readonly isUp: boolean;
 }
 
 /** Something that one broker knows to be wrong, and that the metadata does not show. */
 export interface HealthFinding {
-  /** A stable name for programs, such as "disk-full". */
+  /** A stable name of the finding for programs to match, such as "disk-full". */
   readonly kind: string;
   /** A problem makes the cluster unhealthy; a warning does not. */
   readonly severity: "problem" | "warning";
+  /** What is wrong, as text for an operator. */
   readonly what: string;
-  /** What to do about it. */
+  /** What the operator should do about the finding. */
   readonly next: string;
-  /** The broker that reports it. */
+  /** The broker that reports the finding. */
   readonly brokerId: NodeId;
-  /** The topics, groups and transactional ids that the texts name. A caller must be allowed to describe them all. */
+  /**
+   * The topics, groups and transactional ids that the finding mentions. Only a caller who may
+   * describe them all sees it.
+   */
   readonly resources: readonly AclResource[];
 }
 
 /** Cluster health as seen by one broker. */
 export interface ClusterHealth {
   readonly clusterId: string;
-  /** Absent from a broker that predates feature levels, which implies level 1. */
+  /**
+   * The cluster's feature level, like Kafka's `metadata.version`. Absent from a broker that
+   * predates feature levels, which implies level 1.
+   */
   readonly featureLevel?: number | undefined;
   /** The active controller; undefined if none responds. */
   readonly controllerId: NodeId | undefined;
   readonly controllers: readonly ControllerHealth[];
-  /** Includes fenced brokers. */
+  /** All registered brokers, including those that are fenced. */
   readonly brokers: readonly BrokerHealth[];
   readonly partitionCount: number;
   readonly leaderless: AffectedPartitions;
-  /** The ISR is smaller than the replica set. */
+  /** The partitions whose ISR is smaller than their replica set. */
   readonly underReplicated: AffectedPartitions;
-  /** These partitions reject `acks=all` writes. */
+  /**
+   * The partitions with fewer in-sync replicas than `min.insync.replicas`, which reject `acks=all`
+   * writes.
+   */
   readonly belowMinInSync: AffectedPartitions;
-  /** Problems first, at most 100. A broker that is down, slow or of an older release reports none. */
+  /**
+   * Up to 100 problems and warnings that individual brokers report, problems first. A broker that
+   * is down, slow or of an older release reports none.
+   */
   readonly findings?: readonly HealthFinding[] | undefined;
 }
 
-/** One broker's totals since it started. Replication is not counted. */
+/** One broker's produce and fetch totals since it started. Replication is not counted. */
 export interface BrokerTraffic {
-  /** The broker's Unix time when it read the counters. */
+  /** When the broker read the counters, in Unix milliseconds. */
   readonly timeMs: number;
   readonly producedRecords: number;
-  /** Of record batches, as stored. */
+  /** The total size of the produced record batches, as stored. */
   readonly producedBytes: number;
   readonly fetchedBytes: number;
 }
@@ -103,7 +122,7 @@ export interface TierSizes {
   readonly remoteEndOffset: Offset;
   readonly remoteBytes: number;
   readonly remoteSegments: number;
-  /** Of closed segments that are not uploaded yet. */
+  /** The size of the closed segments that are not uploaded yet. */
   readonly pendingBytes: number;
 }
 
@@ -116,16 +135,22 @@ export interface ReplicaRange {
   readonly below: Offset;
 }
 
-/** The checksum of a range. Replicas with equal checksums hold the same data. */
+/**
+ * The checksum of an offset range of one replica. Replicas with equal checksums hold the same data.
+ */
 export interface RangeChecksum {
   /** CRC-32C over the batch headers, each of which includes the CRC of its records. */
   readonly checksum: number;
-  /** Where to continue. Long ranges are paged, at the same boundaries on every replica. */
+  /**
+   * The offset at which the next call continues. Long ranges are paged, at the same boundaries on
+   * every replica.
+   */
   readonly nextOffset: Offset;
   readonly byteLength: number;
   /**
-   * Present if the range is compacted. Below it, `checksum` and `byteLength` cover the records
-   * other than tombstones. Checksums are comparable only if this is equal.
+   * The offset up to which the log is compacted, if that affects the range. Below it, `checksum`
+   * and `byteLength` leave out tombstones. Two checksums are comparable only if this offset is
+   * equal.
    */
   readonly cleanedOffset?: Offset;
 }
@@ -189,11 +214,13 @@ export interface DeletedTopic {
 export interface ConfigEntry {
   readonly key: string;
   readonly value: string;
+  /** Whether the topic overrides this setting. */
   readonly isSet: boolean;
-  /** What the topic has without an override. */
+  /** The value that the setting has if the topic does not override it. */
   readonly defaultValue: string;
-  /** Where that comes from: "cluster" or "file". Absent for the built-in default. */
+  /** Where `defaultValue` comes from: "cluster" or "file". Absent for the built-in default. */
   readonly defaultSource?: SettingSource;
+  /** A description of the setting. */
   readonly about: string;
 }
 

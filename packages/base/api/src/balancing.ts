@@ -19,42 +19,48 @@ export interface BalanceRequest {
 export interface PlannedChange {
   readonly topic: string;
   readonly partition: number;
-  /** Replicas, preferred leader first. */
+  /** The partition's replicas before the change, preferred leader first. */
   readonly before: readonly NodeId[];
+  /** The partition's replicas after the change, preferred leader first. */
   readonly after: readonly NodeId[];
-  /** Of one replica. */
+  /** The size of one replica of the partition. */
   readonly bytes: number;
 }
 
 export interface BalancePreview {
-  /** Of the plan that now runs; undefined if none was started. */
+  /** The id of the balancing plan that now runs; undefined if none was started. */
   readonly planId: number | undefined;
-  /** Replicas to copy, and their total size. */
+  /** The number of replicas that the plan copies. */
   readonly moves: number;
+  /** The total size of the replicas that the plan copies. */
   readonly bytes: number;
-  /** Partitions that get another preferred leader. */
+  /** The number of partitions that get another preferred leader. */
   readonly leaderChanges: number;
   readonly brokers: readonly { readonly brokerId: NodeId; readonly before: BrokerLoad; readonly after: BrokerLoad }[];
-  /** The first 1,000 at most. */
+  /** The plan's first 1,000 changes of partitions. */
   readonly changes: readonly PlannedChange[];
 }
 
 export interface BalanceStatus {
-  /** Counts the cluster's plans, from 1. */
+  /** The plan's id. A cluster numbers its balancing plans from 1. */
   readonly planId: number;
   readonly goal: "balance" | "decommission";
   readonly state: "running" | "done" | "cancelled";
-  /** Started by `auto.balance.enable`. */
+  /** Whether `auto.balance.enable` started the plan. */
   readonly isAutomatic: boolean;
-  /** The brokers that it empties. A decommission also removes them. */
+  /** The brokers from which the plan moves all replicas. A decommission also removes them. */
   readonly leaving: readonly NodeId[];
-  /** 0 for no limit. */
+  /**
+   * The limit on what each broker sends, and on what it receives, for the plan's moves; 0 for no
+   * limit.
+   */
   readonly throttleBytesPerSecond: number;
-  /** Milliseconds since the Unix epoch. */
+  /** When the plan started, in Unix milliseconds. */
   readonly startedMs: number;
-  /** In replicas. The totals change if the cluster does. */
+  /** The number of replicas that the plan has finished moving. */
   readonly movesDone: number;
   readonly movesRunning: number;
+  /** The number of replicas that the plan moves in all. May change if the cluster does. */
   readonly movesTotal: number;
   readonly bytesDone: number;
   readonly bytesTotal: number;

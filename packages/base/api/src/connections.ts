@@ -25,25 +25,33 @@ export interface ConnectionQuery {
 }
 
 export interface ConnectionDescription {
-  /** Rises with each connection, from 1 at the broker's start. */
+  /** The connection's number on its broker, counted from 1 at the broker's start. */
   readonly id: number;
-  /** A `ConnectionProtocol`, or one of a later release. */
+  /**
+   * The connection's protocol: a `ConnectionProtocol`, or a name that a later release has added.
+   */
   readonly protocol: string;
   /** The client's `host:port`. */
   readonly address: string;
   readonly isTls: boolean;
-  /** A gateway's protocol inside a WebSocket. */
+  /** Whether the protocol, such as MQTT, runs inside a WebSocket. */
   readonly isWebSocket: boolean;
-  /** Of the latest login; empty before one. */
+  /** The user of the connection's latest login; empty before the first. */
   readonly user: string;
-  /** Any text that the client chose; empty if it has none. */
+  /** The id that the client has chosen for itself, which may be any text; empty if it has none. */
   readonly clientId: string;
+  /** When the client connected, in Unix milliseconds. */
   readonly connectedAtMs: number;
-  /** These four are undefined for gRPC, Kafka and HTTP. */
+  /** The number of the connection's subscriptions. Undefined for gRPC, Kafka and HTTP. */
   readonly subscriptions?: number | undefined;
+  /** The bytes received from the client. Undefined for gRPC, Kafka and HTTP. */
   readonly receivedBytes?: number | undefined;
+  /** The bytes sent to the client. Undefined for gRPC, Kafka and HTTP. */
   readonly sentBytes?: number | undefined;
-  /** Offsets that its subscriptions have yet to pass, whether their records match or not. */
+  /**
+   * The number of offsets that the connection's subscriptions have yet to read, whether their
+   * records match or not. Undefined for gRPC, Kafka and HTTP.
+   */
   readonly lag?: number | undefined;
 }
 

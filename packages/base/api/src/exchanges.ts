@@ -22,7 +22,7 @@ export type DeclarationKind = (typeof declarationKinds)[number];
 
 interface Declaration {
   readonly virtualHost: string;
-  /** A JSON object. Its whole numbers are AMQP integers. */
+  /** The declaration's AMQP arguments, as a JSON object. Whole numbers stand for AMQP integers. */
   readonly argumentsJson: string;
 }
 
@@ -30,7 +30,10 @@ interface NamedDeclaration extends Declaration {
   readonly name: string;
   readonly isDurable: boolean;
   readonly isAutoDelete: boolean;
-  /** Arguments that override the others, and that a client does not repeat when it declares it again. */
+  /**
+   * A JSON object of arguments that override `argumentsJson`, like a RabbitMQ policy. A client that
+   * redeclares the exchange or queue does not repeat them.
+   */
   readonly policyJson: string;
 }
 
@@ -44,7 +47,7 @@ export type QueueDeclaration = NamedDeclaration;
 interface Binding extends Declaration {
   readonly source: string;
   readonly destination: string;
-  /** Otherwise the destination is a queue. */
+  /** Whether the binding's destination is an exchange rather than a queue. */
   readonly isToExchange: boolean;
   readonly routingKey: string;
 }
@@ -64,15 +67,15 @@ export interface DeclareRequest {
 }
 
 export interface DeclareOutcome {
-  /** It did not exist before. */
+  /** Whether the exchange, queue or binding did not exist before. */
   readonly isNew: boolean;
-  /** Why it was rejected. */
+  /** Why the declaration was rejected; undefined if it succeeded. */
   readonly problem?: string | undefined;
-  /** The problem is a missing permission. */
+  /** Whether the declaration was rejected for a missing permission. */
   readonly isDenied: boolean;
-  /** Of a lasting queue. */
+  /** The topic that stores the declared queue's messages. Undefined for a temporary queue. */
   readonly topic?: string | undefined;
-  /** The topic existed before the queue, so its records become messages. */
+  /** Whether the queue's topic existed before the queue, so that its records become messages. */
   readonly adoptsTopic: boolean;
   /** The names of the arguments that have no effect. */
   readonly ignoredArguments: readonly string[];
@@ -99,10 +102,14 @@ export interface ListedExchange extends ExchangeDeclaration {
 export interface ListedQueue extends QueueDeclaration {
   readonly isExclusive: boolean;
   readonly ignoredArguments: readonly string[];
-  /** Undefined for a temporary queue. */
+  /** The topic that stores the queue's messages. Undefined for a temporary queue. */
   readonly topic?: string | undefined;
-  /** Its share group, and its AMQP and STOMP consumers. Undefined for a queue that its node keeps in memory. */
+  /** The queue's share group. Undefined for a queue that its node keeps in memory. */
   readonly groupId?: string | undefined;
+  /**
+   * The number of the queue's AMQP and STOMP consumers. Undefined for a queue that its node keeps
+   * in memory.
+   */
   readonly consumers?: number | undefined;
   /** The node of an exclusive queue's connection. */
   readonly nodeId?: NodeId | undefined;
@@ -119,15 +126,15 @@ export interface VirtualHostCounts {
   readonly bindings: number;
 }
 
-/** Pages are ordered by virtual host, kind and name. */
+/** One page of AMQP exchanges, queues and bindings, ordered by virtual host, kind and name. */
 export interface DeclarationPage {
-  /** Counts all pages and kinds. */
+  /** The numbers of exchanges, queues and bindings in each virtual host, over all pages. */
   readonly virtualHosts: readonly VirtualHostCounts[];
-  /** Without the `amq.*` exchanges that every virtual host has. */
+  /** The page's exchanges, without the `amq.*` exchanges that every virtual host has. */
   readonly exchanges: readonly ListedExchange[];
   readonly queues: readonly ListedQueue[];
   readonly bindings: readonly ListedBinding[];
-  /** Undefined on the last page. */
+  /** The cursor to pass as `after` for the next page. Undefined on the last page. */
   readonly next?: string | undefined;
 }
 

@@ -11,7 +11,15 @@ export const leaveEpoch = -1;
 /** A static member stops but keeps its partitions until its session times out. */
 export const staticLeaveEpoch = -2;
 
+/**
+ * How a group spreads partitions: "uniform" balances them over all topics, and "range" gives each
+ * member a consecutive range of each topic.
+ */
 export type AssignorName = "uniform" | "range";
+/**
+ * A group's state: "empty" has no members, "reconciling" is rebalancing, and in "stable" every
+ * member has its partitions.
+ */
 export type GroupState = "empty" | "reconciling" | "stable";
 
 export interface CoordinatorAddress {
@@ -22,17 +30,27 @@ export interface CoordinatorAddress {
 /** What a member subscribes to, and how the coordinator should treat it. */
 export interface MemberSettings {
   readonly topicNames: readonly string[];
-  /** RE2 syntax, matched against whole topic names. Never matches internal topics. */
+  /**
+   * The member's subscription pattern in RE2 syntax, matched against whole topic names. Never
+   * matches internal topics.
+   */
   readonly topicPattern: string | undefined;
-  /** The group uses the assignor that most members name; "uniform" if none does. */
+  /**
+   * The assignor that the member prefers. The group uses the assignor that most members name;
+   * "uniform" if none does.
+   */
   readonly assignor: AssignorName | undefined;
   /** Makes the member static (KIP-345). */
   readonly instanceId: string | undefined;
   readonly clientId: string;
-  /** Set by the broker. `rackId` is known only for Kafka clients. Neither affects the assignment. */
+  /** The member's host, as the broker sees it. Does not affect the assignment. */
   readonly clientHost?: string | undefined;
+  /** The member's rack, which is known only for Kafka clients. Does not affect the assignment. */
   readonly rackId?: string | undefined;
-  /** Set if the member uses Kafka's classic protocol in a group that has switched: the assignors it offers. */
+  /**
+   * The assignors that the member offers, if it uses Kafka's classic protocol in a group that has
+   * switched to the newer protocol.
+   */
   readonly classicProtocols?: readonly string[] | undefined;
   /** The member is removed after this long without a heartbeat. */
   readonly sessionTimeoutMs: number;
@@ -48,7 +66,7 @@ export interface TopicPartitions {
 }
 
 export interface AssignedTopic extends TopicPartitions {
-  /** May be empty for a deleted topic that is still being revoked. */
+  /** The topic's name. May be empty for a deleted topic that is still being revoked. */
   readonly topicName: string;
   /**
    * Partitions with this number or higher were created after the group subscribed. Without a
@@ -121,7 +139,10 @@ export interface GroupSummary {
   readonly groupId: string;
   readonly state: GroupState;
   readonly memberCount: number;
-  /** The figures of a pipeline with state. Absent for other groups, and if the caller may not describe the changelog. */
+  /**
+   * The statistics of a pipeline with state. Absent for other groups, and if the caller may not
+   * describe the changelog.
+   */
   readonly pipeline?: PipelineSummary | undefined;
 }
 
@@ -135,9 +156,12 @@ export interface MemberDescription {
   readonly memberEpoch: number;
   readonly settings: MemberSettings;
   readonly assigned: readonly AssignedTopic[];
-  /** Revoked, but not yet given up. A classic member has all its partitions here until it rejoins. */
+  /**
+   * The partitions that the member must give up, but still owns. A classic member has all its
+   * partitions here until it rejoins.
+   */
   readonly revoking: readonly AssignedTopic[];
-  /** What the member will own when the rebalance is complete. */
+  /** The partitions that the member will own when the rebalance is complete. */
   readonly target: readonly AssignedTopic[];
 }
 
@@ -154,29 +178,39 @@ export type RebalanceCause =
 
 export interface Rebalance {
   readonly groupEpoch: number;
+  /** When the rebalance began, in Unix milliseconds. */
   readonly timeMs: number;
   readonly cause: RebalanceCause;
-  /** A sentence that names the member or the topics. Contains text chosen by clients. */
+  /**
+   * A sentence that names the member or topics that caused the rebalance. Contains text chosen by
+   * clients.
+   */
   readonly detail: string;
-  /** Partitions that got a new target owner. */
+  /** The number of partitions that the rebalance assigned to a new owner. */
   readonly movedPartitions: number;
 }
 
 export interface GroupDescription {
   readonly groupId: string;
   readonly state: GroupState;
-  /** The generation, in a classic group. */
+  /** The group's epoch, which rises with each rebalance. In a classic group, the generation. */
   readonly groupEpoch: number;
-  /** An `AssignorName`, or the protocol that a classic group selected: none while it is empty. */
+  /**
+   * The group's assignor: an `AssignorName`, or the protocol that a classic group has selected. An
+   * empty classic group has none.
+   */
   readonly assignor: string;
   /** Set if the group uses Kafka's classic protocol: "consumer", "connect" and so on. */
   readonly classicProtocolType?: string | undefined;
   readonly members: readonly MemberDescription[];
-  /** The most recent ones, oldest first. They survive a change of coordinator. */
+  /** The group's most recent rebalances, oldest first. They survive a change of coordinator. */
   readonly rebalances: readonly Rebalance[];
   /** Set while joins and commits wait because the coordinator cannot write: the reason, with advice. */
   readonly writeProblem?: string | undefined;
-  /** The figures of a pipeline with state. Absent for other groups, and if the caller may not describe the changelog. */
+  /**
+   * The statistics of a pipeline with state. Absent for other groups, and if the caller may not
+   * describe the changelog.
+   */
   readonly pipeline?: PipelineStatus | undefined;
 }
 

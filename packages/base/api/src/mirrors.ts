@@ -14,10 +14,13 @@ export interface MirrorDefinition {
 }
 
 export interface MirrorPlan {
+  /** Whether the mirror copies a whole Varve cluster, including its queues, users and settings. */
   readonly isStandby: boolean;
-  /** Of the source's topics that match. */
+  /** The number of the source's topics that the mirror selects. */
   readonly topicCount: number;
-  /** How many of them exist here, and become read-only. */
+  /**
+   * The number of selected topics that already exist in this cluster, and become read-only copies.
+   */
   readonly returningTopicCount: number;
   readonly warnings: readonly string[];
 }
@@ -25,9 +28,15 @@ export interface MirrorPlan {
 export interface MirroredTopicStatus {
   readonly name: string;
   readonly partitionCount: number;
-  /** The offsets that the source has, and that are not committed here. */
+  /**
+   * The number of the topic's offsets that the source has, and that are not committed in this
+   * cluster.
+   */
   readonly lag: number;
-  /** "failing" is retried. "paused" waits for an operator. "ended" means that the source has deleted the topic. */
+  /**
+   * The state of the topic's copy. "failing" is retried. "paused" waits for an operator. "ended"
+   * means that the source has deleted the topic.
+   */
   readonly state: "copying" | "failing" | "paused" | "ended";
   /** The cause of any state but "copying", and what to do. */
   readonly problem: string;
@@ -35,25 +44,36 @@ export interface MirroredTopicStatus {
 
 export interface MirrorStatus {
   readonly name: string;
+  /** The source cluster's address, as `kafka://host:port` or `varve://host:port`. */
   readonly from: string;
   readonly topicPattern: string;
+  /** Whether the mirror copies a whole Varve cluster, including its queues, users and settings. */
   readonly isStandby: boolean;
   readonly isPromoting: boolean;
   /** An operator has paused the whole mirror. */
   readonly isPaused: boolean;
-  /** Of all topics, when the source last responded. */
+  /** The number of offsets left to copy in all topics, as of the source's last response. */
   readonly lag: number;
-  /** All that the source had this long ago is here, apart from paused topics. Undefined until that is known. */
+  /**
+   * How far the mirror is behind: all that the source had this long ago is copied, apart from
+   * paused topics. Undefined until that is known.
+   */
   readonly behindMs: number | undefined;
   readonly topicCount: number;
   readonly groupCount: number;
-  /** At most `mirrorStatusTopicsMax`: those with a problem first, and then by lag. */
+  /** The status of up to 200 mirrored topics: those with a problem first, and then by lag. */
   readonly topics: readonly MirroredTopicStatus[];
-  /** Those that concern no single topic. */
+  /** The mirror's problems that concern no single topic. */
   readonly problems: readonly string[];
-  /** What a forced promotion would leave out or change. After `mirrorStatusNotesMax`, one counts the rest. */
+  /**
+   * What a forced promotion would leave out or change. A long list is shortened, and its last line
+   * counts the rest.
+   */
   readonly warnings: readonly string[];
-  /** The source's schemas that could not be imported, with the same limit. */
+  /**
+   * The source's schemas that could not be imported. A long list is shortened, and its last line
+   * counts the rest.
+   */
   readonly missingSchemas: readonly string[];
 }
 

@@ -7,7 +7,7 @@
 export interface StateFigures {
   /** The event time that the state has reached, in Unix ms. Absent for a pipeline without event time. */
   readonly streamTimeMs?: number | undefined;
-  /** The records that came too late for their window, since the state was built. */
+  /** The number of records that came too late for their window, since the state was built. */
   readonly lateRecords?: number | undefined;
   /** The number of entries in the state, such as keys and open windows. */
   readonly entries?: number | undefined;
@@ -19,9 +19,9 @@ export interface StateFigures {
 
 /** How far an instance has read the changelog that it needs before it can handle records. */
 export interface StateRestore {
-  /** The changelog offsets that the restore has read. */
+  /** The number of changelog offsets that the restore has read so far. */
   readonly done: number;
-  /** The changelog offsets that the restore reads in all. */
+  /** The number of changelog offsets that the restore must read in all. */
   readonly total: number;
 }
 
@@ -30,7 +30,7 @@ export interface PartitionRestore extends StateRestore {
   readonly partition: number;
 }
 
-/** The state in one partition of the changelog. */
+/** The statistics of a pipeline's state in one partition of its changelog. */
 export interface PipelinePartition extends StateFigures {
   readonly partition: number;
   /** The progress of the partition's restore, once that has run for a second. */
@@ -39,7 +39,10 @@ export interface PipelinePartition extends StateFigures {
 
 /** A pipeline's figures: sums over the partitions that report them, and the earliest stream time. */
 export interface PipelineSummary extends StateFigures {
-  /** The topics that the pipeline subscribes to or has offsets in, without its own. */
+  /**
+   * The topics that the pipeline subscribes to or has offsets in, without its changelog and
+   * repartition topics.
+   */
   readonly inputs: readonly string[];
   /** The progress of all running restores together. */
   readonly restore?: StateRestore | undefined;

@@ -47,6 +47,7 @@ export interface JobSummary {
   /** When a delayed job becomes ready, in Unix milliseconds. */
   readonly dueTimeMs: number | undefined;
   readonly priority: number;
+  /** When the job expires, in Unix milliseconds; undefined if it never does. */
   readonly expiryTimeMs: number | undefined;
 }
 
@@ -76,6 +77,7 @@ export interface FinishedJob {
   readonly offset: Offset;
   readonly ending: JobEnding;
   readonly deliveryCount: number;
+  /** When the job left its queue, in Unix milliseconds. */
   readonly endTimeMs: number;
   /** How long the job's last attempt ran, if the worker reported that. */
   readonly durationMs: number | undefined;
@@ -180,7 +182,9 @@ export interface QueueProblem {
     | "failed-children"
     | "no-handler"
     | "workers-disagree";
+  /** What is wrong with the queue, as text for an operator. */
   readonly what: string;
+  /** What the operator should do about the problem. */
   readonly next: string;
 }
 
@@ -189,6 +193,7 @@ export interface QueuePartitionStatus {
   readonly startOffset: Offset;
   /** The number of unfinished jobs. Offsets that the leader has not read yet count as one each. */
   readonly depth: number;
+  /** The number of jobs that are locked for workers. */
   readonly locked: number;
   /** The number of jobs that wait for a delay or a retry's backoff, among the records that the leader has read. */
   readonly delayed: number;

@@ -2,17 +2,19 @@
 
 import type { NodeId, Offset, PartitionId, TopicId } from "@varve/model";
 
-/** A topic's place in the store that the brokers are configured with. */
+/** Identifies a tiered topic's data in the brokers' object store. */
 export interface ArchiveSource {
   readonly clusterId: string;
   readonly topicId: TopicId;
 }
 
 export interface ArchivedTopic extends ArchiveSource {
-  /** The other fields are from one manifest. If `problem` says why none can be read, they are empty. */
+  /** The topic's name, from one of its manifests. Empty if no manifest can be read. */
   readonly name: string;
   readonly partitionCount: number;
+  /** When the manifest that describes the topic was written, in Unix milliseconds. */
   readonly writtenAtMs: number;
+  /** Why none of the topic's manifests can be read; otherwise empty. */
   readonly problem: string;
 }
 
@@ -24,7 +26,7 @@ export interface ArchivedTopicPage {
 
 export interface ArchiveGap {
   readonly startOffset: Offset;
-  /** Exclusive. */
+  /** The offset after the last missing offset. */
   readonly endOffset: Offset;
 }
 
@@ -33,19 +35,25 @@ export interface ArchivedPartition {
   readonly startOffset: Offset;
   readonly endOffset: Offset;
   readonly bytes: number;
-  /** Offsets that no segment holds; at most the first 100. */
+  /** The first 100 offset ranges that no stored segment holds. */
   readonly gaps: readonly ArchiveGap[];
-  /** Why its manifest cannot be read; otherwise empty. */
+  /** Why the partition's manifest cannot be read; otherwise empty. */
   readonly problem: string;
 }
 
 export interface ArchiveDescription {
-  /** These four are from the newest manifest among the page's; the count is the highest. */
+  /** The topic's name in the newest manifest of the listed partitions. */
   readonly name: string;
+  /** The highest partition count in the manifests of the listed partitions. */
   readonly partitionCount: number;
+  /** The topic's settings in the newest manifest of the listed partitions. */
   readonly config: ReadonlyMap<string, string>;
+  /** When the newest manifest of the listed partitions was written, in Unix milliseconds. */
   readonly writtenAtMs: number;
-  /** Up to 100 consecutive ones. */
+  /**
+   * The topic's archived partitions, in order. A broker returns up to 100 per page;
+   * `admin.archive.describe` returns all.
+   */
   readonly partitions: readonly ArchivedPartition[];
 }
 

@@ -6,61 +6,85 @@ import type { Outcome } from "./outcome.ts";
 
 /** When a schedule ticks. It has either `cron` or `everyMs`. */
 export interface ScheduleTiming {
-  /** Five fields, six with seconds first, or a name such as `@daily`. */
+  /** A cron expression: five fields, six with seconds first, or a name such as `@daily`. */
   readonly cron?: string | undefined;
   /** The IANA zone of `cron`. Default "UTC". */
   readonly timeZone?: string | undefined;
-  /** Ticks are `startAtMs`, or else the Unix epoch, plus a multiple of this. */
+  /** The interval between ticks, counted from `startAtMs`, or else from the Unix epoch. */
   readonly everyMs?: number | undefined;
-  /** Both are inclusive. */
+  /** The earliest time of a tick, inclusive, in Unix milliseconds. */
   readonly startAtMs?: number | undefined;
+  /** The latest time of a tick, inclusive, in Unix milliseconds. */
   readonly endAtMs?: number | undefined;
 }
 
-/** Which of the ticks that are late by more than `graceMs` are still written: none, the latest, or `catchUpMax`. */
+/**
+ * What a schedule does with ticks that are late by more than `graceMs`: "skip" writes none, "once"
+ * the latest, and "all" up to `catchUpMax`.
+ */
 export type MissedTickRule = "skip" | "once" | "all";
 
 export interface ScheduleHeader {
   readonly key: string;
+  /** The header's value. Undefined stands for null. */
   readonly value?: Uint8Array | undefined;
 }
 
-/** A description has the defaults filled in. */
+/**
+ * When a schedule ticks, and the record that each tick writes. In a `ScheduleDescription`, the
+ * defaults are filled in.
+ */
 export interface ScheduleDefinition {
   readonly timing: ScheduleTiming;
   readonly topic: string;
-  /** Undefined stands for null here and in `headers`. */
+  /** The key of each tick's record. Undefined stands for null. */
   readonly key?: Uint8Array | undefined;
+  /** The value of each tick's record. Undefined stands for null. */
   readonly value?: Uint8Array | undefined;
   readonly headers: readonly ScheduleHeader[];
+  /** The priority of each tick's job. Higher priorities are delivered first. */
   readonly priority?: number | undefined;
-  /** Counts from the tick. */
+  /** How long after its tick a scheduled job expires. */
   readonly expiresInMs?: number | undefined;
   /** The schedule finishes once it has written this many ticks. */
   readonly limit?: number | undefined;
+  /**
+   * Which ticks are still written if they are more than `graceMs` late. Default "once": only the
+   * latest.
+   */
   readonly missed?: MissedTickRule | undefined;
+  /** How late a tick may be before it counts as missed. Default 60,000. */
   readonly graceMs?: number | undefined;
+  /** The most missed ticks that are still written with `missed: "all"`. Default 100. */
   readonly catchUpMax?: number | undefined;
 }
 
-/** "blocked" has a `problem`. "finished" has reached its end or its limit. */
+/**
+ * A schedule's state. "blocked" cannot write, for the reason in `problem`. "finished" has reached
+ * its end time or its limit.
+ */
 export type ScheduleState = "active" | "paused" | "blocked" | "finished";
 
 export interface ScheduleDescription {
   readonly name: string;
   readonly definition: ScheduleDefinition;
-  /** The user with whose permissions it writes. */
+  /** The user with whose permissions the schedule writes. */
   readonly owner: string;
   readonly state: ScheduleState;
-  /** Why it cannot write, and what to do; else empty. */
+  /** Why the schedule cannot write, and what to do; otherwise empty. */
   readonly problem: string;
-  /** The ticks that are to be written next. The first is in the past while the schedule is behind. */
+  /**
+   * The times of the next ticks, in Unix milliseconds. The first is in the past while the schedule
+   * is behind.
+   */
   readonly nextTicksMs: readonly number[];
-  /** Ticks written, without manual runs. */
+  /** The number of ticks that the schedule has written, without manual runs. */
   readonly runs: number;
+  /** The time of the latest written tick, in Unix milliseconds. */
   readonly lastTickMs: number | undefined;
-  /** Ticks that will never be written. Those during a pause do not count. */
+  /** The number of ticks that will never be written. Ticks during a pause do not count. */
   readonly missedTicks: number;
+  /** The time of the latest tick that was missed, in Unix milliseconds. */
   readonly lastMissedTickMs: number | undefined;
 }
 

@@ -22,10 +22,15 @@ export type RegistryMode = (typeof registryModes)[number];
 
 /** Confluent's policies for JSON Schema. LENIENT lets an open object gain properties, or be closed. */
 export const compatibilityPolicies = ["STRICT", "LENIENT"] as const;
+/**
+ * Confluent's compatibility policy for JSON Schema. LENIENT lets an open object gain properties, or
+ * be closed.
+ */
 export type CompatibilityPolicy = (typeof compatibilityPolicies)[number];
 
 /** Whether the message indexes of a Protobuf record count the entry messages of maps. */
 export const mapEntryCountings = ["COUNTED", "SKIPPED"] as const;
+/** Whether the message indexes of a Protobuf record count the entry messages of maps. */
 export type MapEntryCounting = (typeof mapEntryCountings)[number];
 
 export interface SubjectVersion {
@@ -40,9 +45,12 @@ export interface SchemaReference extends SubjectVersion {
 
 export interface SchemaDefinition {
   readonly format: SchemaFormat;
-  /** In a request, a Protobuf schema may also be a base64 FileDescriptorProto. A response always has text. */
+  /**
+   * The schema's source text. In a request, a Protobuf schema may also be a base64
+   * FileDescriptorProto. A response always has text.
+   */
   readonly text: string;
-  /** In a request, version -1 selects the latest. */
+  /** The other schemas that this schema refers to. In a request, version -1 selects the latest. */
   readonly references: readonly SchemaReference[];
   /** A JSON object with Confluent's `metadata` and `ruleSet`, which are stored for clients to apply. */
   readonly contractJson?: string | undefined;
@@ -50,7 +58,7 @@ export interface SchemaDefinition {
   readonly normalize?: boolean | undefined;
 }
 
-/** The text behind a reference. */
+/** The name and source text of a schema that another schema refers to. */
 export interface SchemaDependency {
   readonly name: string;
   readonly text: string;
@@ -60,11 +68,19 @@ export interface RegisteredSchema extends SchemaDefinition {
   readonly id: number;
 }
 
-/** All that `parseSchema` needs. */
+/**
+ * A registered schema with the text of all schemas that it refers to, which is enough to parse it.
+ */
 export interface ResolvedSchema extends RegisteredSchema {
-  /** Direct and indirect references, each name once, and each after those that it needs. */
+  /**
+   * The schemas that this schema refers to, directly or indirectly. Each appears once, after its
+   * own dependencies.
+   */
   readonly dependencies: readonly SchemaDependency[];
-  /** From the settings of the subjects that have the schema, unless they disagree. */
+  /**
+   * Whether a Protobuf record's message indexes count the entry types of maps. Taken from the
+   * settings of the schema's subjects, unless they disagree.
+   */
   readonly protobufMapEntries?: MapEntryCounting | undefined;
 }
 
@@ -83,16 +99,19 @@ export interface SubjectSummary {
   readonly subject: string;
   /** The highest version that is not deleted or, if all are, the highest. */
   readonly latest: VersionSummary;
-  /** Without soft-deleted ones. */
+  /** The number of the subject's versions that are not soft-deleted. */
   readonly versions: number;
-  /** The level that applies, which may be the global one. */
+  /** The subject's compatibility level, or the global level if it has none. */
   readonly compatibility: CompatibilityLevel;
 }
 
 export interface Incompatibility {
-  /** Confluent's name for it, such as READER_FIELD_MISSING_DEFAULT_VALUE. */
+  /**
+   * Confluent's name for the violated compatibility rule, such as
+   * READER_FIELD_MISSING_DEFAULT_VALUE.
+   */
   readonly rule: string;
-  /** The field: "Order.total", or a JSON pointer. */
+  /** The incompatible field, such as "Order.total", or a JSON pointer. */
   readonly path: string;
   readonly message: string;
 }
@@ -100,15 +119,21 @@ export interface Incompatibility {
 export interface VersionIncompatibility extends Incompatibility {
   /** The registered version that the schema conflicts with. */
   readonly version: number;
-  /** "backward": the new schema cannot read that version's data. "forward": the reverse. */
+  /**
+   * "backward" if the new schema cannot read data of the registered version, and "forward" for the
+   * reverse.
+   */
   readonly direction: "backward" | "forward";
 }
 
-/** What is set on one subject, or globally. */
+/** The schema registry's settings for one subject, or for all. */
 export interface RegistrySettings {
   readonly compatibility?: CompatibilityLevel | undefined;
   readonly mode?: RegistryMode | undefined;
-  /** Stored for clients. Schemas are always compared in normal form. */
+  /**
+   * Confluent's `normalize` setting, which is only stored for clients. Varve always compares
+   * schemas in normal form.
+   */
   readonly normalize?: boolean | undefined;
   /** The policy of compatibility checks. Needs `featureLevels.registrySettings`. */
   readonly compatibilityPolicy?: CompatibilityPolicy | undefined;
@@ -117,9 +142,11 @@ export interface RegistrySettings {
 }
 
 export interface RegistrySettingsReport {
+  /** The settings that are set explicitly in the requested scope, without inherited values. */
   readonly own: RegistrySettings;
-  /** With the global settings and the defaults applied. */
+  /** The compatibility level in effect, after applying the global setting and the default. */
   readonly compatibility: CompatibilityLevel;
+  /** The mode in effect, after applying the global setting and the default. */
   readonly mode: RegistryMode;
 }
 

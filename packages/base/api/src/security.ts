@@ -97,13 +97,14 @@ export interface AccessQuery {
   readonly clientId?: string | undefined;
 }
 
+/** Whether an operation is allowed, with the ACL or other reason that decides it. */
 export type AccessDecision =
   | { readonly allowed: true; readonly reason: "super-user" | "no-acl-found" }
   | { readonly allowed: boolean; readonly reason: "acl"; readonly acl: Acl }
   | { readonly allowed: false; readonly reason: "default-deny" };
 
 export interface CallerDescription {
-  /** `anonymousUser` without a login. */
+  /** The caller's user name, or that of the anonymous user without a login. */
   readonly user: string;
   readonly mechanism: SaslMechanism | "certificate" | "access-key" | "none";
   readonly isSuperUser: boolean;

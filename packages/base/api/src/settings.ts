@@ -2,7 +2,10 @@
 
 import type { NodeId, SettingResource } from "@varve/model";
 
-/** In order of precedence. "file" is a node's settings file, flags and environment. */
+/**
+ * Where a setting's value comes from, in order of precedence. "file" is a node's settings file,
+ * flags and environment.
+ */
 export type SettingSource = SettingResource["type"] | "file" | "default";
 
 export interface SettingLayer {
@@ -14,15 +17,22 @@ export interface BrokerSetting extends SettingLayer {
   readonly brokerId: NodeId;
 }
 
-/** `value` and `source` are those of the first layer. */
+/**
+ * A setting that can change at run time. `value` and `source` are those in effect, from the first
+ * of `layers`.
+ */
 export interface SettingDescription extends SettingLayer {
   readonly key: string;
-  /** Every value that applies, by precedence. The last is the built-in default. */
+  /**
+   * The setting's value from each source that has one, highest precedence first. The last is the
+   * built-in default.
+   */
   readonly layers: readonly SettingLayer[];
   /** For the cluster: the brokers that are set to another value, or whose files disagree with `layers`. */
   readonly differing: readonly BrokerSetting[];
-  /** Whether it can be set for a single broker. */
+  /** Whether the setting can be set for a single broker. */
   readonly isPerBroker: boolean;
+  /** A description of the setting. */
   readonly about: string;
 }
 

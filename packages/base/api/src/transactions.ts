@@ -7,7 +7,10 @@ import type { Outcome } from "./outcome.ts";
 
 export type TransactionOutcome = "commit" | "abort";
 
-/** Kafka's names. A Prepare state is decided, but its markers are not all written. */
+/**
+ * The state of a transaction, with Kafka's names. A Prepare state is decided, but its markers are
+ * not all written.
+ */
 export type TransactionState =
   | "Empty"
   | "Ongoing"
@@ -54,7 +57,10 @@ export interface TransactionSummary {
   readonly transactionalId: string;
   readonly producerId: number;
   readonly state: TransactionState;
-  /** Undefined unless a transaction is open or being completed. */
+  /**
+   * When the transaction began, in Unix milliseconds. Undefined unless a transaction is open or
+   * being completed.
+   */
   readonly startTimeMs: number | undefined;
 }
 
@@ -65,7 +71,10 @@ export interface TransactionPage {
 
 export interface TransactionDescription extends TransactionSummary, ProducerIdentity {
   readonly timeoutMs: number;
-  /** Of the current transaction. Committed offsets appear as a partition of the offsets topic. */
+  /**
+   * The partitions in the current transaction. Committed offsets appear as a partition of the
+   * offsets topic.
+   */
   readonly partitions: readonly (PartitionId & { readonly topicName: string })[];
 }
 

@@ -2,6 +2,7 @@
 
 /** Codecs by Kafka's number in a batch's attributes, bits 0–2. */
 export const codecs = ["none", "gzip", "snappy", "lz4", "zstd"] as const;
+/** A compression codec for record batches. */
 export type Codec = (typeof codecs)[number];
 
 export interface Compression {

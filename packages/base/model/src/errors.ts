@@ -43,6 +43,7 @@ export class ClusterError extends Error {
     if (options?.details !== undefined) this.details = options.details;
   }
 
+  /** Whether the failure may be temporary, so that the same call could succeed later. */
   get retriable(): boolean {
     return errorTable[this.code].retriable;
   }

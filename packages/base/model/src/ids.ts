@@ -2,7 +2,7 @@
 
 declare const topicIdBrand: unique symbol;
 
-/** 16 bytes as 22 base64url characters. A recreated topic gets a new id. */
+/** A topic's unique id: 16 bytes as 22 base64url characters. A recreated topic gets a new id. */
 export type TopicId = string & { readonly [topicIdBrand]: true };
 
 /** A broker or controller id, 0 to 2^31 - 1. */

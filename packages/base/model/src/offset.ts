@@ -5,7 +5,10 @@ declare const offsetBrand: unique symbol;
 /** Position of a record in its partition: an integer in [0, 2^53 - 1]. Prints and serialises as a plain number. */
 export type Offset = number & { readonly [offsetBrand]: true };
 
-/** @throws {RangeError} when `value` is not a safe integer ≥ 0. */
+/**
+ * Converts a number to an `Offset`.
+ * @throws {RangeError} when `value` is not a safe integer ≥ 0.
+ */
 export function toOffset(value: number): Offset {
   if (!Number.isSafeInteger(value) || value < 0)
     throw new RangeError(`an offset is an integer from 0 to 2^53 - 1, not ${value}`);

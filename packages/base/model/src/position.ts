@@ -4,10 +4,13 @@ import { parseDuration } from "./config/units.ts";
 
 export type LogPlace = "earliest" | "latest" | { readonly offset: number } | { readonly timestamp: number };
 
-/** The text forms of `parseLogPlace`, such as "start", "@42", "-2h" and "2026-05-01T12:00:00Z". */
+/** A position in a log as text, such as "start", "@42", "-2h" and "2026-05-01T12:00:00Z". */
 export type LogPlaceText = "start" | "end" | "now" | `@${number}` | `-${string}` | `${number}-${string}`;
 
-/** What programs may write for a position. `agoMs` counts back from the time of the call. */
+/**
+ * A position in a log: its start or end, an offset, or a time. `agoMs` counts back from the time of
+ * the call.
+ */
 export type LogPlaceInput = LogPlace | LogPlaceText | { readonly agoMs: number };
 
 /**

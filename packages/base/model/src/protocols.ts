@@ -1,7 +1,10 @@
 // The protocols that have a gateway with a listener of its own. Settings, the server, `varve up`,
 // `startCluster`, metrics and the console iterate over this table.
 
-/** Their messages have subjects, which routes and filters match. */
+/**
+ * The protocols whose messages have a subject, such as an MQTT topic or an AMQP routing key, which
+ * routes and filters match.
+ */
 export type SubjectProtocolName = "mqtt" | "nats" | "redis" | "zeromq" | "amqp" | "stomp";
 export type ProtocolName = SubjectProtocolName | "sqs" | "pubsub" | "pulsar" | "registry" | "management";
 

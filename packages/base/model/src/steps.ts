@@ -1,6 +1,8 @@
 // A long computation as a generator, so that pure code can leave the scheduling to its caller.
 
-/** Yields wherever the caller may let the event loop run. */
+/**
+ * A long computation as a generator, which yields wherever the caller may let the event loop run.
+ */
 export type Steps<Result = void> = Generator<void, Result, void>;
 
 /** Runs all steps without a pause. */

@@ -37,9 +37,9 @@ export class Admin extends TopicAdmin {
   readonly groups: GroupAdmin;
   readonly queues: QueueAdmin;
   readonly schedules: ScheduleAdmin;
-  /** The exchanges, queues and bindings of AMQP and STOMP. */
+  /** Manages the exchanges, queues and bindings of AMQP and STOMP. */
   readonly amqp: AmqpAdmin;
-  /** The tiered topics in the object store, and their restore. */
+  /** Lists and restores the tiered topics in the object store. */
   readonly archive: ArchiveAdmin;
   /** The schema registry. */
   readonly schemas: SchemaAdmin;
@@ -120,8 +120,8 @@ export class Admin extends TopicAdmin {
   }
 
   /**
-   * Starts reassignments and resolves without waiting for them. One completes when all its new
-   * replicas are in sync.
+   * Starts reassignments and resolves without waiting for them. A reassignment completes when all
+   * its new replicas are in sync.
    * @returns one outcome per move, in request order.
    */
   async reassignPartitions(
@@ -144,8 +144,8 @@ export class Admin extends TopicAdmin {
   }
 
   /**
-   * A draining broker hands off its leaderships and takes no new ones, until draining is turned off
-   * or the broker restarts.
+   * Turns draining of a broker on or off. A draining broker hands off its leaderships and takes no
+   * new ones, until draining is turned off or the broker restarts.
    * @throws {ClusterError} BROKER_NOT_AVAILABLE if the broker is unknown.
    */
   setDraining(brokerId: NodeId, isDraining: boolean, options: CallOptions = {}): Promise<void> {

@@ -4,14 +4,15 @@ import type { ClusterError } from "@varve/model";
 import type { ClientLogger } from "../base/telemetry/client-log.ts";
 import type { ClientPorts } from "../connection/client-context.ts";
 
-/** Certificates and keys are PEM text, not paths. */
+/** The client's TLS settings. Certificates and keys are PEM text, not paths. */
 export interface TlsOptions {
   /** The CAs to trust, instead of Node's: roots or intermediates. */
   readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined;
   /** A client certificate. Without `auth`, its common name is the user. */
   readonly cert?: string | Uint8Array | undefined;
+  /** The private key of the client certificate, as PEM. */
   readonly key?: string | Uint8Array | undefined;
-  /** Decrypts `key`. */
+  /** The passphrase of an encrypted private `key`. */
   readonly passphrase?: string | undefined;
   /** The name that every broker's certificate must have. Defaults to the host in the broker's address. */
   readonly serverName?: string | undefined;
@@ -20,7 +21,7 @@ export interface TlsOptions {
 export interface PasswordAuth {
   readonly username: string;
   readonly password: string;
-  /** Default "SCRAM-SHA-256". "PLAIN" needs `tls`. */
+  /** The SASL mechanism. Default "SCRAM-SHA-256". "PLAIN" needs `tls`. */
   readonly mechanism?: "SCRAM-SHA-256" | "SCRAM-SHA-512" | "PLAIN" | undefined;
   readonly token?: undefined;
 }
@@ -35,11 +36,14 @@ export interface TokenAuth {
 
 export type AuthOptions = PasswordAuth | TokenAuth;
 
-/** The ranges of the numeric options are in `connectBounds`. */
+/** The options of `connect`. The ranges of the numeric options are in `connectBounds`. */
 export interface ConnectOptions {
   /** Encrypts all connections. `true` trusts Node's CAs. */
   readonly tls?: boolean | TlsOptions | undefined;
-  /** The login. The client repeats it when a session expires or a broker restarts. */
+  /**
+   * The credentials with which the client logs in, also again when a session expires or a broker
+   * restarts.
+   */
   readonly auth?: AuthOptions | undefined;
   /**
    * The rack or zone in which the client runs, as in `broker.rack`. Consumers then read from an

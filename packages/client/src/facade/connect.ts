@@ -19,7 +19,7 @@ import { parseAuth, parseTls } from "./connect-security.ts";
 import { UnknownOptions } from "./unknown-options.ts";
 import { Varve } from "./varve.ts";
 
-/** Used for an address without a port. */
+/** The broker port that `connect` uses for an address without a port. */
 export const defaultPort = 7_070;
 const bootstrapMax = 100;
 const rackLengthMax = 255;

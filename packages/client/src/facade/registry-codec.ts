@@ -13,14 +13,15 @@ import type { Varve } from "./varve.ts";
 
 export interface RegistryCodecOptions {
   /**
-   * The version that this application writes, and in whose shape it reads every other version.
-   * Without it, writes use the subject's latest version as of the first one, and reads have their writer's shape.
+   * The schema with which this application writes, and into whose shape it reads every other
+   * version. By default, writes use the version that was the subject's latest at the first write,
+   * and reads have their writer's shape.
    */
   readonly schema?: string | object | undefined;
-  /** Default "AVRO". */
+  /** The format of `schema`. Default "AVRO". */
   readonly format?: SchemaFormat | undefined;
   readonly references?: readonly SchemaReference[] | undefined;
-  /** Default: the topic's name and "-value". */
+  /** The registry subject of the schema. Default `<topic>-value`. */
   readonly subject?: string | undefined;
   /** A Protobuf message's name. Default: the first in the file. */
   readonly message?: string | undefined;

@@ -3,7 +3,10 @@
 import { ClusterError, type Varve } from "@varve/client";
 
 export interface AdapterOptions {
-  /** Created if it is missing. Give each application its own. Default "socket.io". */
+  /**
+   * The topic through which the Socket.IO servers exchange packets. Created if it is missing. Give
+   * each application its own. Default "socket.io".
+   */
   readonly topic?: string | undefined;
   /**
    * How long requests and `io.close()` wait, and how long the cluster may be silent before that is an
@@ -12,7 +15,10 @@ export interface AdapterOptions {
   readonly timeoutMs?: number | undefined;
   /** Memory for the packets that clients can recover, and as much again for sessions. Default 64 MiB. */
   readonly recoveryBytesMax?: number | undefined;
-  /** Gets each error that has no caller. By default they go to `console.error`, without quick repeats. */
+  /**
+   * Called with each background error, which no call can throw. By default they go to
+   * `console.error`, without quick repeats.
+   */
   readonly onError?: ((error: Error) => void) | undefined;
 }
 

@@ -16,16 +16,19 @@ import { classify, type DiffReport } from "./report.ts";
 export interface DiffOptions extends Pick<ReplayOptions, "compileFilter"> {
   /** Whether timestamps must be equal too. Default false. */
   readonly timestamps?: boolean | undefined;
-  /** Examples listed for each kind of difference. Default 10. */
+  /** The most examples listed for each kind of difference. Default 10. */
   readonly limit?: number | undefined;
-  /** Records of lookahead on each side, which bounds memory. Default 50,000. */
+  /**
+   * How many records the comparison looks ahead in each topic, which bounds its memory. Default
+   * 50,000.
+   */
   readonly window?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 const keyBuckets = 65_536;
 
-/** Compares keys, values, headers and order. Offsets need not be equal. */
+/** Compares two topics' records by key, value, headers and order. Offsets need not be equal. */
 export async function diffTopics(
   varve: Varve,
   source: TypedSelection,

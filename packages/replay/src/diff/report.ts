@@ -20,10 +20,14 @@ export interface Difference {
 }
 
 export interface FieldDifference {
-  /** As in a filter: `value.items[0].price`. "schemaId" if only the encoding differs. */
+  /**
+   * The path of the differing field, such as `value.items[0].price`. "schemaId" if only the
+   * encoding differs.
+   */
   readonly path: string;
-  /** The start of each side's JSON; null where the field is missing. */
+  /** The start of the field's JSON in the source record; null if the field is missing there. */
   readonly source: string | null;
+  /** The start of the field's JSON in the target record; null if the field is missing there. */
   readonly target: string | null;
 }
 
@@ -31,17 +35,22 @@ export interface DiffReport {
   equal: boolean;
   sourceRecords: number;
   targetRecords: number;
-  /** Only in the source. */
+  /** The number of records that only the source has. */
   missing: number;
-  /** Only in the target. */
+  /** The number of records that only the target has. */
   extra: number;
-  /** Same key, other content. */
+  /** The number of records with the same key in both topics, but different content. */
   changed: number;
-  /** Same content, another position in the partition. */
+  /**
+   * The number of records with the same content in both topics, but at another position in their
+   * partition.
+   */
   reordered: number;
-  /** False if the topics have different partition counts. */
+  /**
+   * Whether the records' order was compared. False if the topics have different partition counts.
+   */
   readonly orderChecked: boolean;
-  /** Examples of each kind, up to the limit. */
+  /** Examples of each kind of difference, up to `DiffOptions.limit`. */
   readonly differences: Difference[];
   readonly notes: string[];
 }

@@ -5,6 +5,7 @@ import type { ConsumerRecord } from "@varve/client";
 import { ReplayError } from "../error.ts";
 import type { TopicRange } from "../range.ts";
 
+/** How often a replay's target gets each record, also if the replay is interrupted and resumed. */
 export type Guarantee = "exactly once" | "at least once";
 
 export interface Step<State = unknown> {

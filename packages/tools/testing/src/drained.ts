@@ -5,7 +5,7 @@ import { type Backlog, backlogOf } from "./backlog.ts";
 import { realTimers } from "./real-timers.ts";
 
 export interface DrainOptions {
-  /** Default 30,000, in the cluster's time. */
+  /** How long to wait for the groups to drain, in the cluster's time. Default 30,000. */
   readonly timeoutMs?: number | undefined;
   /** Whether jobs that are not due yet, including retries in their backoff, may remain. Default false. */
   readonly ignoreDelayed?: boolean | undefined;

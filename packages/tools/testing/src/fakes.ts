@@ -27,11 +27,14 @@ export type FakeRecordFields<T> = Pick<ProducerRecordOf<T>, "key" | "value" | "h
 };
 
 export type FakeJobFields<T> = FakeRecordFields<T> & {
-  /** Default 1. */
+  /** How often the fake job has been delivered. Default 1. */
   readonly deliveryCount?: number | undefined;
   readonly jobId?: string | undefined;
   readonly priority?: number | undefined;
-  /** Has `accept(result)` keep its result: as stored, or as an `Error` if it cannot be. */
+  /**
+   * Whether `accept(result)` records its result in `acks`: in its stored form, or as an `Error` if
+   * it could not be stored.
+   */
   readonly keepResult?: boolean | undefined;
 };
 
@@ -42,7 +45,10 @@ export type FakeAck =
   | { readonly kind: "reject"; readonly cause: string };
 
 export interface FakeJobControls {
-  /** The handler's own acks. Returning or throwing adds none, since no worker runs. */
+  /**
+   * The handler's calls of `accept`, `release` and `reject`. Returning or throwing adds none, since
+   * no worker runs.
+   */
   readonly acks: readonly FakeAck[];
   /** The values passed to `progress`. */
   readonly progressUpdates: readonly unknown[];
@@ -50,9 +56,11 @@ export interface FakeJobControls {
   abort(reason?: unknown): void;
 }
 
-/** A job as `addBulk` takes it, and what its handler is to find. */
+/**
+ * The fields of a fake queue job: those that `addBulk` takes, plus its delivery count and children.
+ */
 export type FakeQueueJobFields<Jobs> = JobToAdd<Jobs> & {
-  /** Default 1. */
+  /** How often the fake job has been delivered. Default 1. */
   readonly deliveryCount?: number | undefined;
   /** What `job.children()` returns, without the positions. Default: none. */
   readonly children?: readonly WithoutPosition<ChildJob<Jobs>>[] | undefined;
@@ -64,7 +72,10 @@ type WithoutPosition<Child> = Child extends unknown ? Omit<Child, "position"> : 
 export type FakeQueueAck = FakeAck | { readonly kind: "postpone" | "pauseKey"; readonly delayMs: number };
 
 export interface FakeQueueJobControls extends Omit<FakeJobControls, "acks"> {
-  /** The handler's own acks. Returning or throwing adds none, since no worker runs. */
+  /**
+   * The calls by which the handler has ended its job, such as `accept` or `postpone`. Returning or
+   * throwing adds none, since no worker runs.
+   */
   readonly acks: readonly FakeQueueAck[];
   /** The messages passed to `log`. */
   readonly logLines: readonly string[];

@@ -36,8 +36,8 @@ type ManagedSetting =
   | Extract<keyof ServerConfig, `tls.${string}` | `sasl.oauthbearer.${string}` | `${string}.file`>;
 
 /**
- * "real" follows the wall clock. "virtual" advances at full speed, only while the test waits for
- * the cluster.
+ * A test cluster's clock. "real" follows the wall clock. "virtual" advances at full speed, only
+ * while the test waits for the cluster.
  */
 export type Clock = "real" | "virtual";
 

@@ -9,8 +9,8 @@ export interface ClusterOptions {
   /** The number of nodes, 1 to 9. Each is both broker and controller. Default 3. */
   readonly brokers?: number | undefined;
   /**
-   * "real" (default) follows the wall clock. "virtual" advances only while the test waits for the
-   * cluster, as in `run` and `pass`, and skips idle time.
+   * The cluster's clock. "real" (default) follows the wall clock. "virtual" advances only while the
+   * test waits for the cluster, as in `run` and `pass`, and skips idle time.
    */
   readonly clock?: Clock | undefined;
   /**
@@ -23,7 +23,10 @@ export interface ClusterOptions {
    * heartbeats. Default true. See docs/testing.md.
    */
   readonly fastForward?: boolean | undefined;
-  /** "memory" (default), or "folder" for a temporary directory that is removed with the cluster. */
+  /**
+   * Where the nodes store their data: "memory" (default), or "folder" for a temporary directory
+   * that is removed with the cluster.
+   */
   readonly disk?: "memory" | "folder" | undefined;
   /** Also listens on free ports of 127.0.0.1, for external clients. See `TestCluster.bootstrap`. */
   readonly ports?: boolean | undefined;

@@ -21,7 +21,10 @@ export const perBrokerConfigKeys: readonly ServerConfigKey[] = [
   ...(Object.keys(throttleConfigTable) as (keyof typeof throttleConfigTable)[]),
 ];
 
-/** What an administrator can give settings. `name` is empty, a broker id in decimal, or a group id. */
+/**
+ * The cluster, broker or group to which dynamic settings apply. `name` is empty, a broker id in
+ * decimal, or a group id, respectively.
+ */
 export interface SettingResource {
   readonly type: "cluster" | "broker" | "group";
   readonly name: string;

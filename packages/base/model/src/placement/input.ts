@@ -40,7 +40,7 @@ export interface PlacementOptions {
 
 export interface BrokerLoad {
   readonly replicas: number;
-  /** Partitions of which it is the preferred leader. */
+  /** The number of partitions of which the broker is the preferred leader. */
   readonly leaders: number;
   readonly bytes: number;
 }

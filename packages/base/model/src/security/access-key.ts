@@ -9,11 +9,13 @@ export const accessKeysMax = 40_000;
 export const accessKeyHashBytes = 32;
 
 export interface AccessKey {
-  /** `VK` and 18 characters of base32. Unique in the cluster, and not secret. */
+  /**
+   * The access key's id: `VK` and 18 characters of base32. Unique in the cluster, and not secret.
+   */
   readonly id: string;
   /** SHA-256 of `AWS4` and the secret. It can also make signatures, so no API returns it. */
   readonly secretHash: Uint8Array;
-  /** Unix ms. */
+  /** When the key was created, in Unix milliseconds. */
   readonly createdAtMs: number;
 }
 

@@ -44,14 +44,16 @@ export const aclsMax = 20_000;
 export const aclResourceNameBytesMax = 255;
 
 export interface Acl {
-  /** `User:alice`, or `User:*` for every user. */
+  /** The user to whom the ACL applies: `User:alice`, or `User:*` for every user. */
   readonly principal: string;
   /** The client's IP address, or `*`. */
   readonly host: string;
   readonly permission: "allow" | "deny";
   readonly operation: AclOperation;
   readonly resourceType: AclResourceType;
-  /** The literal name `*` matches every resource of the type. */
+  /**
+   * The resource's name, or its prefix. The literal name `*` matches every resource of the type.
+   */
   readonly resourceName: string;
   readonly patternType: "literal" | "prefixed";
   /**
@@ -62,8 +64,8 @@ export interface Acl {
 }
 
 /**
- * Selects the ACLs whose fields equal those given. Those with a key prefix are left out unless the filter
- * asks for them, so that a program that knows nothing of key prefixes cannot take one for a whole topic.
+ * Selects the ACLs whose fields equal those given. ACLs with a key prefix are left out unless the
+ * filter asks for them, so that an older program cannot mistake them for rules on a whole topic.
  */
 export type AclFilter = { readonly [Field in Exclude<keyof Acl, "patternType">]?: Acl[Field] | undefined } & {
   /** "match" selects every ACL that applies to `resourceName`, including wildcards and prefixes. */

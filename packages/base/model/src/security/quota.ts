@@ -25,11 +25,17 @@ export function quotaValueProblem(key: QuotaKey, value: number): string | undefi
     : `${key} must be a whole number of at least 1, not ${value}`;
 }
 
-/** Whose quota it is. */
+/** The user, and optionally the client id, to which a quota applies. */
 export interface QuotaEntity {
-  /** A user name, `defaultQuotaUser`, or `allQuotaUsers` if there is a client id. */
+  /**
+   * A user name, or `*` for the default of each user. Empty if all users with the given client id
+   * share the quota.
+   */
   readonly user: string;
-  /** A Kafka client's `client.id`, or `defaultQuotaClient`. Undefined for all clients of the user together. */
+  /**
+   * A Kafka client's `client.id`, or `*` for the default of each client id. Undefined for all
+   * clients of the user together.
+   */
   readonly clientId?: string | undefined;
 }
 

@@ -23,13 +23,19 @@ export interface EncodeOptions {
 }
 
 export interface ValueEncoder {
-  /** @throws {ValueError} */
+  /** Serializes a value. @throws {ValueError} if it does not fit the schema. */
   encode(value: unknown): Uint8Array;
-  /** Takes JSON, or a string without its quotes. @throws {ValueError} */
+  /**
+   * Serializes a value given as JSON, or a string given without its quotes.
+   * @throws {ValueError}
+   */
   encodeText(text: string | Uint8Array): Uint8Array;
 }
 
-/** `size` estimates the length of the JSON, and so the work, which a failure has cost too. */
+/**
+ * A decoded value, or why decoding failed. `size` estimates the length of the JSON, as a measure of
+ * the work done in either case.
+ */
 export type DecodeResult = { readonly size: number } & (
   | { readonly value: Value; readonly json: () => string; readonly error?: undefined }
   | { readonly error: string }
@@ -52,6 +58,7 @@ export class Serde {
   }
 
   /**
+   * Deserializes a record's key or value.
    * @param bytes start with this schema's id.
    * @param reader another version of the schema, whose shape the value takes.
    */
@@ -74,7 +81,10 @@ export class Serde {
     }
   }
 
-  /** @throws {ValueError} if the schema has no such message. */
+  /**
+   * Creates an encoder for the schema, or for one of its Protobuf messages.
+   * @throws {ValueError} if the schema has no such message.
+   */
   encoder({ message, testPattern }: EncodeOptions): ValueEncoder {
     const [schema, avro, protobuf] = [this.#schema, this.#avro, this.#protobuf];
     if (message !== undefined && protobuf === undefined) throw new ValueError("only a Protobuf schema has messages");

@@ -1,6 +1,6 @@
 // The values that registered records decode to, their errors, and the bounds on converting one.
 
-/** JSON, plus bytes, and a bigint for an integer that a number cannot hold. */
+/** A decoded value: JSON, plus bytes, and a bigint for an integer that a number cannot hold. */
 export type Value = null | boolean | number | bigint | string | Uint8Array | Value[] | { [name: string]: Value };
 
 export const valueDepthMax = 100;

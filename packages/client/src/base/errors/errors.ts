@@ -22,8 +22,9 @@ export class ConnectError extends ClusterError {
 export class DeliveryError extends ClusterError {
   override readonly name = "DeliveryError";
   readonly topic: string;
-  /** Undefined if the record failed before it was assigned a partition. */
+  /** The record's partition. Undefined if the record failed before it was assigned a partition. */
   readonly partition: number | undefined;
+  /** "refused" if the record is certainly not stored, and "unknown" if it may be. */
   readonly outcome: DeliveryOutcome;
   /** With `stopOnError`: the record failed only because an earlier one did, whose `code` it carries. */
   readonly skipped: boolean;

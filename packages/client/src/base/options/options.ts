@@ -4,6 +4,7 @@ import { ClusterError, sessionTimeoutMsMax, sessionTimeoutMsMin } from "@varve/m
 import { messageBytesMax } from "@varve/transport-grpc";
 import { describeValue } from "../errors/describe-value.ts";
 
+/** The default, allowed range and description of a numeric option. */
 export interface Bounds {
   readonly default: number;
   readonly min: number;

@@ -6,7 +6,10 @@ import type { RecordHeader } from "@varve/record";
 const decoder = new TextDecoder();
 const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** Text if the bytes are valid UTF-8, otherwise base64, as in `varve consume --format json`. */
+/**
+ * A key, value or header value in JSON: text if the bytes are valid UTF-8, otherwise base64, as in
+ * `varve consume --format json`.
+ */
 export type FieldJson = string | { readonly b64: string } | null;
 
 export interface RecordJson extends Pick<ConsumerRecord, "topic" | "partition" | "offset" | "timestamp"> {
@@ -15,17 +18,24 @@ export interface RecordJson extends Pick<ConsumerRecord, "topic" | "partition" |
   readonly headers: readonly { readonly key: string; readonly value: FieldJson }[];
 }
 
+/** A record that was read from a topic. */
 export class ConsumerRecord {
   readonly topic: string;
   readonly partition: number;
   readonly offset: Offset;
-  /** Milliseconds since the Unix epoch, or -1 if the record has no timestamp. */
+  /** The record's timestamp in milliseconds since the Unix epoch, or -1 if it has none. */
   readonly timestamp: number;
-  /** A view that keeps the whole fetch response in memory. Copy it if it must outlive the loop. */
+  /**
+   * The record's key. This view keeps the whole fetch response in memory, so copy it if it must
+   * outlive the loop.
+   */
   readonly key: Uint8Array | null;
-  /** A view, like `key`. `null` is a tombstone in a compacted topic. */
+  /**
+   * The record's value; `null` is a tombstone in a compacted topic. This view keeps the whole fetch
+   * response in memory, so copy it if it must outlive the loop.
+   */
   readonly value: Uint8Array | null;
-  /** In the order sent. Keys may repeat. */
+  /** The record's headers, in the order sent. Keys may repeat. */
   readonly headers: readonly RecordHeader[];
   readonly #leaderEpoch: number | undefined;
 

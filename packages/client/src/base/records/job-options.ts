@@ -2,7 +2,10 @@
 
 import type { DateLike } from "../errors/describe-value.ts";
 
-/** Give one of the two. Only queues wait; other consumers see the record at once. */
+/**
+ * Delays a job, with either `delayMs` or `deliverAt`. Only queues wait; other consumers see the
+ * record at once.
+ */
 export interface DelayOptions {
   /** No queue delivers the record for this long. A fraction is rounded up. */
   readonly delayMs?: number | undefined;
@@ -10,11 +13,20 @@ export interface DelayOptions {
   readonly deliverAt?: number | DateLike | undefined;
 }
 
-/** As options of a call these apply to each record. As a record's `jobOptions` they override the call's. */
+/**
+ * How queues treat a record as a job. Passed to a call, these options apply to each record; a
+ * record's own `jobOptions` override them.
+ */
 export interface JobOptions extends DelayOptions {
-  /** 1 to 255 bytes. A queue skips the job if one with this id is unfinished, or within its window. */
+  /**
+   * The job's id for deduplication and lookups, 1 to 255 bytes. A queue skips the job if another
+   * with this id is unfinished, or still within the deduplication window.
+   */
   readonly jobId?: string | undefined;
-  /** A whole number from -255 to 255. Higher ones are delivered first. Default 0. */
+  /**
+   * The job's priority, a whole number from -255 to 255. Higher priorities are delivered first.
+   * Default 0.
+   */
   readonly priority?: number | undefined;
   /** No queue delivers the record once this long has passed since the call. */
   readonly expiresInMs?: number | undefined;

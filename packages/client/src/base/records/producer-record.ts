@@ -13,14 +13,20 @@ export type HeadersInput =
 export interface ProducerRecord {
   /** Records with the same key go to the same partition, in send order. */
   readonly key?: RecordField | undefined;
-  /** Text is sent as UTF-8. `null` deletes the key from a compacted topic. */
+  /** The record's value. Text is sent as UTF-8. `null` deletes the key from a compacted topic. */
   readonly value: RecordField;
   readonly headers?: HeadersInput | undefined;
-  /** Milliseconds since the Unix epoch. Defaults to the current time. */
+  /** The record's timestamp, in milliseconds since the Unix epoch. Defaults to the current time. */
   readonly timestamp?: number | undefined;
-  /** By default chosen by the key's hash. Records without a key are spread across partitions. */
+  /**
+   * The partition to write to. By default chosen by the key's hash. Records without a key are
+   * spread across partitions.
+   */
   readonly partition?: number | undefined;
-  /** For queues. Each overrides the same option of the call. `post` ignores them. */
+  /**
+   * This record's delay, priority and other options for queues. Each overrides the same option of
+   * the call. `post` ignores them.
+   */
   readonly jobOptions?: JobOptions | undefined;
 }
 

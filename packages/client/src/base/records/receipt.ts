@@ -8,13 +8,13 @@ export interface Receipt {
   readonly topic: string;
   readonly partition: number;
   /**
-   * Undefined with acks "none", or if the broker recognized a duplicate but no longer knows its
-   * offset.
+   * The record's offset. Undefined with acks "none", or if the broker recognized a duplicate but no
+   * longer knows its offset.
    */
   readonly offset: Offset | undefined;
   /** Milliseconds since the Unix epoch: the record's timestamp, or the broker's with LogAppendTime. */
   readonly timestamp: number;
-  /** Set if the record was sent with `jobId` or `keepResult`. */
+  /** The job's id, if the record was sent with `jobId` or `keepResult`. */
   readonly jobId?: string;
 }
 

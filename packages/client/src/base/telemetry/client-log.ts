@@ -6,7 +6,10 @@ import { describeValue } from "../errors/describe-value.ts";
 import type { ConsumerRecord } from "../records/consumer-record.ts";
 import type { Tracing } from "./tracing.ts";
 
-/** Called as `(message, fields)`, or as `(fields, message)` on a logger of pino or bunyan. */
+/**
+ * A logger's method. Called as `(message, fields)`, or as `(fields, message)` on a logger of pino
+ * or bunyan.
+ */
 // biome-ignore lint/suspicious/noExplicitAny: the order of the arguments depends on the logger
 export type LogMethod = (first: any, second: any) => unknown;
 
@@ -17,7 +20,10 @@ export interface ClientLogger {
   readonly error: LogMethod;
 }
 
-/** `event` is a stable name to filter by. No field holds a credential, or a record's key, value or headers. */
+/**
+ * The structured fields of a client's log line. `event` is a stable name to filter by. No field
+ * holds a credential, or a record's key, value or headers.
+ */
 export interface LogFields {
   readonly event: string;
   readonly [field: string]: string | number | readonly string[] | undefined;

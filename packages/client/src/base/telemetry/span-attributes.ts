@@ -46,7 +46,10 @@ export function recordFailure(span: Span, error: unknown): void {
   span.recordException(error instanceof Error ? error : message);
 }
 
-/** Of low cardinality: the code of a `ClusterError`, or else the error's name. */
+/**
+ * The span's `error.type`, which must have few distinct values: the code of a `ClusterError`, or
+ * else the error's name.
+ */
 function errorType(error: unknown): string {
   if (error instanceof ClusterError) return error.code;
   return error instanceof Error ? error.name : "_OTHER";

@@ -7,7 +7,10 @@ import { callLeaders, type LeaderCall, type TopicPartition } from "./leader-call
 
 /** The offset that a position resolves to in one partition. */
 export interface PartitionOffset extends TopicPartition {
-  /** Undefined if no record is at or after the requested timestamp. */
+  /**
+   * The offset at the requested position. Undefined if no record is at or after the requested
+   * timestamp.
+   */
   readonly offset: Offset | undefined;
   readonly timestamp: number | undefined;
   readonly leaderEpoch: number;

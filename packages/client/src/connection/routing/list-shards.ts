@@ -9,7 +9,10 @@ import { describeTopics, partitionsOf } from "./partition-ranges.ts";
 
 export interface ShardListing<Item> {
   readonly what: string;
-  /** It does not exist until its feature is first used. */
+  /**
+   * The internal topic whose partitions' leaders are asked. It does not exist until its feature is
+   * first used.
+   */
   readonly topic: string;
   idOf(item: Item): string;
   page(
@@ -20,7 +23,10 @@ export interface ShardListing<Item> {
   ): Promise<{ items: readonly Item[]; more: boolean }>;
 }
 
-/** Sorted by id. Fails instead of omitting the items of an unavailable coordinator. */
+/**
+ * Lists the items of all coordinators, sorted by id. Fails instead of omitting the items of an
+ * unavailable coordinator.
+ */
 export async function listShards<Item>(
   context: ClientContext,
   listing: ShardListing<Item>,

@@ -23,7 +23,7 @@ export interface BalanceOptions extends ChangeOptions {
   readonly allowSharedRacks?: boolean | undefined;
 }
 
-/** A typed topic stands for its name, alone or as the `name` of a spec. */
+/** A topic to create: a typed topic, or a spec whose `name` is a string or a typed topic. */
 export type TopicToCreate = Topic | (Omit<TopicSpec, "name"> & { readonly name: string | Topic });
 
 export function specOf(topic: TopicToCreate): TopicSpec {
@@ -32,13 +32,17 @@ export function specOf(topic: TopicToCreate): TopicSpec {
 }
 
 export interface ConfigChanges {
+  /** The settings to set, by key. */
   readonly set?: Readonly<Record<string, string | number | boolean>> | undefined;
   /** Keys to reset to their defaults. */
   readonly unset?: readonly string[] | undefined;
 }
 
 export interface CreateTopicOptions extends ChangeOptions {
-  /** The default of each topic's `ifNotExists`. */
+  /**
+   * Whether an existing topic is returned unchanged instead of failing. A topic's own `ifNotExists`
+   * overrides this.
+   */
   readonly ifNotExists?: boolean | undefined;
 }
 
@@ -60,6 +64,6 @@ export interface PartitionMove extends TopicPartition {
 
 export interface ReplicaOffsets extends TopicPartition {
   readonly from: Offset;
-  /** Exclusive. A batch that extends past this offset is left out. */
+  /** The end of the range, exclusive. A batch that extends past this offset is left out. */
   readonly below: Offset;
 }

@@ -6,12 +6,15 @@ import { ClusterError } from "@varve/model";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 
-/** JSON values, such as `{ "x-message-ttl": 60000 }`. */
+/** The arguments of an AMQP declaration as JSON values, such as `{ "x-message-ttl": 60000 }`. */
 export type AmqpArguments = Readonly<Record<string, unknown>>;
 
 type Parsed<Fields> = Omit<Fields, "argumentsJson" | "policyJson"> & { readonly arguments: AmqpArguments };
 interface WithPolicy {
-  /** Overrides the arguments. A client that declares it again does not repeat these. */
+  /**
+   * Arguments that override the declared arguments, like a RabbitMQ policy. A client that
+   * redeclares the exchange or queue does not repeat them.
+   */
   readonly policy: AmqpArguments;
 }
 
@@ -22,16 +25,22 @@ export type AmqpBinding = Parsed<api.ListedBinding>;
 export interface AmqpListOptions extends CallOptions {
   readonly virtualHost?: string | undefined;
   readonly kind?: api.DeclarationKind | undefined;
-  /** Part of a name, or of a binding's source, destination or routing key. */
+  /**
+   * Lists only declarations with this text in their name, or in a binding's source, destination or
+   * routing key.
+   */
   readonly search?: string | undefined;
-  /** The `next` of the previous page. */
+  /** The cursor at which to continue: the `next` of the previous page. */
   readonly after?: string | undefined;
-  /** For the three lists together. Default 100, at most 500. 0 returns only the counts. */
+  /**
+   * The page size, for exchanges, queues and bindings together. Default 100, at most 500. 0 returns
+   * only the counts.
+   */
   readonly limit?: number | undefined;
 }
 
 export interface AmqpPage extends Pick<api.DeclarationPage, "virtualHosts" | "next"> {
-  /** Without the `amq.*` exchanges that every virtual host has. */
+  /** The page's exchanges, without the `amq.*` exchanges that every virtual host has. */
   readonly exchanges: readonly AmqpExchange[];
   readonly queues: readonly AmqpQueue[];
   readonly bindings: readonly AmqpBinding[];
@@ -44,19 +53,28 @@ export interface AmqpDeclarations {
 }
 
 export interface AmqpDeclareOptions extends CallOptions {
-  /** Changes nothing. Limits on the number of declarations are not checked. */
+  /**
+   * Validates the declarations without creating them. Limits on the number of declarations are not
+   * checked.
+   */
   readonly validateOnly?: boolean | undefined;
   /** Called with the number of declarations that have an outcome. */
   readonly onProgress?: ((count: number) => void) | undefined;
 }
 
 export type AmqpOutcome = api.DeclareOutcome;
-/** One per declaration, in order. */
+/** The outcome of each declared exchange, queue and binding, in request order. */
 export type AmqpOutcomes = Readonly<Record<keyof AmqpDeclarations, readonly AmqpOutcome[]>>;
 
-/** Each queue creates a topic and a share group. */
+/**
+ * The most declarations of each kind in one request. The limit for queues is lower, since each
+ * creates a topic and a share group.
+ */
 const perCallMax = { exchanges: declarationsPerCallMax, queues: 20, bindings: declarationsPerCallMax };
-/** Of the declarations as JSON. A character takes up to 3 bytes of a request's megabyte. */
+/**
+ * The most JSON characters of declarations in one request. A character takes up to 3 bytes, and a
+ * request holds a megabyte.
+ */
 const callLengthMax = 300_000;
 const noEffect = { isNew: false, isDenied: false, adoptsTopic: false, ignoredArguments: [] };
 
@@ -67,7 +85,10 @@ export class AmqpAdmin {
     this.#context = context;
   }
 
-  /** One page of what the caller may describe, ordered by virtual host, kind and name. */
+  /**
+   * Lists one page of the exchanges, queues and bindings that the caller may describe, ordered by
+   * virtual host, kind and name.
+   */
   async list(options: AmqpListOptions = {}): Promise<AmqpPage> {
     const { virtualHost = "", kind = "", search = "", after = "", limit = 100, signal } = options;
     if (!Number.isInteger(limit) || limit < 0 || limit > listedDeclarationsMax)
@@ -83,8 +104,9 @@ export class AmqpAdmin {
   }
 
   /**
-   * Creates what is missing, with the permissions that an AMQP client needs, and changes nothing that exists.
-   * Each declaration succeeds or fails alone, but a binding fails with either of its ends.
+   * Creates the missing exchanges, queues and bindings, with the permissions that an AMQP client
+   * needs, and changes nothing that exists. Each declaration succeeds or fails alone, but a binding
+   * fails with either of its ends.
    * @throws if the cluster fails. Some may have been created then, and the call is safe to repeat.
    */
   async declare(declarations: AmqpDeclarations, options: AmqpDeclareOptions = {}): Promise<AmqpOutcomes> {

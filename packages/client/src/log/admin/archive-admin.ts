@@ -22,10 +22,11 @@ import type { ConfigChanges, WarnOptions } from "./admin-options.ts";
 
 export type { ArchiveDescription, ArchivedPartition, ArchivedTopic, ArchiveSource };
 
+/** The options of `admin.archive.restore`. `config` overrides the archived topic's settings. */
 export interface RestoreOptions extends CallOptions, Pick<TopicSpec, "replicationFactor" | "config"> {
-  /** Of the new topic. Defaults to the source's. `config` overrides the source's settings. */
+  /** The name of the restored topic. Default: the archived topic's name. */
   readonly name?: string | undefined;
-  /** Leaves out what is missing or corrupt, instead of failing. */
+  /** Whether to leave out missing or corrupt data, instead of failing the restore. */
   readonly allowGaps?: boolean | undefined;
   readonly onProgress?: ((copiedBytes: number, totalBytes: number) => void) | undefined;
 }
@@ -33,7 +34,7 @@ export interface RestoreOptions extends CallOptions, Pick<TopicSpec, "replicatio
 export interface RestoredTopic {
   readonly name: string;
   readonly topicId: TopicId;
-  /** `gaps` and `problem` say what `allowGaps` left out. */
+  /** The restored partitions. Their `gaps` and `problem` say what `allowGaps` left out. */
   readonly partitions: readonly ArchivedPartition[];
 }
 
@@ -59,7 +60,10 @@ const retryMs = 500;
 /** How long the leaders may take to adopt the copied segments. */
 const adoptionMsMax = 120_000;
 
-/** Every call needs `alter` on the cluster, since the store may hold any cluster's records. */
+/**
+ * Lists and restores tiered topics in the object store. Every call needs `alter` on the cluster,
+ * since the store may hold any cluster's records.
+ */
 export class ArchiveAdmin {
   readonly #context: ClientContext;
   readonly #admin: TopicCalls;
@@ -69,7 +73,10 @@ export class ArchiveAdmin {
     this.#admin = admin;
   }
 
-  /** Of every cluster that uses the same `remote.storage.url`, including this one. */
+  /**
+   * Lists the tiered topics of every cluster that uses the same `remote.storage.url`, including
+   * this one.
+   */
   async list({ signal }: CallOptions = {}): Promise<readonly ArchivedTopic[]> {
     const topics: ArchivedTopic[] = [];
     let after = "";
@@ -85,7 +92,10 @@ export class ArchiveAdmin {
     return topics;
   }
 
-  /** What a restore would find, with all partitions. It reads manifests, but no segment. */
+  /**
+   * Describes all partitions of a tiered topic as a restore would find them. Reads manifests, but
+   * no segments.
+   */
   async describe({ clusterId, topicId }: ArchiveSource, { signal }: CallOptions = {}): Promise<ArchiveDescription> {
     const pageFrom = (partition: number) =>
       this.#context.brokers.lookUp(

@@ -6,7 +6,10 @@ import type { CallOptions } from "../../base/options/call-options.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { BalanceOptions } from "./admin-options.ts";
 
-/** The controller runs one plan at a time, and goes on when this client is gone. */
+/**
+ * Balances replicas and decommissions brokers. The controller runs one plan at a time, and goes on
+ * when this client is gone.
+ */
 export class BalancingAdmin {
   readonly #context: ClientContext;
 
@@ -35,7 +38,10 @@ export class BalancingAdmin {
     return this.#start(`decommissioning broker ${brokerIds.join(", ")}`, brokerIds, options);
   }
 
-  /** The running plan, or else the last. Undefined if there never was one. */
+  /**
+   * Returns the status of the running balancing plan, or else of the last. Undefined if there never
+   * was a plan.
+   */
   status(options: CallOptions = {}): Promise<BalanceStatus | undefined> {
     return this.#context.brokers.lookUp(
       "describing the balancing plan",

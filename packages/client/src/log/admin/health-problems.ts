@@ -3,7 +3,9 @@
 import type { AffectedPartitions, ClusterHealth, HealthFinding } from "@varve/api";
 
 export interface HealthProblem {
+  /** What is wrong, as text for an operator. */
   readonly what: string;
+  /** What the operator should do about the problem. */
   readonly next: string;
 }
 

@@ -20,9 +20,9 @@ export interface ConnectionListOptions extends CallOptions {
   readonly nodeId?: NodeId | undefined;
   /** Selects the client ids that start with this. */
   readonly clientId?: string | undefined;
-  /** The `next` of the previous page. */
+  /** The cursor at which to continue: the `next` of the previous page. */
   readonly after?: string | undefined;
-  /** Default 100, at most 1,000. 0 returns only the counts. */
+  /** The most connections in the page. Default 100, at most 1,000. 0 returns only the counts. */
   readonly limit?: number | undefined;
 }
 
@@ -37,13 +37,15 @@ export interface UnreachableNode {
 }
 
 export interface ConnectionPage {
-  /** By node, and then oldest first. */
+  /** The page's connections, ordered by node, and then oldest first. */
   readonly connections: readonly ListedConnection[];
-  /** Of all selected connections, whatever the page, by protocol. Omits protocols without any. */
+  /**
+   * The number of selected connections per protocol, over all pages. Omits protocols without any.
+   */
   readonly counts: Readonly<Record<string, number>>;
   /** The brokers whose connections are missing from the page and the counts. */
   readonly unreachable: readonly UnreachableNode[];
-  /** Undefined on the last page. */
+  /** The cursor to pass as `after` for the next page. Undefined on the last page. */
   readonly next: string | undefined;
 }
 

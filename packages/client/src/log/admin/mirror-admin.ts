@@ -12,14 +12,24 @@ export type { MirroredTopicStatus, MirrorPlan, MirrorStatus };
 
 export interface MirrorSpec {
   readonly name: string;
-  /** `kafka://host:port` or `varve://host:port`, with commas between several brokers. */
+  /**
+   * The source cluster: `kafka://host:port` or `varve://host:port`, with commas between several
+   * brokers.
+   */
   readonly from: string;
-  /** Such as "orders,logs-*,!logs-debug". By default all, which from Varve makes a standby. */
+  /**
+   * The topics to copy, such as "orders,logs-*,!logs-debug". Default: all, which makes this cluster
+   * a standby if the source is Varve.
+   */
   readonly topics?: string | undefined;
-  /** Also copies these. A standby always does. */
+  /** Whether to copy the source's ACLs too. A standby always does. */
   readonly acls?: boolean | undefined;
+  /** Whether to copy the source's schemas too, with their ids. A standby always does. */
   readonly schemas?: boolean | undefined;
-  /** For a cluster that returns after a promotion: deletes what it has written, and the source lacks. */
+  /**
+   * For a former primary that returns as a mirror after a failover: whether to delete the records
+   * that it has written and the source lacks.
+   */
   readonly discard?: boolean | undefined;
   readonly replicationFactor?: number | undefined;
   /**
@@ -28,17 +38,22 @@ export interface MirrorSpec {
    */
   readonly principals?: Readonly<Record<string, string | readonly string[]>> | undefined;
   /**
-   * For the source. `ca`, `cert` and `key` are PEM texts, which the cluster stores. `serverName` is the name that
-   * every broker's certificate must have, in place of its host.
+   * TLS for the connections to the source. `ca`, `cert` and `key` are PEM texts, which the cluster
+   * stores. `serverName` is the name that every broker's certificate must have, in place of its
+   * host.
    */
   readonly tls?: boolean | { readonly [Part in "ca" | "cert" | "key" | "serverName"]?: string | undefined } | undefined;
+  /** The user name and password with which the mirror logs in to the source. */
   readonly auth?:
     | (Omit<SourceLogin, "mechanism"> & { readonly mechanism?: SourceLogin["mechanism"] | undefined })
     | undefined;
   /** In place of `auth`: logs in with tokens from the client-credentials grant. It needs `tls`. */
   readonly oauth?:
     | {
-        /** An https URL, whose host is in the nodes' `mirror.allowed.hosts`. */
+        /**
+         * The OAuth token endpoint: an https URL, whose host is in the nodes'
+         * `mirror.allowed.hosts`.
+         */
         readonly tokenUrl: string;
         readonly clientId: string;
         readonly clientSecret: string;
@@ -52,9 +67,15 @@ export interface MirrorSpec {
 }
 
 export interface PromoteOptions extends CallOptions {
-  /** The source is lost: promotes what has been copied. */
+  /**
+   * Promotes what has been copied so far, without waiting for the source. Use it when the source is
+   * lost.
+   */
   readonly force?: boolean | undefined;
-  /** A pattern, as in `MirrorSpec`. Promotes only these topics, and the mirror goes on with the others. */
+  /**
+   * Promotes only the topics that match this pattern, such as "orders,logs-*". The mirror goes on
+   * copying the others.
+   */
   readonly topics?: string | undefined;
   /** Called about every second with what the promotion waits for. */
   readonly onWait?: ((cause: string) => void) | undefined;
@@ -64,6 +85,10 @@ const promotePollMs = 500;
 /** Leaves space for a suffix within the 249 characters of a name. */
 const splitNameLengthMax = 240;
 
+/**
+ * Manages mirrors, which copy another cluster's topics at the same offsets. Available as
+ * `varve.admin.mirrors`.
+ */
 export class MirrorAdmin {
   readonly #context: ClientContext;
 
@@ -116,7 +141,7 @@ export class MirrorAdmin {
     return this.#change(name, { kind: "pause" }, options);
   }
 
-  /** @throws {ClusterError} RESOURCE_NOT_FOUND */
+  /** Resumes a paused mirror. @throws {ClusterError} RESOURCE_NOT_FOUND */
   resume(name: string, options: CallOptions = {}): Promise<void> {
     return this.#change(name, { kind: "resume" }, options);
   }

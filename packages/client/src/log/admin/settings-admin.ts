@@ -8,7 +8,10 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import { configMap } from "../topic-setup/topic-spec.ts";
 import type { ChangeOptions, ConfigChanges } from "./admin-options.ts";
 
-/** Whose settings are meant. Without either field, those of the cluster. */
+/**
+ * Selects the settings of one broker or one group. Without either field, selects those of the
+ * cluster.
+ */
 export interface SettingsScope {
   readonly broker?: NodeId | undefined;
   /** A consumer group's id. */
@@ -17,7 +20,10 @@ export interface SettingsScope {
 
 const optionNames: readonly string[] = ["broker", "group", "validateOnly", "signal"];
 
-/** Available as `varve.admin.settings`. */
+/**
+ * Reads and changes cluster, broker and group settings at run time. Available as
+ * `varve.admin.settings`.
+ */
 export class SettingsAdmin {
   readonly #context: ClientContext;
 

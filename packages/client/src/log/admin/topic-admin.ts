@@ -54,12 +54,15 @@ export class TopicAdmin {
     return topics;
   }
 
-  /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION. */
+  /**
+   * Returns a topic's id, and its partitions' leaders and replicas.
+   * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION.
+   */
   async describeTopic(name: TopicRef, options: CallOptions = {}): Promise<TopicDescription> {
     return unwrap((await this.describeTopics([name], options))[0]!);
   }
 
-  /** @returns one outcome per name, in request order. */
+  /** Describes several topics. @returns one outcome per name, in request order. */
   describeTopics(
     topics: readonly TopicRef[],
     options: CallOptions = {},
@@ -91,12 +94,16 @@ export class TopicAdmin {
     return sized;
   }
 
-  /** @throws {ClusterError} TOPIC_ALREADY_EXISTS, INVALID_TOPIC_EXCEPTION, INVALID_PARTITIONS, INVALID_CONFIG, … */
+  /**
+   * Creates a topic.
+   * @throws {ClusterError} TOPIC_ALREADY_EXISTS, INVALID_TOPIC_EXCEPTION, INVALID_PARTITIONS,
+   * INVALID_CONFIG, …
+   */
   async createTopic(topic: TopicToCreate, options: CreateTopicOptions = {}): Promise<TopicSummary> {
     return unwrap((await this.createTopics([topic], options))[0]!);
   }
 
-  /** @returns one outcome per topic, in request order. */
+  /** Creates several topics. @returns one outcome per topic, in request order. */
   async createTopics(
     specs: readonly TopicToCreate[],
     options: CreateTopicOptions = {},
@@ -104,7 +111,7 @@ export class TopicAdmin {
     return createTopics(this.#context, this, specs, options);
   }
 
-  /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION. */
+  /** Deletes a topic and its records. @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION. */
   async deleteTopic(name: TopicRef, options: WarnOptions = {}): Promise<DeletedTopic> {
     return unwrap((await this.deleteTopics([name], options))[0]!);
   }

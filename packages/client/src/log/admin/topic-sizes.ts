@@ -3,15 +3,24 @@
 import type { Outcome, PartitionDescription, ReplicaSize, TierSizes, TopicDescription } from "@varve/api";
 import { ClusterError, type NodeId, type PartitionId } from "@varve/model";
 
-/** Each figure is undefined if some partition has no replica whose broker responded. */
+/**
+ * The size of a topic or partition. Each figure is undefined if some partition has no replica whose
+ * broker responded.
+ */
 export interface Size {
-  /** One copy of the log, as it is stored: compressed, and without indexes. If it is tiered, the local part. */
+  /**
+   * The size of one replica as stored: compressed, and without indexes. For a tiered topic, only
+   * the local part.
+   */
   readonly bytes: number | undefined;
-  /** The copies on all brokers that responded. */
+  /** The total size of the replicas on all brokers that responded. */
   readonly diskBytes: number | undefined;
-  /** Committed offsets in use. With compaction or transactions, an upper bound on the number of records. */
+  /**
+   * The number of retained offsets below the high watermark. With compaction or transactions, an
+   * upper bound on the number of records.
+   */
   readonly records: number | undefined;
-  /** In the object store. Absent unless the topic is tiered and its leaders responded. */
+  /** The size in the object store. Absent unless the topic is tiered and its leaders responded. */
   readonly remoteBytes?: number | undefined;
 }
 

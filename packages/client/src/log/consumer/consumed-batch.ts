@@ -63,6 +63,7 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
   readonly nextOffset: Offset;
   /** The partition's high watermark at the time of the fetch. */
   readonly highWatermark: Offset;
+  /** The partition's log start offset at the time of the fetch. */
   readonly logStart: Offset;
   readonly #fields: ConsumedBatchFields;
   #records: readonly ConsumerRecord[] | undefined;
@@ -87,7 +88,7 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
     return this.#visibleBytes;
   }
 
-  /** As fetched, so it includes the batches that `bytes` omits. */
+  /** The fetched size in bytes, including the markers and aborted batches that `bytes` omits. */
   get byteLength(): number {
     return this.#fields.bytes.length;
   }

@@ -14,7 +14,10 @@ export interface Assignment extends TopicPartition {
 /** Where reading stops: never, at the initial end of the log, or before an offset or timestamp. */
 export type Until = "never" | "end" | { readonly offset: Offset | number } | { readonly timestamp: number };
 
-/** The ranges of the numeric options are in `consumerBounds`. */
+/**
+ * The options of `varve.consume` without a group. The ranges of the numeric options are in
+ * `consumerBounds`.
+ */
 export interface ConsumerOptions {
   /** Where to start. Default "latest": only new records. Also takes "start", "end", "@42", "-2h" and ISO times. */
   readonly from?: LogPlaceInput | undefined;
@@ -42,7 +45,7 @@ export interface ConsumerOptions {
   readonly minBytes?: number | undefined;
   /** Size limit of a fetch response. A larger first batch is still returned whole. Default 4 MiB. */
   readonly maxBytes?: number | undefined;
-  /** Like maxBytes, per partition. Default 1 MiB. */
+  /** Size limit for one partition's data in a fetch response. Default 1 MiB. */
   readonly partitionMaxBytes?: number | undefined;
   /** Limit on fetched but unconsumed bytes per broker. The last response may exceed it. Default 8 MiB. */
   readonly prefetchBytes?: number | undefined;

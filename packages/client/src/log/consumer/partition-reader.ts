@@ -27,7 +27,10 @@ interface Start extends PlacedPartition {
 }
 
 export interface AddedPartition extends TopicPartition, Located {
-  /** Of the record before `offset`. The first fetch compares it to detect truncation (KIP-320). */
+  /**
+   * The leader epoch of the record before `offset`. The first fetch compares it to detect
+   * truncation (KIP-320).
+   */
   readonly leaderEpoch: number | undefined;
   readonly end: Offset | undefined;
 }

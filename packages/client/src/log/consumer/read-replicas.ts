@@ -8,7 +8,10 @@ import type { PartitionPosition } from "./position.ts";
 /** How long the leader serves a partition after its follower has failed. */
 export const leaderOnlyMs = 30_000;
 
-/** It ends with the leader epoch in which it was made. */
+/**
+ * The replica from which a consumer reads a partition. The choice ends with the leader epoch in
+ * which it was made.
+ */
 type Choice = { readonly under: PartitionMetadata | undefined } & (
   | { readonly kind: "follower"; readonly follower: NodeId }
   | { readonly kind: "leader"; readonly untilMs: number }

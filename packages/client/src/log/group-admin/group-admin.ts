@@ -12,7 +12,10 @@ import { describeGroup, fetchOffsets, type GroupOffset, ignoreMissingGroup, list
 import { planSeek, type SeekOptions, type SeekPlan } from "./seek-plan.ts";
 import type { SeekTarget } from "./seek-target.ts";
 
-/** Every call follows a change of coordinator. After a timeout, a change may have taken effect. */
+/**
+ * Inspects and changes consumer groups, as `varve.admin.groups`. Every call follows a change of
+ * coordinator. After a timeout, a change may have taken effect.
+ */
 export class GroupAdmin {
   readonly #context: ClientContext;
 
@@ -25,7 +28,10 @@ export class GroupAdmin {
     return listGroups(this.#context, options.signal);
   }
 
-  /** Members, assignments, recent rebalances and a pipeline's state. @throws {ClusterError} GROUP_ID_NOT_FOUND */
+  /**
+   * Returns a group's members, assignments, recent rebalances and a pipeline's state.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND
+   */
   describe(groupId: string, options: CallOptions = {}): Promise<GroupDescription> {
     return describeGroup(this.#context, groupId, options.signal);
   }
@@ -39,7 +45,10 @@ export class GroupAdmin {
     return offsets.filter(({ topic }) => options.topics?.some((named) => topicName(named) === topic) ?? true);
   }
 
-  /** @throws {ClusterError} GROUP_ID_NOT_FOUND */
+  /**
+   * Returns a group's lag in each partition, and what holds it back.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND
+   */
   lag(groupId: string, options: LagOptions = {}): Promise<GroupLag> {
     return groupLag(this.#context, groupId, options);
   }
@@ -75,7 +84,10 @@ export class GroupAdmin {
     await this.#context.coordinators.call(groupId, `seeking group ${groupId}`, commit, options);
   }
 
-  /** `planSeek`, then `applySeek`. @returns the applied plan. */
+  /**
+   * Moves the committed offsets of a group without members: `planSeek`, then `applySeek`.
+   * @returns the applied plan.
+   */
   async seek(
     groupId: string,
     to: SeekTarget | LogPlaceInput,
@@ -96,7 +108,11 @@ export class GroupAdmin {
     );
   }
 
-  /** @throws {ClusterError} GROUP_ID_NOT_FOUND, GROUP_SUBSCRIBED_TO_TOPIC, UNKNOWN_TOPIC_OR_PARTITION */
+  /**
+   * Deletes a group's committed offsets in these topics.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND, GROUP_SUBSCRIBED_TO_TOPIC,
+   * UNKNOWN_TOPIC_OR_PARTITION
+   */
   async deleteOffsets(groupId: string, topics: readonly TopicRef[], options: CallOptions = {}): Promise<void> {
     const described = await describeTopics(this.#context, topics.map(topicName<string>), "throw", options.signal);
     const named = described.map(({ topicId, partitions }) => ({

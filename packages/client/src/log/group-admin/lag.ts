@@ -19,21 +19,22 @@ import { describeGroup, fetchOffsets } from "./queries.ts";
 import { writeProblemNotes } from "./rebalance-notes.ts";
 
 export interface PartitionLag extends PartitionRange {
+  /** The group's committed offset, or undefined if it has none in this partition. */
   readonly committed: Offset | undefined;
   /**
-   * Retained offsets at or after `committed`, or all of them without a commit. Never negative.
-   * Trailing markers do not count. With compaction or transactions it is an upper bound on the number
-   * of records.
+   * The number of retained offsets at or after `committed`, or all of them without a commit. Never
+   * negative. Trailing markers do not count. With compaction or transactions it is an upper bound
+   * on the number of records.
    */
   readonly lag: number;
-  /** The current owner, if any. */
+  /** The member that owns the partition, if any. */
   readonly memberId: string | undefined;
 }
 
 export interface GroupLag {
   readonly groupId: string;
   readonly state: GroupState;
-  /** The sum over `partitions`. */
+  /** The group's total lag in offsets, over all `partitions`. */
   readonly lag: number;
   /** Every partition of the topics that the group is assigned or has offsets for. */
   readonly partitions: readonly PartitionLag[];

@@ -8,11 +8,12 @@ import { listShards, type ShardListing } from "../../connection/routing/list-sha
 
 /** A group's committed position in one partition. */
 export interface GroupOffset extends TopicPartition {
-  /** The next record to read. */
+  /** The offset of the next record to read. */
   readonly offset: Offset;
-  /** Of the last record read, if known. */
+  /** The leader epoch of the last record read, if known. */
   readonly leaderEpoch: number | undefined;
   readonly metadata: string;
+  /** When the offset was committed, in Unix milliseconds. */
   readonly commitTimeMs: number;
 }
 

@@ -17,17 +17,20 @@ import { describeGroup, fetchOffsets, ignoreMissingGroup } from "./queries.ts";
 import { type SeekOffset, type SeekTarget, validateSeekTarget } from "./seek-target.ts";
 
 export interface SeekOptions {
-  /** Default: the topics that the group has offsets for, or those of `{ group }` or `{ offsets }`. */
+  /**
+   * The topics whose offsets are moved. Default: those that the group has offsets for, or those of
+   * a `{ group }` or `{ offsets }` target.
+   */
   readonly topics?: readonly string[] | undefined;
-  /** Only these partitions of each topic. */
+  /** Limits the seek to these partitions of each topic. */
   readonly partitions?: readonly number[] | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface PartitionSeek extends PartitionRange {
-  /** The offset before the seek. */
+  /** The group's committed offset before the seek, if it has one. */
   readonly committed: Offset | undefined;
-  /** What the target resolves to. */
+  /** The offset that the seek's target resolves to, which may be outside the log. */
   readonly requested: number;
   /** What the seek commits: `requested`, clamped to `start` and `end`. */
   readonly offset: Offset;
@@ -36,9 +39,9 @@ export interface PartitionSeek extends PartitionRange {
 
 export interface SeekPlan {
   readonly groupId: string;
-  /** Applying the plan creates the group. */
+  /** Whether the group does not exist yet, so that applying the plan creates it. */
   readonly isNewGroup: boolean;
-  /** The plan can only be applied while the group has no members. */
+  /** The number of the group's members. The plan can only be applied while there are none. */
   readonly memberCount: number;
   readonly partitions: readonly PartitionSeek[];
 }

@@ -5,7 +5,7 @@ import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import { keyOf } from "../../connection/routing/partition-ranges.ts";
 
 export interface SeekOffset extends TopicPartition {
-  /** The next record to read. */
+  /** The offset of the next record to read. */
   readonly offset: number;
   readonly metadata?: string | undefined;
 }

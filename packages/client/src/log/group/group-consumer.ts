@@ -13,17 +13,21 @@ import { byBatch, byRecord, type Granularity, GroupLoop } from "./group-loop.ts"
 import type { GroupConsumerOptions, Subscription } from "./group-options.ts";
 import { Member } from "./member.ts";
 
-/** A record or batch that is finished, or an explicit offset: that of the next record to read. */
+/**
+ * What `commit` accepts: a finished record or batch, or the explicit offset of the next record to
+ * read.
+ */
 export type Committable =
   | ConsumerRecord
   | ConsumedBatch
   | (TopicPartition & { readonly offset: number; readonly leaderEpoch?: number | undefined });
 
 export interface CommitOptions extends CallOptions {
-  /** Stored with each offset; at most 4,096 bytes. */
+  /** Text to store with each committed offset; at most 4,096 bytes. */
   readonly metadata?: string | undefined;
 }
 
+/** A member of a consumer group, which reads the partitions that are assigned to it. */
 export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable {
   readonly #member: Member;
   #hasLoop = false;
@@ -42,19 +46,19 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
   }
 
   /**
-   * Record by record. Leaving the loop by `break`, `return` or an exception closes the consumer
-   * without committing the current record; `close` stops after it.
+   * Iterates over records. Leaving the loop by `break`, `return` or an exception closes the
+   * consumer without committing the current record; `close` stops after it.
    */
   [Symbol.asyncIterator](): AsyncIterableIterator<ConsumerRecord, undefined> {
     return this.#loop(byRecord);
   }
 
-  /** Batch by batch, as fetched. A batch is finished as a whole. */
+  /** Iterates over batches as fetched. A batch is finished, and so committed, as a whole. */
   batches(): AsyncIterableIterator<ConsumedBatch, undefined> {
     return this.#loop(byBatch);
   }
 
-  /** Changes when the member rejoins after being fenced. */
+  /** The member's id in the group, which changes when the member rejoins after being fenced. */
   get memberId(): string | undefined {
     return this.#member.ownership?.session.identity.memberId;
   }
@@ -63,17 +67,26 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
     return this.#member.partitions.map(({ topic, partition }) => ({ topic, partition }));
   }
 
-  /** Aborts when the partition, such as that of a record, is revoked or lost. */
+  /**
+   * Returns a signal that aborts when the partition is revoked or lost. A record can be passed as
+   * its partition.
+   */
   signalOf(partition: TopicPartition): AbortSignal {
     return this.#member.ownership?.get(partition)?.signal ?? AbortSignal.abort(notAssigned(partition));
   }
 
-  /** The first unfinished record of an assigned partition; undefined until its start is known. */
+  /**
+   * The offset of the first unfinished record of an assigned partition; undefined until its start
+   * is known.
+   */
   position(partition: number | TopicPartition): Offset | undefined {
     return findPartition(this.#member.partitions, partition).next;
   }
 
-  /** Unfinished offsets of an assigned partition, as of the last fetch; undefined before the first. */
+  /**
+   * The number of unfinished offsets of an assigned partition, as of the last fetch; undefined
+   * before the first.
+   */
   lag(partition: number | TopicPartition): number | undefined {
     const { next, position } = findPartition(this.#member.partitions, partition);
     if (next === undefined || position?.readableEnd === undefined) return undefined;
@@ -112,14 +125,14 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
   }
 
   /**
-   * Delivers nothing beyond the current batch, while the member keeps its partitions. Without
+   * Pauses these partitions after the current batch, while the member keeps its partitions. Without
    * arguments it pauses all partitions, including those assigned later.
    */
   pause(...partitions: readonly (number | TopicPartition)[]): void {
     this.#setPaused(partitions, true);
   }
 
-  /** Ignores partitions that were revoked meanwhile. */
+  /** Undoes `pause`. Ignores partitions that were revoked meanwhile. */
   resume(...partitions: readonly (number | TopicPartition)[]): void {
     const isAssigned = (named: number | TopicPartition) =>
       typeof named === "number"

@@ -16,25 +16,39 @@ export interface MemberIdentity {
 
 /** What a commit stores for one partition. */
 export interface Checkpoint {
-  /** The next record to read. */
+  /** The offset of the next record to read. */
   readonly offset: Offset;
-  /** Of the record before `offset`, if known. */
+  /** The leader epoch of the record before `offset`, if known. */
   readonly leaderEpoch: number | undefined;
   readonly metadata: string;
 }
 
-/** May return a promise, which the member awaits. An error closes the member. */
+/**
+ * Called when a member's partitions are assigned, revoked or lost. May return a promise, which the
+ * member awaits. An error closes the member.
+ */
 export type RebalanceCallback = (partitions: readonly TopicPartition[], member: MemberIdentity) => unknown;
 
-/** The ranges of the numeric options are in `groupBounds` and `consumerBounds`. */
+/**
+ * The options of a consumer group's member. The ranges of the numeric options are in `groupBounds`
+ * and `consumerBounds`.
+ */
 export interface GroupOptions extends Omit<ConsumerOptions, "partitions"> {
+  /** The consumer group's id. Members with the same id share the partitions. */
   readonly group: string;
   /** Where to start in partitions without a committed offset. Default "latest". */
   readonly from?: LogPlaceInput | undefined;
-  /** By default an offset that retention has passed resets to "earliest", and any other throws. */
+  /**
+   * What to do if the position is outside the log, like Kafka's `auto.offset.reset`. By default an
+   * offset that retention has passed resets to "earliest", and any other throws.
+   */
   readonly onOutOfRange?: ConsumerOptions["onOutOfRange"];
   /** Aborts the handlers' signals and closes the member, which then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined;
+  /**
+   * How partitions are spread over the members. The group uses the assignor that most members name,
+   * or "uniform" if none does.
+   */
   readonly assignor?: AssignorName | undefined;
   /** Makes the member static: a restart within the session timeout keeps its partitions. */
   readonly instanceId?: string | undefined;
@@ -59,11 +73,13 @@ export interface GroupOptions extends Omit<ConsumerOptions, "partitions"> {
   readonly onRevoked?: RebalanceCallback | undefined;
   /** Runs instead of `onRevoked` if the member was fenced. It can no longer commit. */
   readonly onLost?: RebalanceCallback | undefined;
-  /** The coordinator has acked these offsets. */
+  /** Called when the coordinator has acknowledged a commit of these offsets. */
   readonly onCommitted?:
     | ((offsets: readonly (TopicPartition & Checkpoint)[], member: MemberIdentity) => void)
     | undefined;
-  /** The log does not hold offset `from`, and reading continues at `to`. */
+  /**
+   * Called when a partition's log does not hold offset `from`, so that reading continues at `to`.
+   */
   readonly onReset?: ((reset: TopicPartition & { readonly from: Offset; readonly to: Offset }) => void) | undefined;
 }
 

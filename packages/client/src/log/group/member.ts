@@ -54,10 +54,10 @@ export class Member implements OwnershipHost {
   readonly extension: MemberExtension | undefined;
   /** Settles after the member has left. Rejects with its first failure. */
   readonly closed: Promise<void>;
-  /** Of the current session. */
+  /** The partitions that the member owns in its current session. */
   ownership: Ownership | undefined;
   isPaused = false;
-  /** Monotonic. From then on, `yield` must be awaited before the next record is delivered. */
+  /** The monotonic time from which `yield` must be awaited before the next record is delivered. */
   yieldAtMs = 0;
   readonly #allTopics: readonly string[];
   readonly #closing = new AbortController();

@@ -59,7 +59,10 @@ export class Session {
   #changedSettings: MemberSettings | undefined;
   #memberEpoch = joinEpoch;
   #assignmentVersion = 0;
-  /** Monotonic. Counts from when a heartbeat was sent, so it is never later than the coordinator's. */
+  /**
+   * The monotonic time at which the session expires. Counts from when a heartbeat was sent, so it
+   * is never later than the coordinator's.
+   */
   #expiresMs: number | undefined;
   /** Numbers the heartbeats. Only the latest one schedules its successor. */
   #sequence = 0;
@@ -70,7 +73,10 @@ export class Session {
   #unreleasedSinceMs: number | undefined;
   #timer: Timer | undefined;
   #lease: HeartbeatLease | undefined;
-  /** Of the last successful heartbeat. Stays open until the coordinator has seen its replacement. */
+  /**
+   * The connection of the last successful heartbeat. Stays open until the coordinator has seen its
+   * replacement.
+   */
   #provenLease: HeartbeatLease | undefined;
 
   constructor(context: ClientContext, groupId: string, settings: MemberSettings, owner: SessionOwner) {

@@ -23,19 +23,26 @@ export interface JobLock {
 }
 
 export interface ReleaseOptions {
-  /** When the job returns. Defaults to the group's backoff. */
+  /** How long the job waits before its next delivery. Defaults to the group's backoff. */
   readonly delayMs?: number | undefined;
-  /** Goes into the dead letter if this was the last attempt. An error or a text. */
+  /**
+   * Why the attempt failed, as an error or a text. Goes into the dead letter if this was the last
+   * attempt.
+   */
   readonly cause?: unknown;
 }
 
 export interface PostponeOptions {
+  /** How long the job waits before its next delivery. */
   readonly delayMs: number;
 }
 
-/** `accept`, `release`, `postpone` and `reject` resolve once the change is durable, and otherwise throw `AckError`. */
+/**
+ * A record that a queue has delivered to this worker, under a lock. `accept`, `release`, `postpone`
+ * and `reject` resolve once the change is durable, and otherwise throw `AckError`.
+ */
 export class Job extends ConsumerRecord {
-  /** 1 for the first delivery. */
+  /** How often the job has been delivered; 1 for the first delivery. */
   readonly deliveryCount: number;
   readonly #lock: JobLock;
 
@@ -59,16 +66,20 @@ export class Job extends ConsumerRecord {
     return job.#lock;
   }
 
-  /** The `jobId` that it was sent with. */
+  /** The `jobId` with which the job was sent, if any. */
   get id(): string | undefined {
     return idOf(this);
   }
 
+  /** The job's priority, from -255 to 255. Higher priorities are delivered first. */
   get priority(): number {
     return priorityOf(this);
   }
 
-  /** Milliseconds since the Unix epoch. The job is not delivered again from then on, but a running one goes on. */
+  /**
+   * When the job expires, in milliseconds since the Unix epoch. No delivery starts after that, but
+   * a running handler goes on.
+   */
   get expiresAt(): number | undefined {
     return expiryOf(this);
   }

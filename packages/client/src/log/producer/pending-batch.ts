@@ -66,9 +66,12 @@ export class PendingBatch {
   noCallbackCount = 0;
   /** One per record; see `ticketOf`. */
   readonly tickets: number[] = [];
-  /** The broker rejected it for some of its records: it is split before the next attempt. */
+  /**
+   * The error with which the broker rejected some of the batch's records. The batch is split before
+   * the next attempt.
+   */
   rejection: Failure | undefined;
-  /** It fails with this instead of being sent. */
+  /** If set, the batch fails with this error instead of being sent. */
   failure: Failure | undefined;
   /** With `stopOnError`: the failure of an earlier batch, after which this one gets no new number. */
   stoppedBy: Failure | undefined;

@@ -4,7 +4,7 @@ import type { Acks } from "@varve/api";
 import type { Codec } from "@varve/model";
 import type { JobOptions } from "../../base/records/job-options.ts";
 
-/** The ranges of the numeric options are in `producerBounds`. */
+/** The options of `varve.producer`. The ranges of the numeric options are in `producerBounds`. */
 export interface ProducerOptions {
   /** When a record is acknowledged. Default "all": once it is on disk on all in-sync replicas. */
   readonly acks?: Acks | undefined;
@@ -16,8 +16,8 @@ export interface ProducerOptions {
    */
   readonly idempotent?: boolean | undefined;
   /**
-   * Default false. After a record fails, no later record of its partition is stored: they fail with
-   * `skipped` set. A record that fails before it has a partition stops its whole topic.
+   * Whether a failed record also fails all later records of its partition, with `skipped` set. A
+   * record that fails before it has a partition stops its whole topic. Default false.
    */
   readonly stopOnError?: boolean | undefined;
   /**
@@ -64,8 +64,8 @@ export interface ProducerOptions {
   /** How long to wait for a produce response before resending the batch. Default 30,000. */
   readonly requestTimeoutMs?: number | undefined;
   /**
-   * Unacknowledged batches per partition. Brokers deduplicate an idempotent producer's last five.
-   * Default 5.
+   * The most unacknowledged batches per partition. Brokers deduplicate an idempotent producer's
+   * last five. Default 5.
    */
   readonly inFlightMax?: number | undefined;
 }
@@ -82,5 +82,9 @@ export function sendOptionsOf(options: SendOptions): Required<SendOptions> {
 }
 
 export interface WaitOptions {
+  /**
+   * Aborts the wait for the flush or buffer space. For `close`, it also fails the
+   * unacknowledged records.
+   */
   readonly signal?: AbortSignal | undefined;
 }

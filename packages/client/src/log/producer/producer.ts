@@ -277,7 +277,10 @@ export class Producer implements AsyncDisposable {
     return this.close();
   }
 
-  /** With `stopOnError`, fails the topic's later records, after one has failed before it got here. */
+  /**
+   * With `stopOnError`, fails the topic's later records after a record has failed before reaching
+   * the producer, as in validation.
+   */
   protected stopTopic(topic: string, error: unknown): void {
     this.#accumulator.stop(topic, toFailure(error));
   }

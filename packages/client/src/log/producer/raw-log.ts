@@ -15,7 +15,7 @@ import type { ClientContext, ClientPorts } from "../../connection/client-context
 import { callLeaders, type LeaderCall, type TopicPartition } from "../../connection/routing/leader-calls.ts";
 
 export interface RawBatch extends TopicPartition {
-  /** The batch never goes to a recreated topic of the same name. */
+  /** The topic's id, which keeps the batch from going to a recreated topic of the same name. */
   readonly topicId: TopicId;
   /** One encoded batch. It needs a producer id and sequence, or a retry may store it twice. */
   readonly batch: Uint8Array;
@@ -24,7 +24,10 @@ export interface RawBatch extends TopicPartition {
 interface RawEpochLookup extends TopicPartition {
   readonly topicId: TopicId;
   readonly epoch: number;
-  /** A leader of an earlier epoch than this does not respond. */
+  /**
+   * The latest leader epoch that the caller knows. A leader of an earlier epoch does not serve the
+   * lookup.
+   */
   readonly leaderEpoch: number;
 }
 

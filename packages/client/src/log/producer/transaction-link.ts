@@ -5,7 +5,10 @@ import type { DeliveryError } from "../../base/errors/errors.ts";
 
 export interface TransactionLink {
   readonly write: TransactionalWrite;
-  /** Of the current transaction. It may change only while the producer has no unsettled record. */
+  /**
+   * The producer id and epoch of the current transaction. They may change only while the producer
+   * has no unsettled record.
+   */
   readonly identity: ProducerIdentity;
   /** A record that was posted without a callback has failed. */
   failed(error: DeliveryError): void;

@@ -17,9 +17,9 @@ export interface Task {
   record: ConsumerRecord;
   /** Undefined for a record that waits for no other. */
   readonly keyHash: number | undefined;
-  /** Of the record at the previous offset, if there is one. */
+  /** The leader epoch of the record at the previous offset, if there is one. */
   readonly previousEpoch: number | undefined;
-  /** Its share of the budget. */
+  /** The record's estimated size, which counts against the memory budget for decoded records. */
   bytes: number;
   /** The next record with the same key. */
   successor: Task | undefined;

@@ -4,20 +4,21 @@ import type { CallOptions } from "../../base/options/call-options.ts";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { GroupOptions } from "../group/group-options.ts";
 
-/** Defaults and bounds are in `retryBounds`. */
+/** How a record is retried when its handler throws. Defaults and bounds are in `retryBounds`. */
 export interface RetryOptions {
-  /** Handler calls for one record, including the first. May be `Infinity`. */
+  /** The most handler calls for one record, including the first. May be `Infinity`. */
   readonly attempts?: number | undefined;
   /** Delay before the first retry; it doubles each time, ± 20 %. Default 200. */
   readonly backoffMs?: number | undefined;
   /** Longest delay between two attempts. Default 30,000. */
   readonly backoffMsMax?: number | undefined;
-  /** Return false for an error that no retry can fix. */
+  /** Decides whether an error is retried. Return false for an error that no retry can fix. */
   readonly when?: ((error: unknown) => boolean) | undefined;
 }
 
 /** What happens when a handler throws. */
 export interface FailureOptions {
+  /** How often, and with what backoff, the handler is called again for a record that has failed. */
   readonly retry?: RetryOptions | undefined;
   /** The topic for records whose last attempt failed. Without it such a record ends the run with a `HandlerError`. */
   readonly deadLetter?: string | undefined;
@@ -25,9 +26,9 @@ export interface FailureOptions {
   readonly onError?: ((error: unknown, record: ConsumerRecord, attempt: number) => void) | undefined;
 }
 
-/** The ranges of the numeric options are in `runBounds`. */
+/** The options of `varve.run`. The ranges of the numeric options are in `runBounds`. */
 export interface RunOptions extends GroupOptions, FailureOptions {
-  /** Records handled at once, over all partitions. Default 1. */
+  /** The most records handled at once, over all partitions. Default 1. */
   readonly concurrency?: number | undefined;
   /** Which records are handled one at a time and in order. Default "partition". */
   readonly orderBy?: "partition" | "key" | undefined;
@@ -42,16 +43,22 @@ export interface HandlerContext {
    * cause was the timeout.
    */
   readonly signal: AbortSignal;
-  /** Counts from 1. */
+  /** The number of this attempt at the record, counted from 1. */
   readonly attempt: number;
 }
 
-/** Returning finishes the record, even after the signal has aborted. Throw to leave it unfinished. */
+/**
+ * Handles one record of `varve.run`. Returning finishes the record, and throwing fails the attempt.
+ * See `HandlerContext.signal` for what happens after an abort.
+ */
 export type RecordHandler = (record: ConsumerRecord, context: HandlerContext) => unknown;
 
-/** Settles after the member has committed and left its group. */
+/**
+ * A running `varve.run`. As a promise, it settles after the member has committed and left its
+ * group.
+ */
 export interface GroupRun extends Promise<void> {
-  /** As `GroupConsumer.ready`. */
+  /** Resolves when the member has joined its group, and knows where its first partitions start. */
   ready(options?: CallOptions): Promise<void>;
   /** Ends the run after the records in progress. It returns at once, so a handler may call it. */
   close(): void;

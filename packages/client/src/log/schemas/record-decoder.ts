@@ -6,13 +6,19 @@ import { schemaIdOf } from "@varve/record";
 import { untilAborted } from "@varve/runtime";
 import type { SchemaCache, SchemaCalls, SchemaLookup } from "./schema-cache.ts";
 
-/** `size` estimates the length of the JSON, and so the work of decoding. */
+/**
+ * A key or value decoded with its registered schema, or why that failed. `size` estimates the
+ * length of the JSON, and so the work of decoding.
+ */
 export type DecodedField = { readonly schemaId: number; readonly size: number } & (
   | {
       readonly format: SchemaFormat;
-      /** As JSON would have it, but with a `Uint8Array` for bytes and a bigint for an integer beyond 2^53. */
+      /**
+       * The decoded value as JSON would have it, but with a `Uint8Array` for bytes and a bigint for
+       * an integer beyond 2^53.
+       */
       readonly value: unknown;
-      /** On one line, with every digit. */
+      /** Returns the value as one line of JSON, without rounding large integers. */
       readonly json: () => string;
       readonly error?: undefined;
     }
@@ -20,13 +26,19 @@ export type DecodedField = { readonly schemaId: number; readonly size: number } 
   | { readonly error: string }
 );
 
-/** A field is undefined if it was not asked for, or has no registered id. */
+/**
+ * A record's decoded key and value. Each is undefined if it was not asked for, or has no registered
+ * schema id.
+ */
 export interface DecodedRecord {
   readonly key?: DecodedField | undefined;
   readonly value?: DecodedField | undefined;
 }
 
-/** If a schema cannot be fetched, "required" throws, and "optional" gives the field an `error`. */
+/**
+ * Whether to decode a key or value; undefined skips it. If a schema cannot be fetched, "required"
+ * throws, and "optional" gives the field an `error`.
+ */
 export type DecodeNeed = "required" | "optional" | undefined;
 
 export interface DecodeNeeds {
@@ -54,9 +66,11 @@ export class RecordDecoder {
   }
 
   /**
-   * Returns a promise only if a schema must be fetched.
+   * Decodes a record's key and value with their registered schemas. Returns a promise only if a
+   * schema must be fetched.
    * @param readMs the client's monotonic clock after the record's batch arrived.
-   * @throws {ClusterError} if a required schema is denied, or unavailable after retries; the signal's reason.
+   * @throws {ClusterError} if a required schema is denied, or unavailable after retries; the
+   * signal's reason.
    */
   decode(
     record: Fields,
@@ -77,7 +91,7 @@ export class RecordDecoder {
     return untilAborted(Promise.all([key, value]), signal).then(finish);
   }
 
-  /** @returns undefined for bytes without an id. */
+  /** Looks up the schema whose id starts `bytes`. @returns undefined for bytes without an id. */
   find(bytes: Uint8Array | null, need: DecodeNeed, readMs: number): SchemaLookup | Promise<SchemaLookup> | undefined {
     const id = schemaIdOf(bytes);
     if (id === undefined) return undefined;

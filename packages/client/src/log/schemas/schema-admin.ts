@@ -21,15 +21,15 @@ export type {
 } from "@varve/api";
 
 export interface SchemaInput {
-  /** Default "AVRO". */
+  /** The schema's format. Default "AVRO". */
   readonly format?: api.SchemaFormat | undefined;
   readonly text: string;
-  /** Version -1 selects the latest. */
+  /** The other schemas that this schema refers to. Version -1 selects the latest. */
   readonly references?: readonly api.SchemaReference[] | undefined;
 }
 
 export interface SchemaListOptions extends CallOptions {
-  /** Includes what is soft-deleted. */
+  /** Whether to include soft-deleted subjects and versions. */
   readonly includeDeleted?: boolean | undefined;
 }
 
@@ -43,7 +43,7 @@ export interface SchemaById {
 
 export interface SchemaBySubject {
   readonly subject: string;
-  /** Default "latest". */
+  /** The version of the subject's schema. Default "latest". */
   readonly version?: number | "latest" | undefined;
 }
 
@@ -51,7 +51,10 @@ type Call<Result> = (schemas: api.SchemaServiceApi, signal: AbortSignal) => Prom
 
 const int32Max = 2_147_483_647;
 
-/** What does not exist is RESOURCE_NOT_FOUND, and an invalid schema INVALID_REQUEST. */
+/**
+ * Manages the schema registry, as `varve.admin.schemas`. Calls throw RESOURCE_NOT_FOUND for an
+ * unknown subject, version or id, and INVALID_REQUEST for an invalid schema.
+ */
 export class SchemaAdmin {
   /** Decodes records with the schemas that this client may read, and caches them. */
   readonly decoder: RecordDecoder;
@@ -74,7 +77,7 @@ export class SchemaAdmin {
     );
   }
 
-  /** Oldest first. */
+  /** Lists a subject's versions, oldest first. */
   async versions(subject: string, options: SchemaListOptions = {}): Promise<readonly api.VersionSummary[]> {
     const query = { subject, includeDeleted: options.includeDeleted };
     return this.#call(
@@ -97,7 +100,7 @@ export class SchemaAdmin {
     return this.#call(`fetching subject ${query.subject}`, (api, within) => api.getVersion(request, within), signal);
   }
 
-  /** No schema has a higher id. */
+  /** Returns an upper bound on the ids of all registered schemas. */
   async highestId({ signal }: CallOptions = {}): Promise<number> {
     return this.#call("looking up schemas", (api, within) => api.getHighestId(within), signal);
   }
@@ -117,7 +120,10 @@ export class SchemaAdmin {
     return this.#call(`registering in subject ${subject}`, (api, within) => api.register(request, within), signal);
   }
 
-  /** Compares a schema with `version`, or by default as `register` would. @returns nothing if it is compatible. */
+  /**
+   * Checks a schema's compatibility with `version`, or by default as `register` would.
+   * @returns the incompatibilities; empty if there are none.
+   */
   async check(
     subject: string,
     schema: SchemaInput,
@@ -144,12 +150,18 @@ export class SchemaAdmin {
     );
   }
 
-  /** @param subject undefined for the global settings. */
+  /**
+   * Returns a subject's compatibility level, mode and other settings.
+   * @param subject undefined for the global settings.
+   */
   async settings(subject?: string, { signal }: CallOptions = {}): Promise<api.RegistrySettingsReport> {
     return this.#call("reading the registry's settings", (api, within) => api.getSettings(subject, within), signal);
   }
 
-  /** @param level null returns to the global level, or to BACKWARD. */
+  /**
+   * Sets a subject's compatibility level, or the global level if `subject` is undefined.
+   * @param level null returns to the global level, or to BACKWARD.
+   */
   async setCompatibility(
     subject: string | undefined,
     level: api.CompatibilityLevel | null,

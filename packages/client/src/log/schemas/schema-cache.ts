@@ -6,7 +6,10 @@ import { type Clock, sleep, stepBudgetMs } from "@varve/runtime";
 import type { Serde } from "@varve/schemas";
 
 export const schemaCacheLimits = {
-  /** Of the schemas' text. Each entry counts at least `entryCharacters`. */
+  /**
+   * The limit on the total length of the cached schemas' text. Each entry counts at least
+   * `entryCharacters`.
+   */
   charactersMax: 8_388_608,
   entryCharacters: 512,
   /** After this long a schema is fetched again, so that a deletion or a changed ACL takes effect. */
@@ -15,7 +18,7 @@ export const schemaCacheLimits = {
   failureMs: 10_000,
 } as const;
 
-/** Each retries by itself. */
+/** The registry calls that a `SchemaCache` needs. Each call does its own retries. */
 export interface SchemaCalls {
   get(query: { readonly id: number }): Promise<ResolvedSchema>;
   highestId(): Promise<number>;
@@ -23,17 +26,29 @@ export interface SchemaCalls {
 
 export type SchemaLookup =
   | { readonly kind: "found"; readonly serde: Serde; readonly format: SchemaFormat }
-  /** `highestId` is known to the lookup that asked for it. */
+  /**
+   * No schema has this id. `highestId` is set if this lookup has asked the registry for its highest
+   * id.
+   */
   | { readonly kind: "absent"; readonly highestId?: number }
   | { readonly kind: "failed"; readonly error: unknown };
 
 export interface SchemaQuery {
-  /** Callers with different permissions have different scopes. */
+  /**
+   * Separates the cache's entries by caller. Callers with different permissions must use different
+   * scopes.
+   */
   readonly scope: string;
   readonly calls: SchemaCalls;
-  /** A monotonic time at which the record had been read. */
+  /**
+   * A monotonic time by which the record had been read. An older cached "absent" does not apply to
+   * the record.
+   */
   readonly readMs: number;
-  /** Only a failure since `readMs` counts. */
+  /**
+   * Whether the caller cannot do without the schema. Cached failures from before `readMs` are then
+   * ignored.
+   */
   readonly isRequired: boolean;
 }
 
@@ -50,8 +65,8 @@ const highestIdSlot = 0;
 const fetchedScope = "\0fetched";
 
 /**
- * A schema is registered before a record uses it. So "absent" holds for the records that were read before
- * the lookup started, and any later record causes another lookup.
+ * Caches schemas by id. A schema is registered before a record uses it. So "absent" holds for the
+ * records that were read before the lookup started, and any later record causes another lookup.
  */
 export class SchemaCache {
   readonly #clock: Clock;
@@ -65,7 +80,7 @@ export class SchemaCache {
     this.#clock = clock;
   }
 
-  /** Never rejects. Synchronous if the cache knows. */
+  /** Looks up a schema by id, synchronously if the result is cached. Never rejects. */
   find(id: number, query: SchemaQuery): SchemaLookup | Promise<SchemaLookup> {
     const entry = this.#entries.get(keyOf(id, query));
     if (entry !== undefined && this.#holds(entry, query)) return entry.lookup;

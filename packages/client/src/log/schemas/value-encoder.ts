@@ -9,14 +9,20 @@ export interface EncoderOptions {
   readonly message?: string | undefined;
   /** Compiles the patterns of a JSON Schema. Default: `RegExp`, which suits only schemas that you trust. */
   readonly compilePattern?: ((pattern: string) => { test(text: string): boolean }) | undefined;
-  /** Spares the parse of a schema that was used lately. */
+  /** A cache of parsed schemas, which avoids parsing a recently used schema again. */
   readonly cache?: SchemaCache | undefined;
 }
 
-/** Each method throws INVALID_RECORD, with the path of the field, for what does not fit the schema. */
+/**
+ * Serializes values with a registered schema. Each method throws INVALID_RECORD, with the path of
+ * the field, for what does not fit the schema.
+ */
 export interface SchemaEncoder {
   encode(value: unknown): Uint8Array;
-  /** Takes JSON, and keeps every digit of its integers. A string may come without its quotes. */
+  /**
+   * Serializes a value given as JSON, and keeps every digit of its integers. A string may come
+   * without its quotes.
+   */
   encodeText(text: string | Uint8Array): Uint8Array;
 }
 

@@ -22,15 +22,18 @@ import {
 export const passwordBytesMax = 1_024;
 
 export interface AclSpec {
-  /** `User:alice`, or `User:*` for every user. */
+  /** The user to whom the ACL applies: `User:alice`, or `User:*` for every user. */
   readonly principal: string;
   readonly operation: AclOperation;
   readonly resourceType: AclResourceType;
-  /** `*` matches every resource of the type. Optional for the cluster. */
+  /**
+   * The resource's name, or its prefix. `*` matches every resource of the type. Optional for the
+   * cluster.
+   */
   readonly resourceName?: string | undefined;
-  /** Defaults to `literal`. */
+  /** Whether `resourceName` is a whole name or a prefix. Defaults to `literal`. */
   readonly patternType?: Acl["patternType"] | undefined;
-  /** Defaults to `allow`. */
+  /** Whether the ACL allows or denies the operation. Defaults to `allow`. */
   readonly permission?: Acl["permission"] | undefined;
   /** The client's IP address. Defaults to `*`. */
   readonly host?: string | undefined;
@@ -39,12 +42,12 @@ export interface AclSpec {
 }
 
 export interface AccessTest {
-  /** A user name, without `User:`. Defaults to the caller. */
+  /** The user whose access is tested, without `User:`. Defaults to the caller. */
   readonly user?: string | undefined;
-  /** An IP address. Defaults to the caller's. */
+  /** The client IP address from which access is tested. Defaults to the caller's. */
   readonly host?: string | undefined;
   readonly operation: AclOperation;
-  /** `name` is optional for the cluster. */
+  /** The resource to which access is tested. `name` is optional for the cluster. */
   readonly resource: { readonly type: AclResourceType; readonly name?: string | undefined };
   /** One key of a topic, for `read` or `write`. Without it, the test is for the whole resource. */
   readonly key?: string | undefined;
@@ -52,13 +55,16 @@ export interface AccessTest {
   readonly clientId?: string | undefined;
 }
 
-/** `null` removes a value. Absent keys are left unchanged. */
+/** The quota values to change. `null` removes a value. Absent keys are left unchanged. */
 export type QuotaChanges = { readonly [Key in QuotaKey]?: number | null | undefined };
 
 /** Kafka clients with one `client.id`. `*` is the default: it gives each client id, or each user, a quota of its own. */
 export interface QuotaClient {
   readonly clientId: string;
-  /** Without it, the clients of all users share the quota. */
+  /**
+   * The user to whose clients the quota applies. By default, the clients of all users share the
+   * quota.
+   */
   readonly user?: string | undefined;
 }
 

@@ -34,16 +34,20 @@ import { syncBrokers } from "./sync-brokers.ts";
 export interface CreatedAccessKey {
   readonly id: string;
   readonly user: string;
-  /** No node has it, so it cannot be shown again. */
+  /**
+   * The access key's secret. The cluster stores only a hash, so the secret cannot be shown again.
+   */
   readonly secret: string;
 }
 
 type SecurityCall<T> = (api: SecurityApi, signal: AbortSignal) => Promise<T>;
 
 /**
- * Reads are retried across brokers. A change is sent once, and resolves when every reachable broker
- * enforces it; if the request fails as a whole, it throws `ChangeError`. Calls can also throw
- * CLUSTER_AUTHORIZATION_FAILED, SECURITY_DISABLED, or UNSUPPORTED_VERSION before all nodes are upgraded.
+ * Manages users, access keys, ACLs and quotas, as `varve.admin.security`. Reads are retried across
+ * brokers. A change is sent once, and resolves when every reachable broker enforces it; if the
+ * request fails as a whole, it throws `ChangeError`. Calls can also throw
+ * CLUSTER_AUTHORIZATION_FAILED, SECURITY_DISABLED, or UNSUPPORTED_VERSION before all nodes are
+ * upgraded.
  */
 export class SecurityAdmin {
   readonly #context: ClientContext;
@@ -53,7 +57,7 @@ export class SecurityAdmin {
   }
 
   /**
-   * Only salted SCRAM-SHA-256 and SCRAM-SHA-512 keys are sent, never the password.
+   * Creates a user. Only salted SCRAM-SHA-256 and SCRAM-SHA-512 keys are sent, never the password.
    * @param password 1 to 1,024 bytes.
    * @throws {ClusterError} DUPLICATE_RESOURCE, UNACCEPTABLE_CREDENTIAL.
    */
@@ -62,7 +66,8 @@ export class SecurityAdmin {
   }
 
   /**
-   * Ends the sessions of the old password, including this client's if it is the same user.
+   * Changes a user's password, and ends the sessions of the old password, including this client's
+   * if it is the same user.
    * @throws {ClusterError} RESOURCE_NOT_FOUND, UNACCEPTABLE_CREDENTIAL.
    */
   setPassword(name: string, password: string, options: CallOptions = {}): Promise<void> {
@@ -70,7 +75,7 @@ export class SecurityAdmin {
   }
 
   /**
-   * Ends the user's sessions, and deletes its access keys. Its ACLs and quota remain.
+   * Deletes a user and its access keys, and ends its sessions. Its ACLs and quota remain.
    * @throws {ClusterError} RESOURCE_NOT_FOUND
    */
   async deleteUser(name: string, options: CallOptions = {}): Promise<void> {
@@ -79,7 +84,7 @@ export class SecurityAdmin {
     await this.#changeOne(`deleting user ${name}`, (api, signal) => api.alterUsers([change], signal), options);
   }
 
-  /** Sorted by name. */
+  /** Lists the users, sorted by name. */
   listUsers(options: CallOptions = {}): Promise<readonly UserDescription[]> {
     return this.#lookUp("listing users", (api, signal) => api.listUsers(signal), options);
   }
@@ -96,13 +101,16 @@ export class SecurityAdmin {
     return { id: addAccessKey.id, user, secret };
   }
 
-  /** Ends the key's sessions. @throws {ClusterError} RESOURCE_NOT_FOUND */
+  /** Deletes an access key, and ends its sessions. @throws {ClusterError} RESOURCE_NOT_FOUND */
   async deleteAccessKey(user: string, id: string, options: CallOptions = {}): Promise<void> {
     checkUserName(user);
     await this.#changeKeys(`deleting an access key of ${user}`, { name: user, removeAccessKey: String(id) }, options);
   }
 
-  /** Of one user, or of all. Sorted by user, oldest first. */
+  /**
+   * Lists the access keys of `options.user`, or of all users. Sorted by user, and then oldest
+   * first.
+   */
   listAccessKeys(
     options: CallOptions & { readonly user?: string | undefined } = {},
   ): Promise<readonly AccessKeyDescription[]> {
@@ -110,9 +118,10 @@ export class SecurityAdmin {
   }
 
   /**
-   * Creating an existing ACL succeeds, so a failed call is safe to repeat. The list is not applied
-   * atomically; its deny ACLs are created first.
-   * @throws {ClusterError} INVALID_REQUEST before any is created; POLICY_VIOLATION at the cluster's limit.
+   * Creates ACLs. Creating an existing ACL succeeds, so a failed call is safe to repeat. The list
+   * is not applied atomically; its deny ACLs are created first.
+   * @throws {ClusterError} INVALID_REQUEST before any is created; POLICY_VIOLATION at the cluster's
+   * limit.
    */
   async createAcls(specs: readonly AclSpec[], options: CallOptions = {}): Promise<void> {
     if (!Array.isArray(specs)) throw new ClusterError("INVALID_REQUEST", "createAcls takes an array of ACLs");
@@ -155,7 +164,10 @@ export class SecurityAdmin {
     );
   }
 
-  /** Sorted by resource, then by principal. For those with a key prefix, set `includeKeyPrefixes`. */
+  /**
+   * Lists the matching ACLs, sorted by resource and then by principal. To get those with a key
+   * prefix too, set `includeKeyPrefixes`.
+   */
   async listAcls(filter: AclFilter = {}, options: CallOptions = {}): Promise<readonly Acl[]> {
     checkAclFilter(filter);
     return this.#lookUp("listing ACLs", (api, signal) => api.listAcls(filter, signal), options).catch(
@@ -163,7 +175,10 @@ export class SecurityAdmin {
     );
   }
 
-  /** What the ACLs decide, even if they are not enforced yet. Any user may ask about itself. */
+  /**
+   * Tests whether the ACLs allow an operation, even if they are not enforced yet. Any user may ask
+   * about itself.
+   */
   async testAccess(test: AccessTest, options: CallOptions = {}): Promise<AccessDecision> {
     const query = accessQueryOf(test);
     return this.#lookUp("testing access", (api, signal) => api.testAccess(query, signal), options).catch(
@@ -172,8 +187,9 @@ export class SecurityAdmin {
   }
 
   /**
-   * Each broker enforces the values separately. Rates are in bytes per second.
-   * @param owner a user, where `*` is the default for users without a value of their own, or a client id.
+   * Changes a quota. Each broker enforces the values separately. Rates are in bytes per second.
+   * @param owner a user, where `*` is the default for users without a value of their own, or a
+   * client id.
    * @throws {ClusterError} UNSUPPORTED_VERSION for a client id, until every node supports that.
    */
   async setQuota(owner: string | QuotaClient, changes: QuotaChanges, options: CallOptions = {}): Promise<void> {

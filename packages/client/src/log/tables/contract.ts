@@ -28,12 +28,16 @@ export interface TableOptions extends CallOptions, InvalidRecordOptions {
 
 export interface TableChange<Value> {
   readonly key: string;
-  /** Undefined if the key was deleted. */
+  /** The key's new value, or undefined if the key was deleted. */
   readonly value: Value | undefined;
+  /** The key's value before the change, or undefined if it had none. */
   readonly previous: Value | undefined;
 }
 
-/** Once it is closed or has failed, every read throws, so that no stale value passes for a current one. */
+/**
+ * A live, in-memory view of the latest value for each key. Once the table is closed or has failed,
+ * every read throws rather than return a stale value.
+ */
 export interface Table<Value> extends Iterable<[key: string, value: Value]>, AsyncDisposable {
   readonly size: number;
   /** Settles when the table has stopped following its topic. Rejects with its failure. */
@@ -49,5 +53,6 @@ export interface Table<Value> extends Iterable<[key: string, value: Value]>, Asy
   caughtUp(options?: CallOptions): Promise<void>;
   /** Resolves when the table has this write, or one that has replaced it. */
   seen(write: Pick<Receipt, "topic" | "partition" | "offset">, options?: CallOptions): Promise<void>;
+  /** Stops following the topic. Later reads throw. */
   close(): void;
 }

@@ -2,8 +2,9 @@
 
 export interface TopicSpec {
   readonly name: string;
-  /** Defaults to the cluster's setting, as does `replicationFactor`. */
+  /** The number of partitions. Defaults to the cluster's setting. */
   readonly partitions?: number | undefined;
+  /** The number of replicas of each partition. Defaults to the cluster's setting. */
   readonly replicationFactor?: number | undefined;
   /** Topic settings: Kafka's keys, plus `durability`. */
   readonly config?: Readonly<Record<string, string | number | boolean>> | undefined;

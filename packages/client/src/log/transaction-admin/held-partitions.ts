@@ -11,12 +11,16 @@ import { keyOf } from "../../connection/routing/partition-ranges.ts";
 
 export interface HoldingTransaction {
   readonly transactionalId: string;
-  /** By this process's clock. */
+  /** How long the transaction has been open, by this process's clock. */
   readonly ageMs: number;
-  /** The age at which its coordinator aborts it. */
+  /** The age at which the coordinator aborts the transaction. */
   readonly timeoutMs: number;
 }
 
+/**
+ * A partition in which an open transaction holds back records from queues and read-committed
+ * consumers.
+ */
 export interface HeldPartition extends TopicPartition {
   /** The last stable offset. Queues and read-committed consumers stop here. */
   readonly stableEnd: Offset;

@@ -19,7 +19,10 @@ const listing: ShardListing<TransactionSummary> = {
   },
 };
 
-/** Every call follows a change of coordinator. */
+/**
+ * Inspects and aborts transactions, as `varve.admin.transactions`. Every call follows a change of
+ * coordinator.
+ */
 export class TransactionAdmin {
   readonly #context: ClientContext;
   readonly #coordinators: CoordinatorCalls;
@@ -34,7 +37,10 @@ export class TransactionAdmin {
     return listShards(this.#context, listing, options.signal);
   }
 
-  /** The id's producer and its latest transaction. @throws {ClusterError} TRANSACTIONAL_ID_NOT_FOUND */
+  /**
+   * Returns a transactional id's producer and its latest transaction.
+   * @throws {ClusterError} TRANSACTIONAL_ID_NOT_FOUND
+   */
   describe(id: string, options: CallOptions = {}): Promise<TransactionDescription> {
     const what = `describing transactional id ${id}`;
     return this.#coordinators.callBroker(
@@ -46,7 +52,7 @@ export class TransactionAdmin {
   }
 
   /**
-   * Those of `partitions` in which an open transaction holds back records from queues and
+   * Returns the given partitions in which an open transaction holds back records from queues and
    * read-committed consumers. Needs only permission to describe their topics.
    */
   heldPartitions(partitions: readonly TopicPartition[], options: CallOptions = {}): Promise<readonly HeldPartition[]> {

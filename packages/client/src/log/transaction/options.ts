@@ -14,7 +14,8 @@ export interface Transaction {
   /** Aborts, with the cause, as soon as the transaction can no longer commit. */
   readonly signal: AbortSignal;
   /**
-   * Resolves when the records are stored, though not yet committed. The commit waits for every send.
+   * Sends records in the transaction. Resolves when the records are stored, though not yet
+   * committed. The commit waits for every send.
    * @throws as `Producer.send`; the cause of an earlier failure; INVALID_TXN_STATE after the end.
    */
   send(topic: string, record: ProducerRecord, options?: JobOptions): Promise<Receipt>;
@@ -60,13 +61,17 @@ export interface PipelineTransaction {
   send(topic: string, records: ProducerRecord | readonly ProducerRecord[], options?: JobOptions): Promise<void>;
 }
 
-/** Called for one record at a time, and again for the records of an aborted transaction. */
+/**
+ * A pipeline's handler. Called for one record at a time, and again for the records of an aborted
+ * transaction.
+ */
 export type PipelineHandler = (record: ConsumerRecord, tx: PipelineTransaction) => unknown;
 
 /**
- * Without `retry` and `deadLetter`, a record gets one attempt. Dead letters are written in the
- * transaction, and nothing that a failed attempt has sent is committed.
- * The ranges of the numeric options are in `pipelineBounds`, `groupBounds` and `consumerBounds`.
+ * The options of `varve.pipeline`. Without `retry` and `deadLetter`, a record gets one attempt.
+ * Dead letters are written in the transaction, and nothing that a failed attempt has sent is
+ * committed. The ranges of the numeric options are in `pipelineBounds`, `groupBounds` and
+ * `consumerBounds`.
  */
 export interface PipelineOptions extends Omit<GroupOptions, "group" | "from">, FailureOptions {
   /** The consumer group. Pipelines with the same id share the input's partitions. */
@@ -80,21 +85,30 @@ export interface PipelineOptions extends Omit<GroupOptions, "group" | "from">, F
   readonly from?: LogPlaceInput | Subscription | undefined;
   /** Where to start if `from` names the input topics. */
   readonly start?: LogPlaceInput | undefined;
-  /** Limits one transaction, and so how long a crashed instance blocks readers. Default 10,000. */
+  /**
+   * The time limit of one transaction, and so how long a crashed instance blocks readers. Default
+   * 10,000.
+   */
   readonly timeoutMs?: number | undefined;
   /** How long a transaction takes in records; at most half of timeoutMs. Default 100. */
   readonly commitIntervalMs?: number | undefined;
-  /** Input records in one transaction. Default 100,000. */
+  /** The most input records in one transaction. Default 100,000. */
   readonly commitRecordsMax?: number | undefined;
   /** The codec for the output. Default "none". */
   readonly compression?: Codec | undefined;
   /** Time limit for one rebalance callback. Default 300,000. */
   readonly processingTimeoutMs?: number | undefined;
-  /** A transaction aborted or has an unknown outcome. The pipeline continues at the committed offsets. */
+  /**
+   * Called when a transaction has aborted or has an unknown outcome. The pipeline continues at the
+   * committed offsets.
+   */
   readonly onAbort?: ((error: unknown) => void) | undefined;
 }
 
-/** Settles after the last transaction has ended and the member has left its group. */
+/**
+ * A running pipeline. As a promise, it settles after the last transaction has ended and the member
+ * has left its group.
+ */
 export interface Pipeline extends GroupRun {
   /** Commits the records handled so far and ends the pipeline. It returns at once, so a handler may call it. */
   close(): void;

@@ -41,19 +41,23 @@ export interface PipelineExtension extends MemberExtension {
 
 /** The `state` option of a pipeline. `State` is the type of the handler's `tx.state`. */
 export interface StateDefinition<State = unknown> {
-  /** Exists only as a type. */
+  /** Carries the type of `tx.state` for inference. The property does not exist at run time. */
   readonly "~state": State;
 }
 
 /** How a pipeline with state finds the key and the time of a record. */
 export interface StateInputOptions<Item> {
-  /** The key by which records meet. They then pass through a repartition topic. Default: the record's key. */
+  /**
+   * Returns the key by which a record is aggregated, joined or given state. Records then pass
+   * through a repartition topic. Default: the record's key.
+   */
   readonly groupBy?: ((record: Item) => string) | undefined;
   /** A record's event time, in milliseconds since the Unix epoch. Default: its timestamp. */
   readonly time?: ((record: Item) => number) | undefined;
   /**
-   * Passes every input through a repartition topic, in the order of time. Equal keys then meet whichever
-   * partitioner wrote them, and the inputs may gain partitions. Default false.
+   * Passes every input through a repartition topic, in the order of time. Equal keys then reach the
+   * same partition whichever partitioner wrote them, and the inputs may gain partitions. Default
+   * false.
    */
   readonly repartition?: boolean | undefined;
   /** Whether the pipeline stops or warns if equal keys may be in different partitions. Default true. */

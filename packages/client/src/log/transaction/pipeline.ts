@@ -73,8 +73,9 @@ class PipelineRunner {
   readonly #feed: Feed;
   /** Each instance has an id of its own. The group fences an instance that has lost its partitions. */
   #producer: TransactionalProducer;
-  /** Both count since the last commit. */
+  /** The number of failed transactions since the last commit. */
   #failures = 0;
+  /** The number of transactions that timed out in the handler since the last commit. */
   #handlerTimeouts = 0;
 
   constructor(

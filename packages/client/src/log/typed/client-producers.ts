@@ -16,8 +16,9 @@ import {
 import { Producer } from "./producer.ts";
 
 export interface VarveSendOptions extends SendOptions {
-  /** See `ProducerOptions.acks`. Default "all". */
+  /** When a record is acknowledged. Default "all": once it is on disk on all in-sync replicas. */
   readonly acks?: Acks | undefined;
+  /** The codec for record batches. Default "none". */
   readonly compression?: Codec | undefined;
 }
 

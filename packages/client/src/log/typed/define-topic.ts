@@ -11,7 +11,7 @@ import { type TypedJob, withValue } from "./typed-record.ts";
 import { decodeValue, encodeValue, type ValueCodec } from "./values.ts";
 
 export interface TopicOptions<Input = unknown, Reply = StandardSchema, Result = StandardSchema> {
-  /** Replaces JSON, also for replies and results. */
+  /** Encodes the topic's values, replies and results. Default: JSON. */
   readonly codec?: ValueCodec<NonNullable<Input>> | undefined;
   /** The schema of what `serve` returns and `request` receives. */
   readonly reply?: Reply | undefined;
@@ -22,7 +22,7 @@ export interface TopicOptions<Input = unknown, Reply = StandardSchema, Result = 
 type FormatOf<Key extends string, Schema> =
   Schema extends StandardSchema<infer Input, infer Output> ? { readonly [K in Key]: Topic<Output, Input> } : unknown;
 
-/** The type that `topic` returns. */
+/** A typed topic as `topic()` returns it, with its `reply` and `result` formats if it has them. */
 export type TopicWith<Output, Input, Name extends string, Reply, Result> = Topic<Output, Input, Name> &
   FormatOf<"reply", Reply> &
   FormatOf<"result", Result>;

@@ -45,7 +45,7 @@ export function keysOf(path: SchemaIssue["path"]): PropertyKey[] {
 export class InvalidValueError extends ClusterError {
   override readonly name = "InvalidValueError";
   readonly topic: string;
-  /** The first 100 issues. */
+  /** The first 100 ways in which the value fails its schema. */
   readonly issues: readonly ValueIssue[];
   /** The record's index, if a list was sent. */
   readonly index: number | undefined;
@@ -70,7 +70,7 @@ export class InvalidRecordError extends ClusterError {
   readonly topic: string;
   readonly partition: number;
   readonly offset: Offset;
-  /** The first 100 issues. */
+  /** The first 100 ways in which the record's value fails its schema. */
   readonly issues: readonly ValueIssue[];
   readonly #record: ConsumerRecord;
 

@@ -20,7 +20,10 @@ export type InputOf<T> = T extends { readonly schema: StandardSchema<infer Input
 export type OutputOf<T> = T extends { readonly schema: StandardSchema<unknown, infer Output> } ? Output : never;
 
 export interface TypedProducerRecord<Value> extends Omit<ProducerRecord, "value"> {
-  /** The schema's input. `null` is a tombstone, if the schema accepts it. */
+  /**
+   * The value to send, which the topic's schema validates. `null` is a tombstone, if the schema
+   * accepts it.
+   */
   readonly value: Value;
 }
 
@@ -41,7 +44,10 @@ type IsTyped<T> = unknown extends T
       ? IsTyped<Item>
       : false;
 
-/** A topic of type `any` selects the overloads for typed topics, and must still get the untyped result. */
+/**
+ * `Typed` if `T` has a typed topic, and otherwise `Untyped`. A topic of type `any` selects the
+ * typed overloads, but gets `Untyped`.
+ */
 export type IfTyped<T, Typed, Untyped> = true extends IsTyped<T> ? Typed : Untyped;
 
 export interface TypedAssignment extends Omit<Assignment, "topic"> {
@@ -68,7 +74,10 @@ export interface InvalidRecordOptions {
   readonly onInvalid?: ((error: InvalidRecordError) => unknown) | undefined;
 }
 
-/** The options of a handler's call on typed topics. */
+/**
+ * The options of `run`, `work`, `serve` or `pipeline` for typed topics: adds `onInvalid`, and lets
+ * `deadLetter` be a typed topic.
+ */
 export type TypedOptions<Options extends { readonly deadLetter?: unknown }> = Omit<Options, "deadLetter"> &
   InvalidRecordOptions & { readonly deadLetter?: Options["deadLetter"] | Topic };
 
@@ -83,8 +92,11 @@ type PartitionRef = WithTopicRef<Parameters<Consumer["position"]>[0]>;
 
 /** The methods of a consumer that name a partition. */
 export interface PartitionCalls<Position> {
+  /** The offset of the partition's first record that is not consumed yet. */
   position(partition: PartitionRef): Position;
+  /** The number of offsets left to read in the partition. Undefined before the first fetch. */
   lag(partition: PartitionRef): number | undefined;
+  /** Stops delivering these partitions after the current batch. Without arguments, pauses all. */
   pause(...partitions: readonly PartitionRef[]): void;
   resume(...partitions: readonly PartitionRef[]): void;
   seek(partition: PartitionRef, place: LogPlaceInput | number, options?: CallOptions): Promise<void>;

@@ -17,11 +17,15 @@ export const latePostsMax = 4_096;
 
 // Declared before the class for the reason given in varve.ts.
 export interface Producer {
-  /** @throws {InvalidValueError} if the value does not match the topic's schema. */
+  /**
+   * Validates, encodes and sends a record to a typed topic.
+   * @throws {InvalidValueError} if the value does not match the topic's schema.
+   */
   send<T extends TopicRef>(topic: T, record: ProducerRecordOf<T>, options?: SendOptions): Promise<Receipt>;
   /**
-   * @throws {InvalidValueError} if the value does not match the topic's schema. With an async schema
-   * or codec, that error is the `cause` of a delivery failure instead.
+   * Buffers a record for a typed topic without creating a promise.
+   * @throws {InvalidValueError} if the value does not match the topic's schema. With an async
+   * schema or codec, that error is the `cause` of a delivery failure instead.
    */
   post<T extends TopicRef>(topic: T, record: ProducerRecordOf<T>, settled?: Settled): boolean;
 }

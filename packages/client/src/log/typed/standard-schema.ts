@@ -1,6 +1,6 @@
 // The part of Standard Schema v1 (https://standardschema.dev) that typed topics use.
 
-/** A validator of zod, valibot, ArkType or any other library that implements the standard. */
+/** A validator of zod, valibot, ArkType or any other library that implements Standard Schema. */
 export interface StandardSchema<Input = unknown, Output = Input> {
   readonly "~standard": {
     readonly version: 1;

@@ -7,11 +7,14 @@ import type { StandardSchema } from "./standard-schema.ts";
 import type { TypedJob, TypedRecord } from "./typed-record.ts";
 import type { ValueCodec } from "./values.ts";
 
-/** Sends take an `Input`, and reads give an `Output`. They differ if the schema has defaults or transforms. */
+/**
+ * A topic's name with the schema of its values. Sends take an `Input`, and reads give an `Output`.
+ * They differ if the schema has defaults or transforms.
+ */
 export interface Topic<Output = unknown, Input = Output, Name extends string = string> {
   readonly name: Name;
   readonly schema: StandardSchema<Input, Output>;
-  /** Undefined for JSON. */
+  /** The codec of the topic's values. Undefined for JSON. */
   readonly codec: ValueCodec<never> | undefined;
   /** The format of replies, if the topic has a `reply` schema. */
   readonly reply?: Topic | undefined;
@@ -28,7 +31,7 @@ export interface Topic<Output = unknown, Input = Output, Name extends string = s
    */
   decode(job: Job): Promise<TypedJob<Output>>;
   decode(record: ConsumerRecord): Promise<TypedRecord<Output>>;
-  /** The name. */
+  /** Returns the topic's name. */
   toString(): Name;
 }
 
@@ -47,7 +50,7 @@ export function topicName<Other>(value: Topic | Other): string | Other {
   return isTopic(value) ? value.name : value;
 }
 
-/** The same object, but its `topic` may be typed. */
+/** `Item`, but its `topic` may also be a typed topic. */
 export type WithTopicRef<Item> = Item extends { readonly topic: string }
   ? Item | (Omit<Item, "topic"> & { readonly topic: Topic })
   : Item;

@@ -8,7 +8,7 @@ import type { ValueFormat } from "./values.ts";
 
 export interface TypedRecord<Value = unknown, Name extends string = string> extends Omit<ConsumerRecord, "value"> {
   readonly topic: Name;
-  /** The schema's output. */
+  /** The record's value, decoded and validated by the topic's schema. */
   readonly value: Value;
   /** The record as stored, with its value as bytes. */
   readonly raw: ConsumerRecord;
@@ -16,7 +16,7 @@ export interface TypedRecord<Value = unknown, Name extends string = string> exte
 
 export interface TypedJob<Value = unknown, Name extends string = string> extends Omit<Job, "value"> {
   readonly topic: Name;
-  /** The schema's output. */
+  /** The job's value, decoded and validated by the topic's schema. */
   readonly value: Value;
   /** The same job, with its value as bytes. */
   readonly raw: Job;

@@ -109,7 +109,7 @@ function isObject(value: unknown): value is Fields {
   return typeof value === "object" && value !== null;
 }
 
-/** Also true for a plain object of another realm, as under Jest. */
+/** Whether the value is a plain object, also one of another realm, as under Jest. */
 function isPlainObject(value: unknown): value is Fields {
   if (!isObject(value)) return false;
   const prototype: object | null = Object.getPrototypeOf(value);

@@ -20,9 +20,9 @@ export interface CodecContext {
  * value as invalid, unless it has `retriable: true`, as it should when a registry is unreachable.
  */
 export interface ValueCodec<Value = unknown> {
-  /** @param value the schema's input, which has passed validation. */
+  /** Serializes a value. @param value the schema's input, which has passed validation. */
   encode(value: Value, context: CodecContext): Uint8Array | string | PromiseLike<Uint8Array | string>;
-  /** @returns what was encoded, or a promise of it. The schema then validates it. */
+  /** Deserializes a value, which the topic's schema then validates. May return a promise. */
   decode(bytes: Uint8Array, context: CodecContext): unknown;
 }
 
