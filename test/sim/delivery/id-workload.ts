@@ -15,9 +15,9 @@ import { Rollback } from "./transaction-clients.ts";
 interface Send {
   readonly jobId: string;
   readonly timestamp: number;
-  /** This and the next are simulated times. */
+  /** When the job was sent, in simulated time. */
   readonly sentMs: number;
-  /** When a worker learned that its accept was stored. */
+  /** When a worker learned that its accept was stored, in simulated time. */
   acceptedMs: number;
   hasRun: boolean;
   /** The results that senders got for it. */

@@ -4800,10 +4800,16 @@ export interface JobChangeInput {
   result?: JobResultInput | null | undefined;
   progress?: Uint8Array | undefined;
   /**
-   * This and the next two need feature level 6.
+   * Needs feature level 6.
    */
   entry?: JobEntryInput | null | undefined;
+  /**
+   * Needs feature level 6.
+   */
   nextOffset?: number | undefined;
+  /**
+   * Needs feature level 6.
+   */
   log?: string | undefined;
   _ending?: "ending" | undefined;
   _nextOffset?: "nextOffset" | undefined;
@@ -4821,10 +4827,16 @@ export interface JobChange {
   result: JobResult | null;
   progress: Uint8Array;
   /**
-   * This and the next two need feature level 6.
+   * Needs feature level 6.
    */
   entry: JobEntry | null;
+  /**
+   * Needs feature level 6.
+   */
   nextOffset?: number | undefined;
+  /**
+   * Needs feature level 6.
+   */
   log?: string | undefined;
   _ending?: "ending" | undefined;
   _nextOffset?: "nextOffset" | undefined;
@@ -7471,10 +7483,16 @@ export interface JobDescriptionInput {
   position?: JobPositionInput | null | undefined;
   deliveryCount?: number | undefined;
   /**
-   * This and the next two are known while the job is unfinished.
+   * When a delayed job is due. Known while the job is unfinished.
    */
   dueTimeMs?: number | undefined;
+  /**
+   * When the job expires. Known while the job is unfinished.
+   */
   expiryTimeMs?: number | undefined;
+  /**
+   * The job's priority. Known while the job is unfinished.
+   */
   priority?: number | undefined;
   /**
    * JSON, or empty.
@@ -7535,10 +7553,16 @@ export interface JobDescription {
   position: JobPosition | null;
   deliveryCount: number;
   /**
-   * This and the next two are known while the job is unfinished.
+   * When a delayed job is due. Known while the job is unfinished.
    */
   dueTimeMs?: number | undefined;
+  /**
+   * When the job expires. Known while the job is unfinished.
+   */
   expiryTimeMs?: number | undefined;
+  /**
+   * The job's priority. Known while the job is unfinished.
+   */
   priority?: number | undefined;
   /**
    * JSON, or empty.
@@ -8733,16 +8757,18 @@ export interface AcquireRequestInput {
    */
   storedCodecs?: readonly string[] | undefined;
   /**
-   * This and the next two need feature level 5; an older server ignores them.
    * The duration of these locks, up to 12 hours. Absent selects the group's.
+   * Needs feature level 5; an older server ignores it.
    */
   lockMs?: number | undefined;
   /**
    * A filter on key and headers, as JSON. Jobs that it rejects stay for other workers.
+   * Needs feature level 5; an older server ignores it.
    */
   filter?: string | undefined;
   /**
    * With order per key, up to this many consecutive jobs of a key. 0 means 1.
+   * Needs feature level 5; an older server ignores it.
    */
   jobsPerKey?: number | undefined;
   /**
@@ -8809,16 +8835,18 @@ export interface AcquireRequest {
    */
   storedCodecs: readonly string[];
   /**
-   * This and the next two need feature level 5; an older server ignores them.
    * The duration of these locks, up to 12 hours. Absent selects the group's.
+   * Needs feature level 5; an older server ignores it.
    */
   lockMs?: number | undefined;
   /**
    * A filter on key and headers, as JSON. Jobs that it rejects stay for other workers.
+   * Needs feature level 5; an older server ignores it.
    */
   filter: string;
   /**
    * With order per key, up to this many consecutive jobs of a key. 0 means 1.
+   * Needs feature level 5; an older server ignores it.
    */
   jobsPerKey: number;
   /**
@@ -9851,15 +9879,17 @@ export interface QueuePartitionStatusInput {
    */
   heldBack?: number | undefined;
   /**
-   * This and the next two count from the group's start in the partition.
+   * Jobs that were dead-lettered. Counted from the group's start in the partition.
    */
   deadLettered?: number | undefined;
   /**
    * Failed jobs that had no dead-letter topic to go to.
+   * Counted from the group's start in the partition.
    */
   dropped?: number | undefined;
   /**
    * Unfinished jobs whose records were deleted, compacted or lost.
+   * Counted from the group's start in the partition.
    */
   removed?: number | undefined;
   /**
@@ -9928,15 +9958,17 @@ export interface QueuePartitionStatus {
    */
   heldBack: number;
   /**
-   * This and the next two count from the group's start in the partition.
+   * Jobs that were dead-lettered. Counted from the group's start in the partition.
    */
   deadLettered: number;
   /**
    * Failed jobs that had no dead-letter topic to go to.
+   * Counted from the group's start in the partition.
    */
   dropped: number;
   /**
    * Unfinished jobs whose records were deleted, compacted or lost.
+   * Counted from the group's start in the partition.
    */
   removed: number;
   /**
@@ -10784,11 +10816,12 @@ export interface RegistrySettingsInput {
   mode?: string | undefined;
   normalize?: boolean | undefined;
   /**
-   * "STRICT" or "LENIENT". This and the next need feature level 6.
+   * "STRICT" or "LENIENT". Needs feature level 6.
    */
   compatibilityPolicy?: string | undefined;
   /**
    * "COUNTED" or "SKIPPED": whether the message indexes of a record count the entry messages of maps.
+   * Needs feature level 6.
    */
   protobufMapEntries?: string | undefined;
   _compatibility?: "compatibility" | undefined;
@@ -10803,11 +10836,12 @@ export interface RegistrySettings {
   mode?: string | undefined;
   normalize?: boolean | undefined;
   /**
-   * "STRICT" or "LENIENT". This and the next need feature level 6.
+   * "STRICT" or "LENIENT". Needs feature level 6.
    */
   compatibilityPolicy?: string | undefined;
   /**
    * "COUNTED" or "SKIPPED": whether the message indexes of a record count the entry messages of maps.
+   * Needs feature level 6.
    */
   protobufMapEntries?: string | undefined;
   _compatibility?: "compatibility" | undefined;

@@ -6,10 +6,10 @@ import { recordRef } from "./records.ts";
 import { array, boolean, integer, nullable, object, type Static, text, unchecked } from "./schema.ts";
 
 const figures = {
-  depth: nullable(integer("Unfinished jobs. This and the next three are null if they are unknown.")),
-  locked: nullable(integer()),
-  delayed: nullable(integer()),
-  oldestAgeMs: nullable(integer("How long the oldest unfinished job has been due.")),
+  depth: nullable(integer("Unfinished jobs. Null if unknown.")),
+  locked: nullable(integer("Jobs that are locked for a worker. Null if unknown.")),
+  delayed: nullable(integer("Jobs that wait for a delay or a backoff. Null if unknown.")),
+  oldestAgeMs: nullable(integer("How long the oldest unfinished job has been due. Null if unknown.")),
 };
 const summary = {
   groupId: text(),
@@ -18,29 +18,29 @@ const summary = {
   deadLetterTopic: nullable(text()),
   ...figures,
   isPaused: boolean(),
-  deadLetters: nullable(integer("Those that are neither redriven nor discarded. Null if unknown.")),
+  deadLetters: nullable(integer("Dead letters that are neither redriven nor discarded. Null if unknown.")),
   isDeadLettersExact: boolean("If false, deadLetters is an upper bound."),
   problemCount: integer("How many problems hold up its jobs."),
-  accepted: nullable(integer("Jobs since the queue began. This and the next are null if they are unknown.")),
-  failed: nullable(integer("Deliveries that have failed since the queue began.")),
+  accepted: nullable(integer("Jobs accepted since the queue began. Null if unknown.")),
+  failed: nullable(integer("Deliveries that have failed since the queue began. Null if unknown.")),
 };
 
 export type QueueRow = Static<typeof queueRowSchema>;
 export const queueRowSchema = object(summary, figureAge);
 
+const total = (what: string) => integer(`${what} Counted since the queue began, in the partitions that responded.`);
+
 export type Queue = Static<typeof queueSchema>;
 export const queueSchema = object({
   ...summary,
-  deadLettered: integer(
-    "This and the next seven count jobs since the queue began, in the partitions that gave figures.",
-  ),
-  dropped: integer("Failed jobs that had no dead-letter topic to go to."),
-  removed: integer("Unfinished jobs whose records were deleted, compacted or lost."),
-  cancelled: integer(),
-  purged: integer("By a purge with states."),
-  expired: integer(),
-  deduplicated: integer("Skipped because another job had their id."),
-  filtered: integer("Skipped by the queue's filter."),
+  deadLettered: total("Jobs that were dead-lettered."),
+  dropped: total("Failed jobs that had no dead-letter topic to go to."),
+  removed: total("Unfinished jobs whose records were deleted, compacted or lost."),
+  cancelled: total("Jobs that were cancelled."),
+  purged: total("Jobs deleted by a purge with states."),
+  expired: total("Jobs that expired."),
+  deduplicated: total("Jobs skipped because another job had their id."),
+  filtered: total("Jobs skipped by the queue's filter."),
   rateLimit: nullable(object({ jobs: integer(), intervalMs: integer() })),
   problems: array(object({ kind: text(), what: text(), next: text("What to do about it.") })),
   members: array(object({ memberId: text(), clientId: text(), clientHost: text(), topics: array(text()) })),
