@@ -6,17 +6,19 @@ import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import type { Varve } from "@varve/client";
 import { fill, workerCount } from "./jobs.ts";
-import type { WorkerCommand, WorkerProgress } from "./worker-process.ts";
+import type { HandlerKind, WorkerCommand, WorkerProgress } from "./worker-process.ts";
 
 export class WorkerProcesses implements Disposable {
   readonly children: readonly ChildProcess[];
   readonly #varve: Varve;
   readonly #bootstrap: readonly string[];
+  readonly #handler: HandlerKind;
   readonly #exited: Promise<never>;
 
-  constructor(varve: Varve, bootstrap: readonly string[]) {
+  constructor(varve: Varve, bootstrap: readonly string[], handler: HandlerKind = "job") {
     const length = availableParallelism() > 4 ? 4 : 2;
     this.#varve = varve;
+    this.#handler = handler;
     this.#bootstrap = bootstrap;
     this.children = Array.from({ length }, () => fork(join(import.meta.dirname, "worker-process.ts")));
     this.#exited = Promise.race(this.children.map((child) => once(child, "exit"))).then(([code]) => {
@@ -46,7 +48,8 @@ export class WorkerProcesses implements Disposable {
       if (left <= 0) drained.resolve();
     };
     await around(() => {
-      for (const child of this.children) child.on("message", follow).send({ kind: "work", topic });
+      for (const child of this.children)
+        child.on("message", follow).send({ kind: "work", topic, handler: this.#handler });
       return Promise.race([drained.promise, this.#exited]);
     });
     for (const child of this.children) child.off("message", follow);

@@ -25,7 +25,13 @@ import { versusPulsar } from "./pulsar.ts";
 import { queueBacklog } from "./queue-backlog.ts";
 import { queueCounts } from "./queue-counts.ts";
 import { queueDrainCounts } from "./queue-drain-counts.ts";
-import { queueDelayed, queueJavaVersusKafka, queueVersusKafka, queueVersusRabbitMq } from "./queues.ts";
+import {
+  queueBatchVersusKafka,
+  queueDelayed,
+  queueJavaVersusKafka,
+  queueVersusKafka,
+  queueVersusRabbitMq,
+} from "./queues.ts";
 import { replay } from "./replay.ts";
 import { replicated, replicatedLatency } from "./replicated.ts";
 import { chartRestart } from "./rolling-update.ts";
@@ -83,6 +89,7 @@ export const rows: readonly Row[] = [
   ...stateRows,
   queueVersusRabbitMq,
   queueVersusKafka,
+  queueBatchVersusKafka,
   queueJavaVersusKafka,
   ...jobRows,
   queueCounts,

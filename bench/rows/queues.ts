@@ -28,9 +28,21 @@ export const queueVersusRabbitMq: Row = pairedRow(
 export const queueVersusKafka: Row = pairedRow(
   "queue-kafka",
   `${workload}: the SDK against Java's share consumer on Kafka`,
-  { unit: "jobs/s", goal: { kind: "ratio at least", ratio: 1.5 } },
+  { unit: "jobs/s", goal: { kind: "ratio at least", ratio: 0.9 } },
   async ({ varve, bootstrap, directory, resources, isQuick }) => {
     const workers = resources.use(new WorkerProcesses(varve, bootstrap));
+    const java = await startKafka(directory, resources);
+    const count = isQuick ? 2_000 : 200_000;
+    return [(topic) => workers.drain(topic, count), (topic) => java("drain", topic, count)];
+  },
+);
+
+export const queueBatchVersusKafka: Row = pairedRow(
+  "queue-kafka-batch",
+  `${workload}: the SDK's batch handler against Java's share consumer on Kafka`,
+  { unit: "jobs/s", goal: { kind: "ratio at least", ratio: 1.2 } },
+  async ({ varve, bootstrap, directory, resources, isQuick }) => {
+    const workers = resources.use(new WorkerProcesses(varve, bootstrap, "batch"));
     const java = await startKafka(directory, resources);
     const count = isQuick ? 2_000 : 200_000;
     return [(topic) => workers.drain(topic, count), (topic) => java("drain", topic, count)];

@@ -56,7 +56,13 @@ export const expectedOutputs: Readonly<Record<string, Readonly<Record<string, Ou
   "docs/observability.md": { "page.ts": { lines: ["send mail", "process mail", "welcome"] } },
   "docs/queues.md": {
     "page.ts": {
-      lines: ["mailing ada@example.com", "Error: status 500", "called https://example.com/hook", "welcome accepted"],
+      lines: [
+        "mailing ada@example.com",
+        "Error: status 500",
+        "called https://example.com/hook",
+        "inserting 18 and 21",
+        "welcome accepted",
+      ],
     },
   },
   "docs/reference/queues.md": { "page.ts": { lines: ["auditing login code"] } },

@@ -3,7 +3,7 @@
 
 import { describeValue } from "../base/errors/describe-value.ts";
 import type { CallOptions } from "../base/options/call-options.ts";
-import { unknownOptionNames } from "../base/options/option-names.ts";
+import { checkNames, unknownOptionNames } from "../base/options/option-names.ts";
 import {
   connectBounds,
   consumerBounds,
@@ -17,7 +17,7 @@ import type { ProducerRecord } from "../base/records/producer-record.ts";
 import type { OptionChecker, OptionPlace } from "../connection/client-context.ts";
 import type { ResultOptions } from "../jobs/handles/index.ts";
 import type { JobOptions, JobRetryOptions, Reply, RequestOptions, ServeOptions, WorkOptions } from "../jobs/index.ts";
-import { workBounds } from "../jobs/settings/work-options.ts";
+import { batchBounds, workBounds } from "../jobs/settings/work-options.ts";
 import type { BalanceOptions, ChangeOptions, ConfigChanges, RecordsBefore } from "../log/admin/admin-options.ts";
 import type { Assignment, ConsumerOptions } from "../log/consumer/consumer-options.ts";
 import type { GroupConsumerOptions } from "../log/group/group-options.ts";
@@ -180,6 +180,15 @@ export class UnknownOptions implements OptionChecker {
     this.#warned.add(problem);
     return true;
   }
+}
+
+/**
+ * Rejects the unknown options of `workBatches`, where `work` only warns.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
+export function checkBatchOptionNames(options: WorkOptions): void {
+  checkNames("a batch worker", options, Object.keys({ ...batchBounds, ...worker }));
+  if (options.retry !== undefined) checkNames("retry", options.retry, Object.keys(retryBounds));
 }
 
 function advice(place: OptionPlace, name: string): string {

@@ -6,12 +6,21 @@ import type { ConsumerRecord } from "../base/records/consumer-record.ts";
 import type { ProducerRecord } from "../base/records/producer-record.ts";
 import type { Receipt } from "../base/records/receipt.ts";
 import type { ClientContext } from "../connection/client-context.ts";
-import type { JobOf, ReplyOf, ServeReturn, TypedJobStream, WorkReturn } from "../jobs/client-calls/inference.ts";
+import type {
+  BatchReturn,
+  JobOf,
+  ReplyOf,
+  ServeReturn,
+  TypedJobStream,
+  WorkReturn,
+} from "../jobs/client-calls/inference.ts";
 import { decodingServer, JobDecoder } from "../jobs/client-calls/typed-handlers.ts";
 import type { JobRef } from "../jobs/handles/index.ts";
 import { JobHandle } from "../jobs/handles/job-handle.ts";
 import { resultFormatOf } from "../jobs/handles/result-format.ts";
 import type {
+  BatchWorkOptions,
+  JobBatch,
   JobHandler,
   JobOptions,
   JobStream,
@@ -58,12 +67,17 @@ import { type TypedPipelineTransaction, type TypedTransaction, typedBody } from 
 import type { Admin } from "./admin.ts";
 import { ClientResources } from "./client-resources.ts";
 import type { RawClient } from "./raw-client.ts";
+import { checkBatchOptionNames } from "./unknown-options.ts";
 
 // The overloads for typed topics. Declared before the class, they are tried after its own, so a
 // compile error points at the wrong field of a value, while `Parameters` and `ReturnType` of a method
 // still give its form for topic names.
 export interface Varve {
-  /** @throws {InvalidValueError} if a value does not match the topic's schema. Then no record is sent. */
+  /**
+   * Validates, encodes and sends records to a typed topic.
+   * @throws {InvalidValueError} if a value does not match the topic's schema. Then no record is
+   * sent.
+   */
   send<T extends TopicRef>(topic: T, record: ProducerRecordOf<T>, options?: VarveSendOptions): Promise<Receipt>;
   send<T extends TopicRef>(
     topic: T,
@@ -75,7 +89,10 @@ export interface Varve {
     records: ProducerRecordOf<T> | readonly ProducerRecordOf<T>[],
     options?: VarveSendOptions,
   ): Promise<Receipt | readonly Receipt[]>;
-  /** @returns the record with its value encoded, to be sent to the topic's name. */
+  /**
+   * Prepares a typed record with job options, for calls such as `post` that take none.
+   * @returns the record with its value encoded, to be sent to the topic's name.
+   */
   delayed<T extends TopicRef>(
     topic: T,
     record: ProducerRecordOf<T>,
@@ -91,13 +108,19 @@ export interface Varve {
     topics: T,
     options: GroupConsumerOptions & InvalidRecordOptions,
   ): IfTyped<T, TypedGroupConsumer<RecordOf<T>>, GroupConsumer>;
-  /** An invalid record skips the handler and its retries, and goes to `deadLetter` or `onInvalid`. */
+  /**
+   * Joins a consumer group, and calls `handler` for each record of typed topics. An invalid record
+   * skips the handler and its retries, and goes to `deadLetter` or `onInvalid`.
+   */
   run<const T extends TopicRefs | RegExp>(
     topics: T,
     options: TypedOptions<RunOptions>,
     handler: (record: RecordOf<T>, context: HandlerContext) => unknown,
   ): GroupRun;
-  /** An invalid job skips the handler and its retries, and is dead-lettered. */
+  /**
+   * Works on typed topics as a queue, and calls `handler` for each job. An invalid job skips the
+   * handler and its retries, and is dead-lettered.
+   */
   work<const T extends TopicRefs>(
     topics: T,
     options: TypedOptions<WorkOptions>,
@@ -107,26 +130,41 @@ export interface Varve {
     topics: T,
     options: TypedOptions<WorkOptions>,
   ): IfTyped<T, TypedJobStream<JobOf<T>>, JobStream>;
-  /** A handle whose result is validated and typed by the topic's `result` schema. */
+  /**
+   * Returns a handle to one job, whose result is validated and typed by the topic's `result`
+   * schema.
+   */
   job<Result>(
     group: string,
     ref: WithTopicRef<JobRef>,
     topic: Topic & { readonly result: Topic<Result, unknown> },
   ): JobHandle<Result>;
-  /** @throws {InvalidValueError} for an invalid request; {InvalidRecordError} for an invalid reply. */
+  /**
+   * Sends a request to the servers of a typed topic, and returns the first reply.
+   * @throws {InvalidValueError} for an invalid request; {InvalidRecordError} for an invalid reply.
+   */
   request<T extends TopicRef>(topic: T, record: ProducerRecordOf<T>, options?: RequestOptions): Promise<ReplyOf<T>>;
-  /** With a `reply` schema, the handler returns the reply's value. An invalid request gets an error reply. */
+  /**
+   * Responds to the requests in a typed topic. With a `reply` schema, the handler returns the
+   * reply's value. An invalid request gets an error reply.
+   */
   serve<T extends TopicRef>(
     topic: T,
     handler: (request: RecordOf<T>, context: RequestContext) => ServeReturn<T>,
     options?: TypedOptions<ServeOptions>,
   ): QueueRun;
-  /** With `state` from `@varve/client/state`, the handler has `tx.state`. See docs/state.md. */
+  /**
+   * Starts an exactly-once pipeline with `state` from `@varve/client/state`, which the handler uses
+   * as `tx.state`. See docs/state.md.
+   */
   pipeline<const T extends TopicRefs, State>(
     options: TypedPipelineOptions<T> & StateInputOptions<RecordOf<T>> & { readonly state: StateDefinition<State> },
     handler: (record: RecordOf<T>, tx: TypedPipelineTransaction & { readonly state: State }) => unknown,
   ): Pipeline;
-  /** An invalid record skips the handler and its retries, and goes to `deadLetter` or `onInvalid`. */
+  /**
+   * Starts an exactly-once pipeline on typed topics. An invalid record skips the handler and its
+   * retries, and goes to `deadLetter` or `onInvalid`.
+   */
   pipeline<const T extends TopicRefs | RegExp>(
     options: TypedPipelineOptions<T>,
     handler: (record: RecordOf<T>, tx: TypedPipelineTransaction) => unknown,
@@ -137,7 +175,9 @@ export interface Varve {
 // biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the interface only adds overloads
 export class Varve implements AsyncDisposable {
   readonly admin: Admin;
-  /** For tools that write encoded batches. Applications use `send` or `producer`. */
+  /**
+   * Low-level calls for tools that write encoded batches. Applications use `send` or `producer`.
+   */
   readonly raw: RawClient;
   readonly #context: ClientContext;
   readonly #resources: ClientResources;
@@ -243,7 +283,10 @@ export class Varve implements AsyncDisposable {
     return startRun(this.#context, topicNames(topics), options, handler, this.#resources.members);
   }
 
-  /** The queue of a `defineQueue`. A client has one object per definition, so this call is cheap. */
+  /**
+   * Returns the job queue for a definition from `defineQueue`. A client has one object per
+   * definition, so this call is cheap.
+   */
   queue<Jobs extends JobDefinitions>(definition: QueueDefinition<Jobs>): Queue<Jobs>;
   /**
    * A job queue with typed job names. It needs no topic or group. See docs/queues.md.
@@ -285,6 +328,29 @@ export class Varve implements AsyncDisposable {
     const handler = givenHandler as JobHandler | undefined;
     const started = this.#resources.queues.work(topicNames(topics), options, decoder?.wrapHandler(handler) ?? handler);
     return decoder === undefined || started instanceof Promise ? started : decoder.wrapStream(started as JobStream);
+  }
+
+  /**
+   * Works on a topic as a queue, with up to `batchSize` jobs in each handler call. Fail single jobs with
+   * `job.release()` or `job.reject()`. Returning accepts all others, and throwing has them retried. To
+   * store results, return an array with one for each job. A typed topic's invalid jobs are dead-lettered.
+   *
+   * ```ts
+   * await varve.workBatches("clicks", { group: "loader" }, (jobs) => insertRows(jobs.map((job) => job.json())));
+   * ```
+   * @throws {ClusterError} INVALID_CONFIG for an invalid or unknown option.
+   */
+  workBatches<const T extends TopicRefs>(
+    topics: T,
+    options: TypedOptions<BatchWorkOptions>,
+    handler: (jobs: JobBatch<JobOf<T>>) => BatchReturn<T>,
+  ): QueueRun {
+    this.#resources.assertOpen();
+    const reader = TopicReader.of(topics, options);
+    const untyped = untypedOptions<BatchWorkOptions>(options, reader);
+    checkBatchOptionNames(untyped);
+    const decode = reader && new JobDecoder(reader, untyped, this.#context).handle;
+    return this.#resources.queues.workBatches(topicNames(topics), untyped, { handler, decode });
   }
 
   /**

@@ -7,6 +7,8 @@ export type { JobOf, ReplyOf, TypedJobStream } from "./client-calls/inference.ts
 export type { Reply, RequestContext, RequestHandler, ServeOptions } from "./request-reply/request-server.ts";
 export { RemoteError, type RequestOptions } from "./request-reply/requester.ts";
 export type {
+  BatchWorkOptions,
+  JobBatch,
   JobHandler,
   JobRetryOptions,
   JobStream,

@@ -349,3 +349,17 @@ test.each(["onStart", "onEnd"])("a span processor that throws in %s fails no sen
     expect(warnings).toEqual([expect.stringContaining("broken processor")]);
   }),
 );
+
+test("a batch of jobs has one span, which links to each job's trace", () =>
+  scenario(async ({ varve, until }) => {
+    const spans = registerOpenTelemetry();
+    for (const value of ["a", "b"]) await varve.send("mail", { value });
+    void varve.workBatches("mail", { group: "mailer", onError() {} }, () => Promise.reject(new RangeError("full")));
+    await until(() => spans.named("process mail").length);
+    const [batch] = spans.named("process mail");
+    expect(batch).toMatchObject(failed("RangeError"));
+    expect(batch.attributes["messaging.batch.message_count"]).toBe(2);
+    expect(batch.links.map((link) => link.context.traceId)).toEqual(
+      spans.named("send mail").map((span) => span.spanContext().traceId),
+    );
+  }));

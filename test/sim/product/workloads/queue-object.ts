@@ -16,6 +16,7 @@ export const queueObject: Workload = {
     const queuesOf = (varve: Varve) =>
       [varve.queue(name, queuePolicy), varve.queue(`${name}.waiting`, queuePolicy)] as const;
     const empties: { readonly startMs: number; doneMs?: number }[] = [];
+    const usesBatches = random.chance(0.5);
     let isWaitingServed = false;
     return {
       async setUp({ varve }) {
@@ -32,7 +33,11 @@ export const queueObject: Workload = {
         empty.doneMs = nowMs();
       },
       serve(client) {
-        const worker = queuesOf(client.varve)[0].work({ job: ({ data }) => running.delivered(String(data)) });
+        const [queue] = queuesOf(client.varve);
+        const job = ({ data }: { readonly data: unknown }) => running.delivered(String(data));
+        const worker = usesBatches
+          ? queue.workBatches({ job: (jobs) => jobs.map(job) }, { batchSize: 4 })
+          : queue.work({ job });
         return closeAtShutdown(client, worker, worker);
       },
       async check({ varve }) {

@@ -1,5 +1,7 @@
 // A topic as a queue: `varve.work` with a worker that accepts each job, and releases some first.
+// Half of the seeds use `varve.workBatches`.
 
+import type { Job } from "@varve/client";
 import { featureLevels } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { Ledger } from "../ledger.ts";
@@ -13,6 +15,7 @@ export const work: Workload = {
   start(context) {
     const { name } = context;
     const ledger = new Ledger(context);
+    const usesBatches = context.random.chance(0.5);
     return {
       async setUp(client) {
         await createTopics(client, [name]);
@@ -22,14 +25,19 @@ export const work: Workload = {
         ledger.write((value) => varve.send(name, { key: value, value }, random.chance(0.2) ? { delayMs: 3_000 } : {})),
       serve(client) {
         const { varve, random, ports } = client;
-        const options = { group: name, concurrency: 3, ...queuePolicy };
-        const worker = varve.work(name, { ...options, onError() {} }, async (job) => {
+        const options = { group: name, concurrency: 3, ...queuePolicy, onError() {} };
+        const handle = async (job: Job) => {
           await sleep(ports.clock, random.below(300));
           if (random.chance(0.1)) throw new Error("a planned failure");
           ledger.delivered(job.text());
           await job.accept();
           ledger.finished(job.text());
-        });
+        };
+        const handleBatch = (jobs: readonly Job[]) =>
+          Promise.all(jobs.map((job) => handle(job).catch((cause) => job.release({ cause }).catch(() => {}))));
+        const worker = usesBatches
+          ? varve.workBatches(name, { ...options, batchSize: 4 }, handleBatch)
+          : varve.work(name, options, handle);
         return closeAtShutdown(client, worker, worker);
       },
       check: async (client) => ledger.checkDelivered(await readValues(client, name)),

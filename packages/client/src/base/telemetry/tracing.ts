@@ -148,6 +148,27 @@ export class Tracing {
     );
   }
 
+  /** Runs `call`, which handles all of `records`. If tracing is on, one new span links to each record's trace. */
+  handleBatch<T>(records: readonly ConsumerRecord[], group: string, call: () => Promise<T>): Promise<T> {
+    if (!this.refresh()) return call();
+    const { topic } = records[0]!;
+    const hasOneTopic = records.every((record) => record.topic === topic);
+    const attributes = {
+      ...operationAttributes("process", topic, []),
+      ...(!hasOneTopic && { "messaging.destination.name": undefined }),
+      ...handlerAttributes(group, undefined),
+      "messaging.batch.message_count": records.length,
+    };
+    const links = records.flatMap(({ headers }) => linksTo(this.#extract(headers)));
+    const options = { kind: spanKinds.consumer, attributes, links };
+    const span = this.#start(hasOneTopic ? `process ${topic}` : "process", options, rootContext);
+    if (span !== undefined) {
+      const context = withSpan(rootContext, span);
+      for (const record of records) this.#attempts.set(record, context);
+    }
+    return this.#run(span, rootContext, call);
+  }
+
   #process<T>(
     record: ConsumerRecord,
     group: string | undefined,

@@ -33,6 +33,13 @@ export type WorkReturn<T> = unknown extends T
       ? WorkReturn<Item>
       : unknown;
 
+/**
+ * What a `workBatches` handler for topic `T` may return. With a `result` schema, that is nothing, or one
+ * result for each job in the batch's order.
+ */
+export type BatchReturn<T> =
+  unknown extends WorkReturn<T> ? unknown : Returned<readonly Awaited<WorkReturn<T>>[], true>;
+
 /** What a `serve` handler returns: the input of the topic's `reply` schema, or an untyped reply. */
 export type ServeReturn<T> = unknown extends T
   ? ReturnType<RequestHandler>

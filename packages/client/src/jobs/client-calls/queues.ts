@@ -2,6 +2,7 @@
 
 import { ClusterError, validateTopicName } from "@varve/model";
 import type { CallOptions } from "../../base/options/call-options.ts";
+import { withDefaults } from "../../base/options/options.ts";
 import { hasJobOptions, hasOwnJobOptions, type JobOptions } from "../../base/records/job-options.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -12,7 +13,15 @@ import { createReplyTopic, type Send, serveGroupOf } from "../request-reply/requ
 import { type RequestHandler, RequestServer, type ServeOptions } from "../request-reply/request-server.ts";
 import { Requester } from "../request-reply/requester.ts";
 import { newWorkGroup, type Settings } from "../settings/group-settings.ts";
-import type { JobHandler, JobStream, QueueRun, WorkOptions } from "../settings/work-options.ts";
+import {
+  type BatchWorkOptions,
+  batchBounds,
+  type JobHandler,
+  type JobStream,
+  type QueueRun,
+  type WorkOptions,
+} from "../settings/work-options.ts";
+import type { BatchWork } from "../worker/batch-call.ts";
 import { runHandlers } from "../worker/handler-lanes.ts";
 import { JobLoop, loopConcurrency } from "../worker/job-loop.ts";
 import { type QueueObjectWorker, QueueWorker } from "../worker/queue-worker.ts";
@@ -76,17 +85,34 @@ export class Queues {
         "INVALID_CONFIG",
         "work takes topics, options with a group, and optionally a handler function",
       );
-    const shared = {
-      context: this.#context,
-      topics,
-      workers: this.workers,
-      suspectLock: this.#suspectLock,
-      newGroup: newWorkGroup,
-      queueObject,
-    };
+    const shared = { ...this.#workDefaults, topics, queueObject };
     if (handler !== undefined) return runHandlers(new QueueWorker({ ...shared, options, isLoop: false }), handler);
     const { concurrency = loopConcurrency } = options;
     return new JobLoop(new QueueWorker({ ...shared, options: { ...options, concurrency }, isLoop: true }));
+  }
+
+  /**
+   * Starts a worker that calls a handler for each batch of jobs.
+   * @throws {ClusterError} for invalid options.
+   */
+  workBatches(
+    topics: string | readonly string[],
+    options: BatchWorkOptions,
+    work: BatchWork,
+    queueObject?: QueueObjectWorker,
+  ): QueueRun {
+    if (typeof work.handler !== "function")
+      throw new ClusterError(
+        "INVALID_CONFIG",
+        "workBatches takes topics, options with a group, and a handler function",
+      );
+    const { batchSize } = withDefaults(batchBounds, options);
+    const worker = new QueueWorker({ ...this.#workDefaults, topics, queueObject, options, batchSize, isLoop: false });
+    return runHandlers(worker, work);
+  }
+
+  get #workDefaults() {
+    return { context: this.#context, workers: this.workers, suspectLock: this.#suspectLock, newGroup: newWorkGroup };
   }
 
   /**

@@ -28,11 +28,14 @@ export class JobDecoder {
 
   wrapHandler(handler: JobHandler | undefined): JobHandler | undefined {
     if (typeof handler !== "function") return handler;
-    return (job) =>
-      andThen(this.#reader.read(job), (read) =>
-        read instanceof InvalidRecordError ? this.#reject(read) : this.#call(handler, read as Job),
-      );
+    return (job) => this.handle(job, handler);
   }
+
+  /** Calls `handler` with the decoded job and encodes its result, or rejects the job if it is invalid. */
+  readonly handle = (job: Job, handler: JobHandler): unknown =>
+    andThen(this.#reader.read(job), (read) =>
+      read instanceof InvalidRecordError ? this.#reject(read) : this.#call(handler, read as Job),
+    );
 
   /** Changes a job stream in place, so that it yields decoded jobs and rejects invalid ones. */
   wrapStream(stream: JobStream): JobStream {

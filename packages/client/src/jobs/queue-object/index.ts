@@ -2,7 +2,7 @@
 
 export { defineQueue, type QueueDefinition } from "./define-queue.ts";
 export type { JobsOf, Queue, QueueJobOf } from "./queue.ts";
-export type { JobEnded, JobHandlers, QueueJob } from "./queue-job.ts";
+export type { BatchHandlers, JobEnded, JobHandlers, QueueJob } from "./queue-job.ts";
 export type {
   AddedFlow,
   AddedJob,
@@ -17,6 +17,7 @@ export type {
   JobToAdd,
   JobTransaction,
   ListedData,
+  QueueBatchWorkOptions,
   QueueJobList,
   QueueOptions,
   QueuePolicy,

@@ -8,7 +8,8 @@ import { nameOf, textOf } from "../../log/job-records/job-fields.ts";
 import { InvalidRecordError, Rejection } from "../../log/typed/errors.ts";
 import { storableResult } from "../../log/typed/job-results.ts";
 import { decodeValue } from "../../log/typed/values.ts";
-import type { JobHandler } from "../settings/work-options.ts";
+import type { JobBatch } from "../settings/work-options.ts";
+import type { BatchWork, JoinBatch } from "../worker/batch-call.ts";
 import type { JobSelectionOptions } from "../worker/job-selection.ts";
 import { childrenOf, invalidChildResultIn } from "./children.ts";
 import type { JobKind, JobKinds } from "./job-kinds.ts";
@@ -19,7 +20,7 @@ import { WorkerKeys } from "./worker-keys.ts";
 
 interface NamedHandler {
   readonly kind: JobKind;
-  readonly handler: (job: QueueJob) => unknown;
+  readonly handler: (given: QueueJob | JobBatch<QueueJob>) => unknown;
   /**
    * Whether to validate the children's results before calling this handler. Set once the handler has
    * failed on an invalid result: each redelivery of the parent would otherwise repeat the handler's
@@ -76,7 +77,14 @@ export class NamedHandlers {
     };
   }
 
-  readonly handle: JobHandler = (job) => {
+  /** The handlers in the form that a batch worker runs. Each must take an array of jobs. */
+  get batchWork(): BatchWork {
+    const handler = (jobs: JobBatch<QueueJob>) => this.#handlers.get(jobs[0].name)!.handler(jobs);
+    return { handler, decode: this.handle, isByName: true };
+  }
+
+  /** Decodes a job, and passes it to the handler of its name, or in a batch worker to `join`. */
+  readonly handle = (job: Job, join?: JoinBatch): unknown => {
     const named = this.#handlers.get(nameOf(job) ?? "");
     if (named === undefined) return reject(job, new Error(`the record has no header ${workerHeaders.name}`));
     const givenBack = this.keys.giveBackIfPaused(job);
@@ -87,11 +95,11 @@ export class NamedHandlers {
         const wasValid = textOf(job, workerHeaders.isValid) === "1";
         return wasValid ? this.#mismatches.leave(job, error, { isUnstarted: true }) : reject(job, error);
       }
-      return this.#run(named, job, decoded.value);
+      return this.#run(named, job, decoded.value, join);
     });
   };
 
-  async #run(named: NamedHandler, job: Job, data: unknown): Promise<unknown> {
+  async #run(named: NamedHandler, job: Job, data: unknown, join: JoinBatch | undefined): Promise<unknown> {
     if (named.checksChildren) {
       const invalid = await this.#calls.children(job).then(() => undefined, invalidChildResultIn);
       job.signal.throwIfAborted();
@@ -99,7 +107,8 @@ export class NamedHandlers {
     }
     const { name, result, hasResult } = named.kind;
     try {
-      const value = await named.handler(new QueueJob(job, name, data, this.#calls));
+      const decoded = new QueueJob(job, name, data, this.#calls);
+      const value = await (join === undefined ? named.handler(decoded) : join(decoded));
       if (!hasResult || value === jobEnded) return undefined;
       return result === undefined ? value : storableResult(result, value);
     } catch (thrown) {

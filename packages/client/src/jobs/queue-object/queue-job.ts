@@ -4,6 +4,7 @@ import { checkNames } from "../../base/options/option-names.ts";
 import { Job, type PostponeOptions, type ReleaseOptions } from "../../log/job-records/job.ts";
 import { checkDelayMs } from "../../log/job-records/prepare-jobs.ts";
 import type { JobPosition, SavedJobRef } from "../handles/job-status.ts";
+import type { JobBatch } from "../settings/work-options.ts";
 import type { AnyJobs, ChildJob, JobData, JobName, JobOutput } from "./queue-options.ts";
 import { pausableKeyOf } from "./worker-keys.ts";
 
@@ -138,4 +139,16 @@ export type JobHandlers<Jobs> = {
   readonly [Name in JobName<Jobs>]?: (
     job: QueueJob<Jobs, Name>,
   ) => Returned<Jobs[Name]> | Promise<Returned<Jobs[Name]>>;
+};
+
+type BatchReturned<Definition> = unknown extends JobOutput<Definition> ? unknown : readonly Returned<Definition>[];
+
+/**
+ * A batch worker's handler for each job name. If the name has a `result` schema, its handler returns one
+ * result for each job, in the batch's order. Jobs whose names have no handler are left to other workers.
+ */
+export type BatchHandlers<Jobs> = {
+  readonly [Name in JobName<Jobs>]?: (
+    jobs: JobBatch<QueueJob<Jobs, Name>>,
+  ) => BatchReturned<Jobs[Name]> | Promise<BatchReturned<Jobs[Name]>>;
 };

@@ -11,7 +11,7 @@ import type { JobPosition, JobStatus, SavedJobRef } from "../handles/job-status.
 import type { QueueCounts } from "../listing/overview.ts";
 import type { JobList, PeekedJob } from "../listing/peek.ts";
 import type { ScheduleRules, ScheduleTimes } from "../schedules/definition.ts";
-import type { JobRetryOptions, RateLimit, WorkOptions } from "../settings/work-options.ts";
+import type { BatchLimits, JobRetryOptions, RateLimit, WorkOptions } from "../settings/work-options.ts";
 
 /**
  * The retry and timeout options of one job, or of all jobs with one name. They override the queue's and
@@ -242,3 +242,6 @@ export interface JobCounts extends QueueCounts {
   /** How many jobs are known to wait for their key, their children, or a job with the same deduplication id. */
   readonly blocked: number;
 }
+
+/** The options of `queue.workBatches`: those of `queue.work`, and `batchSize`. */
+export interface QueueBatchWorkOptions extends Omit<QueueWorkOptions, "concurrency">, BatchLimits {}

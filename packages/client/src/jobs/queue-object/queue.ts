@@ -29,7 +29,7 @@ import { withData } from "./listed-jobs.ts";
 import { NamedHandlers } from "./named-handlers.ts";
 import { ifTopicGone, topicsToDelete } from "./own-topics.ts";
 import type { QueueHost } from "./queue-host.ts";
-import type { JobHandlers, QueueJob } from "./queue-job.ts";
+import type { BatchHandlers, JobHandlers, QueueJob } from "./queue-job.ts";
 import type {
   AddArguments,
   AddCallOptions,
@@ -46,6 +46,7 @@ import type {
   JobToAdd,
   JobTransaction,
   ListedData,
+  QueueBatchWorkOptions,
   QueueJobList,
   QueueSchedule,
   QueueWorkOptions,
@@ -205,20 +206,21 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
    * ```
    */
   work(handlers: JobHandlers<Jobs>, options: QueueWorkOptions = {}): QueueRun {
-    if (this.#host.isClosing()) throw closedError();
-    checkNames(`a worker of queue ${this.name}`, options, workOptionNames);
-    const { timeoutMs, ...rest } = options;
-    const { handle, selection, keys } = new NamedHandlers(this.#host, this.#kinds, handlers);
-    const declare = (signal: AbortSignal) => {
-      this.#declaration.invalidate();
-      return this.ready({ signal });
-    };
-    const workOptions = { ...rest, group: this.name, processingTimeoutMs: checkTimeoutMs(timeoutMs) };
-    return this.#host.queues.work(this.name, workOptions, handle, {
-      declare,
-      selection,
-      blocksOtherJobs: keys.blocksOtherJobs,
-    }) as QueueRun;
+    const { named, workOptions, worker } = this.#prepareWorker(handlers, options, workOptionNames);
+    return this.#host.queues.work(this.name, workOptions, named.handle, worker) as QueueRun;
+  }
+
+  /**
+   * Starts a worker whose handlers get up to `batchSize` jobs of one name at a time. Fail single jobs with
+   * `job.release()` or `job.reject()`. Returning finishes all others, and throwing fails their attempts.
+   *
+   * ```ts
+   * await mail.workBatches({ welcome: (jobs) => sendMails(jobs.map((job) => job.data.to)) }, { batchSize: 50 });
+   * ```
+   */
+  workBatches(handlers: BatchHandlers<Jobs>, options: QueueBatchWorkOptions = {}): QueueRun {
+    const { named, workOptions, worker } = this.#prepareWorker(handlers, options, ["batchSize", ...workOptionNames]);
+    return this.#host.queues.workBatches(this.name, workOptions, named.batchWork, worker);
   }
 
   /** Returns a handle for one job, by its id, its saved `ref` or its position. */
@@ -376,6 +378,20 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
       after = page.next;
     }
     return found.map((schedule) => ({ ...schedule, name: schedule.name.slice(prefix.length) }));
+  }
+
+  #prepareWorker(handlers: object, options: QueueBatchWorkOptions, optionNames: readonly string[]) {
+    if (this.#host.isClosing()) throw closedError();
+    checkNames(`a worker of queue ${this.name}`, options, optionNames);
+    const { timeoutMs, ...rest } = options;
+    const named = new NamedHandlers(this.#host, this.#kinds, handlers);
+    const declare = (signal: AbortSignal) => {
+      this.#declaration.invalidate();
+      return this.ready({ signal });
+    };
+    const workOptions = { ...rest, group: this.name, processingTimeoutMs: checkTimeoutMs(timeoutMs) };
+    const worker = { declare, selection: named.selection, blocksOtherJobs: named.keys.blocksOtherJobs };
+    return { named, workOptions, worker };
   }
 
   #checkCall(method: string, call: AnyCall, names: readonly string[]): void {

@@ -24,6 +24,8 @@ export class WorkerKeys {
    * and the entry applies until `untilMs` on the monotonic clock.
    */
   readonly #pausing = new Map<string | undefined, { readonly requested: Promise<unknown>; untilMs: number }>();
+  /** The lookup of the queue's settings that is in flight, which the jobs of a stuck batch share. */
+  #config: ReturnType<QueueHost["admin"]["queues"]["config"]> | undefined;
 
   constructor(host: QueueHost) {
     this.#host = host;
@@ -63,7 +65,9 @@ export class WorkerKeys {
    */
   readonly blocksOtherJobs = async (job: Job): Promise<boolean> => {
     if (textOf(job, queueHeaders.deduplicationId) !== undefined) return true;
-    const config = await this.#host.admin.queues.config(job.topic).catch(() => undefined);
+    this.#config ??= this.#host.admin.queues.config(job.topic);
+    const config = await this.#config.catch(() => undefined);
+    this.#config = undefined;
     if (config === undefined || Number(config["share.partition.concurrency"]) > 0) return true;
     return job.key !== null && (config["share.order"] === "key" || Number(config["share.key.concurrency"]) > 0);
   };

@@ -23,6 +23,11 @@ export const workBounds = {
 } as const;
 workBounds satisfies BoundsTable;
 
+export const batchBounds = {
+  batchSize: { default: 100, min: 1, max: 1_000, about: "The most jobs in one call of a batch handler." },
+} as const;
+batchBounds satisfies BoundsTable;
+
 /**
  * How often and how soon failed jobs are retried. Given to `work` or `varve.queue`, these options are
  * stored with the queue and apply to all its workers.
@@ -118,6 +123,26 @@ export interface WorkOptions {
  * lock aborted that signal, the job is not accepted.
  */
 export type JobHandler = (job: Job) => unknown;
+
+/** The options that size the batches of `varve.workBatches` and `queue.workBatches`. */
+export interface BatchLimits {
+  /**
+   * The most jobs in one call of the handler, up to 1,000. The worker never waits for a batch to fill,
+   * so a batch may be smaller. Default 100.
+   */
+  readonly batchSize?: number | undefined;
+  /** The most batches that this worker has in progress at once. Default 1. */
+  readonly concurrency?: number | undefined;
+}
+
+/** The options of `varve.workBatches`: those of `varve.work`, and `batchSize`. */
+export interface BatchWorkOptions extends Omit<WorkOptions, "concurrency">, BatchLimits {}
+
+/**
+ * The jobs of one call of a batch handler; there is at least one. They share one `signal`, which aborts
+ * when an unacknowledged job times out, loses its lock or is cancelled by force, or the worker fails.
+ */
+export type JobBatch<Item = Job> = readonly [Item, ...Item[]];
 
 export interface WorkControls {
   /**

@@ -46,6 +46,8 @@ export interface AcquirerOptions extends LostJobsOptions {
   readonly context: ClientContext;
   /** How many jobs the worker runs at once. */
   readonly concurrency: number;
+  /** The most jobs in one handler call. Requests ask for whole batches where they can. */
+  readonly batchSize: number;
   readonly buffer: PrefetchBuffer;
   readonly suspectLock: SuspectLock;
   readonly selection: JobSelection | undefined;
@@ -152,7 +154,7 @@ export class Acquirer implements SuspectRunner {
   }
 
   #sendDue(): void {
-    const { context, buffer, acks, suspectLock } = this.#options;
+    const { context, buffer, acks, suspectLock, batchSize } = this.#options;
     this.#isScheduled = false;
     if (this.#isStopped) return;
     if (acks.unsettled >= unsettledAcksMax || suspectLock.excludes(this)) return this.interrupt();
@@ -172,7 +174,8 @@ export class Acquirer implements SuspectRunner {
         else this.#options.partitions.subscriptionAt(leader).interrupt();
         continue;
       }
-      const share = Math.ceil(Math.max(wanted, ahead) / (source.hasBacklog ? backlogged : sources.length));
+      const sharers = source.hasBacklog ? backlogged : sources.length;
+      const share = Math.ceil(Math.max(wanted, ahead) / sharers / batchSize) * batchSize;
       // Waiting until half a share is free keeps the batches large.
       const count = source.hasBacklog
         ? free * 2 >= Math.min(share, ahead)
@@ -326,10 +329,8 @@ export class Acquirer implements SuspectRunner {
     // A response lists its jobs by partition and offset.
     if (received.some(({ priority }) => priority !== 0)) received.sort((one, other) => other.priority - one.priority);
     let bytes = 0;
-    for (const lease of received) {
-      bytes += lease.grant.jobBytes;
-      this.#options.buffer.push(lease);
-    }
+    for (const lease of received) bytes += lease.grant.jobBytes;
+    this.#options.buffer.push(received);
     const suspected = asked[outcomes.findIndex((outcome) => outcome.kind === "ok" && outcome.value.hasSuspects)];
     if (isIsolating && suspected === undefined) this.#endIsolation();
     if (suspected !== undefined && this.#isolation === undefined) {

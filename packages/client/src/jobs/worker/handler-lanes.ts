@@ -1,11 +1,12 @@
-// `work` with a handler: `concurrency` loops that each run one job at a time and acknowledge it.
+// `work` with a handler: `concurrency` loops that each run one job or batch at a time and acknowledge it.
 
 import type { JobAction } from "@varve/api";
 import type { CallOptions } from "../../base/options/call-options.ts";
-import { accept, failureOf, type Job } from "../../log/job-records/job.ts";
+import { accept, failureOf, Job } from "../../log/job-records/job.ts";
 import { acceptWith, keepsResult } from "../../log/job-records/job-values.ts";
 import type { JobHandler, QueueRun } from "../settings/work-options.ts";
-import type { Lease } from "./lease.ts";
+import { type BatchOutcomes, type BatchWork, callBatch } from "./batch-call.ts";
+import type { Batch, Lease } from "./lease.ts";
 import type { QueueWorker } from "./queue-worker.ts";
 
 /**
@@ -14,22 +15,23 @@ import type { QueueWorker } from "./queue-worker.ts";
  */
 const stuckHoldMs = 300_000;
 
-/** One of a worker's `concurrency` loops, each of which runs one job at a time. */
+const noJobs: readonly Job[] = [];
+
+/** One of a worker's `concurrency` loops, each of which runs one job or batch at a time. */
 interface Lane {
-  /** The lease of the job whose handler this loop is running. Undefined between jobs. */
-  lease: Lease | undefined;
-  job: Job | undefined;
+  /** The jobs of the handler call that this loop is running. Empty between calls. */
+  jobs: readonly Job[];
   /** Whether the handler has ignored its timeout, so that the attempt fails whatever the handler does later. */
   isStuck: boolean;
   /**
-   * Fails the attempt and frees the job's lock. Set if the lock may be kept while a timed-out handler
+   * Fails the attempt and frees the jobs' locks. Set if a lock may be kept while a timed-out handler
    * still runs.
    */
-  release?: () => void;
+  release?: (() => void) | undefined;
 }
 
 /** Starts calling `handler` for the worker's jobs, and returns the promise and controls that `work` returns. */
-export function runHandlers(worker: QueueWorker, handler: JobHandler): QueueRun {
+export function runHandlers(worker: QueueWorker, handler: JobHandler | BatchWork): QueueRun {
   const lanes = new HandlerLanes(worker, handler);
   worker.handlers = lanes.ended;
   worker.onStuck = (lease, error) => lanes.giveUp(lease, error);
@@ -53,12 +55,12 @@ export function runHandlers(worker: QueueWorker, handler: JobHandler): QueueRun 
  */
 class HandlerLanes {
   readonly #worker: QueueWorker;
-  readonly #handler: JobHandler;
+  readonly #handler: JobHandler | BatchWork;
   /** The handler loops that are not stuck in a handler which ignores its timeout. */
   readonly #lanes = new Set<Lane>();
   readonly #ended = Promise.withResolvers<void>();
 
-  constructor(worker: QueueWorker, handler: JobHandler) {
+  constructor(worker: QueueWorker, handler: JobHandler | BatchWork) {
     this.#worker = worker;
     this.#handler = handler;
     for (let at = 0; at < worker.limits.concurrency; at += 1) this.#start();
@@ -70,37 +72,44 @@ class HandlerLanes {
   }
 
   /**
-   * Fails the attempt of a job whose handler has ignored its timeout. A worker of `varve.work` fails too
-   * once all of its handlers are stuck.
+   * Fails the attempt of a job whose handler has ignored its timeout, and of the rest of its batch. A
+   * worker of `varve.work` fails too once all of its handlers are stuck.
    */
   giveUp(lease: Lease, error: unknown): void {
     const worker = this.#worker;
-    const lane = [...this.#lanes].find((each) => each.lease === lease);
-    const job = lane?.job;
-    const release = () => finish(worker, lease, job, { kind: "release", delayMs: undefined, ...failureOf(error) });
+    const lane = [...this.#lanes].find(({ jobs }) => jobs.some((job) => leaseOf(job) === lease));
+    const action = releaseFor(error);
     if (lane === undefined) {
       if (worker.blocksOtherJobs !== undefined) worker.warnings.holdEnded(lease);
-      return release();
+      return finish(worker, lease, undefined, action);
     }
-    if (worker.blocksOtherJobs === undefined) release();
+    const jobs = lane.jobs.filter((job) => leaseOf(job).state === "running");
+    const release = (job: Job) => finish(worker, leaseOf(job), job, action);
+    if (worker.blocksOtherJobs === undefined) jobs.forEach(release);
     else {
-      // The lock keeps the job's key and its share of the limits taken. The next timeout calls this method again.
-      lease.timeoutAtMs = worker.context.ports.clock.monotonicMs() + stuckHoldMs;
-      lane.release = release;
-      void worker.blocksOtherJobs(job!).then((blocksOtherJobs) => blocksOtherJobs || release());
+      lane.release = () => {
+        lane.release = undefined;
+        jobs.forEach(release);
+      };
+      for (const job of jobs) {
+        // The lock keeps the job's key and its share of the limits taken. The next timeout calls this method again.
+        leaseOf(job).timeoutAtMs = worker.context.ports.clock.monotonicMs() + stuckHoldMs;
+        void worker.blocksOtherJobs(job).then((blocksOtherJobs) => blocksOtherJobs || release(job));
+      }
     }
     lane.isStuck = true;
     if (worker.isStrictOnTimeouts) this.#start();
     else if (this.#lanes.size === 1) return worker.abandon(error);
     worker.warnings.stuck(lease);
-    void report(worker, error, lease, lane.job);
+    for (const job of jobs) void report(worker, error, leaseOf(job), job);
     this.#remove(lane);
   }
 
   #start(): void {
-    const lane: Lane = { lease: undefined, job: undefined, isStuck: false };
+    const lane: Lane = { jobs: noJobs, isStuck: false };
     this.#lanes.add(lane);
-    void this.#run(lane)
+    const handler = this.#handler;
+    void (typeof handler === "function" ? this.#runJobs(lane, handler) : this.#runBatches(lane, handler))
       .catch((error) => this.#worker.fail(error))
       .then(() => {
         if (lane.isStuck && !this.#worker.isStrictOnTimeouts && !this.#worker.closing.aborted) this.#start();
@@ -113,7 +122,7 @@ class HandlerLanes {
     if (this.#lanes.size === 0) this.#ended.resolve();
   }
 
-  async #run(lane: Lane): Promise<void> {
+  async #runJobs(lane: Lane, handler: JobHandler): Promise<void> {
     const worker = this.#worker;
     const { buffer, slicer } = worker;
     const { clock } = worker.context.ports;
@@ -126,33 +135,78 @@ class HandlerLanes {
       const startMs = clock.monotonicMs();
       if (!worker.start(lease, startMs)) continue;
       const job = lease.handOver();
-      // Only `onError` needs the job after the handler.
-      const reported = worker.options.onError === undefined ? undefined : job;
       const hasResult = keepsResult(job);
-      lane.lease = lease;
-      lane.job = job;
+      lane.jobs = [job];
       try {
-        const returned = await worker.context.tracing.handle(
-          this.#handler,
-          job,
-          worker.options.group,
-          job.deliveryCount,
-        );
-        lane.release?.();
-        const action = actionOnReturn(worker, lease);
-        finish(worker, lease, reported, hasResult && action === accept ? acceptWith(returned) : action);
+        const returned = await worker.context.tracing.handle(handler, job, worker.options.group, job.deliveryCount);
+        this.#returned(lane, job, hasResult, returned);
       } catch (thrown) {
-        if (lane.isStuck) return lane.release?.();
-        // A handler often throws a bare AbortError, which hides why its signal aborted.
-        const error = lease.hasTimedOut ? lease.signal.reason : thrown;
-        finish(worker, lease, reported, { kind: "release", delayMs: undefined, ...failureOf(error) });
-        if (!lease.isInterrupted && !lease.isRevoked) worker.warnings.handlerThrew();
-        void report(worker, error, lease, job);
+        this.#threw(lane, job, thrown);
       }
-      lane.lease = lane.job = undefined;
+      lane.jobs = noJobs;
       buffer.measure(clock.monotonicMs() - startMs);
     }
   }
+
+  async #runBatches(lane: Lane, work: BatchWork): Promise<void> {
+    const worker = this.#worker;
+    const { buffer, slicer } = worker;
+    const { ports, tracing } = worker.context;
+    // One call has one timeout, and a queue object has a handler for each name.
+    const canShare = (first: Lease, other: Lease) =>
+      first.ownTimeoutMs === other.ownTimeoutMs && (!work.isByName || first.jobName === other.jobName);
+    const outcomes: BatchOutcomes = {
+      isUnacknowledged: (at) => leaseOf(lane.jobs[at]!).state === "running",
+      returned: (at, result) =>
+        this.#returned(lane, lane.jobs[at]!, result !== undefined && keepsResult(lane.jobs[at]!), result),
+      threw: (at, error) => {
+        tracing.fail(lane.jobs[at]!, error);
+        this.#threw(lane, lane.jobs[at]!, error);
+      },
+    };
+    while (!lane.isStuck) {
+      const taken = await buffer.takeBatch(canShare);
+      if (taken.length === 0) return;
+      while (slicer.shouldYield) await slicer.yieldNow();
+      const startMs = ports.clock.monotonicMs();
+      const leases = taken.filter((lease) => worker.start(lease, startMs));
+      if (leases.length === 0) continue;
+      const batch: Batch = { leases, controller: undefined, wasSignalRead: false };
+      for (const lease of leases) lease.batch = batch;
+      lane.jobs = leases.map((lease) => lease.handOver());
+      await tracing.handleBatch(lane.jobs, worker.options.group, () => callBatch(work, lane.jobs, outcomes));
+      lane.jobs = noJobs;
+      buffer.measure(ports.clock.monotonicMs() - startMs);
+    }
+  }
+
+  /** Acknowledges a job whose handler has returned, unless the handler has done so itself. */
+  #returned(lane: Lane, job: Job, hasResult: boolean, result: unknown): void {
+    const lease = leaseOf(job);
+    lane.release?.();
+    const action = actionOnReturn(this.#worker, lease);
+    finish(this.#worker, lease, job, hasResult && action === accept ? acceptWith(result) : action);
+  }
+
+  /** Fails the attempt of a job whose handler has thrown, and reports the error. */
+  #threw(lane: Lane, job: Job, thrown: unknown): void {
+    if (lane.isStuck) return lane.release?.();
+    const worker = this.#worker;
+    const lease = leaseOf(job);
+    // A handler often throws a bare AbortError, which hides why its signal aborted.
+    const error = lease.hasTimedOut ? lease.signal.reason : thrown;
+    finish(worker, lease, job, releaseFor(error));
+    if (!lease.isInterrupted && !lease.isRevoked) worker.warnings.handlerThrew();
+    void report(worker, error, lease, job);
+  }
+}
+
+function leaseOf(job: Job): Lease {
+  return Job.lockOf(job) as Lease;
+}
+
+function releaseFor(error: unknown): JobAction {
+  return { kind: "release", delayMs: undefined, ...failureOf(error) };
 }
 
 /**
@@ -161,9 +215,9 @@ class HandlerLanes {
  * is a timeout in `varve.work`, which only warns.
  */
 function actionOnReturn(worker: QueueWorker, lease: Lease): JobAction {
-  if (!lease.wasSignalRead || !lease.isAborted || lease.state !== "running") return accept;
-  if (!lease.hasTimedOut || worker.isStrictOnTimeouts)
-    return { kind: "release", delayMs: undefined, ...failureOf(lease.signal.reason) };
+  if (!(lease.batch ?? lease).wasSignalRead || !lease.signal.aborted || lease.state !== "running") return accept;
+  if (!lease.hasTimedOut || worker.isStrictOnTimeouts || lease.batch !== undefined)
+    return releaseFor(lease.signal.reason);
   // The application set this limit, and may use it to cut optional work short.
   worker.warnings.returnedAfterTimeout(lease);
   return accept;
@@ -172,8 +226,10 @@ function actionOnReturn(worker: QueueWorker, lease: Lease): JobAction {
 function finish(worker: QueueWorker, lease: Lease, job: Job | undefined, action: JobAction): void {
   lease.isApplicationDone = true;
   if (lease.state !== "running") return;
+  // Only `onError` needs the job after the handler, and a job keeps its whole response in memory.
+  const reported = worker.options.onError === undefined ? undefined : job;
   worker.leases.finish(lease, action, (error) => {
-    if (error !== undefined) void report(worker, error, lease, job);
+    if (error !== undefined) void report(worker, error, lease, reported);
   });
 }
 

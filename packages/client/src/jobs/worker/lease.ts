@@ -4,7 +4,7 @@ import type { JobAction } from "@varve/api";
 import type { Offset } from "@varve/model";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { type AckError, Job, type JobLock } from "../../log/job-records/job.ts";
-import { expiryOf, priorityOf, timeoutOf } from "../../log/job-records/job-fields.ts";
+import { expiryOf, nameOf, priorityOf, timeoutOf } from "../../log/job-records/job-fields.ts";
 import type { EncodedProgress } from "../../log/job-records/job-values.ts";
 import type { QueuePartition } from "./queue-partitions.ts";
 
@@ -45,6 +45,15 @@ export interface Grant {
   jobBytes: number;
   /** Whether these jobs may include one that is suspected of crashing its earlier workers. */
   readonly hasSuspects: boolean;
+}
+
+/** The jobs of one call of a batch handler, which share one `job.signal`. */
+export interface Batch {
+  readonly leases: readonly Lease[];
+  /** The controller of the shared signal. It is created on first use. */
+  controller: AbortController | undefined;
+  /** Whether the application has read the signal of any job in the batch. */
+  wasSignalRead: boolean;
 }
 
 /**
@@ -89,16 +98,19 @@ export class Lease implements JobLock {
   isRevoked = false;
   /** Whether the job's handler or loop has ended, so that the application will not try another ack. */
   isApplicationDone = false;
-  /** Whether a shutdown or an outage aborted the job. A failure then does not count as an attempt. */
+  /** Whether a shutdown, an outage or another job of its batch aborted the job. A failure is then no attempt. */
   isInterrupted = false;
   /** The job's first "accept" ack. A repeated accept resends it, so that both carry the same result. */
   acceptance: JobAction | undefined;
   /** Whether the application has read `job.signal`, and so may stop early when the signal aborts. */
   wasSignalRead = false;
+  /** The batch in which the job runs. Undefined unless a batch handler has got the job. */
+  batch: Batch | undefined;
   /** This lease's index in the `LeaseSet` that holds it, or -1 if none does. */
   position = -1;
   readonly #owner: LeaseOwner;
   #job: Job | undefined;
+  #jobName: string | undefined;
   /** The controller of `job.signal`. It is created on first use, since it costs more than the rest of a job. */
   #controller: AbortController | undefined;
 
@@ -135,9 +147,20 @@ export class Lease implements JobLock {
   }
 
   get signal(): AbortSignal {
+    if (this.batch !== undefined) {
+      this.batch.wasSignalRead = true;
+      this.batch.controller ??= new AbortController();
+      return this.batch.controller.signal;
+    }
     this.wasSignalRead = true;
     this.#controller ??= new AbortController();
     return this.#controller.signal;
+  }
+
+  /** The name that a queue object gave the job. Read it only before `handOver`. */
+  get jobName(): string | undefined {
+    this.#jobName ??= nameOf(this.#job!);
+    return this.#jobName;
   }
 
   get isAborted(): boolean {
@@ -154,9 +177,18 @@ export class Lease implements JobLock {
     return job;
   }
 
+  /**
+   * Aborts the job's signal. In a batch that interrupts the other jobs too, which are not to blame and
+   * so lose no attempt.
+   */
   abort(reason: unknown): void {
     this.#controller ??= new AbortController();
     this.#controller.abort(reason);
+    const { batch } = this;
+    if (batch === undefined || this.state !== "running" || batch.controller?.signal.aborted) return;
+    for (const other of batch.leases) if (other.state === "running" && other !== this) other.isInterrupted = true;
+    batch.controller ??= new AbortController();
+    batch.controller.abort(reason);
   }
 
   reportProgress(json: EncodedProgress): void {

@@ -20,6 +20,8 @@ export interface PrefetchBufferOptions {
   readonly clock: Clock;
   /** How many loops take jobs from the buffer: the worker's concurrency, or 1 for a job iterator. */
   readonly lanes: number;
+  /** The most jobs that one loop takes at a time: 1, except for a batch handler. */
+  readonly batchSize: number;
   readonly prefetch: number;
   readonly giveBack: (lease: Lease) => void;
   /** Called when a handler asks for a job, so that the worker may need to acquire more. */
@@ -36,7 +38,8 @@ export interface PrefetchBufferOptions {
 export class PrefetchBuffer {
   readonly #options: PrefetchBufferOptions;
   readonly #alarm: Alarm;
-  readonly #takers: ((lease: Lease | undefined) => void)[] = [];
+  /** The waiting handlers. Each function takes its jobs from the buffer when it is called. */
+  readonly #takers: (() => void)[] = [];
   /** The older part of the buffered jobs, in reverse order, so that `pop` yields the oldest. */
   #front: Lease[] = [];
   /** The newer part of the buffered jobs, in order of arrival. It becomes `#front` when that is empty. */
@@ -52,35 +55,62 @@ export class PrefetchBuffer {
 
   /** The target number of prefetched jobs, from the handlers' measured speed. 0 until a job has been measured. */
   get ahead(): number {
-    const { lanes, prefetch } = this.#options;
-    return this.#meanMs === undefined ? 0 : Math.min(prefetch, Math.floor((lanes * prefetchHorizonMs) / this.#meanMs));
+    const { lanes, prefetch, batchSize } = this.#options;
+    if (this.#meanMs === undefined) return 0;
+    // Prefetching part of a batch would make the next batch small, despite a backlog.
+    return Math.floor(Math.min(prefetch / batchSize, (lanes * prefetchHorizonMs) / this.#meanMs)) * batchSize;
   }
 
   /** How many jobs to acquire now. */
   get wanted(): number {
-    return this.#bytes >= prefetchBytesMax ? 0 : this.#takers.length + this.ahead - this.#size;
+    return this.#bytes >= prefetchBytesMax
+      ? 0
+      : this.#takers.length * this.#options.batchSize + this.ahead - this.#size;
   }
 
-  /** Adds the time that a handler spent on one job to the moving average that sizes the prefetch. */
+  /** Adds the time that a handler spent on one job or batch to the moving average that sizes the prefetch. */
   measure(durationMs: number): void {
     const meanMs = this.#meanMs ?? durationMs;
     this.#meanMs = meanMs + (durationMs - meanMs) * sampleWeight;
   }
 
-  push(lease: Lease): void {
-    const taker = this.#takers.pop();
-    if (taker !== undefined) return taker(lease);
-    if (this.#isClosed || this.#size >= this.#options.prefetch) return this.#options.giveBack(lease);
-    this.#back.push(lease);
-    this.#bytes += lease.grant.jobBytes;
-    this.#alarm.at(lease.grant.receivedAtMs + prefetchWaitMsMax);
+  /** Hands the jobs of one response to the waiting handlers, and keeps up to `prefetch` for later. */
+  push(leases: readonly Lease[]): void {
+    const { prefetch, giveBack } = this.#options;
+    for (const lease of leases) {
+      this.#back.push(lease);
+      this.#bytes += lease.grant.jobBytes;
+    }
+    while (this.#size > 0 && this.#takers.length > 0) this.#takers.pop()!();
+    const surplus = this.#size - (this.#isClosed ? 0 : prefetch);
+    if (surplus > 0) {
+      // If a handler was waiting, all of the response has moved to `#front`.
+      for (const lease of this.#back.length > 0 ? this.#back.splice(-surplus) : this.#front.splice(0, surplus)) {
+        this.#bytes -= lease.grant.jobBytes;
+        giveBack(lease);
+      }
+    }
+    if (this.#size > 0) this.#alarm.at(this.#oldestDueMs);
   }
 
   /** The next job, or undefined once the buffer is closed. */
   take(): Lease | undefined | Promise<Lease | undefined> {
     if (this.#isClosed) return undefined;
     this.#options.onDemand();
-    return this.#shift() ?? new Promise((resolve) => this.#takers.push(resolve));
+    return this.#shift() ?? new Promise((resolve) => this.#takers.push(() => resolve(this.#shift())));
+  }
+
+  /**
+   * Takes the oldest job and the next ones that `canShare` a batch with it, up to `batchSize`. It waits
+   * only for the first job, and resolves with none once the buffer is closed.
+   */
+  takeBatch(canShare: (first: Lease, other: Lease) => boolean): Promise<Lease[]> {
+    this.#options.onDemand();
+    return new Promise((resolve) => {
+      const take = () => resolve(this.#shiftBatch(canShare));
+      if (this.#isClosed || this.#size > 0) take();
+      else this.#takers.push(take);
+    });
   }
 
   /**
@@ -91,11 +121,30 @@ export class PrefetchBuffer {
     this.#isClosed = true;
     this.#alarm.cancel();
     while (this.#size > 0) this.#options.giveBack(this.#shift()!);
-    for (const taker of this.#takers.splice(0)) taker(undefined);
+    for (const taker of this.#takers.splice(0)) taker();
   }
 
   get #size(): number {
     return this.#front.length + this.#back.length;
+  }
+
+  /** When the oldest buffered job has waited too long, on the monotonic clock. The buffer must not be empty. */
+  get #oldestDueMs(): number {
+    return (this.#front.at(-1) ?? this.#back[0]!).grant.receivedAtMs + prefetchWaitMsMax;
+  }
+
+  #shiftBatch(canShare: (first: Lease, other: Lease) => boolean): Lease[] {
+    const batch: Lease[] = [];
+    const skipped: Lease[] = [];
+    while (batch.length < this.#options.batchSize && this.#size > 0) {
+      const lease = this.#shift()!;
+      (batch.length === 0 || canShare(batch[0]!, lease) ? batch : skipped).push(lease);
+    }
+    for (const lease of skipped.reverse()) {
+      this.#front.push(lease);
+      this.#bytes += lease.grant.jobBytes;
+    }
+    return batch;
   }
 
   #shift(): Lease | undefined {
@@ -109,7 +158,7 @@ export class PrefetchBuffer {
     const { clock, lanes, giveBack } = this.#options;
     const nowMs = clock.monotonicMs();
     while (this.#size > 0) {
-      const dueMs = (this.#front.at(-1) ?? this.#back[0]!).grant.receivedAtMs + prefetchWaitMsMax;
+      const dueMs = this.#oldestDueMs;
       if (nowMs < dueMs) return this.#alarm.at(dueMs);
       giveBack(this.#shift()!);
       // The running jobs are slower than measured. Without this, the worker would lock the jobs again.

@@ -2,7 +2,7 @@
 // Handlers and the job iterator both take their jobs from here.
 
 import type { QueueHeartbeatResponse } from "@varve/api";
-import { ClusterError, uuidToText, validateGroupId, validateTopicName } from "@varve/model";
+import { acquireRecordsMax, ClusterError, uuidToText, validateGroupId, validateTopicName } from "@varve/model";
 import { Backoff, type Timer, TimeSlicer } from "@varve/runtime";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { type Values, withDefaults } from "../../base/options/options.ts";
@@ -61,6 +61,8 @@ export interface QueueWorkerOptions {
   readonly suspectLock: SuspectLock;
   /** Whether one loop takes the jobs, instead of `concurrency` handlers. */
   readonly isLoop: boolean;
+  /** The most jobs in one handler call. Default 1. */
+  readonly batchSize?: number;
   /** The default settings to store if the queue has no settings yet. */
   readonly newGroup: Settings;
   /** An extra setup step, which runs after the queue's settings are stored and before any job is acquired. */
@@ -141,6 +143,7 @@ export class QueueWorker {
     workers,
     suspectLock,
     isLoop,
+    batchSize = 1,
     newGroup,
     prepare,
     queueObject,
@@ -199,6 +202,7 @@ export class QueueWorker {
     const buffer = new PrefetchBuffer({
       clock,
       lanes: isLoop ? 1 : concurrency,
+      batchSize,
       prefetch,
       giveBack: (lease) => leases.giveBack(lease),
       onDemand,
@@ -212,7 +216,8 @@ export class QueueWorker {
     this.#acquirer = new Acquirer({
       ...member,
       from,
-      concurrency,
+      concurrency: Math.min(concurrency * batchSize, acquireRecordsMax),
+      batchSize,
       buffer,
       leases,
       acks,

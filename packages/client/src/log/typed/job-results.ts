@@ -19,6 +19,7 @@ export function hasTypedResult(format: ValueFormat | undefined, job: ConsumerRec
  * @returns what to accept the job with. For an invalid result, it holds the reason in place of the value.
  */
 export async function storableResult(format: ValueFormat, returned: unknown): Promise<EncodedResult> {
+  if (returned instanceof EncodedResult) return returned;
   try {
     const encoded = await encodeValue(format, returned ?? null);
     if (encoded instanceof Rejection) throw new InvalidValueError(format.name, encoded, undefined, format.jobPart);

@@ -1,0 +1,87 @@
+// Calls a batch handler once, and derives each job's outcome from what it returns or throws.
+
+import type { Job } from "../../log/job-records/job.ts";
+import { EncodedResult, noResult } from "../../log/job-records/job-values.ts";
+
+/** Adds a decoded job to its batch. Settles with that job's result, or with the batch handler's error. */
+export type JoinBatch = (decoded: unknown) => Promise<unknown>;
+
+/** What a worker needs to run jobs in batches. */
+export interface BatchWork {
+  /** The application's handler. It gets the jobs, or what `decode` has made of them. */
+  readonly handler: (jobs: never) => unknown;
+  /** Whether only jobs with the same name may share a batch. */
+  readonly isByName?: boolean;
+  /**
+   * Decodes one job and encodes its result as for a single-job handler, but calls `join` in that
+   * handler's place. A job for which it never calls `join`, such as an invalid one, is left out.
+   */
+  readonly decode?: ((job: Job, join: JoinBatch) => unknown) | undefined;
+}
+
+/** Receives the outcomes of a batch's jobs. `at` is a job's index in the batch. */
+export interface BatchOutcomes {
+  isUnacknowledged(at: number): boolean;
+  returned(at: number, result: unknown): void;
+  threw(at: number, error: unknown): void;
+}
+
+/** Runs one batch, and resolves after it has reported exactly one outcome for each job. */
+export async function callBatch(work: BatchWork, jobs: readonly Job[], outcomes: BatchOutcomes): Promise<void> {
+  const { handler, decode } = work;
+  // The handler gets a copy, since it may sort or empty its array.
+  if (decode === undefined) return callHandler(handler, jobs.slice(), outcomes);
+  const joined: { at: number; decoded: unknown; result: PromiseWithResolvers<unknown> }[] = [];
+  const allDecoded = Promise.withResolvers<void>();
+  let decoding = jobs.length;
+  const ends = jobs.map(async (job, at) => {
+    let hasJoined = false;
+    const join: JoinBatch = (decoded) => {
+      const result = Promise.withResolvers<unknown>();
+      joined.push({ at, decoded, result });
+      hasJoined = true;
+      if (--decoding === 0) allDecoded.resolve();
+      return result.promise;
+    };
+    try {
+      outcomes.returned(at, await decode(job, join));
+    } catch (error) {
+      outcomes.threw(at, error);
+    }
+    if (!hasJoined && --decoding === 0) allDecoded.resolve();
+  });
+  await allDecoded.promise;
+  // Asynchronous schemas finish in any order.
+  const decodedJobs = joined.sort((one, other) => one.at - other.at).map(({ decoded }) => decoded);
+  if (joined.length > 0)
+    await callHandler(handler, decodedJobs, {
+      isUnacknowledged: (at) => outcomes.isUnacknowledged(joined[at]!.at),
+      returned: (at, value) => joined[at]!.result.resolve(value),
+      threw: (at, error) => joined[at]!.result.reject(error),
+    });
+  await Promise.all(ends);
+}
+
+const misshapenResults = new EncodedResult(
+  noResult("the batch handler did not return an array with one result for each job"),
+);
+
+async function callHandler(handler: BatchWork["handler"], jobs: unknown[], outcomes: BatchOutcomes): Promise<void> {
+  const { length } = jobs;
+  let returned: unknown;
+  try {
+    returned = await handler(jobs as never);
+  } catch (error) {
+    const fails = Array.from({ length }, (_, at) => outcomes.isUnacknowledged(at));
+    // The application must learn of the error even if it has acknowledged every job.
+    if (!fails.includes(true)) fails[0] = true;
+    for (let at = 0; at < length; at += 1) {
+      if (fails[at]) outcomes.threw(at, error);
+      else outcomes.returned(at, undefined);
+    }
+    return;
+  }
+  const results = Array.isArray(returned) && returned.length === length ? returned : undefined;
+  const fallback = returned === undefined ? undefined : misshapenResults;
+  for (let at = 0; at < length; at += 1) outcomes.returned(at, results === undefined ? fallback : results[at]);
+}
