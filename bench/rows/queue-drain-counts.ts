@@ -25,11 +25,11 @@ export const queueDrainCounts: Row = rowOfPairs(
     },
   },
   async ({ directory, isQuick }) => {
-    const jobs = isQuick ? 2_000 : 500_000;
+    const jobs = isQuick ? 2_000 : 2_000_000;
     await using broker = await startCountedBroker(directory, [], ["--single-threaded-gc"], { countsCallbacks: false });
     await using varve = await connect([broker.address]);
     using workers = new WorkerProcesses(varve, [broker.address]);
-    for (let drain = 0; drain < warmUpDrains; drain++) await workers.drain(`warm-up-${drain}`, jobs);
+    for (let drain = 0; drain < warmUpDrains; drain++) await workers.drain(`warm-up-${drain}`, jobs / 4);
     let counts!: Counts;
     let readBytes = 0;
     await workers.drain("jobs", jobs, async (work) => {

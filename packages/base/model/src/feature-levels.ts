@@ -139,6 +139,8 @@ export const featureLevels = {
   pausedKeys: 7,
   /** A queue's state has the times that a job passes on to its replacement: a postponement and a longest wait. */
   inheritedWaits: 7,
+  /** A queue's state has one entry for a run of equal jobs, instead of one for each job. */
+  storedRuns: 7,
   /** With ACLs enforced, a user needs a right in its AMQP virtual host, and a new host needs a prefix of its own. */
   virtualHostRights: 7,
   /** With ACLs enforced, a new schedule cannot take a name that other users' grants reserve. */

@@ -96,7 +96,7 @@ function check(
   { firstOffset, lastOffset, action }: Acknowledgement,
   featureLevel: number,
 ): Failure | undefined {
-  if (!(firstOffset >= 0 && firstOffset <= lastOffset))
+  if (!(firstOffset >= 0 && firstOffset <= lastOffset && Number.isSafeInteger(lastOffset)))
     return invalid(`offsets ${firstOffset} to ${lastOffset} are not a range`);
   if (action.kind === "accept" && action.isInOrder) {
     if (action.result !== undefined) return invalid("an accept in order cannot have a result");

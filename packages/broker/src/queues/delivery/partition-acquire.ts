@@ -3,7 +3,8 @@
 import type { AcquiredRange, AcquireRequest } from "@varve/api";
 import { concurrencyMaxOf, hashText, type Instant, type Selection } from "@varve/coordinators";
 import { appended, failureOf, type Offset, type QueueSettings } from "@varve/model";
-import { type Clock, isLeased, releaseAll, retain, type Task, turn } from "@varve/runtime";
+import { baseOffsetOf, lastOffsetOf } from "@varve/record";
+import { type Clock, isLeased, releaseAll, retain, slabBytesMin, type Task, turn } from "@varve/runtime";
 import type { LoadedQueue } from "../loaded-queue.ts";
 import { instant } from "../queue-context.ts";
 import type { Reading } from "../reading/queue-source.ts";
@@ -39,6 +40,8 @@ const remoteWaitMsMax = 100;
 const bulkRecordsMin = 256;
 /** The jobs that a large request takes from one partition before it turns to the next. */
 const bulkShareMin = 1_024;
+/** How far a large response may fall short of its request in order to end with a whole batch, as a share of its jobs. */
+const unusedShareMax = 1 / 8;
 
 /**
  * One partition's part of an acquire request: finds the best jobs for the consumer, and locks them.
@@ -161,19 +164,22 @@ export class PartitionAcquire {
         if (job.priority < priorityMin) return;
         const cached = source.cachedRun(job.offset);
         if (cached === undefined) break;
-        const alike = jobs.runLength(job, Math.min(budget.records - recordsLeft, cached.end - job.offset), selection);
-        const fitting = cached.countWithin(job.offset, alike, budget.bytes);
-        if (fitting === 0 && budget.acquired > 0) return;
+        if (budget.acquired > 0 && this.#fitting(cached, job.offset, 1, budget) === 0) {
+          // A few more jobs from another partition would not pay for its state write.
+          if (budget.acquired >= bulkRecordsMin) budget.records = 0;
+          return;
+        }
         const concurrencyMax = concurrencyMaxOf(job, jobs.settings, concurrency !== undefined);
         const isAdmitted = this.#admit(concurrencyMax, budget);
         if (this.hasSuspects) queue.suspectMs = now.monotonicMs;
         if (!isAdmitted) return;
         const isSuspect = concurrencyMax < Number.POSITIVE_INFINITY;
-        const run = cached.slice(job.offset, job.offset + (isSuspect ? 1 : Math.max(1, fitting)));
-        this.#add(run, lock(job, now, concurrencyMax === 1, run.count), budget.acquired);
-        budget.records -= run.count;
-        budget.bytes -= run.sizeBytes;
-        budget.acquired += run.count;
+        const alike = isSuspect ? 1 : jobs.runLength(job, budget.records - recordsLeft, selection);
+        const jobsBefore = budget.acquired;
+        const runs = this.#takeRecords(job.offset, alike, budget);
+        const deliveryCount = lock(job, now, concurrencyMax === 1, budget.acquired - jobsBefore);
+        for (let at = 0; at < runs.length; at += 1)
+          this.#add(runs[at]!, deliveryCount, jobsBefore + runs[at]!.offset - job.offset);
         queue.lastServedMs = now.monotonicMs;
         if (budget.records <= recordsLeft) return;
       }
@@ -229,6 +235,43 @@ export class PartitionAcquire {
     for (const range of ranges)
       queue.jobs.acknowledge(this.#request.memberId, { ...range, action: { kind: "return", isUnstarted: true } }, now);
     queue.commit().catch(failureOf);
+  }
+
+  /**
+   * Deducts the records of up to `count` jobs from the budget, starting at `first`, for as long as they are cached and
+   * fit. The first record must be cached, and is taken in any case.
+   */
+  #takeRecords(first: number, count: number, budget: AcquireBudget): RecordRun[] {
+    let runs: RecordRun[] = [];
+    for (let offset = first; offset < first + count; ) {
+      const cached = this.queue.source.cachedRun(offset);
+      const fitting = cached === undefined ? 0 : this.#fitting(cached, offset, first + count - offset, budget);
+      if (fitting === 0 && offset > first) break;
+      const run = cached!.slice(offset, offset + Math.max(1, fitting));
+      runs = appended(runs, run);
+      budget.records -= run.count;
+      budget.bytes -= run.sizeBytes;
+      budget.acquired += run.count;
+      offset = run.end;
+    }
+    return runs;
+  }
+
+  /**
+   * How many of a run's records, from `offset` on and at most `count`, the response should take.
+   *
+   * A whole batch is sent as stored, whereas each part of a divided one needs a new checksum. So a large response that is
+   * nearly full takes nothing from a batch that would not fit.
+   */
+  #fitting(run: RecordRun, offset: number, count: number, budget: AcquireBudget): number {
+    const { bytes } = run.batch;
+    if (budget.acquired >= bulkRecordsMin && bytes.length >= slabBytesMin && this.#request.storedCodecs !== undefined) {
+      const recordsLeft = lastOffsetOf(bytes, 0) + 1 - offset;
+      const space = Math.min(budget.records, (budget.bytes * run.count) / run.sizeBytes);
+      const startsBatch = offset === baseOffsetOf(bytes, 0);
+      if (startsBatch && space < recordsLeft && space <= budget.acquired * unusedShareMax) return 0;
+    }
+    return run.countWithin(offset, count, budget.bytes);
   }
 
   /** The priority of the job that would be locked next, or 0 if no such job has been read yet. */

@@ -112,4 +112,5 @@ function enableStoredForms(jobs: JobQueue, featureLevel: number): void {
   if (featureLevel >= featureLevels.jobHandovers) jobs.storeRevokedJobs();
   if (featureLevel >= featureLevels.orphanedLocks) jobs.storeHolders();
   if (featureLevel >= featureLevels.inheritedWaits) jobs.storeWaits();
+  if (featureLevel >= featureLevels.storedRuns) jobs.storeRuns();
 }

@@ -160,7 +160,7 @@ test.each([false, true])(
   },
 );
 
-test.each([[[4]], [[2, 5, 0]], [[1, 5, 0]], [[0, 5]], [[0, 5, 0, 5, 0]], [[0, 5, 3, 0, 9, 1]]])(
+test.each([[[5]], [[4, 200, 0, 0, 56]], [[2, 5, 0]], [[1, 5, 0]], [[0, 5]], [[0, 5, 0, 5, 0]], [[0, 5, 3, 0, 9, 1]]])(
   "the malformed block %j is rejected",
   (bytes) => {
     const { jobs, now } = new StoredQueue();

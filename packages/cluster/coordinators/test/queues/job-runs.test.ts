@@ -2,15 +2,20 @@
 
 import { Random } from "@varve/sim";
 import { expect, test } from "vitest";
+import { decodeJobs } from "../../src/queues/partition/block-codec.ts";
 import { StoredQueue } from "./stored-queue.ts";
 
 const accept = { kind: "accept" };
+const storedBytesOf = ({ blocks }) => Buffer.concat([...blocks.values()]).length;
+const storedJobsOf = ({ blocks }) =>
+  new Map([...blocks].map(([index, bytes]) => [index, index === 0 ? bytes : decodeJobs({ index, bytes })]));
 
 test.each(["none", "key"])("with share.order=%s, runs leave the same state as single jobs", (order) => {
   for (let seed = 1; seed <= 4; seed += 1) {
     const random = new Random(seed);
     const config = { "share.order": order, "share.partition.max.record.locks": 300 };
     const [runs, singles] = [new StoredQueue(config), new StoredQueue(config)];
+    if (seed % 2 === 0) runs.jobs.storeRuns();
     const held: { member: string; offset: number }[] = [];
     for (let step = 0; step < 120; step += 1) {
       const member = random.pick(["a", "b"]);
@@ -53,7 +58,11 @@ test.each(["none", "key"])("with share.order=%s, runs leave the same state as si
       runs.store();
       singles.store();
     }
-    expect(runs.blocks, `seed ${seed}`).toEqual(singles.blocks);
+    if (seed % 2 === 1) expect(runs.blocks, `seed ${seed}`).toEqual(singles.blocks);
+    else {
+      expect(storedJobsOf(runs), `seed ${seed}`).toEqual(storedJobsOf(singles));
+      expect(storedBytesOf(runs)).toBeLessThan(storedBytesOf(singles));
+    }
   }
 });
 

@@ -87,7 +87,8 @@ export class Admission {
     if (untilMs === 0) return;
     const { store } = this.#options;
     const job = store.index.table.get(offset)!;
-    if (expiresBy(job, untilMs)) return;
+    // A crash between the parts of a large state write can restore both jobs as locked.
+    if (job.state === "locked" || expiresBy(job, untilMs)) return;
     store.index.postpone(job, untilMs);
     store.touch(offset);
   }

@@ -129,9 +129,11 @@ export const headIndex = 0;
 /**
  * The highest format versions of the head block and of job blocks. Version 1 needs `featureLevels.jobs`.
  * Version 2 needs `queueReservations` in a head block, and `jobRules` in a job block. Version 3 needs
- * `inheritedWaits`.
+ * `inheritedWaits`, and version 4 `storedRuns`.
  */
-const versionMax = { head: 2, jobs: 3 };
+const versionMax = { head: 2, jobs: 4 };
+/** The version of a job block whose entries stand for runs of equal jobs. Such a block has no rules. */
+const runsVersion = 4;
 /** The byte position of the `History` fields in a head block. Release 0.2 neither writes nor reads them. */
 const historyAt = 21;
 const firstFields = ["deadLettered", "dropped", "removed", "removedAtMs", "idleSinceMs", "backoffAtMs"] as const;
@@ -221,8 +223,14 @@ export function decodeHead(block: QueueStateBlock): { readonly head: Head; reado
 /**
  * Encodes the unfinished jobs of one block of offsets, in the lowest format version that can hold them.
  * Without jobs the bytes are empty, which deletes the stored block.
+ * @param runLengths if given, each of `jobs` stands for this many equal, consecutive jobs. None may have rules.
  */
-export function encodeJobs(block: number, jobs: readonly Job[], details: JobDetails): QueueStateBlock {
+export function encodeJobs(
+  block: number,
+  jobs: readonly Job[],
+  details: JobDetails,
+  runLengths?: readonly number[],
+): QueueStateBlock {
   if (jobs.length === 0) return { index: block + 1, bytes: noBytes };
   let hasRules = false;
   let hasTraits = false;
@@ -232,11 +240,13 @@ export function encodeJobs(block: number, jobs: readonly Job[], details: JobDeta
   }
   const isWithWaits =
     hasRules && details.storesWaits?.() && jobs.some(({ offset }) => hasWaits(details.rulesOf(offset)));
-  const version = isWithWaits ? 3 : hasRules ? 2 : Number(hasTraits);
+  const hasRuns = runLengths?.some((length) => length > 1) ?? false;
+  const version = hasRuns ? runsVersion : isWithWaits ? 3 : hasRules ? 2 : Number(hasTraits);
   writer.restart();
   writer.int8(version);
   let previousDueMs = 0;
-  for (const job of jobs) {
+  for (let at = 0; at < jobs.length; at += 1) {
+    const job = jobs[at]!;
     const { offset, state, deliveryCount, excused, dueMs, keyHash } = job;
     const fields =
       (deliveryCount > 0 ? hasCount : 0) | (dueMs !== previousDueMs ? hasDueTime : 0) | (keyHash !== 0 ? hasKey : 0);
@@ -250,6 +260,7 @@ export function encodeJobs(block: number, jobs: readonly Job[], details: JobDeta
     if (fields & hasKey) writer.int32(keyHash);
     if (state === "locked") writer.int32(details.lockOf(offset).owner);
     else if (state === "dead") writeFailure(details.failureOf(offset));
+    if (hasRuns) writer.int8(runLengths![at]! - 1);
     previousDueMs = dueMs;
   }
   return { index: block + 1, bytes: writer.view() };
@@ -310,6 +321,7 @@ function writeTraits(job: Job, details: JobDetails): void {
 export function decodeJobs(block: QueueStateBlock): StoredJob[] {
   return decoding(block, (view) => {
     const jobs: StoredJob[] = [];
+    const version = view.getUint8(0);
     let at = 1;
     let dueMs = 0;
     const advance = (bytes: number) => {
@@ -322,7 +334,7 @@ export function decodeJobs(block: QueueStateBlock): StoredJob[] {
       if (offset <= (jobs.at(-1)?.job.offset ?? -1)) throw new RangeError("its offsets do not ascend");
       const flags = view.getUint8(advance(1));
       const state = states[flags & stateMask]!;
-      const traits = view.getUint8(0) > 0 ? view.getUint8(advance(1)) : 0;
+      const traits = version > 0 ? view.getUint8(advance(1)) : 0;
       const priority = traits & hasPriority ? view.getInt16(advance(2)) : 0;
       const expiresMs = traits & hasExpiry ? view.getFloat64(advance(8)) : 0;
       const marks = { isTracked: (traits & tracked) !== 0, keepsKeyPlace: (traits & keyPlaceKept) !== 0 };
@@ -331,8 +343,8 @@ export function decodeJobs(block: QueueStateBlock): StoredJob[] {
           ? { durationMs: view.getUint32(advance(4)), wallDeadlineMs: view.getFloat64(advance(8)) }
           : undefined;
       const isOrphaned = lockTimes?.durationMs === orphanedDuration;
-      const rules = view.getUint8(0) > 1 ? readRules(view, advance, offset) : undefined;
-      const waits = view.getUint8(0) > 2 ? readWaits(view, advance) : undefined;
+      const rules = version === 2 || version === 3 ? readRules(view, advance, offset) : undefined;
+      const waits = version === 3 ? readWaits(view, advance) : undefined;
       const deliveryCount = flags & hasCount ? view.getUint16(advance(2)) : 0;
       if (flags & hasDueTime) dueMs = view.getFloat64(advance(8));
       const keyHash = flags & hasKey ? view.getInt32(advance(4)) : 0;
@@ -369,6 +381,11 @@ export function decodeJobs(block: QueueStateBlock): StoredJob[] {
         isHeld: state === "locked" && (traits & markMask) === heldMark,
         rules: waits === undefined ? rules : { ...rules, ...waits },
       });
+      const first = jobs.at(-1)!;
+      const lastOffset = offset + (version === runsVersion ? view.getUint8(advance(1)) : 0);
+      if (lastOffset >= block.index * blockOffsets) throw new RangeError("a run of jobs extends beyond it");
+      for (let next = offset + 1; next <= lastOffset; next += 1)
+        jobs.push({ ...first, job: { ...first.job, offset: next } });
     }
     return jobs;
   });

@@ -166,6 +166,11 @@ export class JobQueue {
     this.#store.storesWaits = true;
   }
 
+  /** Starts storing each run of equal jobs as one entry. Needs `featureLevels.storedRuns`. */
+  storeRuns(): void {
+    this.#store.storesRuns = true;
+  }
+
   configure(settings: QueueSettings): void {
     this.#settings = settings;
     this.#index.configure(settings);

@@ -48,6 +48,7 @@ export class JobStore {
   storesRevoked = false;
   storesHolders = false;
   storesWaits = false;
+  storesRuns = false;
   /** The member hashes whose locks last, or once lasted, for a connection, under this leader or an earlier one. */
   readonly knownHolders: Set<number> = new Set();
   readonly #dirtyBlocks = new Set<number>();
@@ -186,7 +187,7 @@ export class JobStore {
     if (this.#resetHead !== undefined) blocks.push(encodeHead(this.#resetHead, this.history, this.headVersion));
     this.keyWindow.log.takeChanges(blocks);
     for (const block of this.#parentBlocks.size === 0 ? this.#dirtyBlocks : this.#parentsFirst())
-      blocks.push(encodeJobs(block, this.#jobsIn(block), this.#details));
+      blocks.push(this.#encode(block));
     this.finished.log.takeChanges(blocks);
     if (this.head !== (this.#resetHead ?? this.#storedHead) || this.history !== this.#storedHistory)
       blocks.push(encodeHead(this.head, this.history, this.headVersion));
@@ -209,6 +210,14 @@ export class JobStore {
     );
     this.#parentBlocks.clear();
     return new Set([...parents.map(([block]) => block), ...this.#dirtyBlocks]);
+  }
+
+  #encode(block: number): QueueStateBlock {
+    const { table, rules, revoked } = this.index;
+    if (!this.storesRuns || rules.size + revoked.locks.size > 0)
+      return encodeJobs(block, this.#jobsIn(block), this.#details);
+    const { firsts, lengths } = table.runsInBlock(block, this.#details.lockOf, encodedJobs);
+    return encodeJobs(block, firsts, this.#details, lengths);
   }
 
   #jobsIn(block: number): Job[] {

@@ -3,7 +3,7 @@
 // their block once they are the majority.
 
 import type { JobState } from "@varve/api";
-import { invariant } from "@varve/model";
+import { appended, invariant } from "@varve/model";
 
 /** A copy of an unfinished job's row in the `JobTable`. Changes take effect only with `JobTable.put`. */
 export interface Job {
@@ -58,7 +58,7 @@ const fullLength = blockOffsets * stride;
 const fullArrayJobsMin = 32;
 /** Unused arrays of `fullLength`, shared by all tables. A drain deletes blocks as fast as it adds them. */
 const spareArrays: number[][] = [];
-const spareArraysMax = 128;
+const spareArraysMax = 192;
 
 interface Block {
   readonly number: number;
@@ -216,7 +216,7 @@ export class JobTable {
 
   /**
    * Copies of the unfinished jobs in one block, in offset order.
-   * @param reused objects to overwrite instead of allocating new ones. The array grows as needed, and may be the result.
+   * @param reused objects to overwrite instead of allocating new ones. The array grows as needed.
    */
   inBlock(block: number, reused: Job[] = []): Job[] {
     const { entries = [], end = 0 } = this.#blocks.get(block) ?? {};
@@ -226,7 +226,33 @@ export class JobTable {
       reused[count] = read(block, entries, at, reused[count]);
       count += 1;
     }
-    return count === reused.length ? reused : reused.slice(0, count);
+    return reused.slice(0, count);
+  }
+
+  /**
+   * Divides a block's unfinished jobs into runs: consecutive ready or locked jobs that agree in all but their offsets.
+   * @param lockOf returns a locked job's lock. The jobs of a run share one.
+   * @param reused objects to overwrite instead of allocating new ones. The array grows as needed.
+   * @returns a copy of each run's first job, and the run's length.
+   */
+  runsInBlock(block: number, lockOf: (offset: number) => object, reused: Job[]): { firsts: Job[]; lengths: number[] } {
+    const { entries = [], end = 0 } = this.#blocks.get(block) ?? {};
+    let lengths: number[] = [];
+    for (let at = 0, length = 1; at < end; at += length * stride, length = 1) {
+      if (stateCode(entries[at]!) === finished) continue;
+      const first = read(block, entries, at, reused[lengths.length]);
+      const lock = first.state === "locked" ? lockOf(first.offset) : undefined;
+      const lengthMax = lock !== undefined || first.state === "ready" ? (end - at) / stride : 1;
+      while (
+        length < lengthMax &&
+        repeatsPrevious(entries, at + length * stride) &&
+        (lock === undefined || lockOf(first.offset + length) === lock)
+      )
+        length += 1;
+      reused[lengths.length] = first;
+      lengths = appended(lengths, length);
+    }
+    return { firsts: reused.slice(0, lengths.length), lengths };
   }
 
   /**
@@ -283,6 +309,13 @@ function positionOf(packed: number): number {
 
 function stateCode(packed: number): number {
   return (packed >> stateShift) & 7;
+}
+
+/** Whether the job at the index `at` equals the job before it, and has the next offset. */
+function repeatsPrevious(entries: readonly number[], at: number): boolean {
+  for (let field = 1; field < stride; field += 1)
+    if (entries[at + field] !== entries[at + field - stride]) return false;
+  return entries[at] === entries[at - stride]! + 1;
 }
 
 function blankJob(): Job {

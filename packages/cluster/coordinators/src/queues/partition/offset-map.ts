@@ -1,7 +1,7 @@
 // A map for offsets that mostly come in runs. Neighbours share an array, so that adding and deleting
 // a run costs one hash table operation instead of one per offset.
 
-const pageOffsets = 32;
+const pageOffsets = 64;
 
 /** The arrays of deleted pages, all empty. A drain deletes pages as fast as it adds them, so all maps reuse these. */
 const spareArrays: undefined[][] = [];
