@@ -25,11 +25,13 @@ export interface TopicView {
 export interface ActiveProducer {
   readonly producerId: number;
   readonly producerEpoch: number;
-  /** These four are -1 if there is none. */
+  /** The sequence number of the producer's last record; -1 if there is none. */
   readonly lastSequence: number;
+  /** The timestamp of the producer's last batch, in Unix milliseconds; -1 if there is none. */
   readonly lastTimestampMs: number;
+  /** The epoch of the coordinator that wrote the producer's last transaction marker; -1 if there is none. */
   readonly coordinatorEpoch: number;
-  /** The first offset of its open transaction. */
+  /** The first offset of the producer's open transaction; -1 if there is none. */
   readonly transactionStart: number;
 }
 

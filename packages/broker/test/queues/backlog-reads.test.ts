@@ -79,9 +79,10 @@ test("a buffer returns to the pool once its jobs are delivered and the response 
 
 test("a large response ends with a whole batch if that costs it few jobs", () =>
   withJobs(async (rig) => {
-    await fill(rig, 8, 100);
-    expect((await acquire(rig, { maxRecords: 320 })).ranges).toMatchObject([{ lastOffset: 299 }]);
-    expect((await acquire(rig, { maxRecords: 350 })).ranges).toMatchObject([{ lastOffset: 649 }]);
+    await fill(rig, 20, 100);
+    expect((await acquire(rig, { maxRecords: 720, concurrency: 1 })).ranges).toMatchObject([{ lastOffset: 699 }]);
+    expect((await acquire(rig, { maxRecords: 320, concurrency: 1 })).ranges).toMatchObject([{ lastOffset: 1_019 }]);
+    expect((await acquire(rig, { maxRecords: 700 })).ranges).toMatchObject([{ lastOffset: 1_719 }]);
   }));
 
 test("large requests take turns among the partitions", () =>

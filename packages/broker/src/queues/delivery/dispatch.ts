@@ -71,7 +71,7 @@ export class Dispatch {
   readonly #result = Promise.withResolvers<readonly Outcome<AcquiredJobs>[]>();
   readonly #receivedMs: number;
   readonly #remoteWait: RemoteWait = {};
-  readonly #budget: AcquireBudget = { records: 0, bytes: 0, acquired: 0, reads: 0 };
+  readonly #budget: AcquireBudget = { records: 0, bytes: 0, acquired: 0, acquiredBytes: 0, reads: 0 };
   readonly #deadlineMs: number;
   #parts: readonly RequestedPartition[] = [];
   #acquires: readonly PartitionAcquire[] = [];
@@ -195,6 +195,7 @@ export class Dispatch {
     const request = this.#request;
     this.#chosenMs = this.#clock.monotonicMs();
     budget.acquired = 0;
+    budget.acquiredBytes = 0;
     if (this.#isCancelled || !this.#acquires.some(mayYield)) return this.#respondOrWait();
     const limit = rateLimitOf(this.#acquires);
     budget.records = Math.min(request.maxRecords, acquireRecordsMax, limit < 0 ? acquireRecordsMax : limit);

@@ -3,7 +3,7 @@
 import type { AcquiredRange, AcquireRequest } from "@varve/api";
 import { concurrencyMaxOf, hashText, type Instant, type Selection } from "@varve/coordinators";
 import { appended, failureOf, type Offset, type QueueSettings } from "@varve/model";
-import { baseOffsetOf, lastOffsetOf } from "@varve/record";
+import { attributesOf, baseOffsetOf, codecOf, lastOffsetOf } from "@varve/record";
 import { type Clock, isLeased, releaseAll, retain, slabBytesMin, type Task, turn } from "@varve/runtime";
 import type { LoadedQueue } from "../loaded-queue.ts";
 import { instant } from "../queue-context.ts";
@@ -17,6 +17,8 @@ export interface AcquireBudget {
   bytes: number;
   /** The number of jobs that the request has locked so far. */
   acquired: number;
+  /** The uncompressed size of the records that the request has locked so far. */
+  acquiredBytes: number;
   /** The number of log reads left for finding unread jobs of a higher priority. */
   reads: number;
 }
@@ -42,6 +44,8 @@ const bulkRecordsMin = 256;
 const bulkShareMin = 1_024;
 /** How far a large response may fall short of its request in order to end with a whole batch, as a share of its jobs. */
 const unusedShareMax = 1 / 8;
+/** The smallest response that may fall short of its request. The SDK takes one of over 512 KiB as a sign of a backlog. */
+const earlyEndBytesMin = 655_360;
 
 /**
  * One partition's part of an acquire request: finds the best jobs for the consumer, and locks them.
@@ -252,6 +256,7 @@ export class PartitionAcquire {
       budget.records -= run.count;
       budget.bytes -= run.sizeBytes;
       budget.acquired += run.count;
+      budget.acquiredBytes += run.sizeBytes;
       offset = run.end;
     }
     return runs;
@@ -265,7 +270,9 @@ export class PartitionAcquire {
    */
   #fitting(run: RecordRun, offset: number, count: number, budget: AcquireBudget): number {
     const { bytes } = run.batch;
-    if (budget.acquired >= bulkRecordsMin && bytes.length >= slabBytesMin && this.#request.storedCodecs !== undefined) {
+    // Only SDK workers state their concurrency. Other consumers take any short response for the end of the backlog.
+    const mayEndEarly = this.#request.concurrency !== undefined && budget.acquiredBytes >= earlyEndBytesMin;
+    if (mayEndEarly && bytes.length >= slabBytesMin && codecOf(attributesOf(bytes, 0)) === "none") {
       const recordsLeft = lastOffsetOf(bytes, 0) + 1 - offset;
       const space = Math.min(budget.records, (budget.bytes * run.count) / run.sizeBytes);
       const startsBatch = offset === baseOffsetOf(bytes, 0);
