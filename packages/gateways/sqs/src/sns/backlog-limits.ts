@@ -3,7 +3,7 @@
 
 import type { Gateway } from "@varve/gateway";
 import { sqsErrorOf } from "../errors.ts";
-import { snsBacklogMax } from "../limits.ts";
+import { snsBacklogMax, snsRetentionMs } from "../limits.ts";
 import { deadLetterQueueOf } from "./attributes.ts";
 import { backlogShares } from "./backlog-shares.ts";
 import { type Delivery, report } from "./delivery.ts";
@@ -39,7 +39,12 @@ export class BacklogLimits {
   async deadLetterExpiring(firsts: readonly Pending[]): Promise<void> {
     const isExpiring = (entry: Pending) => {
       const retentionMs = this.#gateway.topicOf(entry.log)?.config["retention.ms"] ?? -1;
-      return retentionMs >= 0 && waitedMs(entry, this.#gateway.ports.clock) >= retentionShare * retentionMs;
+      // `holdRetention` is about to extend the default retention.
+      return (
+        retentionMs >= 0 &&
+        retentionMs !== snsRetentionMs &&
+        waitedMs(entry, this.#gateway.ports.clock) >= retentionShare * retentionMs
+      );
     };
     await inParallel(firsts.filter(isExpiring), async (first) => {
       const delivery = await this.#deliveryOf(first);
@@ -76,12 +81,14 @@ export class BacklogLimits {
     let count = 0;
     let takesDeadLetters = true;
     for await (const page of this.#pagesOf(first)) {
-      const excess = page.filter(({ originals }) => {
+      let excess = page.filter(({ originals }) => {
         count += originals.length;
         return count > copiesMax;
       });
       if (excess.length === 0) continue;
-      takesDeadLetters &&= await deadLetter({ ...delivery, abandonedFor: "backlog" }, excess);
+      takesDeadLetters &&= await deadLetter({ ...delivery, abandonedFor: "backlog" }, excess, (moved) => {
+        excess = excess.slice(moved);
+      });
       if (takesDeadLetters) continue;
       await this.#outbox.remove(excess, this.#signal);
       for (let left = copiesIn(excess); left > 0; left -= 1) report(delivery, "dropped", { reason: "backlog" });
@@ -100,7 +107,11 @@ export class BacklogLimits {
 }
 
 /** Moves entries to the dead-letter queue. @returns false if there is none, or it has not taken them all. */
-async function deadLetter(delivery: Delivery, entries: readonly Pending[]): Promise<boolean> {
+async function deadLetter(
+  delivery: Delivery,
+  entries: readonly Pending[],
+  onRemoved?: (count: number) => void,
+): Promise<boolean> {
   if (deadLetterQueueOf(delivery.subscription.value.attributes) === undefined) return false;
-  return (await redeliver(delivery, entries).catch(sqsErrorOf)) === undefined;
+  return (await redeliver(delivery, entries, onRemoved).catch(sqsErrorOf)) === undefined;
 }

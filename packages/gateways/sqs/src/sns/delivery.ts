@@ -92,7 +92,8 @@ export async function deliver(delivery: Delivery, messages: readonly Published[]
   const deadLetterQueue = deadLetterQueueOf(attributes);
   const letters = rejections.map(({ copy }) => copy);
   const dropped = deadLetterQueue === undefined ? rejections : await send(sender, deadLetterQueue, letters);
-  if (abandonedFor !== undefined && dropped.length > 0)
+  // A copy that is too large must not hold back those behind it. Any other rejection concerns the whole queue.
+  if (abandonedFor !== undefined && dropped.some(({ reason }) => reason !== "too-large"))
     throw new SqsError("ServiceUnavailable", `the dead-letter queue ${deadLetterQueue} has rejected copies`);
   for (const rejection of rejections)
     report(delivery, dropped.some(({ copy }) => copy === rejection.copy) ? "dropped" : "dead-lettered", rejection);

@@ -16,8 +16,16 @@ const stepBytes = 1_048_576;
 /** A step reads all records between its messages, so a filter that skips more than this many ends the step. */
 const gapMax = 100;
 
-/** Delivers and removes the entries in order. @throws {SqsError | ClusterError} as `deliver`. */
-export async function redeliver(delivery: Delivery, entries: readonly Pending[]): Promise<void> {
+/**
+ * Delivers and removes the entries in order.
+ * @param onRemoved is told how many entries each step has removed.
+ * @throws {SqsError | ClusterError} as `deliver`.
+ */
+export async function redeliver(
+  delivery: Delivery,
+  entries: readonly Pending[],
+  onRemoved?: (count: number) => void,
+): Promise<void> {
   let step: Pending[] = [];
   let bytes = 0;
   for (const [at, entry] of entries.entries()) {
@@ -26,6 +34,7 @@ export async function redeliver(delivery: Delivery, entries: readonly Pending[])
     const next = entries[at + 1]?.originals[0];
     if (bytes < stepBytes && next !== undefined && next.offset - entry.originals[0]!.offset <= gapMax) continue;
     await deliverStep({ ...delivery, publisher: undefined }, step);
+    onRemoved?.(step.length);
     [step, bytes] = [[], 0];
   }
 }

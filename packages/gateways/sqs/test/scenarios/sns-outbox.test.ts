@@ -162,16 +162,18 @@ test("a FIFO queue deduplicates late copies by the times of their publishes", as
   expect((await bodiesIn(queue)).sort()).toEqual(["first", "reused", "reused", "second", "shared"]);
 });
 
-test("a waiting copy is dead-lettered before its original expires", async () => {
-  const [{ TopicArn, log }, queue, letters] = [await newTopic(), await newQueue(), await newQueue()];
+test("a waiting copy is dead-lettered before its original expires, unless it is too large", async () => {
+  const [{ TopicArn, log }, queue] = [await newTopic(), await newQueue()];
+  const letters = await newQueue("", { MaximumMessageSize: "1024" });
   await subscribe(TopicArn, queue, redriveTo(letters));
   await stage.run(admin.alterConfigs(log, { set: { "retention.ms": 160_000 } }));
   await whileOffline(queue, async () => {
-    await root.sns("Publish", inputOf(TopicArn, "old"));
+    for (const text of ["large".repeat(300), "old"]) await root.sns("Publish", inputOf(TopicArn, text));
     await stage.world.runFor(100_000);
     await root.sns("Publish", inputOf(TopicArn, "new"));
     await stage.world.runFor(55_000);
     expect(await bodiesIn(letters)).toEqual(["old"]);
+    expect(await findingsOn(log)).toContainEqual(expect.objectContaining(dropped("retention")[0]));
   });
   expect(await bodiesIn(queue)).toContain("new");
 });
