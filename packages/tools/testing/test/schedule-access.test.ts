@@ -115,5 +115,6 @@ test("grants on topics reserve schedule names, and an earlier schedule keeps its
 
   await grant("ada", "bill-reports");
   await ada.upsert("bill-nightly", definition);
+  await expect(ada.upsert("bill-mail:digest", definition)).rejects.toThrow("belongs to another user");
   expect((await ada.list()).schedules).toHaveLength(6);
 });

@@ -189,7 +189,7 @@ export class Authorizer {
   /**
    * Whether a schedule's name belongs to other users. No ACL names a schedule, so the grants to write topics decide:
    * one on a prefix reserves the names with that prefix, and one on the topic `T` reserves the names `T:…`, which
-   * queue objects use. A requester who may write any topic of such a grant shares its names.
+   * queue objects use. A requester who may write any topic under a prefix shares its names without a colon.
    */
   reservesForOthers(requester: Requester, scheduleName: string): boolean {
     const mayWrite = (name: string) => this.decide(requester, "write", { type: "topic", name }).allowed;
@@ -201,7 +201,7 @@ export class Authorizer {
       );
     return [...this.#types.get("topic")!.anyPrincipal.matching(topic)].some(({ acl }) => {
       if (acl.permission === "deny" || (acl.operation !== "all" && acl.operation !== "write")) return false;
-      if (acl.patternType === "prefixed") return !writesUnder(acl.resourceName);
+      if (acl.patternType === "prefixed") return topic !== scheduleName || !writesUnder(acl.resourceName);
       return isForOneName(acl) && topic !== scheduleName;
     });
   }
