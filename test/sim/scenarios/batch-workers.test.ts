@@ -1,6 +1,6 @@
 // `workBatches` with each feature of a worker.
 
-import { type BatchWorkOptions, type JobBatch, topic } from "@varve/client";
+import { type BatchWorkOptions, type Job, type JobBatch, topic } from "@varve/client";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { inJobWorld, type JobWorld } from "./job-world.ts";
@@ -224,4 +224,20 @@ test("invalid and unknown options are rejected by name", () =>
     expect(work({ lingerMs: 5 })).toThrow("no option lingerMs");
     expect(work({ retry: { tries: 5 } })).toThrow("no option tries");
     expect(() => varve.queue("q").work({ job() {} }, { batchSize: 5 } as object)).toThrow("no option batchSize");
+  }));
+
+test("when the broker rejects one job of a shared ack, the accepts of the others succeed", () =>
+  inJobWorld({}, async (world) => {
+    const receipts = await send(world, ["a", "b", "c"]);
+    const held: Job[] = [];
+    const done = Promise.withResolvers<void>();
+    await start(world, {}, (jobs) => {
+      held.push(...jobs);
+      return done.promise;
+    });
+    await world.run(world.varve.job("g", receipts[1]!).cancel({ force: true }));
+    const outcomes = await world.run(Promise.allSettled(held.map((job) => job.accept())));
+    done.resolve();
+    expect(outcomes.map(({ status }) => status)).toEqual(["fulfilled", "rejected", "fulfilled"]);
+    expect(await countsOf(world)).toMatchObject({ depth: 0 });
   }));

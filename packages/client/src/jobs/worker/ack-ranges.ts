@@ -2,11 +2,15 @@
 
 import type { Acknowledgement, JobAction } from "@varve/api";
 import type { Failure } from "@varve/model";
+import { accept } from "../../log/job-records/job.ts";
 import type { AckCallback, Lease } from "./lease.ts";
 
 /**
  * An ack or lock renewal that is waiting to be sent, or is in flight. It is a class because V8 would
  * allocate a long-lived object literal in the old generation, which keeps its job in memory longer.
+ *
+ * Plain accepts of consecutive jobs share one instance, so that a backlog is sorted, merged and checked
+ * per run of jobs. Failures differ by job, so a shared ack is `split` before any failure is handled.
  */
 export class PendingAck {
   readonly lease: Lease;
@@ -23,6 +27,8 @@ export class PendingAck {
    * range, so the acks of a rejected range are resent separately.
    */
   isAlone = false;
+  /** The jobs after `lease` that share this ack, in offset order, and the callback of each. */
+  followers: { readonly leases: Lease[]; readonly callbacks: AckCallback[] } | undefined;
 
   constructor(lease: Lease, action: JobAction, done: AckCallback, deadlineMs: number, isRepeatable: boolean) {
     this.lease = lease;
@@ -30,6 +36,30 @@ export class PendingAck {
     this.done = done;
     this.deadlineMs = deadlineMs;
     this.isRepeatable = isRepeatable;
+  }
+
+  /** The last job that this ack covers. */
+  get lastLease(): Lease {
+    return this.followers?.leases.at(-1) ?? this.lease;
+  }
+
+  /** Extends this ack to one more job if both are plain accepts of neighbours, and returns whether it did. */
+  tryAppend(lease: Lease, action: JobAction, done: AckCallback, deadlineMs: number): boolean {
+    if (action !== accept || this.action !== accept || deadlineMs !== this.deadlineMs) return false;
+    if (this.isAlone || this.inDoubtFailure !== undefined || !isNextJob(this.lastLease, lease)) return false;
+    this.followers ??= { leases: [], callbacks: [] };
+    this.followers.leases.push(lease);
+    this.followers.callbacks.push(done);
+    return true;
+  }
+
+  /** Returns one ack for each job that this ack covers, to be used in its place. */
+  split(): PendingAck[] {
+    if (this.followers === undefined) return [this];
+    const callbacks = [this.done, ...this.followers.callbacks];
+    return [this.lease, ...this.followers.leases].map(
+      (lease, at) => new PendingAck(lease, this.action, callbacks[at]!, this.deadlineMs, this.isRepeatable),
+    );
   }
 }
 
@@ -53,7 +83,7 @@ export function acknowledgementOf(range: AckRange): Acknowledgement {
   return {
     id: grant.partition.id,
     firstOffset: offset,
-    lastOffset: range.at(-1)!.lease.offset,
+    lastOffset: range.at(-1)!.lastLease.offset,
     action,
     deliveryCount,
     leaderEpoch,
@@ -62,14 +92,20 @@ export function acknowledgementOf(range: AckRange): Acknowledgement {
 
 function continues(last: PendingAck, next: PendingAck): boolean {
   return (
-    next.lease.offset === last.lease.offset + 1 &&
-    next.lease.deliveryCount === last.lease.deliveryCount &&
-    next.lease.leaderEpoch === last.lease.leaderEpoch &&
+    isNextJob(last.lastLease, next.lease) &&
     next.action.kind === last.action.kind &&
     isLeaving(next.action) === isLeaving(last.action) &&
     next.action.durationMs === last.action.durationMs &&
     isUnstarted(next.action) === isUnstarted(last.action) &&
     !("cause" in next.action || isSingle(next) || isSingle(last))
+  );
+}
+
+function isNextJob(last: Lease, next: Lease): boolean {
+  return (
+    next.offset === last.offset + 1 &&
+    next.deliveryCount === last.deliveryCount &&
+    next.leaderEpoch === last.leaderEpoch
   );
 }
 

@@ -20,6 +20,8 @@ export interface AcknowledgerOptions {
   readonly closing: AbortSignal;
   /** Called when an ack is confirmed or has failed for good, just before the ack's own callback. */
   readonly onEnded: (ack: PendingAck, error: AckError | undefined, confirmation: Confirmation | undefined) => void;
+  /** Called in place of `onEnded` for each further job that shares a confirmed accept. */
+  readonly onAccepted: (lease: Lease, confirmation: Confirmation) => void;
   /** Called after each response and each flush, when the number of unconfirmed acks may have fallen. */
   readonly onSettled: () => void;
 }
@@ -75,7 +77,9 @@ export class Acknowledger {
 
   /** The leases of the jobs whose acks are waiting or in flight. */
   get leases(): Lease[] {
-    return [...this.#waiting.values(), ...[...this.#sent.values()].flat()].flat().map(({ lease }) => lease);
+    return [...this.#waiting.values(), ...[...this.#sent.values()].flat()]
+      .flat()
+      .flatMap(({ lease, followers }) => [lease, ...(followers?.leases ?? [])]);
   }
 
   /**
@@ -86,10 +90,11 @@ export class Acknowledger {
     const { context, closing } = this.#options;
     // V8 stores a whole number without a box.
     const deadlineMs = Math.ceil(nowMs) + context.requestTimeoutMs;
+    this.#unsettled += 1;
+    if (this.#waiting.get(lease.grant.partition)?.at(-1)?.tryAppend(lease, action, done, deadlineMs)) return;
     // A return or postponement leaves the delivery count unchanged, so a repeat could hit this worker's next lock
     // on the same job. A closing worker acquires no further locks.
     const isRepeatable = (action.kind !== "return" && action.kind !== "postpone") || closing.aborted;
-    this.#unsettled += 1;
     this.#enqueue(new PendingAck(lease, action, done, deadlineMs, isRepeatable));
   }
 
@@ -188,7 +193,11 @@ export class Acknowledger {
     const confirmation = { sentAtMs, receivedAtMs: context.ports.clock.monotonicMs() };
     outcomes.forEach((outcome, at) => {
       if (outcome.kind === "ok") this.#onSuccess(ranges[at]!, confirmation);
-      else this.#onFailure(ranges[at]!, outcome.failure);
+      else
+        this.#onFailure(
+          ranges[at]!.flatMap((ack) => ack.split()),
+          outcome.failure,
+        );
     });
     this.wake();
     onSettled();
@@ -197,7 +206,16 @@ export class Acknowledger {
   #onSuccess(range: AckRange, confirmation: Confirmation): void {
     range[0]!.lease.grant.partition.ackRetry.reset();
     this.#canPostpone ||= isPostponement(range[0]!);
-    for (const ack of range) this.#settle(ack, undefined, confirmation);
+    for (const ack of range) {
+      this.#settle(ack, undefined, confirmation);
+      if (ack.followers === undefined) continue;
+      const { leases, callbacks } = ack.followers;
+      for (let at = 0; at < leases.length; at += 1) {
+        this.#options.onAccepted(leases[at]!, confirmation);
+        callbacks[at]!(undefined, leases[at]!, confirmation);
+      }
+      this.#countSettled(leases.length);
+    }
   }
 
   #onFailure(range: AckRange, failure: Failure): void {
@@ -215,13 +233,18 @@ export class Acknowledger {
     // An earlier send of this ack may have ended the lock, so the outcome is unknown. A renewal ends no lock.
     const inDoubtFailure = ack.action.kind === "renew" ? undefined : ack.inDoubtFailure;
     const { code, message } = inDoubtFailure ?? failure;
-    this.#settle(ack, new AckError(code, message, inDoubtFailure === undefined ? "refused" : "unknown", ack.lease));
+    const outcome = inDoubtFailure === undefined ? "refused" : "unknown";
+    for (const single of ack.split()) this.#settle(single, new AckError(code, message, outcome, single.lease));
   }
 
   #settle(ack: PendingAck, error: AckError | undefined, confirmation?: Confirmation): void {
-    this.#unsettled -= 1;
     this.#options.onEnded(ack, error, confirmation);
-    ack.done(error, confirmation);
+    ack.done(error, ack.lease, confirmation);
+    this.#countSettled(1);
+  }
+
+  #countSettled(count: number): void {
+    this.#unsettled -= count;
     if (this.#unsettled > 0) return;
     this.#drained?.resolve();
     this.#drained = undefined;

@@ -6,7 +6,7 @@ import { accept, failureOf, Job } from "../../log/job-records/job.ts";
 import { acceptWith, keepsResult } from "../../log/job-records/job-values.ts";
 import type { JobHandler, QueueRun } from "../settings/work-options.ts";
 import { type BatchOutcomes, type BatchWork, callBatch } from "./batch-call.ts";
-import type { Batch, Lease } from "./lease.ts";
+import type { AckCallback, Batch, Lease } from "./lease.ts";
 import type { QueueWorker } from "./queue-worker.ts";
 
 /**
@@ -58,6 +58,8 @@ class HandlerLanes {
   readonly #handler: JobHandler | BatchWork;
   /** The handler loops that are not stuck in a handler which ignores its timeout. */
   readonly #lanes = new Set<Lane>();
+  /** The callback that all automatic acks share if the worker has no `onError`. */
+  readonly #warnOfFailedAck = this.#ackReporter(undefined);
   readonly #ended = Promise.withResolvers<void>();
 
   constructor(worker: QueueWorker, handler: JobHandler | BatchWork) {
@@ -81,10 +83,10 @@ class HandlerLanes {
     const action = releaseFor(error);
     if (lane === undefined) {
       if (worker.blocksOtherJobs !== undefined) worker.warnings.holdEnded(lease);
-      return finish(worker, lease, undefined, action);
+      return this.#finish(lease, undefined, action);
     }
     const jobs = lane.jobs.filter((job) => leaseOf(job).state === "running");
-    const release = (job: Job) => finish(worker, leaseOf(job), job, action);
+    const release = (job: Job) => this.#finish(leaseOf(job), job, action);
     if (worker.blocksOtherJobs === undefined) jobs.forEach(release);
     else {
       lane.release = () => {
@@ -137,14 +139,16 @@ class HandlerLanes {
       const job = lease.handOver();
       const hasResult = keepsResult(job);
       lane.jobs = [job];
+      let endMs: number | undefined;
       try {
         const returned = await worker.context.tracing.handle(handler, job, worker.options.group, job.deliveryCount);
-        this.#returned(lane, job, hasResult, returned);
+        endMs = clock.monotonicMs();
+        this.#returned(lane, job, hasResult, returned, endMs);
       } catch (thrown) {
         this.#threw(lane, job, thrown);
       }
       lane.jobs = noJobs;
-      buffer.measure(clock.monotonicMs() - startMs);
+      buffer.measure((endMs ?? clock.monotonicMs()) - startMs);
     }
   }
 
@@ -155,10 +159,15 @@ class HandlerLanes {
     // One call has one timeout, and a queue object has a handler for each name.
     const canShare = (first: Lease, other: Lease) =>
       first.ownTimeoutMs === other.ownTimeoutMs && (!work.isByName || first.jobName === other.jobName);
+    let endMs: number | undefined;
     const outcomes: BatchOutcomes = {
       isUnacknowledged: (at) => leaseOf(lane.jobs[at]!).state === "running",
-      returned: (at, result) =>
-        this.#returned(lane, lane.jobs[at]!, result !== undefined && keepsResult(lane.jobs[at]!), result),
+      returned: (at, result) => {
+        const job = lane.jobs[at]!;
+        // Jobs that need no decoding all end at once, and share one reading of the clock.
+        if (endMs === undefined || work.decode !== undefined) endMs = ports.clock.monotonicMs();
+        this.#returned(lane, job, result !== undefined && keepsResult(job), result, endMs);
+      },
       threw: (at, error) => {
         tracing.fail(lane.jobs[at]!, error);
         this.#threw(lane, lane.jobs[at]!, error);
@@ -174,6 +183,7 @@ class HandlerLanes {
       const batch: Batch = { leases, controller: undefined, wasSignalRead: false };
       for (const lease of leases) lease.batch = batch;
       lane.jobs = leases.map((lease) => lease.handOver());
+      endMs = undefined;
       await tracing.handleBatch(lane.jobs, worker.options.group, () => callBatch(work, lane.jobs, outcomes));
       lane.jobs = noJobs;
       buffer.measure(ports.clock.monotonicMs() - startMs);
@@ -181,11 +191,11 @@ class HandlerLanes {
   }
 
   /** Acknowledges a job whose handler has returned, unless the handler has done so itself. */
-  #returned(lane: Lane, job: Job, hasResult: boolean, result: unknown): void {
+  #returned(lane: Lane, job: Job, hasResult: boolean, result: unknown, nowMs: number): void {
     const lease = leaseOf(job);
     lane.release?.();
     const action = actionOnReturn(this.#worker, lease);
-    finish(this.#worker, lease, job, hasResult && action === accept ? acceptWith(result) : action);
+    this.#finish(lease, job, hasResult && action === accept ? acceptWith(result) : action, nowMs);
   }
 
   /** Fails the attempt of a job whose handler has thrown, and reports the error. */
@@ -195,9 +205,24 @@ class HandlerLanes {
     const lease = leaseOf(job);
     // A handler often throws a bare AbortError, which hides why its signal aborted.
     const error = lease.hasTimedOut ? lease.signal.reason : thrown;
-    finish(worker, lease, job, releaseFor(error));
+    this.#finish(lease, job, releaseFor(error));
     if (!lease.isInterrupted && !lease.isRevoked) worker.warnings.handlerThrew();
     void report(worker, error, lease, job);
+  }
+
+  /** Sends a job's automatic ack, unless the handler has acknowledged the job. */
+  #finish(lease: Lease, job: Job | undefined, action: JobAction, nowMs?: number): void {
+    const { leases, options } = this.#worker;
+    lease.isApplicationDone = true;
+    if (lease.state !== "running") return;
+    // Only `onError` needs the job after the handler, and a job keeps its whole response in memory.
+    leases.finish(lease, action, options.onError === undefined ? this.#warnOfFailedAck : this.#ackReporter(job), nowMs);
+  }
+
+  #ackReporter(job: Job | undefined): AckCallback {
+    return (error, lease) => {
+      if (error !== undefined) void report(this.#worker, error, lease, job);
+    };
   }
 }
 
@@ -221,16 +246,6 @@ function actionOnReturn(worker: QueueWorker, lease: Lease): JobAction {
   // The application set this limit, and may use it to cut optional work short.
   worker.warnings.returnedAfterTimeout(lease);
   return accept;
-}
-
-function finish(worker: QueueWorker, lease: Lease, job: Job | undefined, action: JobAction): void {
-  lease.isApplicationDone = true;
-  if (lease.state !== "running") return;
-  // Only `onError` needs the job after the handler, and a job keeps its whole response in memory.
-  const reported = worker.options.onError === undefined ? undefined : job;
-  worker.leases.finish(lease, action, (error) => {
-    if (error !== undefined) void report(worker, error, lease, reported);
-  });
 }
 
 async function report(worker: QueueWorker, error: unknown, lease: Lease, job: Job | undefined): Promise<void> {

@@ -146,16 +146,15 @@ export class JobLeases implements LeaseOwner {
    * Ends a delivery and queues its ack. After an abort by a shutdown or outage, a release without a
    * delay becomes a return, which costs the job no attempt.
    */
-  finish(lease: Lease, given: JobAction, done: AckCallback): void {
+  finish(lease: Lease, given: JobAction, done: AckCallback, nowMs: number = this.#options.clock.monotonicMs()): void {
     const action: JobAction =
       lease.isInterrupted && given.kind === "release" && given.delayMs === undefined ? { kind: "return" } : given;
     // A timed-out handler that outlives its worker is told that the worker is closed, not "already acknowledged".
     const isLate = lease.hasTimedOut && this.#options.acks.isDisposed;
     if (lease.state === "finished" && !isLate && !(lease.acceptance !== undefined && action.kind === "accept")) {
-      return done(new AckError("INVALID_RECORD_STATE", "already acknowledged", "refused", lease));
+      return done(new AckError("INVALID_RECORD_STATE", "already acknowledged", "refused", lease), lease);
     }
     if (action.kind === "accept") lease.acceptance ??= action;
-    const nowMs = this.#options.clock.monotonicMs();
     let sent = this.#options.reports.finish(lease, lease.acceptance ?? action);
     this.#held.delete(lease);
     if (lease.state === "running") {
@@ -192,10 +191,15 @@ export class JobLeases implements LeaseOwner {
     if (error !== undefined && isRevocation(error)) this.#revoke(lease, error);
     if (action.kind === "renew") return;
     if (this.#accepting.has(lease))
-      this.#watchAccept(lease, confirmation?.receivedAtMs ?? this.#options.clock.monotonicMs());
-    this.#accepting.delete(lease);
+      this.acceptEnded(lease, confirmation?.receivedAtMs ?? this.#options.clock.monotonicMs());
     if (error?.code === "INVALID_RECORD_STATE") lease.abort(error);
     if (error?.code === "INVALID_REQUEST" && "delayMs" in action) this.#reopen(lease);
+  }
+
+  /** Stops watching a job's accept, and remembers it if it ended after the lock may have expired. */
+  acceptEnded(lease: Lease, endedAtMs: number): void {
+    if (endedAtMs >= lease.trustedUntilMs && this.#accepting.has(lease)) this.#watchAccept(lease, endedAtMs);
+    this.#accepting.delete(lease);
   }
 
   /** Renews the locks at this leader now. The responses show which jobs were cancelled or purged. */
@@ -331,7 +335,7 @@ export class JobLeases implements LeaseOwner {
       lease,
       { kind: "renew", isLeaving: this.#isLeaving && !lease.hasTimedOut },
       nowMs,
-      (error, confirmation) => {
+      (error, _lease, confirmation) => {
         lease.isRenewing = false;
         if (lease.state === "finished") return;
         if (error === undefined || isRevocation(error)) lease.lockedAtMs = confirmation?.sentAtMs ?? nowMs;

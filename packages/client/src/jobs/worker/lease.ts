@@ -20,7 +20,8 @@ export interface Confirmation {
   readonly receivedAtMs: number;
 }
 
-export type AckCallback = (error: AckError | undefined, confirmation?: Confirmation) => void;
+/** Receives the outcome of one job's ack. It gets the lease, so that many jobs can share one callback. */
+export type AckCallback = (error: AckError | undefined, lease: Lease, confirmation?: Confirmation) => void;
 
 export interface LeaseOwner {
   finish(lease: Lease, action: JobAction, done: AckCallback): void;

@@ -181,6 +181,7 @@ export class QueueWorker {
         if (error !== undefined) this.#acquirer.lost.ackFailed(ack, error);
         this.leases.ackEnded(ack, error, confirmation);
       },
+      onAccepted: (lease, { receivedAtMs }) => this.leases.acceptEnded(lease, receivedAtMs),
       onSettled: onDemand,
     });
     const warnings = new WorkerWarnings(context, groupId);
