@@ -3,6 +3,7 @@
 
 import type { AcquiredJobs, AcquireRequest, JobSubscription, Outcome } from "@varve/api";
 import { acquireRecordsMax, type ClusterError, errorOf, failureOf, invariant } from "@varve/model";
+import { isLeased, release } from "@varve/runtime";
 import type { GatewayPorts } from "../options.ts";
 import type { ReceivedJob } from "./held-job.ts";
 import type { AttachedReader, HeldJobs } from "./held-jobs.ts";
@@ -215,7 +216,8 @@ export class JobReader implements AttachedReader {
           if (failure === undefined || isOutage(failure)) failure = errorOf(outcome.failure);
         } else if (outcome.value.ranges.length > 0) {
           isUnread = true;
-          const received = held.receive(link, request.partitions[at]!, outcome.value);
+          const chunks = outcome.value.chunks.map(copyOutOfPool);
+          const received = held.receive(link, request.partitions[at]!, { ...outcome.value, chunks });
           isUnread = false;
           jobs = jobs.length === 0 ? received : jobs.concat(received);
         }
@@ -250,4 +252,15 @@ export class JobReader implements AttachedReader {
   #failingMs({ failingSinceMs, ready }: LeaderLink): number {
     return failingSinceMs === undefined || ready.length > 0 ? 0 : this.#ports.clock.monotonicMs() - failingSinceMs;
   }
+}
+
+/**
+ * Replaces a pooled chunk with a copy, since protocols may keep views of a job for any time. A young collection frees
+ * the copy. A slab that is never released has usually aged in the log's cache, and needs a full collection.
+ */
+function copyOutOfPool(chunk: Uint8Array): Uint8Array {
+  if (!isLeased(chunk)) return chunk;
+  const copy = new Uint8Array(chunk);
+  release(chunk);
+  return copy;
 }

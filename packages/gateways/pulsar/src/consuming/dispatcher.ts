@@ -3,7 +3,7 @@
 // After any failure it disconnects them. Their next dispatcher starts by returning what this one held.
 
 import { ClusterError, failureOf } from "@varve/model";
-import type { Timer } from "@varve/runtime";
+import { releaseAll, type Timer } from "@varve/runtime";
 import { notAllowed } from "../errors.ts";
 import type { LedPartition } from "../led-partition.ts";
 import { pulsarLookAheadBytesMax, pulsarLookAheadMax, pulsarUnackedMax } from "../limits.ts";
@@ -12,7 +12,7 @@ import type { SubscriptionType } from "../wire/commands.ts";
 import { Assignment } from "./assignment.ts";
 import type { Consumer } from "./consumer.ts";
 import { DelayWatch } from "./delay-watch.ts";
-import type { AcknowledgeType, Job, QueuePartition } from "./queue-partition.ts";
+import type { AcknowledgeType, Job, QueuePartition, TakenBytes } from "./queue-partition.ts";
 
 interface WaitingJob extends Job {
   readonly hash: number | undefined;
@@ -223,9 +223,9 @@ export class Dispatcher {
     const overtakes =
       mayOvertake && (watch?.hasPromoted || (await this.#queue.promote(from, end, this.partition.gateway.node.signal)));
     this.#nextOffset = Math.max(from, end);
-    for (const { message, redeliveryCount } of jobs) {
+    for (const { source, message, redeliveryCount } of jobs) {
       if (message.offset > this.#cancelledUpTo && !this.#cancelled.has(message.offset))
-        this.#waiting.push({ message, redeliveryCount, hash: assignment.hashOf(message) });
+        this.#waiting.push({ source, message, redeliveryCount, hash: assignment.hashOf(message) });
     }
     if (this.#hasReturned || overtakes) this.#giveBack(undefined);
     this.#deal();
@@ -249,12 +249,18 @@ export class Dispatcher {
       this.#disconnectDenied();
       const jobs = this.#waiting;
       this.#waiting = [];
+      const finished: TakenBytes[] = [];
       for (let at = 0; at < jobs.length; ) {
         const count = this.#deliver(jobs, at);
-        if (count === 0) this.#waiting.push(jobs[at]!);
-        at += Math.max(1, count);
+        if (count === 0) this.#waiting.push(jobs[at++]!);
+        for (const end = at + count; at < end; at += 1) {
+          const { source } = jobs[at]!;
+          if (--source.unsent === 0) finished.push(source);
+        }
       }
       for (const { outbox } of assignment.consumers) outbox.flush();
+      // An outbox holds views of the chunks until its flush has copied them.
+      for (const { chunks } of finished) releaseAll(chunks);
     }
     if (this.#waiting.length === 0 || assignment.credit > 0) return;
     this.#idle ??= this.partition.gateway.ports.clock.setTimer(idleMs, () => {

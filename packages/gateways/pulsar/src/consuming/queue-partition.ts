@@ -8,7 +8,18 @@ import { turn } from "@varve/runtime";
 import { type LedPartition, unwrap } from "../led-partition.ts";
 import { type Message, messageOf } from "../mapping/outgoing.ts";
 
+/** The pooled buffers of one take, which its messages are views of. */
+export interface TakenBytes {
+  readonly chunks: readonly Uint8Array[];
+  /**
+   * How many of the take's jobs have not been sent. At 0 the dispatcher releases the chunks. If it drops a job
+   * instead, they are left to the garbage collector.
+   */
+  unsent: number;
+}
+
 export interface Job {
+  readonly source: TakenBytes;
   readonly message: Message;
   readonly redeliveryCount: number;
 }
@@ -71,14 +82,17 @@ export class QueuePartition {
     const request = { ...this.#terms, lockMs, storedCodecs: ["none"] as const, ...limits };
     const { ranges, chunks } = unwrap((await this.#subscription.acquire(request))[0]);
     const jobs: Job[] = [];
+    const source: TakenBytes = { chunks, unsent: 0 };
     let range = 0;
     for (const record of this.#partition.recordsOf(chunks, ranges[0]?.firstOffset ?? 0)) {
       while (range < ranges.length && ranges[range]!.lastOffset < record.offset) range += 1;
       if (range === ranges.length) break;
       // A stored batch also holds records that were not acquired.
       const { firstOffset, deliveryCount } = ranges[range]!;
-      if (record.offset >= firstOffset) jobs.push({ message: messageOf(record), redeliveryCount: deliveryCount - 1 });
+      if (record.offset >= firstOffset)
+        jobs.push({ source, message: messageOf(record), redeliveryCount: deliveryCount - 1 });
     }
+    source.unsent = jobs.length;
     return jobs;
   }
 
