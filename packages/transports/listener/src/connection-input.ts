@@ -42,7 +42,7 @@ export class ConnectionInput {
     return this.isNew && this.length >= Math.max(1, this.expectedBytes);
   }
 
-  /** Takes ownership of `chunk`. */
+  /** Takes ownership of `chunk`, or copies it if it lies in `sharedReadBuffer`. */
   append(chunk: Uint8Array): void {
     this.#buffer.append(chunk, this.isWaitingForMemory ? 0 : this.#reservedBytes);
     this.isNew = true;

@@ -10,6 +10,7 @@ import type { ScheduledConnection } from "./connection-scheduler.ts";
 import type { CloseLabel, CloseReason, Connection, ConnectionHandler, Credentials } from "./contract.ts";
 import { FrameError } from "./frame-error.ts";
 import type { FrameOwner } from "./frame-memory.ts";
+import { sharedReadBuffer } from "./input-buffer.ts";
 import { endedInputMsMax, holdMsMax, lingerMs, turnBytes } from "./limits.ts";
 import { OutputQueue } from "./output-queue.ts";
 import type { ConnectionFigures, ConnectionServices, HostSocket } from "./services.ts";
@@ -181,6 +182,11 @@ export class HostedConnection implements Connection, TcpEvents, ScheduledConnect
     this.#input.append(chunk);
     this.#handler?.arrived?.(chunk, this.#input.length);
     this.#handleInput();
+  }
+
+  nextBuffer(): Uint8Array | undefined {
+    if (!this.#handler?.prefersLargeReads || this.isHeld || this.#input.isWaitingForMemory) return undefined;
+    return this.#login.isAuthenticated ? sharedReadBuffer() : undefined;
   }
 
   secured(): void {

@@ -57,6 +57,11 @@ export type CloseLabel =
 /** A protocol's state for one connection. No method is called from inside a call to the `Connection`. */
 export interface ConnectionHandler {
   /**
+   * Whether the client's frames are so large that `receive` can handle several times the usual bytes in one turn.
+   * The host checks this after each read of a client that has logged in.
+   */
+  readonly prefersLargeReads?: boolean;
+  /**
    * Handles the whole frames at the start of `bytes`, and stops early once the connection `isHeld`. The
    * host passes the rest again, with any later bytes. Bytes that arrived before the peer closed
    * are still passed. They never change, but a view keeps the whole read in memory.
@@ -132,6 +137,8 @@ export interface Connection {
    * @returns false if the client is behind. A caller that goes on may lose it as a "slow-reader".
    */
   send(bytes: Uint8Array): boolean;
+  /** Writes the queued bytes now instead of at the end of the turn, at the cost of one more system call. */
+  flush(): void;
   /**
    * Closes as "idle" after this long without input, not counting holds. 0 never does. With `isHandshake`,
    * input does not restart the time, until the next call.

@@ -1,11 +1,18 @@
 // A connection's unhandled input as one run of bytes. Bytes are never overwritten, so a handler may
 // keep views of them. Capacity doubles, so copying is linear in the input however it is split.
 
-import { unpooledFrameBytesMax } from "./limits.ts";
+import { largeReadBytes, unpooledFrameBytesMax } from "./limits.ts";
 
 const empty = new Uint8Array(0);
-/** The largest read. Spare capacity of this size saves copying a large frame for its last read. */
+/** The largest ordinary read. Spare capacity of this size saves copying a large frame for its last read. */
 const readBytesMax = 65_536;
+let sharedBuffer: Uint8Array | undefined;
+
+/** The memory for large reads. All connections share it, since `InputBuffer.append` copies each read at once. */
+export function sharedReadBuffer(): Uint8Array {
+  sharedBuffer ??= new Uint8Array(largeReadBytes);
+  return sharedBuffer;
+}
 
 export class InputBuffer {
   #buffer: Uint8Array = empty;
@@ -21,14 +28,18 @@ export class InputBuffer {
     return this.length === buffer.length ? buffer : buffer.subarray(this.#start, this.#end);
   }
 
-  /** Takes ownership of `chunk`. @param reservedBytes memory that was granted for the current frame. */
+  /**
+   * Takes ownership of `chunk`, or copies it if it lies in `sharedReadBuffer`.
+   * @param reservedBytes memory that was granted for the current frame.
+   */
   append(chunk: Uint8Array, reservedBytes: number): void {
     const { length } = this;
-    if (length === 0) return this.#replace(chunk, chunk.length);
+    if (length === 0)
+      return this.#replace(chunk.buffer === sharedBuffer?.buffer ? new Uint8Array(chunk) : chunk, chunk.length);
     if (this.#end + chunk.length > this.#buffer.length) {
       const needed = length + chunk.length;
       const fitsReservation = reservedBytes > 0 && needed <= reservedBytes + readBytesMax;
-      const grown = new Uint8Array(fitsReservation ? reservedBytes + readBytesMax : needed + length);
+      const grown = new Uint8Array(fitsReservation ? reservedBytes + readBytesMax : Math.max(needed, 2 * length));
       grown.set(this.bytes);
       this.#replace(grown, length);
     }

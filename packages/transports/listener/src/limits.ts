@@ -10,6 +10,8 @@ export const framePoolShareMax = 0.5;
 export const memoryWaitMsMax = 30_000;
 /** Input of one connection that is handled before the others get a turn. */
 export const turnBytes = 65_536;
+/** The size of a socket read, and so of a turn, for a handler that `prefersLargeReads`. */
+export const largeReadBytes = 524_288;
 
 /** A frame that holds pool memory may stall this long. */
 export const stallMsMax = 60_000;

@@ -1,5 +1,7 @@
 // Joins a turn's frames into few chunks, and counts the memory that unfinished writes keep alive.
 
+import { releaseAll, slabs } from "@varve/runtime";
+
 /** Larger frames are written without a copy. */
 const copiedFrameBytesMax = 8_192;
 /** Small writes of all connections are cut from blocks of this size, which saves an allocation each. */
@@ -15,6 +17,8 @@ export class OutputMemory {
   #blockUsed = 0;
   #lastFrames: readonly Uint8Array[] = [];
   #lastChunks: readonly Uint8Array[] = [];
+  /** The pooled buffers among `#lastChunks`. This holds one reference to each, and every socket retains its own. */
+  readonly #lastSlabs: Uint8Array[] = [];
 
   get heldBytes(): number {
     return this.#heldBytes;
@@ -26,6 +30,7 @@ export class OutputMemory {
    */
   join(frames: readonly Uint8Array[], isBacklogged: boolean): readonly Uint8Array[] {
     if (!isBacklogged && !isSameList(frames, this.#lastFrames)) {
+      this.#releaseSlabs();
       this.#lastFrames = frames;
       this.#lastChunks = this.#join(frames, false);
     }
@@ -52,6 +57,11 @@ export class OutputMemory {
   endTurn(): void {
     this.#lastFrames = [];
     this.#lastChunks = [];
+    this.#releaseSlabs();
+  }
+
+  #releaseSlabs(): void {
+    if (this.#lastSlabs.length > 0) releaseAll(this.#lastSlabs.splice(0));
   }
 
   #join(frames: readonly Uint8Array[], isBacklogged: boolean): Uint8Array[] {
@@ -81,7 +91,11 @@ export class OutputMemory {
   }
 
   #allocate(bytes: number): Uint8Array {
-    if (bytes > blockBytes / 4) return new Uint8Array(bytes);
+    if (bytes > blockBytes / 4) {
+      const slab = slabs.take(bytes);
+      this.#lastSlabs.push(slab);
+      return slab;
+    }
     if (this.#blockUsed + bytes > this.#block.length) {
       this.#block = new Uint8Array(blockBytes);
       this.#blockUsed = 0;

@@ -4,7 +4,7 @@ import { sleep } from "@varve/runtime";
 import { nodeCompression } from "@varve/runtime/node";
 import { createWorld } from "@varve/sim";
 import { describe, expect, test } from "vitest";
-import { InputBuffer } from "../src/input-buffer.ts";
+import { InputBuffer, sharedReadBuffer } from "../src/input-buffer.ts";
 import { nodeInputBytesMax } from "../src/limits.ts";
 import { OutputMemory } from "../src/output-memory.ts";
 import { encode, LineProtocol } from "./line-protocol.ts";
@@ -170,6 +170,15 @@ describe("input", () => {
       { connectionsMax: 10_000 },
     ),
   );
+
+  test("input from the shared read buffer survives the next read", () => {
+    const input = new InputBuffer();
+    const read = sharedReadBuffer().subarray(0, 2);
+    input.append(read.fill(1), 0);
+    input.append(read.fill(2), 0);
+    read.fill(3);
+    expect([...input.bytes]).toEqual([1, 1, 2, 2]);
+  });
 
   test("the start of a frame does not pin the read that it came with", () => {
     const input = new InputBuffer();
