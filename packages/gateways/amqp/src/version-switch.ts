@@ -23,6 +23,10 @@ export class VersionSwitch implements ConnectionHandler {
     connection.setIdleTimeout(handshakeMsMax, { isHandshake: true });
   }
 
+  get prefersLargeReads(): boolean {
+    return this.#session?.prefersLargeReads === true;
+  }
+
   receive(bytes: Uint8Array): number {
     if (this.#session !== undefined) return this.#session.receive(bytes);
     const header = subjectOfBytes(bytes.subarray(0, headerBytes));

@@ -20,6 +20,8 @@ export interface Client {
   reply<Name extends CommandName>(name: Name, command: Command<Name>): void;
   /** Sends whole frames. Leased bytes are borrowed. */
   send(frames: Uint8Array): void;
+  /** Writes the queued frames now instead of at the end of the turn. */
+  flush(): void;
   /** Adds to the memory of its unfinished commands, or takes from it. Too much pauses the connection. */
   account(bytes: number): void;
 }

@@ -20,11 +20,14 @@ import { Requests } from "./requests.ts";
 import { type Command, protocolVersion } from "./wire/commands.ts";
 import { decodeFrame, encodeCommand, type Frame, frameBytesOf } from "./wire/frames.ts";
 
+/** The mean frame size from which a large read holds no more frames than an ordinary read of the smallest sends. */
+const largeFrameBytesMin = 512;
 const logIntervalMs = 10_000;
 /** With any other, a client logs in as if it had no credentials. */
 const authMethods = ["", "none", "basic", "token", "tls"];
 
 export class PulsarSession implements ConnectionHandler {
+  prefersLargeReads = false;
   readonly #node: PulsarNode;
   readonly #connection: Connection;
   /** Set by the login. */
@@ -45,6 +48,7 @@ export class PulsarSession implements ConnectionHandler {
   receive(bytes: Uint8Array): number {
     const connection = this.#connection;
     let at = 0;
+    let frames = 0;
     while (at < bytes.length && !connection.isHeld && !connection.isClosed) {
       if (this.#ended !== undefined) return bytes.length;
       const frameBytes = frameBytesOf(bytes, at);
@@ -54,7 +58,9 @@ export class PulsarSession implements ConnectionHandler {
       }
       this.#handle(decodeFrame(bytes.subarray(at, at + frameBytes)));
       at += frameBytes;
+      frames += 1;
     }
+    this.prefersLargeReads = at >= frames * largeFrameBytesMin;
     connection.labels.subscriptions = this.#commands?.consumerCount ?? 0;
     return at;
   }
@@ -134,6 +140,7 @@ export class PulsarSession implements ConnectionHandler {
       },
       reply: (name, command) => this.#send(encodeCommand(name, command)),
       send: (frames) => this.#send(frames),
+      flush: () => connection.flush(),
       account: (bytes) => this.#account(bytes),
     };
     const log = new ThrottledLogger(ports, { intervalMs: logIntervalMs });

@@ -95,6 +95,11 @@ export class Output {
     });
   }
 
+  /** Writes the queued frames now instead of at the end of the turn. */
+  flush(): void {
+    this.#connection.flush();
+  }
+
   /** Drops all later frames. */
   end(): void {
     this.#isEnded = true;

@@ -11,6 +11,8 @@ import { methodId } from "./methods.ts";
 import { tableOverheadBytes } from "./tables.ts";
 
 const publishId = methodId("basic.publish");
+/** A confirm for this many messages is written at once, so the client publishes more while the node delivers these. */
+const flushedConfirmsMin = 64;
 const resolved = Promise.resolve();
 
 export class Publishing {
@@ -117,9 +119,10 @@ export class Publishing {
   readonly #confirm = (): void => {
     this.#isConfirmDue = false;
     if (this.#mode !== "confirm" || this.#hasFailed || this.#confirmed === this.#finished) return;
-    const multiple = this.#finished > this.#confirmed + 1;
+    const count = this.#finished - this.#confirmed;
     this.#markConfirmed();
-    this.#context.output.method(this.#channel, "basic.ack", { deliveryTag: this.#finished, multiple });
+    this.#context.output.method(this.#channel, "basic.ack", { deliveryTag: this.#finished, multiple: count > 1 });
+    if (count >= flushedConfirmsMin) this.#context.output.flush();
   };
 
   #markConfirmed(): void {

@@ -17,6 +17,8 @@ import { Output } from "./output.ts";
 import { fieldOf } from "./tables.ts";
 import { frameEnd, frameOverheadBytes, frameStartBytes, frameTypes, Reader, uint16At, uint32At } from "./wire.ts";
 
+/** The mean frame size from which a large read holds no more frames than an ordinary read of the smallest messages. */
+const largeFrameBytesMin = 160;
 const shutdownText = "broker forced connection closure with reason 'shutdown'";
 const replyOfClose: Record<CloseReason["kind"], ReplyName> = {
   malformed: "FRAME_ERROR",
@@ -32,6 +34,7 @@ const replyOfClose: Record<CloseReason["kind"], ReplyName> = {
 
 /** It gets the bytes after the protocol header. */
 export class Amqp091Session implements ConnectionHandler {
+  prefersLargeReads = false;
   readonly #node: AmqpNode;
   readonly #connection: Connection;
   readonly #output: Output;
@@ -66,6 +69,7 @@ export class Amqp091Session implements ConnectionHandler {
     const bytes = new Uint8Array(input.buffer, input.byteOffset, input.length);
     const reader = new Reader(bytes);
     let at = 0;
+    let frames = 0;
     while (at + frameStartBytes <= bytes.length && !connection.isHeld && !connection.isClosed) {
       const type = bytes[at]!;
       if (type > frameTypes.body ? type !== frameTypes.heartbeat : type === 0)
@@ -85,7 +89,9 @@ export class Amqp091Session implements ConnectionHandler {
       if (channel === undefined || type === frameTypes.heartbeat) this.#receiveOther(type, number, reader);
       else channel.receive(type, reader, type === frameTypes.header ? bodyBytesAt(bytes, next, number) : -1);
       at = next;
+      frames += 1;
     }
+    this.prefersLargeReads = at >= frames * largeFrameBytesMin;
     return at;
   }
 

@@ -63,6 +63,7 @@ async function connect(poolBytes = 10_000_000, product = "any", frameMax = 0) {
     },
     login: async () => ({ user: "anonymous", principal: { user: "anonymous", mechanism: "none", host: "" } }),
     close: () => (connection.isClosed = true),
+    flush() {},
     limitFrames() {},
     setIdleTimeout() {},
   };

@@ -49,6 +49,8 @@ const objectBytes = 384;
 const opaqueBytesMax = pulsarMessageBytesMax + 2_048;
 
 const incompleteMax = 100;
+/** Receipts for this many messages are written at once, so the client sends more while the node delivers these. */
+const flushedReceiptsMin = 64;
 
 export class Producer implements Endpoint {
   readonly epoch: number;
@@ -205,19 +207,21 @@ export class Producer implements Endpoint {
   }
 
   async #write(sends: readonly Send[]): Promise<void> {
-    const { partition, log } = this.#options;
+    const { client, partition, log } = this.#options;
     const limits = { bytesTarget: pulsarBatchBytesMax, bytesMax: pulsarBatchBytesMax };
     const builder = new BatchBuilder(limits, partition.gateway.ports.compression);
     const buffer = slabs.take(sends.reduce((sum, { bytes }) => sum + bytes, batchHeaderBytes));
     builder.provide(buffer);
     for (const { records, timestamp } of sends)
       for (const { key, value, headers } of records) builder.append(timestamp, key, value, headers);
-    let offset = builder.recordCount === 0 ? 0 : await log.append(builder);
+    const { recordCount } = builder;
+    let offset = recordCount === 0 ? 0 : await log.append(builder);
     release(buffer);
     for (const { command, records, error } of sends) {
       this.#respond(command, records.length === 0 ? -1 : offset, error);
       offset += records.length;
     }
+    if (recordCount >= flushedReceiptsMin) client.flush();
   }
 
   #respond({ producerId, sequenceId, highestSequenceId }: Command<"send">, offset: number, error?: PulsarError): void {
