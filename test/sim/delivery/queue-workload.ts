@@ -84,7 +84,7 @@ export class QueueWorkload {
     if (outageInMs <= 0) return;
     const stop = new AbortController();
     const abort = () => stop.abort(new Rollback());
-    const options = { signal: stop.signal, closeTimeoutMs: random.pick([0, 100]) };
+    const options = { signal: stop.signal, closeTimeoutMs: random.pick([0, 100]), usesBatches: random.chance(0.3) };
     const run = this.#run(this.#main, varve, options, async (job, delivery) => {
       const { sent, isCopy } = delivery.job;
       if (hasRedrives && (isCopy || random.chance(0.05))) this.#toForward.push(job);
@@ -148,7 +148,7 @@ export class QueueWorkload {
   #run(
     queue: Queue,
     varve: Varve,
-    own: Partial<WorkOptions>,
+    { usesBatches, ...own }: Partial<WorkOptions> & { readonly usesBatches?: boolean },
     handle: (job: Job, delivery: Delivery) => Promise<unknown>,
   ): QueueRun {
     const { world } = this.#sim;
@@ -163,7 +163,7 @@ export class QueueWorkload {
     const onError = (error: unknown) =>
       world.trace.count(`delivery.job-error.${error instanceof ClusterError ? error.code : "handler"}`);
     const running = new Set<Delivery>();
-    const run = varve.work(topic, { ...settings, ...own, group, concurrency: 3, onError }, async (job) => {
+    const runJob = async (job: Job) => {
       const delivery = checker.started(storedJobOf(job), job.deliveryCount, running);
       const { sent, isCopy } = delivery.job;
       world.trace.count(job.deliveryCount === 1 ? "delivery.job-started" : "delivery.job-redelivered");
@@ -177,7 +177,14 @@ export class QueueWorkload {
       } finally {
         running.delete(delivery);
       }
-    });
+    };
+    // Each job of a batch fails alone, as the checker expects.
+    const runBatch = (jobs: readonly Job[]) =>
+      Promise.all(jobs.map((job) => runJob(job).catch((cause) => job.release({ cause }).catch(onError))));
+    const options = { ...settings, ...own, group, onError };
+    const run = usesBatches
+      ? varve.workBatches(topic, { ...options, concurrency: 2, batchSize: 3 }, runBatch)
+      : varve.work(topic, { ...options, concurrency: 3 }, runJob);
     // `ready` also resolves when a worker closes, and `run` reports a failure.
     let hasEnded = false;
     const end = () => (hasEnded = true);
