@@ -200,7 +200,7 @@ export function scheduleApi(context: ScheduleContext, caller: ScheduleCaller): S
         const counted = keepsTicks ? [] : countMissed(found, stored, nowMs, attempt);
         return ["updated", putSpec(name, spec, entry.version), ...counted, ...(grows ? notFull : [])];
       };
-      return change(name, signal, decide, `choose another name, or ${askForPermission}`);
+      return change(name, signal, decide, `choose another name, such as one that starts with "${topic.name}:"`);
     },
 
     async describeSchedule(name, tickCount, signal) {

@@ -61,7 +61,8 @@ export async function virtualHostOf(
 ): Promise<string> {
   if (host.startsWith(virtualHostPrefix)) return host.slice(virtualHostPrefix.length);
   if (host.startsWith("/")) return host;
-  if (host === "" || serverNames.some((name) => name.toLowerCase() === host.toLowerCase())) return "/";
+  const spellings = [host, host.replace(/:\d+$/, "")].map((name) => name.toLowerCase());
+  if (host === "" || serverNames.some((name) => spellings.includes(name.toLowerCase()))) return "/";
   return serverNames.length > 0 || (await exchanges.hasVirtualHost(caller, host)) ? host : "/";
 }
 

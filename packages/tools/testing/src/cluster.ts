@@ -85,6 +85,8 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
     throw new RangeError(`enable needs a feature.level.max of at least ${featureLevels.protocolGateways}`);
   const [routeProblem] = routeProblems(config?.["gateway.routes"] ?? []);
   if (routeProblem !== undefined) throw new RangeError(routeProblem);
+  if (!Array.isArray(config?.["stomp.server.names"] ?? []))
+    throw new RangeError("stomp.server.names is an array of names");
   if (!(Number(options.startTime ?? 0) >= 0 && Number(options.startTime ?? 0) <= timeMsMax))
     throw new RangeError(`startTime is a Date or milliseconds since the Unix epoch, not ${options.startTime}`);
   const problem = superUser && userNameProblem(superUser.username);

@@ -14,8 +14,13 @@ import { redeliver } from "./redelivery.ts";
 /** Looks up an entry's subscription. Resolves with undefined if it was deleted. */
 type DeliveryOf = (entry: Pending) => Promise<Delivery | undefined>;
 
-/** A copy is dead-lettered after this share of its log's retention, while its original can still be read. */
+/** A copy is dead-lettered within this share of its log's retention, while its original can still be read. */
 const retentionShare = 0.75;
+
+/** A younger copy is not dead-lettered for its age, since its publisher may still be delivering it. */
+const waitMsMin = 10_000;
+/** How often the sweeper applies the limits. */
+export const limitCheckMs = 30_000;
 
 const copiesIn = (entries: readonly Pending[]): number => entries.reduce((sum, one) => sum + one.originals.length, 0);
 
@@ -43,7 +48,7 @@ export class BacklogLimits {
       return (
         retentionMs >= 0 &&
         retentionMs !== snsRetentionMs &&
-        waitedMs(entry, this.#gateway.ports.clock) >= retentionShare * retentionMs
+        waitedMs(entry, this.#gateway.ports.clock) >= Math.max(waitMsMin, retentionShare * retentionMs - limitCheckMs)
       );
     };
     await inParallel(firsts.filter(isExpiring), async (first) => {

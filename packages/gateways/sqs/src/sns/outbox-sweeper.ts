@@ -7,7 +7,7 @@ import { sleep, ThrottledLogger } from "@varve/runtime";
 import type { SqsNode } from "../call.ts";
 import { sqsErrorOf } from "../errors.ts";
 import { sqsFindingsMax } from "../limits.ts";
-import { BacklogLimits } from "./backlog-limits.ts";
+import { BacklogLimits, limitCheckMs } from "./backlog-limits.ts";
 import type { Delivery } from "./delivery.ts";
 import { topicNameOfKey } from "./names.ts";
 import { type Pending, waitedMs } from "./outbox.ts";
@@ -16,7 +16,6 @@ import { holdRetention } from "./retention-hold.ts";
 
 const service = "sns.outbox-sweeper";
 const sweepMs = 2_000;
-const trimMs = 30_000;
 /** Health reports a subscription whose first copy has waited this long. */
 const delayedMs = 10_000;
 const backoffMsMax = 30_000;
@@ -55,7 +54,7 @@ export class OutboxSweeper {
       () => limits.deadLetterExpiring(this.#firsts),
       () => limits.trim(this.#firsts),
     ])
-      void this.#repeat(trimMs, async () => (this.#isSweeper ? task() : undefined));
+      void this.#repeat(limitCheckMs, async () => (this.#isSweeper ? task() : undefined));
   }
 
   close(): void {
@@ -165,7 +164,7 @@ export class OutboxSweeper {
       kind: "sns-delayed",
       severity: "warning",
       what: `messages have waited ${Math.round(waitedMs(first, clock) / 1_000)} s for the queue of SNS subscription ${first.subscription}`,
-      next: `restore the queue; the messages are lost once the retention of topic ${first.log} ends`,
+      next: `restore the queue; unless the subscription has a RedrivePolicy, the messages are lost once the retention of topic ${first.log} ends`,
       resources: [{ type: "topic", name: first.log }],
     }));
   }

@@ -51,13 +51,14 @@ export function undeliveredReporter(ports: Gateway["ports"], findings: RecentFin
   return ({ log, subscription, endpoint, reason, detail, outcome }) => {
     const [cause, remedy] = texts[reason];
     const originals = reason === "expired" ? "" : `; topic ${log} has the originals until its retention ends`;
+    const rest = outcome === "dropped" ? originals : "; the queue of its RedrivePolicy has the messages";
     if (outcome === "dropped") skipped.add(1);
     logger.warn(`an SNS subscription ${outcome} messages: ${cause}`, { subscription, endpoint, detail });
     findings.note(`${subscription} ${reason} ${outcome}`, 1, (total) => ({
       kind: "sns-undelivered",
       severity: "warning",
       what: `SNS subscription ${subscription} ${outcome} ${total} of its messages for ${endpoint}: ${cause}`,
-      next: `${remedy}, or unsubscribe${originals}`,
+      next: `${remedy}, or unsubscribe${rest}`,
       resources: [{ type: "topic", name: log }],
     }));
   };

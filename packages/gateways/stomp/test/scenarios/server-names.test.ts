@@ -28,7 +28,7 @@ test("another tenant's virtual hosts are neither shown, nor take over the server
 
   for (const host of ["billing", "vhost:broker"]) expect(await errorsOfSending(bill, host)).toEqual([]);
   expect(await errorsOfSending(ann, "billing")).toEqual(whileAbsent);
-  expect(await errorsOfSending(ann, "broker")).toEqual([]);
+  expect(await errorsOfSending(ann, "broker:61613")).toEqual([]);
   for (const topic of ["orders", "billing.orders", "broker.orders"])
     expect(await stage.run(stage.varve.admin.listOffsets(topic, "latest"))).toMatchObject([{ offset: 1 }]);
 });
