@@ -160,21 +160,113 @@ test("urgent jobs come first, and a rate limit counts jobs", () =>
     expect(batches.flat()).toEqual(["urgent#1", "a#1"]);
   }));
 
-test("a returned array holds the results, unless its length is wrong", () =>
+test("results come from a Map in any order, and never from an array", () =>
   inJobWorld({}, async (world) => {
     const receipts = await send(world, ["a", "b", "c"], { keepResult: true });
-    await start(world, { batchSize: 2 }, () => ["first", "second"]);
+    await start(world, { batchSize: 2 }, (jobs, call) =>
+      call === 1 ? new Map(jobs.toReversed().map((job) => [job, Promise.resolve(job.text())])) : ["c"],
+    );
     const resultOf = (at: number) => world.run(world.varve.job("g", receipts[at]!).result());
-    expect(await resultOf(1)).toBe("second");
-    await expect(resultOf(2)).rejects.toThrow("one result for each job");
+    expect(await resultOf(0)).toBe("a");
+    expect(await resultOf(1)).toBe("b");
+    await expect(resultOf(2)).rejects.toThrow("did not return a Map");
+  }));
+
+async function failIfB(job: Job): Promise<void> {
+  if (job.text() === "b") throw new Error("bad");
+}
+
+test.each<[string, string[], (jobs: JobBatch) => unknown]>([
+  ["an array", ["a", "b"], (jobs) => jobs.map(failIfB)],
+  ["the array of allSettled", ["a", "b"], (jobs) => Promise.allSettled(jobs.map(failIfB))],
+  ["a Map", ["b"], (jobs) => new Map(jobs.map((job) => [job, failIfB(job)]))],
+  ["a Map of allSettled's entries", ["b"], ([, b]) => new Map([[b, { status: "rejected", reason: new Error("bad") }]])],
+  ["a Map whose keys are not jobs", ["a", "b"], (jobs) => new Map(jobs.map((job) => [job.offset, failIfB(job)]))],
+])("a rejection in %s fails %j", (_, failed, handler) =>
+  inJobWorld({}, async (world) => {
+    await send(world, ["a", "b"]);
+    const { errors } = await start(world, { retry: { attempts: 1 } }, handler);
+    expect(errors).toEqual(failed.map((value) => `${value}: Error: bad`));
+    expect(await countsOf(world)).toMatchObject({ depth: 0, deadLetters: failed.length });
+  }),
+);
+
+test("a batch stays locked until every promise of a returned array has settled", () =>
+  inJobWorld({}, async (world) => {
+    const done = Promise.withResolvers<void>();
+    await send(world, ["a", "b"]);
+    await start(world, {}, ([, b]) => [done.promise, failIfB(b!)]);
+    expect(await countsOf(world)).toMatchObject({ locked: 2 });
+    done.resolve();
+  }));
+
+test.each([
+  { fault: "throws", attempts: 5, sizes: [100, 25, 7, 2, 1] },
+  { fault: "throws", attempts: 2, sizes: [100, 1] },
+  { fault: "throws", attempts: 5, own: 3, sizes: [100, 25, 1] },
+  { fault: "hangs", attempts: 3, sizes: [100, 25, 1] },
+])("a job that $fault runs in batches of $sizes, and is the only dead letter", ({ fault, attempts, own, sizes }) =>
+  inJobWorld({ queue: false }, async ({ varve, run, cluster }) => {
+    const queue = varve.queue("q", { retry: { attempts } });
+    await run(queue.addBulk(numbers(100).map((data) => ({ name: "job", data, retry: { attempts: own } }))));
+    const failedSizes: number[] = [];
+    const job = (jobs: JobBatch<{ readonly data: unknown }>) => {
+      if (!jobs.some(({ data }) => data === "0")) return undefined;
+      failedSizes.push(jobs.length);
+      return fault === "hangs" ? forever() : Promise.reject(new Error("bad"));
+    };
+    void queue.workBatches({ job }, { timeoutMs: 1_000, onError() {} });
+    await cluster.pass(30_000);
+    expect(failedSizes).toEqual(sizes);
+    expect(await run(queue.counts())).toMatchObject({ depth: 0, deadLetters: 1 });
+  }),
+);
+
+test("with unlimited attempts a bad job ends up alone", () =>
+  inJobWorld({}, async (world) => {
+    await send(world, ["b", ...numbers(99)]);
+    const options = { batchSize: 20, retry: { attempts: Number.POSITIVE_INFINITY } };
+    const { batches } = await start(world, options, (jobs) => Promise.all(jobs.map(failIfB)));
+    await world.cluster.pass(10_000);
+    expect(batches).toContainEqual(["b#4"]);
+    expect(await countsOf(world)).toMatchObject({ depth: 1 });
+  }));
+
+test("a slow worker locks only as many retried jobs as its next batch can hold", () =>
+  inJobWorld({}, async (world) => {
+    let step = Promise.withResolvers<void>();
+    await send(world, numbers(10));
+    await start(world, { retry: { attempts: 2, backoffMs: 0 } }, (_, call) =>
+      call === 1 ? Promise.reject(new Error("down")) : step.promise,
+    );
+    for (let depth = 9; depth > 0; depth -= 1) {
+      step.resolve();
+      step = Promise.withResolvers();
+      await world.cluster.pass(100);
+      expect(await countsOf(world)).toMatchObject({ depth, locked: 1 });
+      await world.cluster.pass(1_000);
+    }
+    step.resolve();
+  }));
+
+test("a retried job does not join first deliveries", () =>
+  inJobWorld({}, async (world) => {
+    await send(world, ["b"]);
+    const { worker } = await start(world, {}, ([job]) => failIfB(job));
+    worker.close();
+    await send(world, ["c", "d"]);
+    await world.cluster.pass(2_000);
+    expect((await start(world, {})).batches).toEqual([["b#2"], ["c#1", "d#1"]]);
   }));
 
 test("a typed topic's invalid jobs are left out, and the others keep their results", () =>
   inJobWorld({}, async (world) => {
     const typed = topic("t", z.number(), { result: z.number() });
     const receipts = await send(world, ["1", "oops", "3"], { keepResult: true });
-    void world.varve.workBatches(typed, { group: "g", onInvalid() {} }, (jobs) =>
-      jobs.map(({ value }) => value * jobs.length),
+    void world.varve.workBatches(
+      typed,
+      { group: "g", onInvalid() {} },
+      (jobs) => new Map(jobs.map((job) => [job, job.value * jobs.length])),
     );
     expect(await world.run(world.varve.job("g", receipts[2]!, typed).result())).toBe(6);
     await world.cluster.pass(1_000);
@@ -195,7 +287,7 @@ test("a queue object's batch has one name and one timeout", () =>
     );
     const notes: number[][] = [];
     void queue.workBatches({
-      double: (jobs) => Promise.all(jobs.map((job) => (job.data < 0 ? job.reject("negative") : job.data * 2))),
+      double: (jobs) => new Map(jobs.map((job) => [job, job.data < 0 ? job.reject("negative") : job.data * 2])),
       note: (jobs) => notes.push(jobs.map(({ data }) => data)),
     });
     expect(await run(added[2]!.result())).toBe(6);
@@ -223,7 +315,9 @@ test("invalid and unknown options are rejected by name", () =>
     expect(work({ batchSize: 0 })).toThrow("batchSize is 0");
     expect(work({ lingerMs: 5 })).toThrow("no option lingerMs");
     expect(work({ retry: { tries: 5 } })).toThrow("no option tries");
-    expect(() => varve.queue("q").work({ job() {} }, { batchSize: 5 } as object)).toThrow("no option batchSize");
+    expect(() => varve.queue("q").work({ job() {} }, { batchSize: 5 } as object)).toThrow(
+      /no option batchSize; it has .*use workBatches/,
+    );
   }));
 
 test("when the broker rejects one job of a shared ack, the accepts of the others succeed", () =>

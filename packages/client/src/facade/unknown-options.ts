@@ -17,7 +17,7 @@ import type { ProducerRecord } from "../base/records/producer-record.ts";
 import type { OptionChecker, OptionPlace } from "../connection/client-context.ts";
 import type { ResultOptions } from "../jobs/handles/index.ts";
 import type { JobOptions, JobRetryOptions, Reply, RequestOptions, ServeOptions, WorkOptions } from "../jobs/index.ts";
-import { batchBounds, workBounds } from "../jobs/settings/work-options.ts";
+import { batchBounds, batchSizeAdvice, workBounds } from "../jobs/settings/work-options.ts";
 import type { BalanceOptions, ChangeOptions, ConfigChanges, RecordsBefore } from "../log/admin/admin-options.ts";
 import type { Assignment, ConsumerOptions } from "../log/consumer/consumer-options.ts";
 import type { GroupConsumerOptions } from "../log/group/group-options.ts";
@@ -199,7 +199,9 @@ function advice(place: OptionPlace, name: string): string {
   const suggestion = suggestions.get(given);
   if (suggestion !== undefined && options.includes(suggestion.split(":")[0]!)) return `use ${suggestion}`;
   const similar = options.find((option) => given.startsWith(normalize(option)) || normalize(option).startsWith(given));
-  return similar === undefined ? `the options are ${options.join(", ")}` : `use ${similar}`;
+  if (similar !== undefined) return `use ${similar}`;
+  const hint = place === "work" && name === "batchSize" ? `; ${batchSizeAdvice}` : "";
+  return `the options are ${options.join(", ")}${hint}`;
 }
 
 function normalize(name: string): string {

@@ -333,7 +333,7 @@ export class Varve implements AsyncDisposable {
   /**
    * Works on a topic as a queue, with up to `batchSize` jobs in each handler call. Fail single jobs with
    * `job.release()` or `job.reject()`. Returning accepts all others, and throwing has them retried. To
-   * store results, return an array with one for each job. A typed topic's invalid jobs are dead-lettered.
+   * store results, return a Map from job to result. A typed topic's invalid jobs are dead-lettered.
    *
    * ```ts
    * await varve.workBatches("clicks", { group: "loader" }, (jobs) => insertRows(jobs.map((job) => job.json())));

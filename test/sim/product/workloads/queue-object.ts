@@ -36,7 +36,7 @@ export const queueObject: Workload = {
         const [queue] = queuesOf(client.varve);
         const job = ({ data }: { readonly data: unknown }) => running.delivered(String(data));
         const worker = usesBatches
-          ? queue.workBatches({ job: (jobs) => jobs.map(job) }, { batchSize: 4 })
+          ? queue.workBatches({ job: (jobs) => new Map(jobs.map((each) => [each, job(each)])) }, { batchSize: 4 })
           : queue.work({ job });
         return closeAtShutdown(client, worker, worker);
       },

@@ -33,8 +33,7 @@ export const work: Workload = {
           await job.accept();
           ledger.finished(job.text());
         };
-        const handleBatch = (jobs: readonly Job[]) =>
-          Promise.all(jobs.map((job) => handle(job).catch((cause) => job.release({ cause }).catch(() => {}))));
+        const handleBatch = (jobs: readonly Job[]) => new Map(jobs.map((job) => [job, handle(job)]));
         const worker = usesBatches
           ? varve.workBatches(name, { ...options, batchSize: 4 }, handleBatch)
           : varve.work(name, options, handle);

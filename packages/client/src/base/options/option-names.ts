@@ -38,12 +38,19 @@ export function unknownOptionNames(
  * Rejects unknown options, for calls where a warning is not enough: a schedule with a misspelt
  * `timeZone` would tick at the wrong times.
  * @param what names the call or object at the start of the error message.
+ * @param advice what to append to the message, by the name of the unknown option.
  * @throws {ClusterError} INVALID_CONFIG unless `given` is an object that sets only `known` names.
  */
-export function checkNames(what: string, given: object, known: readonly string[]): void {
+export function checkNames(
+  what: string,
+  given: object,
+  known: readonly string[],
+  advice?: ReadonlyMap<string, string>,
+): void {
   if (typeof given !== "object" || given === null)
     throw new ClusterError("INVALID_CONFIG", `${what} is an object, not ${describeValue(given)}`);
   const [unknown] = unknownOptionNames(given, known);
-  if (unknown !== undefined)
-    throw new ClusterError("INVALID_CONFIG", `${what} has no option ${unknown}; it has ${known.join(", ")}`);
+  if (unknown === undefined) return;
+  const hint = advice?.has(unknown) ? `; ${advice.get(unknown)}` : "";
+  throw new ClusterError("INVALID_CONFIG", `${what} has no option ${unknown}; it has ${known.join(", ")}${hint}`);
 }

@@ -34,11 +34,11 @@ export type WorkReturn<T> = unknown extends T
       : unknown;
 
 /**
- * What a `workBatches` handler for topic `T` may return. With a `result` schema, that is nothing, or one
- * result for each job in the batch's order.
+ * What a `workBatches` handler for topic `T` may return. With a `result` schema, that is nothing, or a Map
+ * from each job to its result or a promise of it.
  */
 export type BatchReturn<T> =
-  unknown extends WorkReturn<T> ? unknown : Returned<readonly Awaited<WorkReturn<T>>[], true>;
+  unknown extends WorkReturn<T> ? unknown : Returned<ReadonlyMap<JobOf<T>, WorkReturn<T>>, true>;
 
 /** What a `serve` handler returns: the input of the topic's `reply` schema, or an untyped reply. */
 export type ServeReturn<T> = unknown extends T

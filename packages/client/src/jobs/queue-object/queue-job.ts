@@ -141,14 +141,17 @@ export type JobHandlers<Jobs> = {
   ) => Returned<Jobs[Name]> | Promise<Returned<Jobs[Name]>>;
 };
 
-type BatchReturned<Definition> = unknown extends JobOutput<Definition> ? unknown : readonly Returned<Definition>[];
+type BatchReturned<Jobs, Name extends JobName<Jobs>> =
+  unknown extends JobOutput<Jobs[Name]>
+    ? unknown
+    : ReadonlyMap<QueueJob<Jobs, Name>, Returned<Jobs[Name]> | Promise<Returned<Jobs[Name]>>>;
 
 /**
- * A batch worker's handler for each job name. If the name has a `result` schema, its handler returns one
- * result for each job, in the batch's order. Jobs whose names have no handler are left to other workers.
+ * A batch worker's handler for each job name. If the name has a `result` schema, its handler returns a Map
+ * from each job to its result or a promise of it. Jobs whose names have no handler are left to other workers.
  */
 export type BatchHandlers<Jobs> = {
   readonly [Name in JobName<Jobs>]?: (
     jobs: JobBatch<QueueJob<Jobs, Name>>,
-  ) => BatchReturned<Jobs[Name]> | Promise<BatchReturned<Jobs[Name]>>;
+  ) => BatchReturned<Jobs, Name> | Promise<BatchReturned<Jobs, Name>>;
 };

@@ -17,7 +17,7 @@ import type { JobRef } from "../handles/job-status.ts";
 import type { FinishedJob } from "../listing/finished.ts";
 import type { JobList, PageOptions, PeekedJob } from "../listing/peek.ts";
 import type { Schedule } from "../schedules/definition.ts";
-import type { QueueRun } from "../settings/work-options.ts";
+import { batchSizeAdvice, type QueueRun } from "../settings/work-options.ts";
 import { Declaration } from "./declaration.ts";
 import type { QueueDefinition } from "./define-queue.ts";
 import { flatten, flowRecordsOf } from "./flow-records.ts";
@@ -382,7 +382,7 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
 
   #prepareWorker(handlers: object, options: QueueBatchWorkOptions, optionNames: readonly string[]) {
     if (this.#host.isClosing()) throw closedError();
-    checkNames(`a worker of queue ${this.name}`, options, optionNames);
+    checkNames(`a worker of queue ${this.name}`, options, optionNames, new Map([["batchSize", batchSizeAdvice]]));
     const { timeoutMs, ...rest } = options;
     const named = new NamedHandlers(this.#host, this.#kinds, handlers);
     const declare = (signal: AbortSignal) => {

@@ -28,6 +28,9 @@ export const batchBounds = {
 } as const;
 batchBounds satisfies BoundsTable;
 
+/** The end of the error or warning for an application that passes `batchSize` to `work`. */
+export const batchSizeAdvice = "for batches of jobs, use workBatches";
+
 /**
  * How often and how soon failed jobs are retried. Given to `work` or `varve.queue`, these options are
  * stored with the queue and apply to all its workers.

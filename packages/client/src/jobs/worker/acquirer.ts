@@ -400,6 +400,7 @@ export class Acquirer implements SuspectRunner {
     const grant: Grant = {
       partition,
       lockMs,
+      deliveryLimit: jobs.deliveryLimit,
       lockedAtMs,
       receivedAtMs,
       brokerTimeMs: jobs.timeMs,

@@ -29,8 +29,7 @@ export interface BatchOutcomes {
 /** Runs one batch, and resolves after it has reported exactly one outcome for each job. */
 export async function callBatch(work: BatchWork, jobs: readonly Job[], outcomes: BatchOutcomes): Promise<void> {
   const { handler, decode } = work;
-  // The handler gets a copy, since it may sort or empty its array.
-  if (decode === undefined) return callHandler(handler, jobs.slice(), outcomes);
+  if (decode === undefined) return callHandler(handler, jobs, outcomes);
   const joined: { at: number; decoded: unknown; result: PromiseWithResolvers<unknown> }[] = [];
   const allDecoded = Promise.withResolvers<void>();
   let decoding = jobs.length;
@@ -62,26 +61,60 @@ export async function callBatch(work: BatchWork, jobs: readonly Job[], outcomes:
   await Promise.all(ends);
 }
 
-const misshapenResults = new EncodedResult(
-  noResult("the batch handler did not return an array with one result for each job"),
-);
+const missingResult = new EncodedResult(noResult("the batch handler did not return a Map with this job as a key"));
 
-async function callHandler(handler: BatchWork["handler"], jobs: unknown[], outcomes: BatchOutcomes): Promise<void> {
-  const { length } = jobs;
+async function callHandler(
+  handler: BatchWork["handler"],
+  jobs: readonly unknown[],
+  outcomes: BatchOutcomes,
+): Promise<void> {
   let returned: unknown;
+  let byJob: ReadonlyMap<unknown, PromiseSettledResult<unknown>> | undefined;
   try {
-    returned = await handler(jobs as never);
+    // The handler gets a copy, since it may sort or empty its array.
+    returned = await handler(jobs.slice() as never);
+    if (returned instanceof Map || Array.isArray(returned)) byJob = await settleEntries(returned, jobs);
   } catch (error) {
-    const fails = Array.from({ length }, (_, at) => outcomes.isUnacknowledged(at));
+    const fails = jobs.map((_, at) => outcomes.isUnacknowledged(at));
     // The application must learn of the error even if it has acknowledged every job.
     if (!fails.includes(true)) fails[0] = true;
-    for (let at = 0; at < length; at += 1) {
+    for (let at = 0; at < jobs.length; at += 1) {
       if (fails[at]) outcomes.threw(at, error);
       else outcomes.returned(at, undefined);
     }
     return;
   }
-  const results = Array.isArray(returned) && returned.length === length ? returned : undefined;
-  const fallback = returned === undefined ? undefined : misshapenResults;
-  for (let at = 0; at < length; at += 1) outcomes.returned(at, results === undefined ? fallback : results[at]);
+  const fallback = returned === undefined ? undefined : missingResult;
+  for (let at = 0; at < jobs.length; at += 1) {
+    const outcome = byJob?.get(jobs[at]);
+    if (outcome?.status === "rejected") outcomes.threw(at, outcome.reason);
+    else outcomes.returned(at, outcome === undefined ? fallback : outcome.value);
+  }
+}
+
+/**
+ * Awaits every value of the Map or array that a batch handler has returned, and returns the outcomes by
+ * key. An array index never identifies a job, because the handler may have reordered its jobs.
+ * @throws the first rejection whose key is not one of `jobs`, since any job may have caused it.
+ */
+async function settleEntries(
+  returned: ReadonlyMap<unknown, unknown> | readonly unknown[],
+  jobs: readonly unknown[],
+): Promise<ReadonlyMap<unknown, PromiseSettledResult<unknown>>> {
+  const keys = [...returned.keys()];
+  const settled = await Promise.allSettled([...returned.values()]);
+  const byKey = new Map<unknown, PromiseSettledResult<unknown>>();
+  for (const [at, entry] of settled.entries()) {
+    const outcome = entry.status === "fulfilled" && isRejectedEntry(entry.value) ? entry.value : entry;
+    if (outcome.status === "rejected" && !jobs.includes(keys[at])) throw outcome.reason;
+    byKey.set(keys[at], outcome);
+  }
+  return byKey;
+}
+
+/** Whether a value has the form in which `Promise.allSettled` reports a rejection. */
+function isRejectedEntry(value: unknown): value is PromiseRejectedResult {
+  return (
+    typeof value === "object" && value !== null && "reason" in value && "status" in value && value.status === "rejected"
+  );
 }

@@ -156,9 +156,6 @@ class HandlerLanes {
     const worker = this.#worker;
     const { buffer, slicer } = worker;
     const { ports, tracing } = worker.context;
-    // One call has one timeout, and a queue object has a handler for each name.
-    const canShare = (first: Lease, other: Lease) =>
-      first.ownTimeoutMs === other.ownTimeoutMs && (!work.isByName || first.jobName === other.jobName);
     let endMs: number | undefined;
     const outcomes: BatchOutcomes = {
       isUnacknowledged: (at) => leaseOf(lane.jobs[at]!).state === "running",
@@ -174,7 +171,7 @@ class HandlerLanes {
       },
     };
     while (!lane.isStuck) {
-      const taken = await buffer.takeBatch(canShare);
+      const taken = await buffer.takeBatch(work.isByName ?? false);
       if (taken.length === 0) return;
       while (slicer.shouldYield) await slicer.yieldNow();
       const startMs = ports.clock.monotonicMs();

@@ -4,7 +4,7 @@ import type { JobAction } from "@varve/api";
 import type { Offset } from "@varve/model";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { type AckError, Job, type JobLock } from "../../log/job-records/job.ts";
-import { expiryOf, nameOf, priorityOf, timeoutOf } from "../../log/job-records/job-fields.ts";
+import { attemptsOf, expiryOf, nameOf, priorityOf, timeoutOf } from "../../log/job-records/job-fields.ts";
 import type { EncodedProgress } from "../../log/job-records/job-values.ts";
 import type { QueuePartition } from "./queue-partitions.ts";
 
@@ -34,6 +34,8 @@ export interface LeaseOwner {
 export interface Grant {
   readonly partition: QueuePartition;
   readonly lockMs: number;
+  /** How many attempts the queue allows a job, or -1 for no limit. Undefined if the broker is too old to say. */
+  readonly deliveryLimit: number | undefined;
   /** The earliest time at which the leader can have locked these jobs, on the worker's monotonic clock. */
   readonly lockedAtMs: number;
   readonly receivedAtMs: number;
@@ -162,6 +164,15 @@ export class Lease implements JobLock {
   get jobName(): string | undefined {
     this.#jobName ??= nameOf(this.#job!);
     return this.#jobName;
+  }
+
+  /**
+   * How many attempts the job has in total, by its own option or else the queue's; Infinity for no limit,
+   * undefined if unknown. It reads the job's record, so it is unavailable once `handOver` has dropped that.
+   */
+  get attempts(): number | undefined {
+    const limit = attemptsOf(this.#job!) ?? this.grant.deliveryLimit;
+    return limit === -1 ? Number.POSITIVE_INFINITY : limit;
   }
 
   get isAborted(): boolean {

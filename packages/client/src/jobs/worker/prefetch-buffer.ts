@@ -5,6 +5,7 @@
 
 import type { Clock } from "@varve/runtime";
 import { Alarm } from "../../base/retries/alarm.ts";
+import { batchSizeMaxOf, canShareBatch } from "./batch-rules.ts";
 import type { Lease } from "./lease.ts";
 
 /** A worker prefetches as many jobs as its handlers finish in this time, which covers an acquire's round trip. */
@@ -46,16 +47,23 @@ export class PrefetchBuffer {
   #back: Lease[] = [];
   #bytes = 0;
   #meanMs: number | undefined;
+  /**
+   * How many jobs the next handler call is expected to take. It is below `batchSize` while retried jobs
+   * fill their smaller batches, or a slow worker would lock a full batch each time and return most of it.
+   */
+  #nextBatchSize: number;
   #isClosed = false;
 
   constructor(options: PrefetchBufferOptions) {
     this.#options = options;
+    this.#nextBatchSize = options.batchSize;
     this.#alarm = new Alarm(options.clock, () => this.#giveBackOverdue());
   }
 
   /** The target number of prefetched jobs, from the handlers' measured speed. 0 until a job has been measured. */
   get ahead(): number {
-    const { lanes, prefetch, batchSize } = this.#options;
+    const { lanes, prefetch } = this.#options;
+    const batchSize = this.#nextBatchSize;
     if (this.#meanMs === undefined) return 0;
     // Prefetching part of a batch would make the next batch small, despite a backlog.
     return Math.floor(Math.min(prefetch / batchSize, (lanes * prefetchHorizonMs) / this.#meanMs)) * batchSize;
@@ -63,9 +71,7 @@ export class PrefetchBuffer {
 
   /** How many jobs to acquire now. */
   get wanted(): number {
-    return this.#bytes >= prefetchBytesMax
-      ? 0
-      : this.#takers.length * this.#options.batchSize + this.ahead - this.#size;
+    return this.#bytes >= prefetchBytesMax ? 0 : this.#takers.length * this.#nextBatchSize + this.ahead - this.#size;
   }
 
   /** Adds the time that a handler spent on one job or batch to the moving average that sizes the prefetch. */
@@ -101,13 +107,14 @@ export class PrefetchBuffer {
   }
 
   /**
-   * Takes the oldest job and the next ones that `canShare` a batch with it, up to `batchSize`. It waits
+   * Takes the oldest job and the next ones that may share a batch with it, up to `batchSize`. It waits
    * only for the first job, and resolves with none once the buffer is closed.
+   * @param isByName whether all jobs of a batch must have the same name.
    */
-  takeBatch(canShare: (first: Lease, other: Lease) => boolean): Promise<Lease[]> {
+  takeBatch(isByName: boolean): Promise<Lease[]> {
     this.#options.onDemand();
     return new Promise((resolve) => {
-      const take = () => resolve(this.#shiftBatch(canShare));
+      const take = () => resolve(this.#shiftBatch(isByName));
       if (this.#isClosed || this.#size > 0) take();
       else this.#takers.push(take);
     });
@@ -133,13 +140,18 @@ export class PrefetchBuffer {
     return (this.#front.at(-1) ?? this.#back[0]!).grant.receivedAtMs + prefetchWaitMsMax;
   }
 
-  #shiftBatch(canShare: (first: Lease, other: Lease) => boolean): Lease[] {
-    const batch: Lease[] = [];
+  #shiftBatch(isByName: boolean): Lease[] {
+    const { batchSize } = this.#options;
+    const first = this.#shift();
+    if (first === undefined) return [];
+    const sizeMax = batchSizeMaxOf(first, batchSize);
+    const batch = [first];
     const skipped: Lease[] = [];
-    while (batch.length < this.#options.batchSize && this.#size > 0) {
+    while (batch.length < sizeMax && this.#size > 0) {
       const lease = this.#shift()!;
-      (batch.length === 0 || canShare(batch[0]!, lease) ? batch : skipped).push(lease);
+      (canShareBatch(first, lease, isByName) ? batch : skipped).push(lease);
     }
+    this.#nextBatchSize = batch.length === sizeMax ? sizeMax : batchSize;
     for (const lease of skipped.reverse()) {
       this.#front.push(lease);
       this.#bytes += lease.grant.jobBytes;

@@ -38,6 +38,11 @@ export function timeoutOf(record: Headers): number | undefined {
   return timeoutMs !== undefined && timeoutMs > 0 ? timeoutMs : undefined;
 }
 
+/** The `retry.attempts` that a job was added with, or -1 for no limit. Undefined if the queue's limit applies. */
+export function attemptsOf(record: Headers): number | undefined {
+  return integerOf(record, queueHeaders.attempts);
+}
+
 function integerOf(record: Headers, name: string): number | undefined {
   const text = textOf(record, name);
   return text !== undefined && /^-?\d{1,15}$/.test(text) ? Number(text) : undefined;
