@@ -29,7 +29,10 @@ export async function awaitJobs(
   signal: AbortSignal,
 ): Promise<AwaitJobsResponse> {
   const { clock, metadata, nodeId } = context.broker;
-  /** For each partition, an offset beyond its log's end. Awaited jobs from there on are reported as unknown. */
+  /**
+   * By partition, an offset that was found to lie beyond the end of the log. No job exists from there on,
+   * so the request reports such jobs as unknown instead of waiting for them.
+   */
   const absent = new Map<string, number>();
   let news = Promise.withResolvers<void>();
   let hasUnread = true;
@@ -59,8 +62,9 @@ export async function awaitJobs(
   };
   const read = () => shard.ledger.read(groupId, (view) => check(view, jobs, untilRead, absent, isRemoved));
   /**
-   * Reports jobs as unknown if a truncated log has reused their offsets. A response without updates
-   * checks all awaited jobs, because the job that now has a lost job's offset may never end.
+   * Adds the state "unknown" to a response's `updates` for each job that a log truncation has lost, and
+   * whose offset another record now has. If `updates` is empty, all awaited jobs are checked, or the
+   * client could wait forever for that other record's job to end.
    */
   const withLostJobs = async (updates: JobUpdate[]): Promise<JobUpdate[]> => {
     const checked = updates.length > 0 ? updates.map(({ index }) => jobs[index]!) : jobs;

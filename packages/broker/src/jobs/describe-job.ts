@@ -94,8 +94,8 @@ async function describeAt(search: Search, position: JobPosition): Promise<JobDes
 }
 
 /**
- * Finds the latest job with the wanted id that is no duplicate. It may be unread, so all leaders read to
- * their ends.
+ * Finds the latest job that has the wanted id and was not dropped as a duplicate. The queue may not have
+ * read that job's record yet, so the leader of each partition is asked to search to the end of its log.
  */
 async function findOwner(
   search: Search,

@@ -34,8 +34,8 @@ const noBytes = new Uint8Array(0);
 const digitOne = 0x31;
 
 /**
- * How many tracked jobs without an id a leader reads before it asks whether the coordinator has space for
- * more.
+ * How many jobs that have no id, but whose outcomes the coordinator must keep, a leader reads before it
+ * asks whether the coordinator has memory for more.
  */
 const unclaimedMax = 10_000;
 
@@ -54,7 +54,10 @@ export class JobTracker {
   readonly #hash: (jobId: Uint8Array) => JobIdHash;
   readonly #changes = new Map<number, { -readonly [Field in keyof JobChange]: JobChange[Field] }>();
   #rejection: { readonly reason: string; readonly atMs: number } | undefined;
-  /** How many tracked jobs without an id were read since the coordinator last confirmed that it has space. */
+  /**
+   * How many jobs that have no id, but whose outcomes the coordinator must keep, were read since the
+   * coordinator last confirmed that it has memory for more.
+   */
   #unclaimed = 0;
   #resets = 0;
   #storedResets = 0;
@@ -92,7 +95,11 @@ export class JobTracker {
     ];
   }
 
-  /** Discards the unsent entries of unfinished jobs and any id check in flight. Call when the queue is reset. */
+  /**
+   * Forgets the newly read, unfinished jobs that the coordinator has not been told of yet, and
+   * invalidates any check for duplicate ids that is in flight. Call when the queue is reset, which drops
+   * these jobs.
+   */
   reset(): void {
     this.#resets += 1;
     // The reset drops these jobs, and their records may be read again.
@@ -101,8 +108,9 @@ export class JobTracker {
   }
 
   /**
-   * Registers the ids of newly read jobs at the coordinator, and marks each such job as tracked or as a
-   * duplicate. It usually returns synchronously if no job has an id.
+   * Registers the ids of newly read jobs at the coordinator, and marks each such job either as a
+   * duplicate or as tracked, which means that the coordinator keeps its outcome. It usually returns
+   * synchronously if no job has an id.
    * @param jobs one job for each element of `runs`.
    * @returns undefined if the records must be read again later.
    * @throws {ClusterError} COORDINATOR_NOT_AVAILABLE
@@ -123,7 +131,10 @@ export class JobTracker {
     return claims.length === 0 && this.#unclaimed < unclaimedMax ? jobs : this.#claimIds(claims, jobs);
   }
 
-  /** Records how a tracked job has ended, for the next state write. */
+  /**
+   * Records how a job has ended. The next state write reports that to the coordinator, where clients look
+   * it up.
+   */
   finished(offset: number, ending: JobEnding, last: LastDelivery | undefined): void {
     const change = this.#changeOf(offset);
     change.ending = ending;
@@ -132,7 +143,10 @@ export class JobTracker {
     change.result = undefined;
   }
 
-  /** Records that a tracked job without an id was read, so that the next state write creates its ledger entry. */
+  /**
+   * Records that the queue has read a job that has no id, but whose outcome must be kept for lookups. The
+   * next state write registers the job at the coordinator.
+   */
   admitted(offset: number, entry: JobEntry): void {
     this.#changes.delete(offset);
     this.#changeOf(offset).entry = entry;
@@ -182,9 +196,9 @@ export class JobTracker {
   }
 
   /**
-   * Decides from a record's headers how the coordinator tracks its job.
-   * @returns a claim to its id; the options of a job that is tracked without an id; an error message for
-   *   its dead letter; or undefined if the job is not tracked.
+   * Decides from a record's headers whether the coordinator must keep its job's id and outcome.
+   * @returns a request to register the job's id; `{ keepsResult }` if only the outcome is kept; an error
+   *   message for the dead letter if the headers are invalid; or undefined if nothing is kept.
    */
   #claimOf(run: RecordRun, job: NewJob): JobClaim | NewJob["anonymous"] | string {
     const { groupId, partition } = this.#place;

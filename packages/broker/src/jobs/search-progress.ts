@@ -8,7 +8,11 @@ export class SearchProgress {
   /** The range of offsets that each search has read without a match, by leadership and by what it looks for. */
   readonly #ruledOut = new WeakMap<Leadership, Map<string, { readonly start: number; readonly end: number }>>();
 
-  /** The first offset from `start` on that an earlier search for the same subject has not already read. */
+  /**
+   * The offset at which a search of the log for a job's record should begin: `start`, or later if an
+   * earlier search has already read that part without a match.
+   * @param subject identifies what is searched for, such as a job id.
+   */
   resumeAt(leadership: Leadership, subject: string, start: number): number {
     const range = this.#ruledOut.get(leadership)?.get(subject);
     return range !== undefined && range.start <= start ? Math.max(start, range.end) : start;

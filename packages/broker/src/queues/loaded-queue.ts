@@ -28,7 +28,10 @@ export interface LoadedQueueOptions {
   /** The fencing token that the coordinator gave this load. It rejects writes that carry an older one. */
   readonly stateEpoch: number;
   readonly config: QueueConfig;
-  /** Returns how many state blocks the queue may have before it stops reading new records. */
+  /**
+   * Returns how many blocks of state the queue may store at its coordinator. At that limit it reads no
+   * new records.
+   */
   blocksMax(): number;
   /** Removes the queue from the broker's memory, and fails its pending requests. */
   unload(reason: unknown): void;
@@ -42,8 +45,9 @@ const readAheadStepsMax = 256;
  */
 const unstoredRecordsMax = 16_384;
 /**
- * How long a state write is put off after a job was delivered without a stored lock, or a record arrived
- * in the reserved offsets. A short job is acknowledged sooner, so one write serves its lock and its ack.
+ * How long the leader puts off writing a queue's state after it has delivered a job without storing the
+ * lock, or after a record has arrived that may be delivered that way. A short job is acknowledged within
+ * this time, so one write serves both its lock and its ack.
  */
 const reservedStoreMs = 25;
 
@@ -69,8 +73,9 @@ export class LoadedQueue {
   readonly handover: ReservationHandover;
   readonly throttle: Throttle = new Throttle();
   /**
-   * Counts, per member, the hold requests in which it listed the jobs it has received. Each such request
-   * returns the member's unlisted jobs to the queue, so an older acquire must not return them again.
+   * By member id, how often the member has sent a list of the jobs that it has received. Each list makes
+   * the leader requeue the member's other locked jobs. An acquire request checks this count, so that it
+   * does not requeue the same jobs a second time.
    */
   readonly listings: LatestRequests = new LatestRequests();
   readonly #context: QueueContext;
@@ -164,9 +169,10 @@ export class LoadedQueue {
   }
 
   /**
-   * Decides whether newly locked jobs may be sent before their locks are stored, because the stored
-   * reservation covers them. If so, schedules the write. If not, the caller must await `commit`.
-   * @param owner as in `Reservation.covers`.
+   * Decides whether newly locked jobs may be sent before their locks are stored. They may if the stored
+   * state already marks their offsets as possibly delivered (see `Reservation`). If so, this schedules
+   * the write of the locks. If not, the caller must await `commit`.
+   * @param owner the hash of the member id, or `unknownOwner` for an SDK worker.
    */
   deliversUnstored(ranges: readonly LockedRange[], owner: number): boolean {
     const { clock, metadata } = this.#context.broker;
@@ -276,7 +282,10 @@ export class LoadedQueue {
     return jobs < trackedJobsMax && blocks < this.#options.blocksMax() && !this.tracker.isBlocked;
   }
 
-  /** Turns the next log read into jobs (`QueueSource.scan`), and writes the state if many jobs are unstored. */
+  /**
+   * Reads the next records of the log and adds them to the queue as jobs. Once many new jobs have
+   * accumulated, it also stores the queue's state, so that no single write has to encode too many.
+   */
   scan(options?: { readonly isAhead: boolean }): Reading {
     return this.source.scan(options)?.then(() => this.#storeMany()) ?? this.#storeMany();
   }

@@ -39,7 +39,10 @@ interface Entry extends LoadConditions {
   queue: LoadedQueue | undefined;
 }
 
-/** How long the queues of a full coordinator shard keep few jobs in their state, after it has rejected a write. */
+/**
+ * How long a leader limits the jobs that it reads into its queues, after their coordinator has rejected a
+ * state write for lack of space.
+ */
 const throttleMs = 60_000;
 
 /**
@@ -68,8 +71,8 @@ export class QueueRegistry {
   readonly #entries = new Map<string, Entry>();
   readonly #byGroup = new Map<string, Set<Entry>>();
   /**
-   * By coordinator shard, the monotonic time until which its queues limit their state because the shard
-   * was full.
+   * By coordinator shard, the monotonic time until which the shard's queues read only a few jobs from
+   * their logs. It is set when the shard rejects more queue state for lack of space.
    */
   readonly #throttledUntilMs = new Map<number, number>();
   /** The timer for the periodic check of all loaded queues. It stays set while that check runs. */

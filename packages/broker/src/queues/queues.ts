@@ -40,8 +40,8 @@ export interface Queues {
   groupsOn(topicId: TopicId, signal: AbortSignal): Promise<string[]>;
   start(metadata: AppliedMetadata): void;
   /**
-   * Prepares a shutdown: stores all locks and frees reserved offsets, so that no job waits afterwards.
-   * Never rejects.
+   * Prepares this broker's queues for a shutdown. Stores all locks, and stops marking undelivered offsets
+   * as possibly delivered, since the next leader would keep those jobs locked. Never rejects.
    */
   drain(graceMs: number): Promise<void>;
   close(): void;

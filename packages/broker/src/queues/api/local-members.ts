@@ -10,8 +10,8 @@ import type { QueueContext } from "../queue-context.ts";
 interface Listing {
   readonly heartbeat: QueueHeartbeatRequest;
   /**
-   * Resolves when the member's last heartbeat has ended. Leaving waits for it, or it could list the
-   * member again.
+   * Resolves when the member's latest heartbeat request has completed. The request to leave the group
+   * waits for this, or a late heartbeat could add the member to the group again.
    */
   sent: Promise<unknown>;
 }
@@ -21,7 +21,10 @@ export class LocalMembers {
   readonly #context: QueueContext;
   readonly #send: (heartbeat: QueueHeartbeatRequest, signal: AbortSignal) => Promise<unknown>;
   readonly #listings = new Set<Listing>();
-  /** The coordinators with heartbeats in flight. They get no more until they respond. */
+  /**
+   * The coordinators to which a heartbeat request is in flight. They are sent no further one until they
+   * respond.
+   */
   readonly #busy = new Set<NodeId>();
   #timer: Timer | undefined;
 

@@ -10,12 +10,12 @@ import type { QueueContext } from "../queue-context.ts";
 const pushTimeoutMs = 2_000;
 
 /**
- * Tells a group's partition leaders that its settings have changed, or that it was deleted. It asks each
- * for its status, which causes a state write, whose response carries the change. An unreachable leader
- * learns of the change from its next write.
- * @param isReserved whether a leader may be delivering without writes. If a leader is unreachable, the
- *   call then waits out the reservation's lease, so that no job is delivered under the old settings
- *   afterwards.
+ * Makes a group's partition leaders learn that its settings have changed, or that it was deleted. Each
+ * leader is asked for its status. That makes the leader write its state to the coordinator, whose
+ * response carries the change. An unreachable leader learns of the change from its next write.
+ * @param isReserved whether a leader may be delivering jobs without contacting the coordinator, which it
+ *   can do for `reservationLeaseMs`. If a leader is unreachable, the call then waits that long, so that
+ *   no job is delivered under the old settings afterwards.
  */
 export async function pushChange(
   context: QueueContext,

@@ -31,8 +31,8 @@ type RequestedPartition = PartitionAcquire | { readonly error: unknown };
 export interface CreditSource {
   readonly signal: AbortSignal;
   /**
-   * Whether a retry or a new subscription has replaced this request. It must then leave the member's
-   * locks alone.
+   * Whether a retry or a new subscription has replaced this request. The request must then not lock or
+   * unlock the member's jobs, which its replacement may have delivered.
    */
   readonly isSuperseded: () => boolean;
   /** The id of the member whose locks this subscription keeps from expiring (a connection hold), if any. */
@@ -231,10 +231,12 @@ export class Dispatch {
   }
 
   /**
-   * Waits for a state write before responding, unless a reservation covers all locked jobs.
+   * Stores the request's new locks at the coordinator, and then responds. It responds at once if the
+   * stored state already marks the jobs as possibly delivered (see `Reservation`).
    *
-   * A deposed leader would wrongly report an empty queue, so an empty response waits for a write too. The
-   * exception is a request without a time limit that its consumer has withdrawn.
+   * A response without jobs waits for a write too, since the write proves that this broker is still the
+   * leader. A deposed leader could wrongly report an empty queue. That proof is skipped for a request
+   * without a time limit that its consumer has withdrawn.
    */
   #store(): void {
     const acquires = this.#acquires;
@@ -276,7 +278,10 @@ export class Dispatch {
     this.#result.resolve(outcomes);
   }
 
-  /** Marks the request as over. A queue that gave it nothing may still have a job, so its next waiter is woken. */
+  /**
+   * Marks the acquire request as over. A partition that gave this request nothing may still have a job
+   * for another, so the next request that waits there is woken.
+   */
   #end(): void {
     this.isOver = true;
     this.#creditSource.ended?.(this);
@@ -350,8 +355,8 @@ function isOutdated({ queue, settings }: PartitionAcquire): boolean {
  *
  * After a crash, reserved jobs that were never delivered wait for their locks to expire, and later jobs
  * overtake them. So only two kinds of consumer qualify. An SDK worker, recognized by its `concurrency`,
- * accepts that reordering. A member with a connection hold avoids it by telling the next leader which
- * jobs it has.
+ * accepts that reordering. A member whose locks last as long as its connection (`holderId`) avoids the
+ * reordering by telling the next leader which jobs it has.
  */
 function deliversUnstored(
   request: AcquireRequest,

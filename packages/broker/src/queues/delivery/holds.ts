@@ -14,10 +14,17 @@ import { LatestRequests } from "./latest-requests.ts";
 /** A connection hold: keeps one member's locks in `queues` from expiring while its subscription lasts. */
 export interface Hold {
   readonly memberId: string;
-  /** The member's sequence number for its subscriptions. A hold replaces only a hold with a lower number. */
+  /**
+   * The sequence number that the member gave the subscription which keeps its locks alive. Only a
+   * subscription with a higher number may replace it, so that a delayed request cannot displace a newer
+   * one.
+   */
   readonly generation: number;
   readonly queues: LoadedQueue[];
-  /** Ends the subscription that has this hold. The implementation must call `Holds.delete`. */
+  /**
+   * Ends the subscription that keeps the member's locks from expiring. The implementation must call
+   * `Holds.delete`.
+   */
   end(error: ClusterError): void;
 }
 
@@ -36,13 +43,15 @@ export class Holds {
   readonly #broker: BrokerContext;
   readonly #loadedQueues: () => readonly LoadedQueue[];
   /**
-   * The holds on each queue, by member id. Invariant: a member has at most one hold on a queue. Otherwise
-   * the end of an old subscription would let the locks of its new one expire.
+   * The connection holds on each queue, by member id. A connection hold keeps a member's locks from
+   * expiring while its subscription to the leader stays open. Invariant: a member has at most one hold on
+   * a queue. Otherwise the end of an old subscription would let the locks of its new one expire.
    */
   readonly #byQueue = new Map<LoadedQueue, Map<string, Hold>>();
   /**
-   * Per member, the generation of its latest hold request with `onlyReturns`, to reject requests that
-   * arrive late.
+   * By member id, the sequence number of the latest request that listed the member's jobs so that the
+   * leader requeues its other ones. An older list that arrives late is rejected, since it would requeue
+   * running jobs.
    */
   readonly #returns = new LatestRequests();
   /** By a node's member id, the monotonic time when this broker saw the node fenced or replaced. Oldest first. */
@@ -54,7 +63,8 @@ export class Holds {
   }
 
   /**
-   * Keeps the member's locks in `queue` from expiring, and ends the member's earlier hold on that queue.
+   * Keeps a member's locks in `queue` from expiring while the subscription that `hold` stands for is
+   * open. Ends any earlier subscription that did so for the same member and queue.
    * @throws {ClusterError} if the member has a later subscription or is a fenced node, or the queue is
    *   unloaded.
    */
@@ -74,10 +84,10 @@ export class Holds {
   }
 
   /**
-   * Checks the order of a request in which a member lists its jobs so that the leader returns its other
-   * ones.
-   * @throws {ClusterError} if a later request has overtaken it, since the outdated list would return
-   *   running jobs.
+   * Checks that a member's list of the jobs it has received is its newest, judging by the sequence number
+   * `generation`. Call before requeuing the member's locked jobs that the list omits.
+   * @throws {ClusterError} if a newer list has arrived, since the outdated one would requeue running
+   *   jobs.
    */
   admitReturn(memberId: string, generation: number): void {
     if (generation < this.#returns.of(memberId))
@@ -122,7 +132,10 @@ export class Holds {
       hold.end(queue.place.signal.reason as ClusterError);
   }
 
-  /** Ends the holds of each node that is fenced, until the signal aborts. */
+  /**
+   * Watches the metadata until the signal aborts. When the controller fences a node, ends that node's
+   * subscriptions, so that its job locks can expire and the jobs go to other consumers.
+   */
   followFencings(signal: AbortSignal): void {
     this.#follow(signal).catch(failureOf);
   }

@@ -36,8 +36,11 @@ export class JobBatches {
   #spareBytes: number;
 
   /**
-   * @param spareBytes how much the response may grow beyond the acquired records.
-   * @param splitsBatches whether a batch may continue in the next chunk.
+   * Starts building the record batches of one acquire response.
+   * @param storedCodecs the compression codecs with which a batch may be sent as the log stores it.
+   * @param spareBytes how many extra bytes may be spent on sending stored batches whole, including
+   *   records that the worker has not acquired.
+   * @param splitsBatches whether one batch may be spread over several of the response's buffers.
    */
   constructor(compression: Compression, storedCodecs: readonly Codec[], spareBytes: number, splitsBatches = false) {
     this.#splitsBatches = splitsBatches;
@@ -70,8 +73,9 @@ export class JobBatches {
   }
 
   /**
-   * Decides how to send `runs[start]` to `runs[end - 1]`, which are records of one batch. For "stored",
-   * deducts the bytes beyond the acquired records from the response's spare bytes.
+   * Decides how to send the acquired records in `runs[start]` to `runs[end - 1]`, which come from one
+   * batch: as that whole "stored" batch, as a "slice" of it, or "encoded" into a new batch. A whole batch
+   * can include records that were not acquired, whose size is deducted from `#spareBytes`.
    */
   #chooseForm(runs: readonly RecordRun[], start: number, end: number): BatchForm {
     const { bytes, recordsBytes } = runs[start]!.batch;
@@ -120,7 +124,10 @@ export class JobBatches {
   }
 }
 
-/** Replaces a chunk that would keep a far larger pooled buffer in use with a copy. */
+/**
+ * Returns `chunk`, or a copy if `chunk` is a small part of a pooled buffer, so that the pool can reuse
+ * the buffer.
+ */
 function withoutPinning(chunk: Uint8Array): Uint8Array {
   const kept = keep(chunk);
   release(chunk);

@@ -38,13 +38,28 @@ interface GrowingRange extends LockedRange {
 const stepsMax = 16;
 /** How long reads from the object store may delay an acquire response, in total over its partitions. */
 const remoteWaitMsMax = 100;
-/** A request for at least this many jobs is not divided equally among its partitions. */
+/**
+ * The number of jobs from which an acquire request counts as large. A large request takes many jobs from
+ * few partitions instead of an equal share from each, since each partition in a response costs a state
+ * write.
+ */
 const bulkRecordsMin = 256;
-/** The jobs that a large request takes from one partition before it turns to the next. */
+/**
+ * The smallest quota of jobs that a large acquire request gives one partition before it turns to the
+ * next. Using few partitions saves state writes.
+ */
 const bulkShareMin = 1_024;
-/** How far a large response may fall short of its request in order to end with a whole batch, as a share of its jobs. */
+/**
+ * The most jobs that a large acquire response may leave out, as a fraction of the jobs that it has, in
+ * order to end at a batch boundary. A whole batch is sent as stored, whereas part of one needs a new
+ * checksum.
+ */
 const unusedShareMax = 1 / 8;
-/** The smallest response that may fall short of its request. The SDK takes one of over 512 KiB as a sign of a backlog. */
+/**
+ * The size from which an acquire response may end early, at a batch boundary, although more jobs were
+ * requested and are ready. It is above 512 KiB, the size from which the SDK still concludes that the
+ * queue has a backlog.
+ */
 const earlyEndBytesMin = 655_360;
 
 /**
@@ -70,13 +85,16 @@ export class PartitionAcquire {
   readonly #isSuperseded: () => boolean;
   readonly #remoteWait: RemoteWait;
   /**
-   * The member's count in `LoadedQueue.listings` when the first job was locked. If the count has risen
-   * since, the member has listed the jobs it received, and the leader has already returned this request's
-   * jobs.
+   * How often the member had sent a list of its received jobs (`LoadedQueue.listings`) when this request
+   * locked its first job. Each list makes the leader requeue the member's unlisted jobs. So if the count
+   * has risen since, this request's jobs are already requeued, and must not be requeued again.
    */
   #listings = 0;
   #isClosed = false;
-  /** The pooled batches of the acquired records. The cache may evict them while the response waits for a write. */
+  /**
+   * The pooled buffers with the acquired records. This request keeps a reference to each, because the
+   * cache may evict them, and the pool reuse them, while the response waits for its locks to be stored.
+   */
   #retained: Uint8Array[] = [];
 
   /**
@@ -242,8 +260,9 @@ export class PartitionAcquire {
   }
 
   /**
-   * Deducts the records of up to `count` jobs from the budget, starting at `first`, for as long as they are cached and
-   * fit. The first record must be cached, and is taken in any case.
+   * Collects the cached records of up to `count` jobs from the offset `first` on, and deducts them from
+   * the response's budget. Stops at a record that is not cached or does not fit. The record at `first`
+   * must be cached, and is included even if it exceeds the budget.
    */
   #takeRecords(first: number, count: number, budget: AcquireBudget): RecordRun[] {
     let runs: RecordRun[] = [];

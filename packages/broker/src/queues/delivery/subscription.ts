@@ -34,8 +34,9 @@ export interface SubscriptionHost {
  * The broker's end of a consumer's long-lived link, over which it acquires and acknowledges jobs.
  *
  * A subscription starts *open*. It may become *holding* once, after which its member's locks do not
- * expire. It is *ended* for good when it is closed or its hold ends. It then rejects all calls, so that a
- * stale connection cannot lock jobs that the member's next subscription knows nothing about.
+ * expire. It is *ended* for good when it is closed or the broker stops keeping its locks alive, as when
+ * its node is fenced. It then rejects all calls, so that a stale connection cannot lock jobs that the
+ * member's next subscription knows nothing about.
  */
 export class Subscription implements JobSubscription {
   readonly #host: SubscriptionHost;
@@ -45,9 +46,10 @@ export class Subscription implements JobSubscription {
   #ended: SubscriptionEnded | undefined;
   #hold: Hold | undefined;
   /**
-   * Links the acquire requests to this subscription's lifetime. Once a holding subscription has ended,
-   * they leave their undelivered jobs for the member's next hold to return. Returning them here could
-   * undo a later lock.
+   * Tells this subscription's acquire requests when the subscription has ended. If it kept its member's
+   * locks from expiring, the requests then leave their undelivered jobs locked, and the member's next
+   * subscription requeues them. Requeuing them here could undo a lock that the next subscription has
+   * taken.
    */
   readonly #creditSource: CreditSource = {
     signal: this.#lifetime.signal,

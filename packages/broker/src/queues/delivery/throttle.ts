@@ -5,7 +5,10 @@ import { type Instant, OffsetMap } from "@varve/coordinators";
 import type { Clock } from "@varve/runtime";
 import { instant } from "../queue-context.ts";
 
-/** The longest extra wait before a partition asks for rate-limit permits again, so that starved ones ask first. */
+/**
+ * The longest extra wait before a partition asks for rate-limit permits again, which shrinks with each
+ * denial so that the partitions that got no permits ask first.
+ */
 const staggerMsMax = 40;
 /**
  * How soon a job must be returned for its rate-limit permit to be refunded. A job that is returned later
@@ -34,7 +37,11 @@ export class Throttle {
    * the wait, since the coordinator's window follows the wall clock.
    */
   #until: Instant | undefined;
-  /** The monotonic time of the last `endWait`. A denial of permits that were requested before then is outdated. */
+  /**
+   * The monotonic time at which a refund or a change of settings last ended the wait for rate-limit
+   * permits (`endWait`). If permits that were requested before then are denied, the denial is outdated
+   * and starts no wait.
+   */
   #waitEndedMs = Number.NEGATIVE_INFINITY;
   /** How many requests for rate-limit permits in a row have been granted none. */
   #denials = 0;

@@ -72,8 +72,8 @@ export class QueueMonitor {
   /** By group id, the latest depth, age and problems of each topic that the group reads. */
   #reports = new Map<string, readonly TopicReport[]>();
   /**
-   * For each group with members, its start offsets and pause setting as of the last refresh. A change
-   * causes a poll.
+   * For each group with members, its start offsets and pause setting as of the last refresh. If they
+   * change, the monitor asks the partitions' leaders for the group's status again.
    */
   #fingerprints = new Map<string, string>();
 

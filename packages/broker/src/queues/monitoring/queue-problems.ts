@@ -25,7 +25,10 @@ export interface QueueCondition {
   readonly heldBackMs: number;
   /** Milliseconds until the queue's rate limit allows the next delivery; 0 if it does now. */
   readonly throttledMs: number;
-  /** Milliseconds since a response was last cut short to isolate a job suspected of crashing workers. */
+  /**
+   * Milliseconds since a worker was last given fewer jobs than it asked for, because one of them is
+   * suspected of crashing workers and must run with few others.
+   */
   readonly sinceSuspectMs: number;
   /** Milliseconds since a job of the partition was last locked for a worker. */
   readonly sinceServedMs: number;

@@ -50,13 +50,22 @@ const noRules: readonly RecordHeader[] = [];
 const unverified = { verify: false };
 /** The size of a log read, unless the caller chooses another. */
 export const readBytes = 262_144;
-/** Decoding stops at the first batch boundary after it has added this much memory to the bytes read. */
+/**
+ * How much memory the decoded records of one log read may take, on top of the bytes read. Once they take
+ * this much, decoding stops at the end of the current batch.
+ */
 const decodedBytesTarget = 786_432;
-/** Decoding stops inside a batch whose records take this much memory. Resuming decompresses it again. */
+/**
+ * The most memory for the records that one log read decodes from a single batch. At this limit the read
+ * stops in the middle of the batch, and the next read has to decompress the batch again.
+ */
 const batchBytesMax = 16_777_216;
 /** The largest uncompressed size of a batch that is sent to a worker as stored. A worker decodes it in one go. */
 const storedRecordsBytesMax = 4_194_304;
-/** Bounds the array that is sized from the record count in a batch header, since that count may be wrong. */
+/**
+ * The most record positions for which space is allocated before a batch is decoded. The record count in
+ * the batch's header may be wrong, and must not cause a huge allocation.
+ */
 const preallocatedBoundsMax = 1_024;
 /** The memory counted per record beside its bytes. It assumes the worst case of one `RecordRun` per record. */
 export const recordOverheadBytes = 400;
@@ -132,7 +141,10 @@ class RunScanner {
   #records: EncodedRecords | undefined;
   /** How many records of `#records` have been scanned. */
   #recordCount = 0;
-  /** The latest run of records, unless it has a queue header or a defect and so cannot be extended. */
+  /**
+   * The group of consecutive, similar records that the next scanned record may join. Undefined if the
+   * previous record must stay alone, because it is unreadable or has a queue header such as a delay.
+   */
   #open: RecordRun | undefined;
 
   constructor(reader: RecordReader, from: number, leaderEpoch: number, chunks: readonly Uint8Array[]) {

@@ -7,8 +7,9 @@ import type { QueueContext, QueuePlace } from "../queue-context.ts";
 import type { RecordRun } from "./record-run.ts";
 
 /**
- * The most groups, per log read, whose coordinators are asked whether they read this topic. Records
- * addressed to further groups are treated as ordinary jobs.
+ * The most groups that one log read looks up at their coordinators. A dead letter that was sent back for
+ * another group is skipped. But if its header does not say for which topic, a lookup must first confirm
+ * that the group reads this one. Beyond this limit, such records become ordinary jobs.
  */
 const lookUpsMax = 16;
 

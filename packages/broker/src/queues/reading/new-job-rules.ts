@@ -14,7 +14,10 @@ export function originPrefixOf({ topicId, partition }: PartitionId): string {
 export class NewJobRules {
   readonly #place: QueuePlace;
   readonly #hash: ReturnType<typeof jobIdHasher>;
-  /** The record whose headers `addTo` is parsing, for the `originOf` callback. */
+  /**
+   * The record whose headers `addTo` is parsing at the moment. The `originOf` callback needs the record
+   * to check that it is a dead letter that was sent back to this queue.
+   */
   #run: RecordRun | undefined;
   readonly #context = { hash: (id: Uint8Array) => this.#hash(id), originOf: (text: string) => this.#originOf(text) };
 

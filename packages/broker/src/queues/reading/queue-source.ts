@@ -28,7 +28,10 @@ import { isCommon, type TaggedRecords } from "./tagged-reads.ts";
 
 /** The size of a read of new jobs while the record cache has space. Fewer reads cost less per job. */
 const bulkReadBytes = 1_048_576;
-/** The smallest mean record size for a bulk read. With smaller records, one step could not decode all that it read. */
+/**
+ * The mean record size from which a queue uses large log reads (`bulkReadBytes`). With smaller records,
+ * such a read would return more records than can be decoded in one step.
+ */
 const bulkRecordBytesMin = 600;
 
 /** The compiled form of the group's `share.filter` setting, which selects the records that become its jobs. */
@@ -59,7 +62,10 @@ export class QueueSource {
   readonly #rules: NewJobRules;
   #reading: Reading;
   #failedRead: { readonly from: number; readonly message: string } | undefined;
-  /** Whether the records of the last scan were large enough for a bulk read. */
+  /**
+   * Whether the records last read averaged at least `bulkRecordBytesMin` bytes, so that the next read may
+   * be large.
+   */
   #hasLargeRecords = false;
   #compiled: Filter = { text: "" };
 

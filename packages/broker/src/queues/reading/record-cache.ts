@@ -10,13 +10,26 @@ import { isLeased, releaseAll } from "@varve/runtime";
 import { recordCacheBytesMax } from "../limits.ts";
 import type { RecordRun } from "./record-run.ts";
 
-/** The fewest consecutive jobs whose records are dropped from the cache as soon as they are delivered. */
+/**
+ * The fewest consecutive jobs that one delivery must have for their records to be dropped from the cache
+ * at once. Dropping fewer would free little memory, and a retry would have to read the log again.
+ */
 const droppedRunMin = 16;
-/** The smallest fraction of a cached log read that is dropped from the cache as soon as it is delivered. */
+/**
+ * The smallest fraction of one log read's cached records that a delivery must have for its records to be
+ * dropped from the cache at once. Memory is freed only by whole reads, so dropping fewer would gain
+ * little.
+ */
 const droppedShareMin = 0.25;
-/** With records of more queue partitions in a busy cache, large reads would evict each other before their delivery. */
+/**
+ * The most queue partitions that may have records in a busy cache for large log reads to stay allowed.
+ * With more, the reads would evict each other's records before those are delivered.
+ */
 const bulkReadersMax = 8;
-/** A cache with more log reads than this holds mostly small ones, so its queues are not draining backlogs. */
+/**
+ * The most log reads that a busy cache may hold for large reads to stay allowed. If it holds more, most
+ * are small, so the queues have no backlog that large reads would speed up.
+ */
 const bulkPagesMax = 128;
 
 /** The cached records of one log read. They share a buffer, so they are counted and evicted together. */
@@ -29,17 +42,23 @@ interface Page {
   runs: readonly RecordRun[];
   /** The buffers of the log read. The page holds one reference to each until it is evicted. */
   chunks: readonly Uint8Array[];
-  /** The offset index of the `RecordCache` that owns this page. Eviction removes the page's offsets from it. */
+  /**
+   * The map from offsets to cached records for this page's whole queue partition. Evicting the page (the
+   * records of one log read) removes the page's offsets from this map.
+   */
   readonly entries: OffsetMap<Entry>;
   recordCount: number;
   /**
-   * How many offsets in `entries` point to this page. Invariant: at least 1 while any does, or they would
-   * escape eviction.
+   * How many records of this page (one log read) are still cached. The count falls as delivered or
+   * finished jobs' records are dropped. At 0 the page is evicted, which frees its buffers.
    */
-  unfinished: number;
+  cachedCount: number;
 }
 
-/** Where a cached record is. All offsets of one run of consecutive records share an entry. */
+/**
+ * What the cache keeps for an offset: the group of consecutive records that includes it, and the log read
+ * that they came from. All offsets of the group share one such object.
+ */
 interface Entry {
   readonly run: RecordRun;
   readonly page: Page;
@@ -60,8 +79,8 @@ export class RecordCacheBudget {
   }
 
   /**
-   * Counts a new page, and evicts older ones to make room. The new page stays even if it exceeds the
-   * budget alone.
+   * Charges the records of a new log read (a page) to the cache's memory limit, and evicts the oldest
+   * pages until they fit. The new page stays even if it exceeds the limit by itself.
    */
   add(page: Page): void {
     this.#bytes += page.bytes;
@@ -76,7 +95,7 @@ export class RecordCacheBudget {
     page.runs = [];
     releaseAll(page.chunks);
     page.chunks = [];
-    if (page.unfinished === 0) return;
+    if (page.cachedCount === 0) return;
     for (const run of runs) {
       // An offset that was dropped may since have been cached in another page.
       for (let offset = run.offset; offset < run.end; offset += 1)
@@ -121,7 +140,7 @@ export class RecordCache {
       chunks,
       entries,
       recordCount: 0,
-      unfinished: 0,
+      cachedCount: 0,
     };
     for (let at = 0; at < runs.length; at += 1) {
       const run = runs[at]!;
@@ -132,7 +151,7 @@ export class RecordCache {
         page.recordCount += 1;
       }
     }
-    page.unfinished = page.recordCount;
+    page.cachedCount = page.recordCount;
     if (page.recordCount > 0) this.#budget.add(page);
     else releaseAll(chunks);
   }
@@ -141,9 +160,9 @@ export class RecordCache {
     const page = this.#entries.get(offset)?.page;
     if (page === undefined) return;
     this.#entries.delete(offset);
-    invariant(page.unfinished > 0, "a cached record belongs to an empty page");
-    page.unfinished -= 1;
-    if (page.unfinished === 0) this.#budget.evict(page);
+    invariant(page.cachedCount > 0, "a cached record belongs to an empty page");
+    page.cachedCount -= 1;
+    if (page.cachedCount === 0) this.#budget.evict(page);
   }
 
   /**
@@ -165,7 +184,10 @@ export class RecordCache {
   }
 }
 
-/** Adds to `bytes` the rest of a pooled chunk's buffer, which is in use for as long as the chunk is. */
+/**
+ * Returns `bytes` plus, if `chunk` is a view of a pooled buffer, the size of the rest of that buffer.
+ * Caching the chunk keeps the whole buffer from being reused, so all of it counts as cache memory.
+ */
 function addUnusedBytes(bytes: number, chunk: Uint8Array): number {
   return isLeased(chunk) ? bytes + chunk.buffer.byteLength - chunk.length : bytes;
 }

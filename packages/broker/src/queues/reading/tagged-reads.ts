@@ -58,8 +58,8 @@ const indexesPerPageMax = 4;
 /** The interval at which old shared log reads are evicted. A read stays cached for one to two intervals. */
 const sweepMs = 10_000;
 /**
- * The bytes of matching records at which one group's read stops, so that many groups' records fit in the
- * cache.
+ * How many bytes of records that match its filter one group collects per read. The limit lets the records
+ * of many groups fit in the cache together.
  */
 const groupBytesTarget = 65_536;
 

@@ -11,9 +11,9 @@ import type { LocalFinding } from "../../health/health-sources.ts";
 /** The multiple of a topic's default `retention.bytes` above which a log with unfinished jobs rejects writes. */
 const limitsMax = 2;
 /**
- * The multiple of a topic's default `retention.bytes` above which the broker checks whether a queue holds
- * the log back. It is above the size that normal retention leaves, and a few segments below the size that
- * rejects writes.
+ * The log size, as a multiple of the topic's default `retention.bytes`, above which the broker checks
+ * whether a queue's unfinished jobs keep retention from shrinking the log. It is above the size that
+ * normal retention leaves, and a few segments below the size at which writes are rejected.
  */
 const watchedLimits = 1.5;
 const reviewIntervalMs = 1_000;

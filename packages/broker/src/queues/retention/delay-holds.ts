@@ -22,7 +22,10 @@ const table: CatalogTable = { name: "retention-holds", shardBy: "table", entries
 export class DelayHolds {
   readonly #broker: BrokerContext;
   readonly #catalog: CatalogApi;
-  /** The partitions whose last retention check was stopped for delayed jobs, with the Unix time when that ends. */
+  /**
+   * The partitions that kept expired records at their last retention check, because the topic has delayed
+   * jobs but no queue yet. Each value is the Unix time at which retention resumes.
+   */
   readonly #held = new Map<Partition, number>();
 
   constructor(broker: BrokerContext, catalog: CatalogApi) {

@@ -29,7 +29,10 @@ interface Check {
   /** The offset up to which the log had been compacted at the time of the check. */
   readonly cleanedOffset: Offset;
   readonly behind: readonly QueueReader[];
-  /** The lagging groups that get a health warning. For compaction, only groups that have made no progress do. */
+  /**
+   * The groups that get a health warning because their unfinished jobs block retention or compaction. A
+   * group that blocks compaction is included only if it has made no progress.
+   */
   readonly reported: readonly QueueReader[];
 }
 
@@ -37,9 +40,9 @@ interface Check {
 const retryAfterMs = 10_000;
 
 /**
- * Limits how far retention and compaction may go in the logs that queues read. A partition is *free*, or
- * *held* at the first unfinished job of its slowest group. During a coordinator *outage* nothing is
- * removed, since any record could be a job of a group that the broker cannot see.
+ * Keeps retention and compaction from removing the records of unfinished jobs. In each partition they may
+ * go only up to the first unfinished job of the slowest group. While a queue coordinator is unreachable
+ * nothing is removed, since any record could be a job of one of its groups.
  */
 export class RetentionGates {
   readonly delays: DelayHolds;
@@ -182,8 +185,11 @@ export class RetentionGates {
   }
 
   /**
-   * The queues that a removal below `wanted` waits for, each with the first offset that it keeps.
-   * Undefined unless every coordinator responds, and while delayed jobs wait for their first queue.
+   * Lists the groups that retention or compaction must respect when it removes records below the offset
+   * `wanted`, each with the first offset that the group still needs.
+   * @param isExpiry true for retention, false for compaction.
+   * @returns undefined if nothing may be removed: a coordinator did not respond, or the topic has delayed
+   *   jobs and no queue yet.
    */
   async #readersOf(partition: Partition, wanted: Offset, isExpiry: boolean): Promise<QueueReader[] | undefined> {
     const { clock } = this.#broker;

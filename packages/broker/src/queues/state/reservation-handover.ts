@@ -1,5 +1,7 @@
 // Passes a reservation from one load of a queue partition to the next. The next load locks the jobs
 // that may have been delivered, and the previous one frees those that were not.
+//
+// Despite its name, `jobs.history` holds the live reservation: `reservedEnd` and `reservedOwner`.
 
 import { type Instant, type JobQueue, unknownOwner } from "@varve/coordinators";
 import { failureOf, featureLevels, type Offset } from "@varve/model";
@@ -19,7 +21,9 @@ interface ReservingQueue {
 }
 
 /**
- * Passes a `Reservation` from one load of a queue partition to the next.
+ * Passes a `Reservation` on when a queue partition is unloaded and loaded again, usually by a new leader.
+ * A reservation is a stored range of offsets whose jobs the leader may deliver before it stores their
+ * locks.
  *
  * The new load calls `lockReserved` before it serves any request, or a running job could go to a second
  * worker. The old load calls `end` or `release`. If it cannot, undelivered jobs only wait longer, until
@@ -38,7 +42,11 @@ export class ReservationHandover {
     this.#writer = writer;
   }
 
-  /** Locks the jobs that the stored reservation covers, so that their workers can acknowledge them. */
+  /**
+   * Locks the jobs that the previous leader may have delivered without storing their locks, so that no
+   * second worker gets them and their workers can acknowledge them. Call after a load, before serving any
+   * request.
+   */
   async lockReserved(): Promise<void> {
     const end = this.#reservation.inherit();
     const { jobs } = this.#queue;
@@ -47,14 +55,18 @@ export class ReservationHandover {
     jobs.lockReserved(end, owner, instant(clock));
     jobs.reserve(end > jobs.head.readOffset ? end : 0, owner);
     if (end > jobs.head.readOffset) await this.#queue.readAhead(end).catch(failureOf);
-    // A later read locks the rest, after their owner may have said which jobs it has. Such locks must expire.
+    // `jobs.lockReserved` only chooses the lock that reserved jobs get when they are read. If the read above
+    // failed or stopped early, this second call chooses a lock without an owner for the remaining jobs.
+    // By the time they are read, `owner` may have a connection hold: an open subscription that keeps its
+    // locks from expiring. The jobs that it never received are requeued when that hold begins, so a job
+    // that was locked for it afterwards would stay locked. A lock without an owner expires.
     jobs.lockReserved(end, unknownOwner, instant(clock));
   }
 
   /**
-   * Unlocks the reserved jobs from the offset `from` on, which the leader of `leaderEpoch` reports it
-   * never delivered. Only the direct predecessor's report counts, since a leader in between may have
-   * delivered them.
+   * Unlocks the jobs from the offset `from` on that this leader locked only in case the previous leader
+   * had delivered them. Call when the leader of `leaderEpoch` reports that it did not. Only the direct
+   * predecessor's report counts, since a leader in between may have delivered the jobs.
    */
   returnReserved(leaderEpoch: number, from: number): void {
     if (leaderEpoch + 1 !== this.#queue.place.leadership.leaderEpoch) return;
@@ -62,16 +74,20 @@ export class ReservationHandover {
     this.#queue.jobs.returnAll(undefined, this.#queue.advance(), (offset) => offset < from || offset >= end);
   }
 
-  /** Stores the state without a reservation, so that no job waits after a restart. */
+  /**
+   * Stores the queue's state without marking further offsets as possibly delivered. Otherwise the next
+   * leader would lock the jobs at those offsets, and they would wait until the locks expire.
+   */
   async end(): Promise<void> {
     this.#reservation.withdraw();
     if (this.#queue.jobs.history.reservedEnd > 0 || !this.#writer.isKnown) await this.#queue.commit();
   }
 
   /**
-   * Frees the reserved jobs that were never delivered, after the queue was unloaded. Shrinks the stored
-   * reservation with a last write or, if the next leader has loaded the state already, tells that leader
-   * where deliveries ended.
+   * Keeps the next leader from locking jobs that the stored state marks as possibly delivered, but that
+   * this leader never delivered. Call after the queue was unloaded. It shrinks the marked range with a
+   * last write or, if the next leader has loaded the state already, tells that leader where deliveries
+   * ended.
    */
   async release(): Promise<void> {
     const { writes, router, broker, signal } = this.#context;

@@ -1,5 +1,8 @@
 // The reservation, which lets a leader deliver new jobs before their locks are stored.
 // docs/internals/queue-message.md lists the checks of each rule.
+//
+// Despite its name, `JobQueue.history` holds the live reservation (`reservedEnd` and `reservedOwner`)
+// beside the queue's counters. It is the copy in memory, which may not be durable yet.
 
 import { isReservable, type JobQueue, type NewJob, reservationLeaseMs, unknownOwner } from "@varve/coordinators";
 import { invariant, type QueueSettings } from "@varve/model";
@@ -32,7 +35,10 @@ interface UnstoredDeliveries {
    * if none.
    */
   first: number;
-  /** How many times this leader has loaded a queue of the partition, over all groups. */
+  /**
+   * How many times this leader has loaded any group's queue in the partition. If the count has risen
+   * since a queue was unloaded, a later load may have delivered more jobs.
+   */
   loads: number;
 }
 
@@ -40,17 +46,31 @@ const unstoredByLeadership = new WeakMap<Leadership, UnstoredDeliveries>();
 
 /**
  * The reservation that one state write carries. `Reservation.prepare` returns it, and `stored` makes it
- * usable.
+ * usable. A reservation is a stored range of offsets whose jobs the leader may deliver before it stores
+ * their locks.
  */
 export interface ReservingWrite {
-  /** The queue's read position in the write. The reserved offsets start here. */
+  /**
+   * The next offset that the queue will read, as stored by this write. The range of offsets that the
+   * write allows to be delivered without stored locks starts here.
+   */
   readonly readOffset: number;
-  /** The offset after the newly reserved offsets, or 0 if the write reserves none. */
+  /**
+   * The exclusive end of the offsets that this write allows to be delivered without stored locks; 0 if it
+   * allows none.
+   */
   readonly end: number;
-  /** The hash of the member id that the offsets are reserved for, or `unknownOwner` for any SDK worker. */
+  /**
+   * Who may receive jobs before their locks are stored: the hash of one member id, or `unknownOwner` for
+   * any SDK worker.
+   */
   readonly owner: number;
+  /** The queue's counters and its current range of reserved offsets, as this write stores them. */
   readonly history: JobQueue["history"];
-  /** The monotonic time at which the write was sent. The reservation's lease counts from here. */
+  /**
+   * The monotonic time at which the write was sent. The write lets the leader deliver jobs without stored
+   * locks for `reservationLeaseMs` from this time.
+   */
   readonly sentMs: number;
 }
 
@@ -84,12 +104,15 @@ export class Reservation {
   readonly #unstored: UnstoredDeliveries;
   /** The first offset of this leader's epoch. No earlier leader can have delivered a record at or above it. */
   readonly #epochStart: number;
-  /** Who may receive the reserved jobs: the hash of one member id, or `unknownOwner` for any SDK worker. */
+  /**
+   * Who may receive jobs before their locks are stored: the hash of one member id, or `unknownOwner` for
+   * any SDK worker.
+   */
   #owner: number = unknownOwner;
   /**
-   * The first offset that may be delivered without a stored lock. The next load might find an earlier job
-   * stored as ready, or not treat it as reserved. It is Infinity from a reset of the queue until the next
-   * write.
+   * The first offset that may be delivered before its lock is stored. After a crash, the next leader
+   * might not lock a job below this offset, and would give it to a second worker. Infinity from a reset
+   * of the queue until the next state write.
    */
   #usableFrom = 0;
   /**
@@ -100,21 +123,32 @@ export class Reservation {
    * only once it is durable.
    */
   #usableEnd = 0;
-  /** The monotonic time from which the reservation must not be used, since another leader may have taken over. */
+  /**
+   * The monotonic time from which the reservation must not be used, since another leader may have taken
+   * over. A reservation is a stored range of offsets whose jobs the leader may deliver before it stores
+   * their locks.
+   */
   #leaseEndMs = 0;
   /**
-   * The queue's counters as of the last durable write. Every finished job replaces the counters object,
-   * so if the queue has another object now, the end of some job may not be stored yet.
+   * The `JobQueue.history` object (the queue's counters and reserved offsets) as of the last durable
+   * write. Every finished job replaces that object, so if the queue has another one now, the end of some
+   * job may not be stored yet.
    */
   #storedHistory: JobQueue["history"] | undefined;
-  /** The monotonic time until which state writes reserve offsets. Each eligible delivery extends it. */
+  /**
+   * The monotonic time until which state writes reserve offsets for delivery without stored locks. Each
+   * delivery that could use such a reservation extends the time.
+   */
   #wantedUntilMs = 0;
-  /** The lock owner of the latest eligible delivery, for whom the next state write reserves offsets. */
+  /**
+   * For whom the next state write reserves offsets for delivery without stored locks: the `owner` of the
+   * latest delivery that could use such a reservation.
+   */
   #wantedOwner: number = unknownOwner;
   /**
-   * The offset after the jobs that an earlier load of the queue may have delivered without storing their
-   * locks. Each write keeps them reserved until they are stored as locked, in case this leader crashes
-   * too. Then it is 0.
+   * The offset after the jobs that may have been delivered without stored locks before this queue was
+   * loaded. Each state write keeps marking them as possibly delivered, in case this leader crashes too.
+   * The value becomes 0 once their locks are stored.
    */
   #inheritedEnd = 0;
 
@@ -132,8 +166,8 @@ export class Reservation {
   }
 
   /**
-   * Whether the queue's state reserves offsets that no consumer has received, which a crash would lock
-   * needlessly.
+   * Whether the queue's state marks offsets as possibly delivered that no consumer has received. After a
+   * crash, the next leader would lock their jobs needlessly.
    */
   get isOpen(): boolean {
     return this.#jobs.history.reservedEnd > this.neededEnd;
@@ -141,13 +175,17 @@ export class Reservation {
 
   /**
    * The lowest end offset that a reservation can have and still cover every delivery whose lock may not
-   * be stored.
+   * be stored. A reservation is a stored range of offsets whose jobs the leader may deliver before it
+   * stores their locks.
    */
   get neededEnd(): number {
     return Math.max(this.#inheritedEnd, this.#unstored.ends.get(this.#groupId) ?? 0);
   }
 
-  /** How many times this leader has loaded a queue of the partition, over all groups. */
+  /**
+   * How many times this leader has loaded any group's queue in the partition. If the count has risen
+   * since a queue was unloaded, a later load may have delivered more jobs.
+   */
   get loads(): number {
     return this.#unstored.loads;
   }
@@ -161,8 +199,9 @@ export class Reservation {
   }
 
   /**
-   * Takes over the reservation in the state that was just loaded. Only records from before this leader's
-   * epoch, and records that this leader delivered before a reload, can be with a consumer.
+   * Takes over the range of offsets that the newly loaded state marks as possibly delivered. Only records
+   * from before this leader's epoch, and records that this leader delivered before a reload, can be with
+   * a consumer.
    * @returns the offset below which unread jobs must be treated as locked.
    */
   inherit(): number {
@@ -170,7 +209,11 @@ export class Reservation {
     return this.#inheritedEnd;
   }
 
-  /** Makes the reservation unusable after a reset of the queue, until a later state write is durable. */
+  /**
+   * Makes the reservation unusable after a reset of the queue, until a later state write is durable. A
+   * reservation is a stored range of offsets whose jobs the leader may deliver before it stores their
+   * locks.
+   */
   reset(): void {
     this.#unstored.ends.delete(this.#groupId);
     this.#inheritedEnd = 0;
@@ -178,28 +221,32 @@ export class Reservation {
   }
 
   /**
-   * Call with newly read jobs. The next load would not lock a job that fails `isReservable`, such as a
-   * delayed one, so this moves the start of the usable offsets past the last such job.
+   * Call with newly read jobs. If one fails `isReservable`, as a delayed job does, it and all jobs before
+   * it must have their locks stored before delivery. After a crash, the next leader would not lock such a
+   * job, and could give it to a second worker.
    */
   exclude(jobs: readonly NewJob[]): void {
     this.#usableFrom = Math.max(this.#usableFrom, (jobs.findLast((job) => !isReservable(job))?.offset ?? -1) + 1);
   }
 
   /**
-   * Takes all jobs read so far out of the reservation. Call when a state write is requested: it may store
-   * these jobs as ready, or they may have been returned by another consumer, and a reservation covers
-   * only unread jobs.
+   * Makes all jobs read so far need a stored lock before their delivery. Call when a state write is
+   * requested. That write may store these jobs as ready, and after a crash the next leader assumes locks
+   * only for jobs beyond the stored read position.
    */
   excludeRead(): void {
     this.#usableFrom = Math.max(this.#usableFrom, this.#jobs.head.readOffset);
   }
 
   /**
-   * Decides whether newly locked jobs may be delivered before their locks are stored, and if so records
-   * that they were. Unless the queue's settings rule reservations out, it also asks the next write to
-   * reserve for this owner.
-   * @param owner the hash of the member id if the member has a connection hold, or `unknownOwner` for an
-   *   SDK worker.
+   * Decides whether newly locked jobs may be delivered before their locks are stored.
+   *
+   * This call changes state, so make it only for jobs that are about to be sent. If it returns true, it
+   * has recorded the jobs as delivered. Whatever it returns, it asks the next state write to reserve
+   * offsets for `owner`, unless the queue's settings rule that out.
+   * @param owner `unknownOwner` for an SDK worker, or the hash of the member id if the member has a
+   *   connection hold. A connection hold keeps a member's locks from expiring while its subscription to
+   *   the leader stays open.
    * @param nowMs monotonic time.
    */
   covers(ranges: readonly LockedRange[], owner: number, nowMs: number): boolean {
@@ -226,21 +273,26 @@ export class Reservation {
     return true;
   }
 
-  /** Keeps the next state write from reserving new offsets, unless another delivery calls `covers` before it. */
+  /**
+   * Keeps the next state write from reserving new offsets for delivery without stored locks, unless
+   * another delivery calls `covers` before it.
+   */
   withdraw(): void {
     this.#wantedUntilMs = 0;
   }
 
   /**
-   * Whether offsets are still reserved although no consumer has wanted them lately, so a write should
-   * free them.
+   * Whether offsets are still reserved for delivery without stored locks, although no consumer has needed
+   * that for `reservationLeaseMs`. A state write should then free them, or a crash would lock their jobs
+   * needlessly.
    */
   hasLapsed(nowMs: number): boolean {
     return this.isOpen && nowMs >= this.#wantedUntilMs;
   }
 
   /**
-   * Puts the reservation into the queue's state, just before that state is encoded for a write.
+   * Decides which offsets the next state write reserves for delivery without stored locks, and puts that
+   * range into `JobQueue.history`. Call just before the state is encoded.
    * @param isDrained whether no job is waiting. A backlog is never reserved, since a crash would leave it
    *   locked.
    * @returns what to pass to `stored` once the write is durable.
@@ -260,9 +312,10 @@ export class Reservation {
   }
 
   /**
-   * Makes the reservation of a durable write usable, and starts its lease. Do not call this for a write
-   * without changes: that appends nothing to the coordinator's log, so a deposed coordinator could have
-   * confirmed it.
+   * Call once a state write is durable. The offsets that it has reserved may then be delivered without
+   * stored locks, until `reservationLeaseMs` after it was sent. Do not call this for a write without
+   * changes: that appends nothing to the coordinator's log, so a deposed coordinator could have confirmed
+   * it.
    */
   stored({ readOffset, end, owner, history, sentMs }: ReservingWrite): void {
     this.#owner = owner;

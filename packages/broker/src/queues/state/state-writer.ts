@@ -35,7 +35,10 @@ export interface StateWriterOptions {
 export class StateWriter {
   /** The fencing token that the coordinator gave this load. It rejects writes that carry an older one. */
   readonly stateEpoch: number;
-  /** The monotonic time by which to write the state although no request waits for that; otherwise Infinity. */
+  /**
+   * The monotonic time by which a background write of the queue's state must start; Infinity if none is
+   * scheduled.
+   */
   dueMs: number = Number.POSITIVE_INFINITY;
   /** Whether the leader knows exactly what the coordinator has stored: not during a write, or after a failed one. */
   isKnown = true;
@@ -63,7 +66,10 @@ export class StateWriter {
     return this.#queue.jobs.head.readOffset - this.#sentReadOffset;
   }
 
-  /** Takes the queue's current read position as the stored one. Call once the queue has loaded. */
+  /**
+   * Notes that the coordinator already has the queue's current read position. Call once the state has
+   * been loaded.
+   */
   loaded(): void {
     this.#sentReadOffset = this.#queue.jobs.head.readOffset;
     this.durableReadOffset = this.#sentReadOffset;

@@ -70,7 +70,10 @@ export function withKeyPause(state: ShardState, change: QueueConfigChange, nowMs
   return text === "" ? { ...change, set: noConfig, unset: [setting] } : { ...change, set: new Map([[setting, text]]) };
 }
 
-/** Throws if the key to resume is not paused itself, but waits because its hash equals that of a paused key. */
+/**
+ * Throws if `key` is not paused itself, but has the same hash as a paused key. Pauses apply by hash, so
+ * the jobs of `key` wait too, and only resuming the other key frees them.
+ */
 function requireResumable(keys: PausedKeys, key: string, nowMs: number): void {
   const hash = hashText(key);
   const paused = [...keys.keys()].filter((each) => keys.get(each)! > nowMs && hashText(each) === hash);
@@ -224,9 +227,9 @@ function shardFull(groupId: string): ClusterError {
 }
 
 /**
- * The tombstones that delete a group's state in these topics. A crash after any of them leaves a valid
- * state: each partition is fenced first, and then loses its head block, without which a leader ignores
- * its other blocks.
+ * The tombstones that delete a group's state in these topics, ordered so that a crash after any of them
+ * leaves a valid state. A partition first loses its epoch, which fences its leader's writes. It then
+ * loses the block with its read position, without which a leader ignores the remaining blocks.
  */
 export function topicTombstones(groupId: string, group: StoredGroup, topicIds: Iterable<TopicId>): QueueRecord[] {
   const records: QueueRecord[] = [];

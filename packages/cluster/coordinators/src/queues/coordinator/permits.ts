@@ -8,8 +8,8 @@ import type { PermitGrant, QueueRecord } from "./records.ts";
 import type { ShardState } from "./state.ts";
 
 /**
- * The number of time slots in a rate limit's window. Grants in one slot are merged, and expire with the
- * latest.
+ * Into how many time slots a rate limit's interval is divided. To keep the stored state small, the
+ * deliveries of one slot share one count, which expires when the latest of them leaves the interval.
  */
 const slots = 32;
 

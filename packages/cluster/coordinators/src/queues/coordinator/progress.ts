@@ -25,7 +25,10 @@ export function storedStartOf(partition: StoredPartition | undefined): number {
   }
 }
 
-/** Whether the stored state reserves offsets, so that the leader may be delivering jobs without state writes. */
+/**
+ * Whether the stored state has a range of offsets whose jobs the leader may deliver before storing their
+ * locks.
+ */
 export function hasReservation({ blocks }: StoredPartition): boolean {
   const bytes = blocks.get(headIndex);
   try {

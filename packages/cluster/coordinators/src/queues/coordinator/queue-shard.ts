@@ -68,7 +68,10 @@ export interface StoredQueue {
  * higher state epoch, and writes with any other epoch are rejected.
  */
 export class QueueShard {
-  /** The ids, outcomes, results and progress of this shard's tracked jobs. */
+  /**
+   * The ids, outcomes, results and progress that this shard keeps of jobs, for deduplication and clients'
+   * lookups.
+   */
   readonly ledger: JobLedger;
   readonly #replicated: ReplicatedState<ShardState, QueueRecord>;
   readonly #options: QueueShardOptions;
@@ -117,8 +120,8 @@ export class QueueShard {
   }
 
   /**
-   * Whether a leader has reserved offsets, and so may deliver the group's jobs without contacting this
-   * coordinator.
+   * Whether a partition's leader is allowed to deliver some of the group's jobs before storing their
+   * locks, and so without contacting this coordinator.
    */
   isReserved(groupId: string): boolean {
     const topics = this.#replicated.state.groups.get(groupId)?.topics.values() ?? [];

@@ -33,8 +33,8 @@ export interface Note extends JobResult {
 
 interface Layouts {
   /**
-   * The last state epoch that the shard gave to a load. The record outlives all groups, so that no epoch
-   * repeats.
+   * The record with the last state epoch issued: the fencing token that a leader gets each time it loads
+   * a queue's state. The record stays when groups are deleted, so that no epoch is issued twice.
    */
   epoch: [Record<never, never>, { readonly stateEpoch: number }];
   group: [GroupKey, { readonly config: readonly { readonly key: string; readonly value: string }[] }];
@@ -43,7 +43,7 @@ interface Layouts {
   topic: [TopicKey, { readonly firstAddedPartition: number }];
   partition: [PartitionKey, PartitionEpochs];
   block: [PartitionKey & { readonly index: number }, { readonly bytes: Uint8Array }];
-  /** The encoded ledger entries (ids and outcomes) of the tracked jobs in one block of offsets. */
+  /** The encoded ids and outcomes of the jobs in one block of offsets, kept for deduplication and lookups. */
   entries: [PartitionKey & { readonly index: number }, { readonly bytes: Uint8Array }];
   outcome: [NoteKey, Note];
   progress: [NoteKey, Note];

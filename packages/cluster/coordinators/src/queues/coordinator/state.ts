@@ -13,7 +13,10 @@ export interface StoredPartition {
 }
 
 export interface StoredTopic {
-  /** The topic's partition count when the group began to read it. */
+  /**
+   * The topic's partition count when the group began to read it. Partitions from this index on were added
+   * later.
+   */
   firstAddedPartition: number | undefined;
   readonly partitions: Map<number, StoredPartition>;
 }
@@ -35,7 +38,10 @@ export interface ShardState {
   bytes: number;
 }
 
-/** Approximates both a block's memory overhead and its record's key. */
+/**
+ * The bytes counted for each block of queue state on top of its content. The number approximates both the
+ * block's overhead in memory and the key of the log record that stores it.
+ */
 const blockOverheadBytes = 256;
 
 export function blockCost(bytes: Uint8Array | undefined): number {

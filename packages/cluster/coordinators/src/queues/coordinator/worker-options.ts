@@ -15,9 +15,10 @@ export interface WorkerOptions {
 type Safer = { readonly [Key in QueueConfigKey]?: (stored: QueueSettings[Key], wanted: QueueSettings[Key]) => unknown };
 
 /**
- * For each setting on which workers can disagree, picks the value that loses no job from the stored and
- * the requested one. Other workers' reported values are never stored, since they may lack the permission
- * to set them.
+ * For each queue setting on which workers can disagree, a function that combines the stored value and a
+ * starting worker's value so that no job is lost, such as by taking the higher delivery limit. The values
+ * that other workers report in heartbeats are not used, since those workers may lack the permission to
+ * set them.
  */
 const safer: Safer = {
   "share.filter": unionOfJobFilters,
@@ -32,9 +33,10 @@ const safer: Safer = {
 const quotedLengthMax = 200;
 
 /**
- * Adjusts the settings that a starting worker wants to store. Where live workers disagree, the value that
- * loses no job wins, and a queue with declared settings takes none. A change without a `workerId` is
- * returned as it is.
+ * Adjusts the queue settings that a starting worker wants to store. Where live workers disagree on a
+ * setting, the value that loses no job wins, such as the higher delivery limit. With
+ * `share.policy=declared`, workers may change nothing, so the result is empty. A change without a
+ * `workerId` is returned as it is.
  * @throws {ClusterError} INVALID_CONFIG
  */
 export function reconciled(

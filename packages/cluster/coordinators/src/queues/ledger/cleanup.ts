@@ -23,9 +23,15 @@ import { type LedgerSettings, listedJobs, storedHead } from "./stored-queue.ts";
 export type Cleanup = Iterable<readonly LedgerRecord[]>;
 
 export interface Expiry extends LedgerSettings {
-  /** The approximate Unix time after which all of the group's unread records were sent. */
+  /**
+   * The approximate Unix time after which all of the group's unread records were sent. The ids of jobs
+   * sent well before then can be forgotten, since no unread record can duplicate them.
+   */
   readonly horizonMs: number;
-  /** A period after `horizonMs` in which none of the group's unread records was sent. */
+  /**
+   * A period in which none of the group's unread records was sent, although some may be older. The ids of
+   * jobs sent well inside it can be forgotten, since no unread record can duplicate them.
+   */
   readonly gap: Period;
   readonly nowMs: number;
   /**
@@ -38,8 +44,8 @@ export interface Expiry extends LedgerSettings {
 const nothing: readonly LedgerRecord[] = [];
 
 /**
- * Deletes a partition's ledger entries and notes from the offset `start` on. Reading the records again
- * recreates them.
+ * Deletes the ids, outcomes, results, progress and logs that the coordinator keeps for a partition's jobs
+ * from the offset `start` on. The jobs are registered again when the leader rereads their records.
  */
 export function* forgetFrom(state: ShardState, key: PartitionKey, start: number): Cleanup {
   const partition = state.ledger.partition(key);
@@ -52,8 +58,8 @@ export function* forgetFrom(state: ShardState, key: PartitionKey, start: number)
 }
 
 /**
- * Marks the unfinished ledger entries in the offsets [start, end) as removed, if the queue no longer has
- * their jobs.
+ * Records the outcome "removed" for the jobs at the offsets [start, end) that the coordinator still lists
+ * as unfinished for lookups, but that the queue no longer has, as after a reset.
  */
 export function* endDropped(state: ShardState, key: PartitionKey, start: number, end: number, nowMs: number): Cleanup {
   const partition = state.ledger.partition(key);
@@ -73,8 +79,8 @@ export function* endDropped(state: ShardState, key: PartitionKey, start: number,
 }
 
 /**
- * Deletes the ledger entries of old finished jobs, a block at a time, once no unread record can duplicate
- * them.
+ * Deletes the stored ids and outcomes of old finished jobs, a block at a time, once no unread record can
+ * duplicate them.
  */
 export function* expireEntries(state: ShardState, partition: LedgerPartition, expiry: Expiry): Cleanup {
   const { windowMs, resultRetentionMs, horizonMs, gap, nowMs, isFull } = expiry;
@@ -96,8 +102,8 @@ export function* expireEntries(state: ShardState, partition: LedgerPartition, ex
 }
 
 /**
- * Deletes results and errors past their retention, and old logs and progress of jobs that have left the
- * ledger.
+ * Deletes jobs' results and errors that are past their retention. Also deletes the old logs and progress
+ * of jobs that have finished and whose outcomes are no longer kept.
  */
 export function* expireNotes(state: ShardState, partition: LedgerPartition, expiry: Expiry): Cleanup {
   const { resultRetentionMs, nowMs } = expiry;
@@ -145,7 +151,11 @@ export function* evictNotes({ ledger }: ShardState, bytesMax: number, onEvict: (
   }
 }
 
-/** One cursor per partition and kind of note (outcome, progress or log) of a group, each at its oldest note. */
+/**
+ * Creates the cursors with which eviction visits a group's stored job results, progress values and logs,
+ * oldest first. There is one cursor for each of these three kinds in each partition, unless it would be
+ * empty.
+ */
 function noteQueues({ partitions }: LedgerGroup) {
   const queues = [...partitions.values()].flatMap((partition) =>
     noteKinds.map((kind) => {

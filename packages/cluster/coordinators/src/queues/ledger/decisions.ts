@@ -18,8 +18,8 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 /**
- * Decides which of a leader's newly read jobs duplicate an earlier job with the same id, and creates
- * their entries.
+ * Decides which of a leader's newly read jobs duplicate an earlier job with the same id, and registers
+ * each job at the coordinator.
  * @returns the records to store, and as the response the offsets of the duplicates.
  */
 export function claimJobs(
@@ -34,8 +34,8 @@ export function claimJobs(
   const own = state.ledger.partition(key);
   const edit = new LedgerEdit(state.ledger, key);
   /**
-   * The jobs that have taken an id earlier in this request, keyed by the low word of its hash with linear
-   * probing.
+   * The jobs whose ids were registered earlier in this request, to find duplicates within the request.
+   * The key is the low 32 bits of the id's hash, or the next free number after a collision.
    */
   const claimed = new Map<number, Entry>();
   const entryFor = (claim: JobClaim): Entry => {
@@ -92,7 +92,8 @@ function findOriginal(
 }
 
 /**
- * Creates the ledger entry of a newly read job with an id.
+ * Creates the ledger entry of a newly read job with an id. A ledger entry is the coordinator's record of
+ * one job's id and outcome.
  * @param original the earlier job with that id, if the new job is its duplicate.
  */
 function newEntry(claim: JobClaim, sentMs: number, original: Entry | undefined, nowMs: number): Entry {
@@ -161,7 +162,11 @@ export function changeJobs(
   return edit.records();
 }
 
-/** The ledger entry that a change applies to: new or stored, and linked to the job that replaces it, if any. */
+/**
+ * Returns the coordinator's record of the job that a leader's `JobChange` is about: a new record if the
+ * change registers the job, and otherwise the stored one. If the change names a job that runs in this
+ * job's place (`nextOffset`), the result links to that job.
+ */
 function linkedEntry(edit: LedgerEdit, { offset, entry, nextOffset }: JobChange, nowMs: number): Entry | undefined {
   const current = entry === undefined ? edit.stored(offset) : anonymousEntry(offset, entry, nowMs);
   if (nextOffset === undefined) return current;

@@ -58,8 +58,8 @@ export function jobIdHasher(groupId: string): (jobId: Uint8Array) => JobIdHash {
 }
 
 /**
- * Looks up one group's tracked jobs at the coordinator. It caches read positions, so do not keep it
- * across an await.
+ * Looks up the ids, outcomes and results of one group's jobs at the coordinator. It caches read
+ * positions, so do not keep it across an await.
  */
 export class LedgerView {
   readonly #state: ShardState;
@@ -89,7 +89,10 @@ export class LedgerView {
     return this.#state.groups.has(this.#groupId);
   }
 
-  /** Whether the queue has started on the position's topic. */
+  /**
+   * Whether the group has stored state for the topic of this job position, and so has begun to read that
+   * topic.
+   */
   readsTopicOf({ id }: JobPosition): boolean {
     return this.#state.groups.get(this.#groupId)?.topics.has(id.topicId) === true;
   }
@@ -107,10 +110,10 @@ export class LedgerView {
   }
 
   /**
-   * Describes the job at a position. A job without a ledger entry is "unknown", though it may have
-   * progress. If the dead letter of a job without an id was sent back to the queue, the new job is
-   * described instead.
-   * @param jobId unless empty, an entry with another id is ignored, since a truncated log has reused the
+   * Describes the job at a position. A job whose outcome the coordinator does not keep is "unknown",
+   * though it may have progress. If the dead letter of a job without an id was sent back to the queue,
+   * the new job is described instead.
+   * @param jobId unless empty, a job with another id is ignored, since a truncated log has reused the
    *   offset.
    */
   at(position: JobPosition, jobId: string): JobDescription {
@@ -154,8 +157,9 @@ export class LedgerView {
   }
 
   /**
-   * Whether the job was added, dropped as a duplicate, replaced another or waits behind a running one.
-   * Undefined until the queue has read the job, and for a job that is not tracked.
+   * What deduplication did with the job at a position: added it, dropped it as a duplicate, let it
+   * replace another job, or made it wait behind a running one. Undefined until the queue has read the
+   * job, and if the coordinator keeps no record of the job.
    */
   admissionAt(position: JobPosition): JobAdmission | undefined {
     const entry =
@@ -169,9 +173,9 @@ export class LedgerView {
   }
 
   /**
-   * Finds the latest job with this id that is no duplicate.
-   * @param sent restricts the search to the job that this record duplicates, and to its resent dead
-   *   letters.
+   * Finds the latest job that has this id and was not dropped as a duplicate.
+   * @param sent a record that was sent with this id. If given, only the job that the record duplicates is
+   *   considered, and that job's dead letters that were sent back to the queue.
    */
   owner(
     jobId: string,
@@ -188,8 +192,9 @@ export class LedgerView {
   }
 
   /**
-   * Whether a duplicate's original job is missing only for now, until a leader has read its record and
-   * stored that.
+   * For the duplicate job at this position, whether a lookup that has not found the original job should
+   * try again. The original becomes visible only once its leader has read its record and stored the new
+   * read position.
    */
   awaitsOriginal({ id, offset }: JobPosition): boolean {
     const entry = entryAt(this.#state.ledger.partition({ groupId: this.#groupId, ...id }), offset);
@@ -204,8 +209,8 @@ export class LedgerView {
   }
 
   /**
-   * The entry of the job that runs in place of this job without an id, once the queue has stored that it
-   * read it.
+   * Looks up the job that runs in place of the job in `entry`, such as its replacement or its resent dead
+   * letter. Undefined if there is none, or the queue's stored read position has not passed that job yet.
    */
   #next(partition: LedgerPartition, entry: Entry): Entry | undefined {
     const offset = nextOffsetOf(entry);
@@ -233,7 +238,11 @@ export class LedgerView {
     return others.filter(({ entry }) => (entry.sentMs > timestamp ? entry.isRedriven && !isReused : heldId(entry)));
   }
 
-  /** Whether a duplicate's original was unfinished so recently that its ledger entry cannot have expired yet. */
+  /**
+   * Whether the coordinator must still know the job that this duplicate repeats. That is so if the
+   * original was unfinished when the duplicate was dropped, and less time has passed since than any
+   * outcome is kept for.
+   */
   #mustHaveOriginal({ followsUnfinished, endedMs }: Entry): boolean {
     return followsUnfinished && this.#nowMs < endedMs + endingKeptMsMin;
   }

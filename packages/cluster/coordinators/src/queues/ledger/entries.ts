@@ -7,7 +7,10 @@ import { storedEndings as endings } from "../partition/job-history.ts";
 
 export interface Entry extends JobIdHash {
   readonly offset: number;
-  /** The Unix time at which the job was sent. A duplicate has its original's time, which links the two. */
+  /**
+   * The Unix time at which the job was sent. A job that was dropped as a duplicate stores the original
+   * job's time instead, by which a lookup finds that original among the jobs with the same id.
+   */
   readonly sentMs: number;
   readonly ending: JobEnding | undefined;
   /** The Unix time at which the job ended, or 0 while it is unfinished. */
@@ -20,7 +23,10 @@ export interface Entry extends JobIdHash {
   readonly isUndeliverable: boolean;
   /** Whether this job is a duplicate whose original was still unfinished when the duplicate was read. */
   readonly followsUnfinished: boolean;
-  /** Whether the job has no id. The hash fields then hold links to related jobs instead; see entry-links.ts. */
+  /**
+   * Whether the job was sent without a job id. The fields for the id's hash (`high`, `middle` and `low`)
+   * are then reused, mainly for links to related jobs such as its replacement; see entry-links.ts.
+   */
   readonly isAnonymous: boolean;
   readonly isInFlow: boolean;
 }
@@ -43,7 +49,10 @@ export function ledgerBlockOf(offset: number): number {
   return Math.floor(offset / ledgerBlockOffsets);
 }
 
-/** Whether later records with the entry's id can be its duplicates. A job that never ran leaves its id free. */
+/**
+ * Whether this job makes later records with the same job id count as duplicates. A job that ended without
+ * ever running does not, so that it can be sent again.
+ */
 export function holdsId({ ending, deliveryCount, isUndeliverable, isAnonymous }: Entry): boolean {
   if (isAnonymous) return false;
   if (ending === undefined) return !isUndeliverable;
@@ -51,7 +60,8 @@ export function holdsId({ ending, deliveryCount, isUndeliverable, isAnonymous }:
 }
 
 /**
- * Validates a stored block of ledger entries, and returns it.
+ * Validates a stored block of ledger entries, and returns it. A ledger entry is the coordinator's record
+ * of one job's id and outcome.
  * @throws {ClusterError} INVALID_RECORD
  */
 export function checkBlock(bytes: Uint8Array): Uint8Array {
@@ -62,7 +72,10 @@ export function checkBlock(bytes: Uint8Array): Uint8Array {
   throw new ClusterError("INVALID_RECORD", "a block of job ids is malformed; was it written by a newer release?");
 }
 
-/** The byte position of a job's entry in a ledger block, or -1. `slot` is the job's offset within the block. */
+/**
+ * The byte position of a job's entry in a ledger block, or -1. `slot` is the job's offset within the
+ * block. A ledger entry is the coordinator's record of one job's id and outcome.
+ */
 export function findSlot(bytes: Uint8Array, slot: number): number {
   let [low, high] = [0, Math.min(slot, bytes.length / entryBytes - 1)];
   while (low <= high) {
@@ -109,7 +122,8 @@ export function readEntries(bytes: Uint8Array, blockIndex: number): Entry[] {
 }
 
 /**
- * Returns a copy of a ledger block with the changes applied. The copy may be empty.
+ * Returns a copy of a ledger block with the changes applied. The copy may be empty. A ledger entry is the
+ * coordinator's record of one job's id and outcome.
  * @param changes the new entries by their offset within the block; undefined deletes an entry.
  */
 export function withChanges(bytes: Uint8Array, changes: ReadonlyMap<number, Entry | undefined>): Uint8Array {

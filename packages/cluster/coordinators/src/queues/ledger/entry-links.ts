@@ -6,7 +6,10 @@ import type { Entry } from "./entries.ts";
 import { entryAt, type LedgerPartition } from "./ledger-state.ts";
 import { failedFlowKeptMs } from "./limits.ts";
 
-/** What a queue can do with a newly read job, indexed by the code that its ledger entry stores. */
+/**
+ * What deduplication can do with a newly read job, indexed by the stored code. "held" means that the job
+ * waits for a running job with the same deduplication id.
+ */
 const admissions: readonly JobAdmission[] = ["added", "dropped", "replaced", "held"];
 
 export function anonymousEntry(offset: number, { admission, keepsResult, rootOffset }: JobEntry, nowMs: number): Entry {
@@ -34,16 +37,16 @@ export function withNext(entry: Entry, nextOffset: number): Entry {
 }
 
 /**
- * The offset of the job that runs in this job's place, such as its replacement. Only jobs without an id
- * have one.
+ * The offset of the job that runs in this job's place, such as its replacement. Undefined if there is
+ * none, and for a job with an id, since the link is stored in place of the id's hash.
  */
 export function nextOffsetOf({ isAnonymous, offset, middle }: Entry): number | undefined {
   return isAnonymous && middle !== 0 ? offset + middle : undefined;
 }
 
 /**
- * The offset of the top parent of the job's flow, if it is in one. A flow's job with an id is always that
- * parent.
+ * The offset of the root job of this job's flow (a tree of parent and child jobs), or undefined if it is
+ * in no flow. Only a root may have a job id, so a job with an id gets its own offset.
  */
 export function rootOffsetOf({ isInFlow, isAnonymous, offset, high }: Entry): number | undefined {
   return isInFlow ? offset - (isAnonymous ? high : 0) : undefined;
@@ -54,9 +57,10 @@ export function admissionOf({ isAnonymous, low, ending }: Entry): JobAdmission {
 }
 
 /**
- * Whether a finished job's ledger entry must be kept: it links to an unfinished job, or a parent may need
- * its result.
- * @param nowMs Unix time. Pass Infinity to stop keeping flows whose top parent was dead-lettered.
+ * Whether the coordinator must keep a finished job's outcome: because the job that replaced it is
+ * unfinished, or because a parent job may still need its result.
+ * @param nowMs Unix time. Children's results are kept for a while after their top parent was
+ *   dead-lettered, since it may be sent again. Pass Infinity to give these results up.
  */
 export function isNeeded(partition: LedgerPartition, entry: Entry | undefined, nowMs: number): boolean {
   const subjectOffset = entry && (rootOffsetOf(entry) ?? nextOffsetOf(entry));
@@ -69,8 +73,8 @@ export function isNeeded(partition: LedgerPartition, entry: Entry | undefined, n
 }
 
 /**
- * The difference between two offsets, to store as a link. It is 0, meaning no link, if it does not fit an
- * int32.
+ * Returns `to - from`, the form in which one job's reference to another job's offset is stored. Returns
+ * 0, which means no reference, if the difference does not fit an int32.
  */
 function distance(from: number, to: number): number {
   return ((to - from) | 0) === to - from ? to - from : 0;

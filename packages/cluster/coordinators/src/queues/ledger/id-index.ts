@@ -16,7 +16,8 @@ const capacityMin = 4;
 
 /**
  * Maps the hash of a job id to references to ledger entries, which are positive int32 values. It keeps
- * only 40 bits of each hash, so the caller must compare the whole hash of each entry found.
+ * only 40 bits of each hash, so the caller must compare the whole hash of each entry found. A ledger
+ * entry is the coordinator's record of one job's id and outcome.
  */
 export class IdIndex {
   readonly #tables: Table[] = [];
@@ -31,7 +32,8 @@ export class IdIndex {
   }
 
   /**
-   * Adds a reference to a ledger entry.
+   * Adds a reference to a ledger entry. A ledger entry is the coordinator's record of one job's id and
+   * outcome.
    * @returns how many references the index already had for the same partial hash.
    */
   add({ high, middle: tag }: JobIdHash, reference: number): number {
@@ -42,7 +44,10 @@ export class IdIndex {
     return insert(table.pairs, tag, reference);
   }
 
-  /** Removes one reference to a ledger entry from the index, if it is there. */
+  /**
+   * Removes one reference to a ledger entry from the index, if it is there. A ledger entry is the
+   * coordinator's record of one job's id and outcome.
+   */
   delete({ high, middle: tag }: JobIdHash, reference: number): void {
     const table = this.#tables[high >>> 24];
     if (table === undefined) return;

@@ -31,7 +31,10 @@ export class JobLedger {
    * offsets.
    */
   readonly #watchers = new Map<string, Map<string, Set<() => void>>>();
-  /** The partitions whose ledger entries are known to match their stored read positions under this coordinator. */
+  /**
+   * The partitions for which this coordinator knows that the job ids and outcomes it keeps agree with the
+   * stored queue state. The previous coordinator may have failed between updating the two.
+   */
   readonly #reconciled = new WeakSet<StoredPartition>();
 
   constructor(replicated: ReplicatedState<ShardState, QueueRecord>, options: LedgerOptions) {
@@ -67,9 +70,9 @@ export class JobLedger {
   }
 
   /**
-   * Stores a leader's state write together with the job outcomes in it. Before it resolves, it also ends
-   * or deletes the entries of jobs that the write has dropped, as by a reset. If that is interrupted, the
-   * next load completes it.
+   * Stores a leader's state write together with the job outcomes in it. Before it resolves, it also deals
+   * with the jobs that the write has dropped, as by a reset: they get the outcome "removed", or are
+   * forgotten if they will be read again. If that is interrupted, the next load completes it.
    * @param store executes the write, with the given ledger records added.
    */
   write<T>(write: QueueStateWrite, store: (records: readonly QueueRecord[]) => Promise<T>): Promise<T> {
@@ -95,8 +98,9 @@ export class JobLedger {
   }
 
   /**
-   * Aligns a partition's ledger entries with its stored state. Await this before responding to a leader's
-   * load.
+   * Makes the job ids and outcomes kept for a partition agree with its stored queue state. Jobs beyond
+   * the read position are forgotten, since their records may have been truncated, and jobs that the queue
+   * has dropped are marked as removed. Await this before responding to a leader that loads the state.
    */
   async loaded(key: PartitionKey, stateEpoch: number): Promise<void> {
     const { state } = this.#replicated;
@@ -109,7 +113,10 @@ export class JobLedger {
     await this.#clean(key, stateEpoch, endDropped(state, key, 0, readOffset, this.#nowMs));
   }
 
-  /** Runs a query on a group's tracked jobs, and resolves once all state that the query saw is committed. */
+  /**
+   * Runs a query on the ids, outcomes and results of a group's jobs, and resolves once all state that the
+   * query saw is committed.
+   */
   read<T>(groupId: string, query: (view: LedgerView) => T): Promise<T> {
     return this.#replicated.read((state) => query(new LedgerView(state, groupId, this.#options.image(), this.#nowMs)));
   }
@@ -144,10 +151,10 @@ export class JobLedger {
   }
 
   /**
-   * Detects a repeated write that the previous coordinator stored, perhaps without updating the ledger
-   * afterwards.
-   * @throws {ClusterError} FENCED_STATE_EPOCH in that case. The leader then loads the queue, which
-   *   updates the ledger.
+   * Rejects a retried state write that the previous coordinator has already stored. That coordinator may
+   * have failed before it updated the job ids and outcomes to match the write.
+   * @throws {ClusterError} FENCED_STATE_EPOCH, which makes the leader load the queue again. The load
+   *   completes the update.
    */
   #requireReconciled({ groupId, id, blocks }: QueueStateWrite): void {
     const partition = storedPartition(this.#replicated.state, { groupId, ...id });
@@ -160,8 +167,8 @@ export class JobLedger {
   }
 
   /**
-   * Deletes or ends the ledger entries of jobs that a state write has dropped by moving the queue's
-   * position.
+   * Updates the kept job ids and outcomes after a state write has moved the queue's position. Jobs that
+   * will be read again are forgotten, and unfinished jobs that were skipped get the outcome "removed".
    * @param heads the positions in that write, in order. A reset writes two.
    */
   *#follow(key: PartitionKey, before: Head, heads: readonly Head[]): Cleanup {

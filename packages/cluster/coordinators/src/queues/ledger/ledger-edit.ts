@@ -15,7 +15,10 @@ import {
 export class LedgerEdit {
   readonly #key: PartitionKey;
   readonly #stored: LedgerPartition | undefined;
-  /** The changed ledger entries, by block and by offset within the block. Undefined marks a deletion. */
+  /**
+   * The changed ledger entries, by block and by offset within the block. Undefined marks a deletion. A
+   * ledger entry is the coordinator's record of one job's id and outcome.
+   */
   readonly #entries = new Map<number, Map<number, Entry | undefined>>();
   readonly #notes: LedgerRecord[] = [];
 
@@ -24,7 +27,10 @@ export class LedgerEdit {
     this.#stored = ledger.partition(key);
   }
 
-  /** The stored ledger entry of the job at `offset`, without this edit's changes. */
+  /**
+   * The stored ledger entry of the job at `offset`, without this edit's changes. A ledger entry is the
+   * coordinator's record of one job's id and outcome.
+   */
   stored(offset: number): Entry | undefined {
     return entryAt(this.#stored, offset);
   }
@@ -37,7 +43,10 @@ export class LedgerEdit {
     this.#set(entry.offset, entry);
   }
 
-  /** Deletes a job's ledger entry, together with its result, progress and log. */
+  /**
+   * Deletes a job's ledger entry, together with its result, progress and log. A ledger entry is the
+   * coordinator's record of one job's id and outcome.
+   */
   delete(offset: number): void {
     this.#set(offset, undefined);
     for (const kind of noteKinds) this.deleteNote(kind, offset);

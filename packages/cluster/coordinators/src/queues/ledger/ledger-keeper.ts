@@ -26,11 +26,15 @@ export interface LedgerOptions {
 
 const sweepIntervalMs = 5_000;
 /**
- * The fraction of the ledger's memory limits above which entries are deleted early, and to which results
- * are reduced.
+ * The fraction of a memory limit at which a coordinator counts as nearly full. Above this fraction of
+ * `entryBytesMax`, it deletes finished jobs' ids and outcomes early. When it evicts job results, it goes
+ * down to this fraction of `noteBytesMax`.
  */
 const fullShare = 0.9;
-/** The fraction of the memory limit for ledger entries at which their early deletion stops. */
+/**
+ * A coordinator that is short of memory deletes finished jobs' ids and outcomes early, until they take
+ * only this fraction of their memory limit.
+ */
 const evictionTargetShare = 0.8;
 /**
  * The multiple of the memory limit for job ids up to which a group's slowest partition may still add ids.
@@ -43,8 +47,9 @@ const slowestPartitionShare = 1.125;
  */
 const noteBurstShare = 1.5;
 /**
- * How many send times are sampled from a rejected request for job ids. Only its first are near the read
- * position.
+ * How many records' send times are sampled when a request to register job ids is rejected for lack of
+ * memory. The samples estimate the age of the oldest unread records, so only the request's first records
+ * are of use.
  */
 const rejectedRecordsNoted = 3;
 
@@ -63,8 +68,9 @@ export class LedgerKeeper {
   #timer: Timer | undefined;
   #isEvicting = false;
   /**
-   * The bytes of results above the limit that the last eviction had to keep for parent jobs. While this
-   * is above 0, no eviction starts. Each periodic sweep resets it.
+   * By how many bytes job results still exceeded their memory limit after the last eviction, because
+   * unfinished parent jobs need them. While this is above 0, another eviction would be futile and none
+   * starts. Each periodic cleanup resets it.
    */
   #unevictableBytes = 0;
 
@@ -80,8 +86,8 @@ export class LedgerKeeper {
   }
 
   /**
-   * Schedules the ledger's periodic cleanup, and evicts results above their limit. Call after the ledger
-   * has grown.
+   * Schedules the periodic deletion of expired job ids and outcomes, and evicts job results if they
+   * exceed their memory limit. Call after storing any of these.
    */
   changed(): void {
     const { state, signal } = this.#replicated;
@@ -127,7 +133,8 @@ export class LedgerKeeper {
   }
 
   /**
-   * Runs a ledger cleanup step by step, and resolves once all its records are committed.
+   * Runs a cleanup of stored job ids, outcomes or results step by step, and resolves once all its records
+   * are committed.
    * @param isWanted stops the cleanup when it turns false.
    * @throws {ClusterError} if the coordinator's log rejects the records.
    */
@@ -178,8 +185,8 @@ export class LedgerKeeper {
   }
 
   /**
-   * Frees memory by deleting the entries of finished jobs that deduplication no longer needs, largest
-   * group first. It alternates between a group's partitions, so that the oldest entries go first.
+   * Frees memory by deleting the ids and outcomes of finished jobs that deduplication no longer needs,
+   * largest group first. It alternates between a group's partitions, so that the oldest jobs go first.
    */
   async #evictEntries(): Promise<void> {
     const { state } = this.#replicated;
@@ -235,9 +242,10 @@ export class LedgerKeeper {
   }
 
   /**
-   * A period in which none of the group's unread records was sent, so that the ids of jobs from it can
-   * expire. Otherwise one partition that is offline, or idle with old unread records, would keep the ids
-   * of all later jobs.
+   * Finds a period in which none of the group's unread records was sent. No unread record can duplicate a
+   * job sent well inside that period, so such jobs' ids can be forgotten. Without this, one partition
+   * that is offline, or idle with old unread records, would force the coordinator to keep the ids of all
+   * later jobs.
    */
   #gap(groupId: string, windowMs: number, trustsTimestamps: boolean): Period {
     let [fromMs, toMs] = [0, this.#options.clock.wallMs()];

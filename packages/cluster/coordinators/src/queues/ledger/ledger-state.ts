@@ -25,17 +25,31 @@ export type LedgerRecord = QueueRecord & { kind: "entries" | NoteKind };
 export interface LedgerBlock {
   readonly partition: LedgerPartition;
   readonly index: number;
-  /** The block's index in `LedgerState`'s list of all blocks, by which the index of job ids refers to it. */
+  /**
+   * The block's position in `LedgerState`'s array of all blocks. The hash index of job ids stores this
+   * number to say which block has a job.
+   */
   readonly number: number;
   bytes: Uint8Array;
   unfinished: number;
   /** The latest Unix time at which a job of this block ended. Deleting entries does not lower it. */
   lastEndedMs: number;
-  /** The earliest Unix send time of the block's finished jobs that can have duplicates, including deleted ones. */
+  /**
+   * The earliest Unix time at which a finished job of this block was sent, among the jobs whose ids still
+   * count for deduplication. It helps decide when the ids can be forgotten. Deleting jobs does not update
+   * it.
+   */
   firstSentMs: number;
-  /** The latest Unix send time of the block's finished jobs that can have duplicates, including deleted ones. */
+  /**
+   * The latest Unix time at which a finished job of this block was sent, among the jobs whose ids still
+   * count for deduplication. It helps decide when the ids can be forgotten. Deleting jobs does not update
+   * it.
+   */
   lastSentMs: number;
-  /** Whether a finished job of this block keeps its result, so that the block stays for the result retention. */
+  /**
+   * Whether any finished job in this block of offsets has asked for its result to be kept. If so, the
+   * block's job outcomes are kept for at least `share.result.retention.ms`, unless memory runs short.
+   */
   keepsResults: boolean;
 }
 
@@ -51,7 +65,7 @@ export interface LedgerPartition {
 
 export interface LedgerGroup {
   readonly groupId: string;
-  /** By `partitionKey`. */
+  /** The job ids, outcomes and results that the group has in each partition, keyed by `partitionKey`. */
   readonly partitions: Map<string, LedgerPartition>;
   entryBytes: number;
   noteBytes: number;
@@ -62,7 +76,10 @@ export interface Located {
   readonly entry: Entry;
 }
 
-/** The approximate memory that a ledger entry, block or note takes beside its stored bytes. */
+/**
+ * The approximate memory overhead, beyond the stored bytes, of one job's id and outcome (`entry`), of a
+ * block of these (`block`), and of one result, progress value or log (`note`).
+ */
 const overheadBytes = { entry: 16, block: 400, note: 300 };
 export const noEntries: Uint8Array = new Uint8Array(0);
 
@@ -75,11 +92,14 @@ export class LedgerState {
   readonly groups: Map<string, LedgerGroup> = new Map();
   entryBytes = 0;
   /**
-   * The memory of all results, progress and logs. Invariant: it is their sum, or eviction would start too
-   * late.
+   * The bytes of memory that all jobs' results, progress values and logs take in this shard. Eviction
+   * starts from this number, so every change to them must update it.
    */
   noteBytes = 0;
-  /** Finds ledger entries by the hash of their job id. It omits duplicates, and jobs without an id. */
+  /**
+   * Finds ledger entries by the hash of their job id. It omits duplicates, and jobs without an id. A
+   * ledger entry is the coordinator's record of one job's id and outcome.
+   */
   readonly #index = new IdIndex();
   readonly #blocks: (LedgerBlock | undefined)[] = [undefined];
   readonly #freeNumbers: number[] = [];
@@ -88,7 +108,10 @@ export class LedgerState {
     return this.groups.get(key.groupId)?.partitions.get(partitionKey(key));
   }
 
-  /** The ledger entries of the group's jobs with this id, except duplicates. */
+  /**
+   * The ledger entries of the group's jobs with this id, except duplicates. A ledger entry is the
+   * coordinator's record of one job's id and outcome.
+   */
   jobsWithId(groupId: string, id: JobIdHash): Located[] {
     const sameId: Located[] = [];
     for (const reference of this.#index.find(id)) {
@@ -215,9 +238,9 @@ function referenceTo({ number }: LedgerBlock, { offset }: Entry): number {
 }
 
 /**
- * Ranks the entries of an often reused job id, so that the lowest can leave the index. Unfinished jobs
- * rank highest, then finished jobs that can still have duplicates. Among equals, the later job ranks
- * higher.
+ * Scores a job by how much deduplication needs it. When too many jobs share one id, the lowest-scoring
+ * job is removed from the index of ids. Unfinished jobs score highest, then finished jobs that can still
+ * have duplicates. Among equals, the job that was sent later scores higher.
  */
 function worthOf(entry: Entry): number {
   const rank = !holdsId(entry) ? 0 : entry.ending === undefined ? 2 : 1;

@@ -2,8 +2,8 @@
 
 export const ledgerLimits = {
   /**
-   * The most memory for job ids and outcomes in one coordinator shard. Above it, leaders stop at records
-   * with ids.
+   * The most memory for job ids and outcomes in one coordinator shard. Above it, a queue stops reading
+   * its log when it reaches a record with a job id, until memory is freed.
    */
   entryBytesMax: 268_435_456,
   /** The memory for job ids that each queue may use even when its coordinator shard is full. */
@@ -30,5 +30,8 @@ export const failedFlowKeptMs = 1_209_600_000;
 export const runsPerIdMax = 64;
 /** The most jobs whose outcome or progress one state write reports. */
 export const jobChangesPerWriteMax = 5_000;
-/** The most ledger blocks that one state write changes, or that a cleanup changes before it waits for a commit. */
+/**
+ * The most blocks of job ids and outcomes that one state write changes, or that a cleanup changes before
+ * it waits for a commit.
+ */
 export const ledgerBlocksPerStepMax = 256;

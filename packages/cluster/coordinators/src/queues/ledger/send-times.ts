@@ -78,9 +78,10 @@ export class SendTimes {
   }
 
   /**
-   * Estimates the Unix time after which the unread records were sent. Unlike `appendedAfterMs` it also
-   * trusts recent timestamps, which alone show progress in a backlog older than the first sample. Their
-   * median ignores outliers.
+   * Estimates the Unix time after which the records from `readOffset` on were sent. It is the later of
+   * the bound from sampling the log's end (`appendedAfterMs`) and the median send time of the records
+   * read last. The median keeps the estimate advancing through a backlog older than all samples, and
+   * ignores a few wrong clocks.
    */
   estimatedMs(readOffset: number): number {
     const median = this.#recent.toSorted((one, other) => one - other)[(this.#recent.length - 1) >> 1];

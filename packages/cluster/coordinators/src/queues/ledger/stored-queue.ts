@@ -33,8 +33,8 @@ export function storedPartition({ groups }: ShardState, key: PartitionKey): Stor
 }
 
 /**
- * Whether the group has a stored position in the partition. If not, its ledger entries there are to be
- * ignored.
+ * Whether the group has a stored position in the partition. If not, any job ids and outcomes kept for it
+ * there are left over from deleted state, and must be ignored.
  */
 export function isStarted(state: ShardState, key: PartitionKey): boolean {
   return storedPartition(state, key)?.blocks.has(headIndex) ?? false;
@@ -66,7 +66,10 @@ export function listedJobs(state: ShardState, key: PartitionKey): (offset: numbe
   };
 }
 
-/** The ledger entries of the group's jobs with this id, except duplicates and leftovers of deleted queue state. */
+/**
+ * Finds the coordinator's records of the group's jobs with this id. It omits jobs that were dropped as
+ * duplicates, and jobs in partitions whose queue state has been deleted.
+ */
 export function liveJobsWithId(state: ShardState, groupId: string, id: JobIdHash): Located[] {
   return state.ledger.jobsWithId(groupId, id).filter(({ partition }) => isStarted(state, partition.key));
 }

@@ -28,7 +28,10 @@ export interface AcknowledgementsOptions {
   canLock(): boolean;
   /** Removes `count` consecutive accepted jobs from the queue, starting with `job`. */
   finish(job: Job, count: number): void;
-  /** Called when a delivery has ended and its job waits for another, if any job has a deduplication id. */
+  /**
+   * Called when the job at `offset` starts to wait for a retry, so that a later job with the same
+   * deduplication id can replace it. Not called while no job has a deduplication id.
+   */
   retried(offset: number): void;
   /** Reports failed deliveries to the metrics, whenever the stored `failedDeliveries` counter grows. */
   countFailed(deliveries: number): void;
@@ -56,8 +59,8 @@ export class Acknowledgements {
    */
   readonly #failed = new Map<number, Revocation | undefined>();
   /**
-   * The owners of the latest expired locks, by offset and delivery count. Only that owner may still
-   * return the job.
+   * Which member (as a hash) had each recently expired lock, by offset and delivery count. Only that
+   * member may still hand the job back, so that the delivery does not count.
    */
   readonly #expiredOwners = new Map<string, number>();
 
@@ -152,7 +155,8 @@ export class Acknowledgements {
   }
 
   /**
-   * Remembers that a job has left the queue without an accept, so that a late accept is rejected.
+   * Remembers that a job has left the queue without succeeding, as when it was cancelled. If a worker
+   * later acknowledges it as done, the worker gets an error instead of a false confirmation.
    * @param ending the reason to give a worker that is still running the job.
    */
   noteFailed({ offset, state, excused }: Job, ending?: Revocation): void {
@@ -235,8 +239,9 @@ export class Acknowledgements {
   }
 
   /**
-   * Defers an in-order accept until the earlier jobs of the same key have finished.
-   * @returns false if there is no such job, so that the accept applies at once.
+   * Handles a worker's accept (its ack of success) that has `isInOrder`: the job is not finished until
+   * the earlier jobs of its key are, so that the key's jobs take effect in order.
+   * @returns false if the key has no earlier job, so that the caller finishes the job at once.
    */
   #acceptEarly(owner: number, job: Job, now: Instant): boolean {
     const { store } = this.#options;

@@ -16,7 +16,10 @@ type Deliveries = Pick<Job, "deliveryCount" | "excused">;
  * runs alone on its fifth delivery, which is the default delivery limit.
  */
 const excusedMax = 4;
-/** The factor by which each further lock expiry reduces how many jobs may share a worker with the affected job. */
+/**
+ * A job whose locks keep expiring may be crashing its workers. Each further expiry divides the number of
+ * jobs that its worker may run at once by this factor, until the job runs alone.
+ */
 const narrowing = 8;
 
 /**
@@ -24,8 +27,8 @@ const narrowing = 8;
  * locks keep expiring may be crashing its workers, so the limit falls with each expiry until the job runs
  * alone.
  * @param stopsOtherJobs whether the worker lowers its concurrency on request, as the SDK does. That is
- *   costly, so the limit falls in all steps. For other workers the job runs alone by the last delivery
- *   that the group allows.
+ *   costly, so the limit then falls gradually, over `excusedMax` expiries. For other workers the job runs
+ *   alone by the last delivery that the group allows.
  */
 export function concurrencyMaxOf({ excused }: Deliveries, settings: QueueSettings, stopsOtherJobs: boolean): number {
   if (excused === 0 || countsExpiries(settings)) return Number.POSITIVE_INFINITY;
@@ -55,8 +58,9 @@ export function excusedAfterExpiry(
 }
 
 /**
- * A job's counts after an interrupted delivery, which must not cost an attempt. A first delivery stays
- * counted and is excused instead, so that the next consumer still sees a redelivery.
+ * A job's delivery counts after a delivery was interrupted, as by a shutdown, which must not use up an
+ * attempt. Normally `deliveryCount` goes down by one. A first delivery is counted in `excused`
+ * (deliveries that are not attempts) instead, so that the next consumer still sees a redelivery.
  */
 export function afterInterruption({ deliveryCount, excused }: Deliveries): Deliveries {
   return deliveryCount > 1 ? { deliveryCount: deliveryCount - 1, excused } : { deliveryCount, excused: 1 };

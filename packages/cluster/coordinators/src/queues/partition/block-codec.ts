@@ -28,9 +28,10 @@ export interface Head {
 }
 
 /**
- * The counters, times and reservation that are stored with a group's position in a partition. A reset of
- * the queue clears only `reservedEnd`, `reservedOwner` and `lapsed`. Version 0 omits `accepted` to
- * `failedDeliveries`.
+ * The data stored beside a group's position in a partition: counters of finished jobs, some timestamps,
+ * and the current range of offsets that may be delivered without stored locks. A reset of the queue
+ * clears only `reservedEnd`, `reservedOwner` and `lapsed`. Format version 0 omits the fields from
+ * `accepted` to `failedDeliveries`.
  */
 export interface History {
   readonly deadLettered: number;
@@ -38,13 +39,16 @@ export interface History {
   readonly dropped: number;
   /** Unfinished jobs whose records were deleted, compacted or lost. */
   readonly removed: number;
-  /** The Unix time at which an unfinished job last lost its record, other than by compaction; 0 if never. */
+  /**
+   * The Unix time at which the record of an unfinished job was last deleted or lost, as by retention; 0
+   * if never. Compaction does not count.
+   */
   readonly removedAtMs: number;
   /** The Unix time at which a worker last asked for jobs, if the partition is idle; 0 while it is in use. */
   readonly idleSinceMs: number;
   /**
-   * The Unix time, within a second, at which the last retry backoff began. It reveals a new leader's slow
-   * clock.
+   * The Unix time, within a second, at which the last retry backoff began. A new leader whose clock is
+   * behind this time corrects the retries' due times, so that they do not wait too long.
    */
   readonly backoffAtMs: number;
   /** The number of jobs that workers have completed. */
@@ -61,9 +65,16 @@ export interface History {
    * of the head block.
    */
   readonly reservedEnd: number;
-  /** The hash of the only member id that may have received jobs below `reservedEnd`; 0 if any worker may have. */
+  /**
+   * The hash of the only member id that may have received jobs whose locks are not stored (the unread
+   * jobs below `reservedEnd`); 0 if any worker may have.
+   */
   readonly reservedOwner: number;
-  /** The offsets of the latest jobs that ended without an accept while a worker may have been running them. */
+  /**
+   * The offsets of the latest jobs that left the queue without succeeding while a worker may still have
+   * been running them. They are stored so that the next leader, too, rejects that worker's late ack of
+   * success.
+   */
   readonly lapsed: readonly number[];
 }
 
@@ -115,7 +126,10 @@ export interface StoredJob {
 /** Looks up what the encoder stores for a job beside the fields of `Job`: its lock, failure and rules. */
 export interface JobDetails {
   lockOf(offset: number): Lock;
-  /** Whether to flag this owner's stored locks as lasting for a connection, rather than until a deadline. */
+  /**
+   * Whether to store the locks of this member (`owner` is the hash of its id) with the flag that says
+   * they last as long as the member's connection, rather than until a deadline.
+   */
   isHolder(owner: number): boolean;
   failureOf(offset: number): JobFailure;
   revocationOf(offset: number): Revocation | undefined;
@@ -132,9 +146,15 @@ export const headIndex = 0;
  * `inheritedWaits`, and version 4 `storedRuns`.
  */
 const versionMax = { head: 2, jobs: 4 };
-/** The version of a job block whose entries stand for runs of equal jobs. Such a block has no rules. */
+/**
+ * The format version of a stored block of jobs in which consecutive jobs that differ only in their
+ * offsets are encoded once, with a count. This format cannot hold `JobRules`, such as retry options.
+ */
 const runsVersion = 4;
-/** The byte position of the `History` fields in a head block. Release 0.2 neither writes nor reads them. */
+/**
+ * The byte position of the `History` fields in the stored block with a queue's position. Release 0.2
+ * neither writes nor reads them.
+ */
 const historyAt = 21;
 const firstFields = ["deadLettered", "dropped", "removed", "removedAtMs", "idleSinceMs", "backoffAtMs"] as const;
 const counters = [
@@ -146,7 +166,10 @@ const counters = [
   "filtered",
   "failedDeliveries",
 ] as const;
-/** The `History` fields that a head block stores, in order, indexed by the block's version. */
+/**
+ * The `History` fields that are stored in the block with a queue's position, in order, indexed by the
+ * block's version.
+ */
 const historyFields = [
   firstFields,
   [...firstFields, ...counters],
@@ -164,19 +187,24 @@ const hasExpiry = 2;
 const tracked = 4;
 const hasLockTimes = 8;
 /**
- * A special stored lock duration. It says that the deadline after it is the lock's `orphanedUntilMs`, and
- * not one that the worker chose. Needs `featureLevels.orphanedLocks`.
+ * The value stored in place of a lock's duration when the lock's worker may be gone. It tells the decoder
+ * that the next field is a deadline that every later leader keeps (`orphanedUntilMs`), and not one that
+ * the worker chose. Needs `featureLevels.orphanedLocks`.
  */
 const orphanedDuration = 0xffff_ffff;
 const keyPlaceKept = 16;
 /**
- * The top three bits of a stored job's second flag byte. Their meaning depends on whether the job is
- * locked or dead. Needs `featureLevels.jobHandovers`.
+ * Selects the top three bits of a stored job's second flag byte. For a locked job they give the kind of
+ * lock, such as that of a cancelled job. For a failed job they say whether its dead letter's partition is
+ * stored. Needs `featureLevels.jobHandovers`.
  */
 const markMask = 224;
 const revocationMarks: Readonly<Record<Revocation, number>> = { cancelled: 32, purged: 64 };
 const acceptedMark = 96;
-/** The flag value of a stored lock that lasts for its owner's connection. Needs `featureLevels.orphanedLocks`. */
+/**
+ * The flag value of a stored lock that lasts as long as its consumer stays connected, rather than until a
+ * deadline. Needs `featureLevels.orphanedLocks`.
+ */
 const heldMark = 128;
 const targetMark = 32;
 

@@ -5,21 +5,23 @@ import type { QueueStateBlock } from "@varve/api";
 import { ClusterError, invariant } from "@varve/model";
 
 /**
- * The size of the range of block indexes that each `BlockLog` owns. The first range is for the head and
- * the jobs.
+ * How many block indexes each `BlockLog` may use. A queue's state is stored as numbered blocks, and log
+ * number n starts at n times this value. The indexes below the first log hold the queue's position and
+ * its jobs.
  */
 export const blockIndexesPerLog: number = 2 ** 46;
 
 const noBytes = new Uint8Array(0);
 
 /**
- * A FIFO of fixed-size entries that is stored in blocks of a queue's state, so that a write covers only
- * its ends.
+ * A FIFO of fixed-size entries, such as the history of finished jobs, that is stored with a queue's
+ * state. It is divided into blocks, so that adding and dropping entries rewrites only the blocks at its
+ * two ends.
  */
 export class BlockLog {
   /**
-   * The number of the oldest entry. Invariant: `start <= end`, and each entry in between has its block in
-   * memory.
+   * The sequence number of the oldest entry in this FIFO. Invariant: `start <= end`, and each entry in
+   * between has its block in memory.
    */
   start = 0;
   /** The number that the next appended entry gets. */
@@ -53,7 +55,10 @@ export class BlockLog {
     return index >= this.#firstIndex && index < this.#firstIndex + blockIndexesPerLog;
   }
 
-  /** The block that holds an entry, at the byte `positionOf(entry)`. Call `touch` after changing the entry. */
+  /**
+   * Returns the bytes of the block that contains the FIFO's entry with this sequence number. The entry
+   * starts at `positionOf(entry)`. After changing it, call `touch` so that the change is stored.
+   */
   viewOf(entry: number): DataView {
     return this.#blocks.get(this.#blockOf(entry))!;
   }

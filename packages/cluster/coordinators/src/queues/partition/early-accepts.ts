@@ -12,7 +12,10 @@ export interface KeyedJobs {
 
 export interface EarlyAcceptOutcomes {
   finish(job: Job): void;
-  /** Returns the job to the queue. */
+  /**
+   * Requeues a job that its worker has already completed, because an earlier job of its key must run
+   * again first.
+   */
   returnJob(job: Job): void;
 }
 
@@ -29,7 +32,10 @@ export class EarlyAccepts {
   readonly #byKey = new Map<number, Set<number>>();
   readonly #changedKeys = new Set<number>();
 
-  /** Whether a key with a deferred accept has changed since the last `resolve` call. */
+  /**
+   * Whether `resolve` has work: since its last call, a job was unlocked or finished in a key whose later
+   * jobs are completed and wait for the earlier ones.
+   */
   get hasChanges(): boolean {
     return this.#changedKeys.size > 0;
   }
@@ -39,14 +45,18 @@ export class EarlyAccepts {
     this.#changedKeys.add(keyHash);
   }
 
-  /** Call when a job was unlocked or finished, so that `resolve` checks the deferred accepts of its key. */
+  /**
+   * Call when a job was unlocked or finished. If later jobs of its key are completed and wait for it, the
+   * next `resolve` checks them again.
+   */
   changed({ keyHash }: Job): void {
     if (this.#byKey.has(keyHash)) this.#changedKeys.add(keyHash);
   }
 
   /**
-   * Finishes each accepted job whose key has no earlier job left. Returns it to the queue if an earlier
-   * job will rerun.
+   * Checks the jobs that workers have completed ahead of an earlier job with the same key. Such a job is
+   * finished once no earlier job is left. It is requeued if an earlier job must run again, to keep the
+   * key's order.
    */
   resolve(index: KeyedJobs, { finish, returnJob }: EarlyAcceptOutcomes): void {
     const { locks, table } = index;

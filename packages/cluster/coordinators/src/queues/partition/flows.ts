@@ -49,8 +49,8 @@ export class Flows {
   }
 
   /**
-   * Tells a finished job's parent, if it has one, which may become ready or fail. Call after the job was
-   * removed.
+   * Tells a job's parent job, if it has one, that this child has ended. The parent may then become ready,
+   * or fail. Call after the child was removed from the queue.
    */
   ended(offset: number, { parent, origin: child = offset }: JobRules, ending: JobEnding, cause: string): void {
     if (parent === undefined) return;

@@ -11,7 +11,10 @@ import type { Job } from "./job-table.ts";
  */
 export type JobEvent =
   | "accepted"
-  /** A delivery that counts in `failedDeliveries`. Most also count as released or expired. */
+  /**
+   * A delivery has failed, and was added to the `failedDeliveries` counter. Most such deliveries are also
+   * reported as a "released" or "expired" event.
+   */
   | "failed"
   | "released"
   | "expired"

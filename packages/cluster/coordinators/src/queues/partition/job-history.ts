@@ -4,10 +4,7 @@ import type { FinishedJob, JobEnding } from "@varve/api";
 import type { Offset } from "@varve/model";
 import { BlockLog } from "./block-log.ts";
 
-/**
- * The ways in which a job can end, indexed by their stored code. The job ledger uses code 0 for an
- * unfinished job.
- */
+/** The ways in which a job can end, indexed by their stored code. Code 0 stands for an unfinished job. */
 export const storedEndings: readonly (JobEnding | undefined)[] = [
   undefined,
   "accepted",

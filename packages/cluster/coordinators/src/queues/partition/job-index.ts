@@ -83,9 +83,15 @@ export class JobIndex {
    */
   readonly revoked: RevokedJobs = new RevokedJobs();
   readonly earlyAccepts: EarlyAccepts = new EarlyAccepts();
-  /** The causes of dead jobs, in the order in which their dead letters are to be written. */
+  /**
+   * By offset, why each job that has failed for good did so, in the order in which the dead letters are
+   * to be written.
+   */
   readonly dead: Map<number, JobFailure> = new Map();
-  /** One view of the ready jobs per worker filter. Each view is told of every job that becomes ready. */
+  /**
+   * For each filter that workers use, the ready jobs that may match it. Each is told of every job that
+   * becomes ready.
+   */
   readonly views: Set<ReadyView> = new Set();
   /**
    * The offsets of ready jobs, in delivery order. Entries are removed lazily, so check a job's state
@@ -163,8 +169,8 @@ export class JobIndex {
   }
 
   /**
-   * Marks a locked job as accepted. It keeps a lock that never expires until the earlier jobs of its key
-   * finish.
+   * Records that a worker has completed a job while earlier jobs with the same key are unfinished. To
+   * keep the key's order, the job stays locked, without a deadline, until they finish.
    */
   acceptEarly(job: Job, owner: number): void {
     this.locks.add(job.offset, acceptedLock(owner));
@@ -328,8 +334,9 @@ export class JobIndex {
   }
 
   /**
-   * Undoes a delivery that its worker returned after the lock had expired. This also ends the job's
-   * backoff, since a job without deliveries does not hold its key, and later jobs would overtake it.
+   * Stops counting a delivery whose worker has handed the job back after the lock had expired. This also
+   * ends the retry backoff that the expiry began: a job with no counted delivery does not block its key,
+   * so the key's later jobs would overtake it during the backoff.
    * @param job a copy of the unlocked job, with its counts already lowered.
    */
   takeBack(job: Job, nowMs: number): void {

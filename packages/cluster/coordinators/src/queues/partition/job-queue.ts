@@ -119,12 +119,18 @@ export class JobQueue {
     return this.#index.rules.stalledParents;
   }
 
-  /** Whether jobs wait because no more deliveries can be remembered for the rate limit per key. */
+  /**
+   * Whether all jobs must wait because the rate limit per key, which remembers each delivery in its
+   * interval, has reached the most deliveries that it can remember.
+   */
   get isKeyWindowFull(): boolean {
     return this.#store.keyWindow.isFull;
   }
 
-  /** The views of the ready jobs for workers' filters. A view must be in this set while a `Selection` uses it. */
+  /**
+   * For each filter that workers use, the ready jobs that may match it (a view). A view must be in this
+   * set while an acquire request uses it, or it is not told of jobs that become ready.
+   */
   get views(): Set<ReadyView> {
     return this.#index.views;
   }
@@ -156,7 +162,10 @@ export class JobQueue {
     this.#store.storesRevoked = true;
   }
 
-  /** Starts storing which locks last for their owner's connection. Needs `featureLevels.orphanedLocks`. */
+  /**
+   * Starts storing which locks last as long as their consumer stays connected, rather than until a
+   * deadline. Needs `featureLevels.orphanedLocks`.
+   */
   storeHolders(): void {
     this.#store.storesHolders = true;
   }
@@ -166,7 +175,10 @@ export class JobQueue {
     this.#store.storesWaits = true;
   }
 
-  /** Starts storing each run of equal jobs as one entry. Needs `featureLevels.storedRuns`. */
+  /**
+   * Turns on the compact stored format, in which consecutive jobs that differ only in their offsets are
+   * encoded once, with a count. Needs `featureLevels.storedRuns`.
+   */
   storeRuns(): void {
     this.#store.storesRuns = true;
   }
@@ -178,10 +190,10 @@ export class JobQueue {
   }
 
   /**
-   * Loads one stored block. Call in ascending order of indexes. A lock without a stored deadline starts
-   * over.
-   * @returns how many of the block's jobs were ignored, because they lie outside the stored position's
-   *   range.
+   * Loads one block of the queue's stored state. Call in ascending order of block indexes. A lock without
+   * a stored deadline gets its full duration again.
+   * @returns how many of the block's jobs were ignored, because the stored position says that they are
+   *   finished or not read yet.
    * @throws {ClusterError} INVALID_RECORD if the block is malformed.
    */
   restore(block: QueueStateBlock, now: Instant): number {
@@ -190,7 +202,7 @@ export class JobQueue {
 
   /**
    * Moves the read position back to `end`, where the log was truncated. Call after restoring only the
-   * head block.
+   * stored block with the queue's position, and before restoring any jobs.
    */
   truncate(end: number, readEpoch: number): void {
     this.#store.head = { floor: Math.min(this.#store.head.floor, end), readOffset: end, readEpoch };
@@ -216,8 +228,8 @@ export class JobQueue {
   }
 
   /**
-   * Encodes the position and counters as of the last `takeChanges`, changing only the end of the reserved
-   * offsets.
+   * Encodes the queue's position and counters as they were last written (`takeChanges`), but with a new
+   * `reservedEnd`: the offset below which the next leader must assume that unread jobs were delivered.
    */
   lastHeadWithReservation(reservedEnd: number): QueueStateBlock {
     return this.#store.lastHeadWithReservation(reservedEnd);
@@ -274,7 +286,10 @@ export class JobQueue {
     this.#index.trim();
   }
 
-  /** The job to lock next. With a filter, a job whose record is not cached is untested: read it and call again. */
+  /**
+   * The job to lock next, if any. If the selection has a filter and the returned job's record is not
+   * cached, the filter has not been applied yet. The caller must then read the record and call again.
+   */
   next(now: Instant, selection: Selection = anyJob): Job | undefined {
     return this.canLock ? this.#index.next(now.wallMs, selection) : undefined;
   }
@@ -316,7 +331,8 @@ export class JobQueue {
 
   /**
    * Unlocks the jobs that are locked for a member but never reached it. Their deliveries do not count.
-   * @param memberId undefined selects the reserved jobs whose owner is unknown.
+   * @param memberId undefined selects the jobs that were locked, for no known member, in case the
+   *   previous leader had delivered them.
    * @param wasReceived tells which jobs stay locked. By default none does.
    */
   returnAll(

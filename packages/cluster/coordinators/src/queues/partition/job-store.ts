@@ -43,18 +43,26 @@ export class JobStore {
   nowMs = 0;
   head: Head = unstarted;
   history: History = noHistory;
-  /** The lowest format version for the head block. It becomes 1, with all counters, at `featureLevels.jobs`. */
+  /**
+   * The lowest format version in which the queue's position and counters are stored. It rises to 1, which
+   * has more counters, once the cluster reaches `featureLevels.jobs`.
+   */
   headVersion: 0 | 1 = 0;
   storesRevoked = false;
   storesHolders = false;
   storesWaits = false;
   storesRuns = false;
-  /** The member hashes whose locks last, or once lasted, for a connection, under this leader or an earlier one. */
+  /**
+   * The hashes of the member ids whose locks have been tied to a connection instead of a deadline, under
+   * this leader or an earlier one. After a load, the locks of those members that are gone get a fixed
+   * deadline.
+   */
   readonly knownHolders: Set<number> = new Set();
   readonly #dirtyBlocks = new Set<number>();
   /**
-   * The changed blocks that hold a changed parent job. The value is true if that parent is a resent dead
-   * letter.
+   * The numbers of the state blocks in which a parent job has changed, which are written before their
+   * children's blocks. The value is true if that parent is a dead letter that was sent back to the queue;
+   * such blocks go first.
    */
   readonly #parentBlocks = new Map<number, boolean>();
   /** The block that `touch` last marked as changed, or -1. It saves a set lookup for consecutive offsets. */
@@ -92,15 +100,20 @@ export class JobStore {
     this.#lastTouched = block;
   }
 
-  /** Marks a parent job's block as changed, and to be written before the blocks of its children. */
+  /**
+   * Marks the state block with the parent job at `offset` as changed, and to be written before its
+   * children's blocks. If a crash stored a child's removal but not the parent's change, the parent would
+   * wait forever.
+   */
   touchParent(offset: number, isRedriven: boolean): void {
     this.touch(offset);
     this.#parentBlocks.set(blockOf(offset), isRedriven || this.#parentBlocks.get(blockOf(offset)) === true);
   }
 
   /**
-   * Loads one stored block.
-   * @returns how many of its jobs were ignored, as below `head.floor` or not below `head.readOffset`.
+   * Loads one block of the queue's stored state.
+   * @returns how many of the block's jobs were ignored, because the stored position says that they are
+   *   finished (below `head.floor`) or not read yet (from `head.readOffset` on).
    */
   restore(block: QueueStateBlock, lockMs: number, now: Instant): number {
     if (block.index === headIndex) {
@@ -140,9 +153,9 @@ export class JobStore {
 
   /**
    * Gives a stored deadline to the loaded locks that may have no worker, or each change of leader would
-   * extend them. These are the locks of nodes that are not live, of reserved jobs with an unknown owner,
-   * and of cancelled or purged jobs. A worker that does run such a job renews its lock in time, which
-   * removes the deadline.
+   * extend them. These are the locks of nodes that are not live, of jobs that the previous leader may
+   * have delivered to an unknown worker, and of cancelled or purged jobs. A worker that does run such a
+   * job renews its lock in time, which removes the deadline.
    */
   orphanRestoredLocks(liveOwners: readonly number[], now: Instant): void {
     const { locks, revoked } = this.index;
@@ -171,8 +184,8 @@ export class JobStore {
   }
 
   /**
-   * Encodes the position and counters as of the last `takeChanges`, changing only the end of the reserved
-   * offsets.
+   * Encodes the queue's position and counters as they were last written (`takeChanges`), but with a new
+   * `reservedEnd`: the offset below which the next leader must assume that unread jobs were delivered.
    */
   lastHeadWithReservation(reservedEnd: number): QueueStateBlock {
     return encodeHead(this.#storedHead, { ...this.#storedHistory, reservedEnd }, this.headVersion);

@@ -49,20 +49,29 @@ const traitsFactor = 2 ** 32;
 const stateShift = 8;
 const excusedShift = 11;
 const countShift = 14;
-/** The state code of a deleted entry. */
+/** The state code that marks a job as deleted while it still takes up space in the job table's packed array. */
 const finished = 7;
 
-/** The length of an array with space for every job of a block. */
+/** The length of a packed array that has space for a job at every offset of one block of the job table. */
 const fullLength = blockOffsets * stride;
-/** A block with this many jobs gets an array of `fullLength`, instead of growing its own step by step. */
+/**
+ * The number of jobs at which a block of the job table gets an array of the maximum size (`fullLength`),
+ * which saves growing its array step by step.
+ */
 const fullArrayJobsMin = 32;
-/** Unused arrays of `fullLength`, shared by all tables. A drain deletes blocks as fast as it adds them. */
+/**
+ * Full-size arrays that blocks of jobs no longer use, kept for reuse by any job table. Working through a
+ * backlog deletes blocks as fast as it adds them, so reuse saves most allocations.
+ */
 const spareArrays: number[][] = [];
 const spareArraysMax = 192;
 
 interface Block {
   readonly number: number;
-  /** The numbers of the block's jobs, up to the index `end`. Anything after that is spare capacity. */
+  /**
+   * The block's jobs in offset order, each packed into `stride` numbers. From the index `end` on, the
+   * array is unused.
+   */
   entries: number[];
   end: number;
   /** The number of unfinished jobs in the block. Invariant: at least 1, since an empty block is deleted. */
@@ -350,7 +359,11 @@ function read(block: number, entries: readonly number[], at: number, into: Job =
   return job;
 }
 
-/** Makes space for `count` more jobs, which the caller must write in order. @returns the index of the first. */
+/**
+ * Makes space for `count` more jobs at the end of a block's packed array. The caller must write them in
+ * order.
+ * @returns the array index at which the first new job goes.
+ */
 function extend(block: Block, count: number): number {
   const { entries, end } = block;
   block.end += count * stride;
@@ -361,7 +374,10 @@ function extend(block: Block, count: number): number {
   return end;
 }
 
-/** Gives the block an array of the exact size if it uses less than `share` of its present one. */
+/**
+ * Frees the spare capacity of a block's array of jobs, if less than the fraction `share` of the array is
+ * in use.
+ */
 function shrinkBelow(block: Block, share: number): void {
   const { entries, end } = block;
   if (end >= share * entries.length) return;
@@ -385,8 +401,8 @@ function dropFinished(block: Block): void {
 }
 
 /**
- * Finds a job in a block's array by binary search. The first guess is right if the block has no gaps.
- * @returns the index of the job's first number, or -1.
+ * Finds the job at `offset` in a block's packed array, by binary search.
+ * @returns the array index at which the job's fields start, or -1.
  */
 function find({ entries, end }: Block, offset: number): number {
   const position = offset - blockOf(offset) * blockOffsets;

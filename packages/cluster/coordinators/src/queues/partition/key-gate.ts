@@ -31,7 +31,10 @@ export class KeyGate {
     return this.order !== undefined || this.limits !== undefined;
   }
 
-  /** When a job that waits for its key's rate or pause may become ready; Infinity if none waits. */
+  /**
+   * The Unix time at which a job that is blocked by its key's rate limit or pause may next become ready;
+   * Infinity if there is no such job.
+   */
   get nextPermitMs(): number {
     if (!this.limits?.hasWaiting && !this.#window.isFull) return Number.POSITIVE_INFINITY;
     return Math.min(this.#window.nextExpiryMs, this.#pauses.nextEndMs);
@@ -70,7 +73,10 @@ export class KeyGate {
     if (this.#window.log.size > 0) this.#window.advance(nowMs, (keyHash) => this.limits?.wake(keyHash));
   }
 
-  /** Registers a job that is new or was loaded. Call in offset order. */
+  /**
+   * Includes a new or loaded job in the ordering and the concurrency count of its key. Call in offset
+   * order.
+   */
   adopt(job: Job): void {
     this.order?.adopt(job);
     if (job.state === "locked") this.limits?.started(job);
@@ -105,7 +111,10 @@ export class KeyGate {
     return true;
   }
 
-  /** The key's next blocked job, if `owner` has locked all jobs before it and the key's limits allow one more. */
+  /**
+   * The next job of a key that a worker may lock while it still runs that key's earlier jobs. Undefined
+   * unless the worker (`owner`) has locked all earlier jobs, and the limits per key allow one more.
+   */
   follower(keyHash: number, owner: number, isOwn: (job: Job) => boolean): Job | undefined {
     return this.limits?.hasCapacity(keyHash) === false ? undefined : this.order?.follower(keyHash, owner, isOwn);
   }
@@ -134,7 +143,10 @@ export class KeyGate {
     this.limits?.wake(job.keyHash);
   }
 
-  /** Call after the table reflects that the job was unlocked or finished. */
+  /**
+   * Unblocks the next job with the same key, if it may run now. Call when a job was unlocked or finished,
+   * after updating the `JobTable`.
+   */
   changed(job: Job, wasLocked: boolean): void {
     this.order?.changed(job, wasLocked);
     if (wasLocked) this.limits?.stopped(job);

@@ -15,9 +15,9 @@ export interface KeyBounds {
 }
 
 /**
- * Enforces pauses, concurrency and rate per key. A key either has capacity, or collects its jobs as
- * blocked. No scan ever revisits blocked jobs, so every event that may free capacity must call `wake`, or
- * the key stalls.
+ * Enforces pauses, concurrency limits and rate limits per record key. While a key is paused or at a
+ * limit, its jobs are blocked. Nothing polls blocked jobs, so every event that may let a key run again
+ * must call `wake`, or the key stalls.
  */
 export class KeyLimits {
   readonly bounds: KeyBounds;
@@ -90,7 +90,10 @@ export class KeyLimits {
       this.#deliveries.set(offset, this.#window.add(keyHash, nowMs));
   }
 
-  /** Takes a delivery that no handler saw out of its key's rate limit. Call before `stopped`. */
+  /**
+   * Stops counting a job's delivery against its key's rate limit, because the job was handed back without
+   * having run. Call before `stopped`.
+   */
   refund({ offset }: Job): void {
     const entry = this.#deliveries.get(offset);
     if (entry !== undefined) this.#window.refund(entry);

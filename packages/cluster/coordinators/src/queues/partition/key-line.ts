@@ -4,18 +4,25 @@
 import { OffsetHeap } from "./offset-heap.ts";
 
 /**
- * The leading jobs of a key that one worker has locked, set apart so that the search for its next job
- * skips them.
+ * The earliest jobs of one record key, all locked by the same worker. They are kept apart from the key's
+ * other jobs, so that each search for the next job to give that worker need not go through them again.
  */
 interface Passed {
   readonly owner: number;
   heap: OffsetHeap;
-  /** The offsets in `heap` whose jobs have not finished. The heap's other entries are stale. */
+  /**
+   * The offsets of the worker's jobs in `heap` that are unfinished. The heap deletes lazily, so it can
+   * hold others too.
+   */
   readonly offsets: Set<number>;
 }
 
 export class KeyLine {
-  /** The key's waiting jobs, except those that a search has found locked by one worker and moved to `#passed`. */
+  /**
+   * The offsets of the jobs that wait behind the first job of this record key, in delivery order. Jobs
+   * that `firstOther` has found locked by the requesting worker are in `#passed` instead, so that it
+   * skips them next time.
+   */
   readonly #rest = new OffsetHeap();
   #passed: Passed | undefined;
 
@@ -42,7 +49,10 @@ export class KeyLine {
     return offset;
   }
 
-  /** Call when an unfinished job loses its lock, so that `firstOther` no longer skips it. */
+  /**
+   * Call when an unfinished job of this key loses its lock. The search for the key's next job
+   * (`firstOther`) skips jobs that it has seen locked, and must now consider this job again.
+   */
   unlocked(offset: number, rank: number): void {
     if (this.#passed?.offsets.has(offset)) this.#rest.push(offset, rank);
   }
@@ -56,8 +66,9 @@ export class KeyLine {
   }
 
   /**
-   * The offset of the key's first job that still waits and is not locked by `owner`, as `kindOf`
-   * classifies them.
+   * The offset of this key's first waiting job that the worker `owner` has not locked.
+   * @param kindOf tells whether a job is locked by that worker ("own"), no longer waits ("stale"), or
+   *   neither.
    */
   firstOther(owner: number, kindOf: (offset: number) => "own" | "stale" | "other"): number | undefined {
     const rest = this.#rest;

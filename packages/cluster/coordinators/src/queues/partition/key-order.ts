@@ -10,7 +10,10 @@ export interface KeyBatching {
   readonly jobsPerKey: number;
 }
 
-/** The state of a key while one acquire request is locking a batch of its jobs. */
+/**
+ * Tracks one acquire request that is locking several jobs with the same key, in a queue that is ordered
+ * by key.
+ */
 interface OpenBatch {
   readonly keyBatching: KeyBatching;
   left: number;
@@ -22,8 +25,8 @@ interface OpenBatch {
 }
 
 /**
- * Whether the job stays ahead of its key's undelivered jobs, because it was delivered or has been given
- * that place.
+ * Whether the undelivered jobs with the same key must wait for this job. They must once it has been
+ * delivered, or if it is flagged with `keepsKeyPlace`.
  */
 function hasPlace(job: Job | undefined): boolean {
   return job !== undefined && (job.deliveryCount > 0 || job.keepsKeyPlace);
@@ -54,8 +57,9 @@ export class KeyOrder {
    */
   readonly #waiting = new Map<number, KeyLine>();
   /**
-   * By key hash, the batch that a request is locking. Any other change to the key closes it, or it could
-   * skip a job.
+   * By key hash, the progress of an acquire request that is locking several jobs of that key in a row.
+   * Any other change to the key's jobs deletes the key from this map, or the request could skip a job and
+   * break the order.
    */
   readonly #openBatches = new Map<number, OpenBatch>();
 
@@ -107,7 +111,10 @@ export class KeyOrder {
     return false;
   }
 
-  /** Gives the key to a job that is next in order but cannot run now, so that no later job overtakes it. */
+  /**
+   * Makes the later jobs with the same key wait for this job, which is next in order but cannot be
+   * delivered now.
+   */
   keepPlace(job: Job): void {
     job.keepsKeyPlace = true;
     this.#jobs.put(job);
@@ -130,7 +137,8 @@ export class KeyOrder {
   }
 
   /**
-   * The key's first blocked job, if every job before it is locked by one worker.
+   * The next job of a key that a worker may lock while it still runs that key's earlier jobs. Undefined
+   * unless the worker (`owner`) has locked all earlier jobs of the key.
    * @param isOwn whether that worker has the job's lock.
    */
   follower(keyHash: number, owner: number, isOwn: (job: Job) => boolean): Job | undefined {
@@ -149,8 +157,9 @@ export class KeyOrder {
   }
 
   /**
-   * Counts a lock taken without `admit`: an expired lock that was renewed, or the lock of a job from
-   * `follower`.
+   * Adds a job to its key's count of locked jobs, when it was locked without the order check in `admit`.
+   * That happens when a worker renews an expired lock, or gets the next job of a key that it is already
+   * running.
    */
   relocked({ keyHash }: Job): void {
     if (keyHash === 0) return;
@@ -168,7 +177,10 @@ export class KeyOrder {
     this.changed(job, false);
   }
 
-  /** Call after the table reflects that the job was unlocked or finished. */
+  /**
+   * Unblocks the next job with the same key, if it may run now. Call when a job was unlocked or finished,
+   * after updating the `JobTable`.
+   */
   changed({ keyHash, offset }: Job, wasLocked: boolean): void {
     if (keyHash === 0) return;
     this.#openBatches.delete(keyHash);
@@ -189,8 +201,9 @@ export class KeyOrder {
   }
 
   /**
-   * Unblocks the key's next jobs for the request that has locked its first, up to a delayed, dead or
-   * locked job.
+   * Lets an acquire request that has just locked the first job of a key also lock the following jobs of
+   * that key, up to `jobsPerKey` in all, by unblocking them. It stops at a job that is delayed, locked or
+   * waiting to be dead-lettered, since no later job may overtake that one.
    */
   #openBatch({ keyHash, offset }: Job, keyBatching: KeyBatching): void {
     const waiting = this.#waiting.get(keyHash);

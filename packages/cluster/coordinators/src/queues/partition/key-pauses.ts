@@ -6,7 +6,10 @@ import { hashText } from "./hash.ts";
 export class KeyPauses {
   /** When the next pause ends, in Unix milliseconds; Infinity if none ends by itself. */
   nextEndMs: number = Number.POSITIVE_INFINITY;
-  /** Whether a key was ever paused. It stays set, since turning the limits per key off and on visits every job. */
+  /**
+   * Whether any key has been paused since the queue was loaded, which turns on the checks per key. It
+   * stays true after the pauses end, because turning these checks off or on takes a pass over every job.
+   */
   isUsed = false;
   readonly #onResumed: (keyHash: number) => void;
   #endsMs = new Map<number, number>();

@@ -10,7 +10,10 @@ const field = { time: 0, keyHash: 8 };
 const entryBytes = 12;
 const blockEntries = 128;
 const stepEntries = 4_096;
-/** The key hash that replaces the real one in a stored delivery that no longer counts against the rate limit. */
+/**
+ * Marks a stored delivery as no longer counting against its key's rate limit. It overwrites the
+ * delivery's key hash.
+ */
 const refunded = 0;
 
 /** The sliding window of the rate limit per key. It is stored, or each new leader would allow a fresh burst. */
@@ -81,8 +84,9 @@ export class KeyWindow {
   }
 
   /**
-   * Adds `change` to the delivery count of the entry's key, unless the entry was refunded. Returns the
-   * key's hash.
+   * Adds `change` to a key's count of deliveries in the rate limit's window, and returns the key's hash.
+   * @param entry the sequence number of a delivery of that key. A delivery that was refunded changes no
+   *   count.
    */
   #count(entry: number, change: number): number {
     const keyHash = this.log.viewOf(entry).getInt32(this.log.positionOf(entry) + field.keyHash);

@@ -12,7 +12,7 @@ import type { JobStore } from "./job-store.ts";
  *   keep their jobs from other workers for another lock duration.
  */
 export class LockOwners {
-  /** The hashes of the member ids whose locks do not expire, because they have a connection hold. */
+  /** The hashes of the member ids whose locks do not expire for as long as their subscriptions stay open. */
   readonly holders: Set<number> = new Set();
   readonly #store: JobStore;
 
@@ -32,13 +32,19 @@ export class LockOwners {
     this.#touchAll(this.#store.index.locks.adopt(owner));
   }
 
-  /** Whether the job is locked by a member with a connection hold, so that the lock does not expire. */
+  /**
+   * Whether the job's lock lasts as long as its member's subscription stays open, rather than until a
+   * deadline.
+   */
   isHeld(offset: number): boolean {
     const owner = this.#store.index.locks.ownerOf(offset);
     return owner !== undefined && this.holders.has(owner);
   }
 
-  /** Ends the member's connection hold, if any. Its locks expire one lock duration plus `extraMs` from now. */
+  /**
+   * Makes the member's locks expire one lock duration plus `extraMs` from now, even if they have so far
+   * lasted for as long as its connection.
+   */
   restartLocks(memberId: string, now: Instant, extraMs = 0): void {
     const owner = hashText(memberId);
     this.holders.delete(owner);

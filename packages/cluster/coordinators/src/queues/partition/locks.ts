@@ -74,9 +74,9 @@ export function reservedLock(groupMs: number, now: Instant, owner: number = unkn
 }
 
 /**
- * Fixes the deadline of a lock whose holder may be gone at the Unix time `untilMs`. The lock lasts at
- * least `reservationLeaseMs` from now, in case a deposed leader is still delivering, but never longer
- * than `lock`.
+ * Returns a copy of a lock whose worker may be gone, with a deadline (`untilMs`, Unix time) that later
+ * leaders do not extend. The copy lasts at least `reservationLeaseMs` from now, in case a deposed leader
+ * is still delivering, but never longer than `lock`.
  */
 export function orphanedLock(lock: Lock, untilMs: number, now: Instant): Lock {
   const leftMs = Math.max(untilMs - now.wallMs, reservationLeaseMs);
@@ -84,8 +84,8 @@ export function orphanedLock(lock: Lock, untilMs: number, now: Instant): Lock {
 }
 
 /**
- * The locks of a queue partition, by offset. A lock ends at its deadline, unless its owner has a
- * connection hold or its job is accepted and waits for an earlier job. A new leader normally restarts
+ * The locks of a queue partition, by offset. A lock ends at its deadline, unless it is tied to its
+ * owner's connection, or its job is accepted and waits for an earlier job. A new leader normally restarts
  * each lock. An *orphaned* lock, whose worker may be gone, has a stored deadline instead, so that
  * repeated elections cannot strand its job.
  */
@@ -139,7 +139,10 @@ export class Locks {
     this.#locks.delete(offset);
   }
 
-  /** Gives the owner's locks their whole duration again, and `extraMs` more. */
+  /**
+   * Makes each lock of one member (`owner` is the hash of its id) expire its full duration plus `extraMs`
+   * from now.
+   */
   restart(owner: number, nowMs: number, extraMs: number): void {
     for (const offset of this.ownedBy(owner)) {
       const lock = this.#locks.get(offset)!;
@@ -148,7 +151,8 @@ export class Locks {
   }
 
   /**
-   * Removes the fixed deadlines that `orphan` gave an owner's locks, because the owner is alive.
+   * Removes the fixed deadlines that a member's locks got when the member seemed to be gone (`orphan`).
+   * Call when it turns out to be alive.
    * @returns the offsets of the changed locks.
    */
   adopt(owner: number): number[] {

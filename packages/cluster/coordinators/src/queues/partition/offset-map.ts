@@ -3,7 +3,10 @@
 
 const pageOffsets = 64;
 
-/** The arrays of deleted pages, all empty. A drain deletes pages as fast as it adds them, so all maps reuse these. */
+/**
+ * Empty arrays from deleted pages (ranges of offsets), kept for reuse by any `OffsetMap`. Working through
+ * a backlog deletes pages as fast as it adds them, so reuse saves most allocations.
+ */
 const spareArrays: undefined[][] = [];
 const spareArraysMax = 1_024;
 
@@ -16,7 +19,10 @@ interface Page<Value> {
 export class OffsetMap<Value extends object> {
   readonly #pages = new Map<number, Page<Value>>();
   #lastUsed: Page<Value> | undefined;
-  /** The last page that became empty. It stays, since the next offset usually falls into it. */
+  /**
+   * The page (the array for one range of offsets) that last became empty. It is not deleted yet, since
+   * the next offset to be added usually falls into its range.
+   */
   #emptied: Page<Value> | undefined;
   #size = 0;
 

@@ -7,8 +7,8 @@ import { OffsetHeap } from "./offset-heap.ts";
 
 const fillJobs = 4_096;
 /**
- * The most candidate jobs that a filter's view holds. Beyond that it discards them, and scans the job
- * table again.
+ * The most ready jobs that may be queued for testing against one worker filter. Beyond that they are
+ * discarded to bound memory, and found again by a new scan of the job table.
  */
 const candidatesMax = 4 * fillJobs;
 
@@ -22,14 +22,21 @@ export class ReadyView {
   readonly accepts: (job: Job) => boolean | undefined;
   /** The offsets of the jobs to test against the filter, in delivery order. Some may no longer be ready. */
   candidates: OffsetHeap = new OffsetHeap();
-  /** The offset at which the scan of the job table continues. Every ready job below it has been a candidate. */
+  /**
+   * The offset at which the search for ready jobs continues. Every ready job below it has already been
+   * queued for testing against the worker's filter.
+   */
   #cursor = 0;
   /**
    * The offset at which the scan of the job table can stop, as no ready job lies beyond; Infinity until
    * it is known.
    */
   #end = Number.POSITIVE_INFINITY;
-  /** Whether the jobs with a positive priority have been added to the candidates, ahead of the scan by offset. */
+  /**
+   * Whether the ready jobs with a priority above 0 have been queued for testing against the worker's
+   * filter. That happens before the other jobs are scanned in offset order, since these jobs are
+   * delivered first.
+   */
   #hasUrgent = false;
 
   constructor(accepts: (job: Job) => boolean | undefined) {
@@ -41,8 +48,9 @@ export class ReadyView {
   }
 
   /**
-   * Tells the view that a job has become ready. The job is a candidate at once if the scan would find it
-   * too late.
+   * Reports that a job has become ready, so that it gets tested against the worker's filter. The job is
+   * added to `candidates` at once if the scan by offset has passed it, or if its `rank` (delivery order)
+   * puts it before the scan's position. Otherwise the scan will find it.
    */
   offer(offset: number, rank: number): void {
     if (offset >= this.#cursor) this.#end = Math.max(this.#end, offset + 1);
@@ -59,7 +67,8 @@ export class ReadyView {
   }
 
   /**
-   * Scans more of the job table for candidates, if an unscanned job could precede the best candidate.
+   * Adds more ready jobs to `candidates`, the jobs to test against the worker's filter. It scans on
+   * through the job table only if a job there could be due for delivery before the first candidate.
    * @returns whether it scanned.
    */
   fill(table: JobTable, rules: RuleIndex): boolean {

@@ -13,7 +13,8 @@ export class ReservedJobs {
   readonly #lock: Lock;
   /**
    * The key hashes that have an earlier unfinished job, if the queue is ordered by key. A later job of
-   * such a key cannot have been delivered, and locking it would let it overtake the earlier job.
+   * such a key cannot have been delivered by the previous leader, and locking it as a precaution would
+   * let it overtake the earlier job.
    */
   readonly #busyKeys: Set<number> | undefined;
 

@@ -8,13 +8,17 @@ import { OffsetMap } from "./offset-map.ts";
 const stepEntries = 4_096;
 /** The fewest stale entries for which the heap is rebuilt. They must also outnumber the live entries. */
 const staleEntriesMin = 1_024;
-/** The most consecutive offsets that are kept as a range outside the heap. Stale offsets in it are never swept. */
+/**
+ * The most consecutive offsets that a `SweptHeap` keeps as a start and a length instead of as heap
+ * entries. It is bounded because the cleanup of obsolete offsets does not look at that range.
+ */
 const runLengthMax = 16_384;
 const seen = {};
 
 /**
- * A min-heap of offsets with lazy deletion. While *sweeping*, it moves its live entries to a new heap in
- * bounded steps, and both heaps serve. One run of consecutive offsets is kept as a plain range.
+ * A min-heap of job offsets with lazy deletion. To get rid of obsolete offsets, it moves the valid ones
+ * to a new heap in bounded steps (a sweep), and reads from both heaps meanwhile. One sequence of
+ * consecutive offsets is kept as a plain range.
  *
  * Invariant: several offsets are popped at once only from that range, or the heap would lose or repeat
  * jobs.
@@ -43,7 +47,10 @@ export class SweptHeap {
     return this.leadingRun > 0 ? this.#runStart : this.#front.firstRank;
   }
 
-  /** How many consecutive offsets at the front of the heap are kept as a range, and so can be popped at once. */
+  /**
+   * How many consecutive offsets, starting with the heap's first, one `pop` call can remove together. It
+   * is 0 unless the first offset lies in the range that the heap keeps as just a start and a length.
+   */
   get leadingRun(): number {
     if (this.#runLength === 0 || this.size === this.#runLength) return this.#runLength;
     return Math.max(0, Math.min(this.#runLength, Math.ceil(this.#front.firstRank - this.#runStart)));

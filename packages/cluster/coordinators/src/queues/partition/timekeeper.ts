@@ -4,7 +4,7 @@
 import type { Instant } from "./instant.ts";
 import type { JobStore } from "./job-store.ts";
 
-/** Without a request for this long, a partition is idle. */
+/** How long no worker must have asked for jobs before a queue partition is recorded as idle. */
 const idleAfterMs = 60_000;
 /** The smallest backward jump of the wall clock for which the due times of retries are corrected. */
 const clockStepMsMin = 1_000;
