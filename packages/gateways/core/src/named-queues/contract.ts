@@ -143,7 +143,7 @@ export interface NewGroup {
 export interface NamedSpec<Attributes> {
   /**
    * The topic to create, or a reference to an existing topic. A referenced topic is only read, and is not
-   * deleted with this entry.
+   * deleted with the named queue.
    */
   readonly topic: NewTopic | TopicRef;
   readonly group?: NewGroup | undefined;
@@ -154,7 +154,10 @@ export interface NamedChange<Attributes> {
   readonly attributes: Attributes;
   /** The share group's new settings, which replace all that were given before. */
   readonly settings?: GroupSettings | undefined;
-  /** Settings to merge into the topic's config. Ignored unless this entry has created the topic. */
+  /**
+   * Settings to merge into the topic's config. They are ignored if the named queue or topic uses a topic
+   * that it did not create itself.
+   */
   readonly config?: NewTopic["config"] | undefined;
 }
 
@@ -195,8 +198,8 @@ export interface NamedRegistry<Attributes> extends NamedPulls, NamedWrites {
    */
   list(caller: BusCaller, query: CatalogQuery, signal: AbortSignal): Promise<Listing<Named<Attributes>>>;
   /**
-   * Throws, and audits the denial, unless the caller has this access to the entry. The registry's other
-   * methods that take a caller do this themselves.
+   * Throws, and audits the denial, unless the caller has this access to the named queue or topic. The
+   * registry's other methods that take a caller do this themselves.
    */
   require(caller: BusCaller, access: NamedAccess, entry: Named<Attributes>): void;
   /**
@@ -204,11 +207,15 @@ export interface NamedRegistry<Attributes> extends NamedPulls, NamedWrites {
    * probed, a caller that may not describe the name gets the same denial whether or not the entry exists.
    */
   authorize(caller: BusCaller, access: NamedAccess, name: string, entry: Named<Attributes> | undefined): void;
-  /** Whether the caller has this access to the entry. A denial is not audited. */
+  /** Whether the caller has this access to the named queue or topic. A denial is not audited. */
   allows(caller: BusCaller, access: NamedAccess, entry: Named<Attributes>): boolean;
-  /** The `share.owner` of the entry's group. A protocol that acquires jobs itself passes it as `ifOwner`. */
+  /**
+   * The value of the `share.owner` setting that marks a share group as belonging to this named queue. A
+   * protocol that acquires jobs itself passes it as `ifOwner`, so that it cannot reach a later queue of
+   * the same name.
+   */
   ownerOf(entry: Named<Attributes>): string;
-  /** Whether the entry's topic still exists, according to this node's metadata. */
+  /** Whether the topic behind a named queue or topic still exists, according to this node's metadata. */
   hasTopic(entry: TopicRef): boolean;
   /**
    * Creates a named queue or topic. An existing entry is returned unchanged if the caller may describe it, or
@@ -239,16 +246,17 @@ export interface NamedRegistry<Attributes> extends NamedPulls, NamedWrites {
     signal: AbortSignal,
   ): Promise<Named<Attributes> | undefined>;
   /**
-   * Deletes the entry, its group, and its topic if a queue created that and no other uses it. Close the node's
-   * own consumers of the group first. If the call fails halfway, a repeat or a later `create` completes it.
+   * Deletes a named queue or topic with its share group. The underlying topic is deleted too, if a queue
+   * created it and no other queue uses it. Close the node's own consumers of the group first. If the call
+   * fails halfway, a repeat or a later `create` completes it.
    * @param ifId deletes the entry only if it has this id.
    * @returns false if there is no such entry.
    */
   delete(caller: BusCaller, name: string, signal: AbortSignal, ifId?: string): Promise<boolean>;
   /**
-   * Recreates an entry's group if an operator has deleted it, or deletes the entry if its topic is gone. It is
-   * meant for a protocol that acquires jobs itself, and checks no ACL.
-   * @returns whether the entry still exists.
+   * Recreates a named queue's share group if an operator has deleted it, or deletes the queue if its
+   * topic is gone. It is meant for a protocol that acquires jobs itself, and checks no ACL.
+   * @returns whether the queue still exists.
    */
   repair(name: string, signal: AbortSignal): Promise<boolean>;
 }
@@ -290,7 +298,10 @@ export interface PulledJob {
 }
 
 export type Settlement =
-  /** Finishes the job. With `isInOrder`, the job is requeued after all if an earlier locked job of its key is. */
+  /**
+   * Finishes the job. With `isInOrder`, it first waits for the earlier locked jobs with the same key. If
+   * one of those is requeued, this job is requeued too, so that the key's jobs take effect in order.
+   */
   | { readonly kind: "accept"; readonly isInOrder?: boolean | undefined }
   /** Requeues the job, and counts as a failed delivery. Without `delayMs`, the group's backoff applies. */
   | { readonly kind: "release"; readonly delayMs?: number | undefined }

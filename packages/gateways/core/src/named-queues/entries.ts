@@ -203,7 +203,8 @@ export class Entries<Attributes> {
   }
 
   /**
-   * Chooses a new entry's topic and group, and stores the entry as "creating".
+   * Chooses the topic and share group for a new named queue or topic, and stores its catalog entry as
+   * "creating".
    * @returns undefined after a conflicting write.
    */
   async #begin(
@@ -289,8 +290,8 @@ export class Entries<Attributes> {
   }
 
   /**
-   * Returns the entry with the change applied. An invalid change could never be finished once stored, so it is
-   * rejected here.
+   * Returns the catalog entry of a named queue or topic with the change applied. An invalid change could
+   * never be finished once stored, so it is rejected here.
    */
   async #changed(
     caller: BusCaller,

@@ -27,7 +27,7 @@ export function groupSettingsOf(host: NamedHost, entry: StoredEntry): ReadonlyMa
 
 /**
  * Creates a named queue's share group, in place of any that an earlier queue has left.
- * @returns false if the queue's entry is gone.
+ * @returns false if the queue has been deleted.
  */
 export async function createGroup(
   host: NamedHost,
@@ -54,7 +54,7 @@ export async function createGroup(
 /**
  * Creates the group again if an operator has deleted it, or an SDK worker has since created it with other
  * settings. Its position is lost, so it starts at the topic's first record, and skips no message.
- * @returns false if the queue's entry is gone.
+ * @returns false if the queue has been deleted.
  */
 export async function restoreGroup(
   host: NamedHost,
@@ -75,7 +75,7 @@ export async function restoreGroup(
 
 /**
  * Applies a named queue's settings to its share group, which is recreated if it was deleted.
- * @returns false if the queue's entry is gone.
+ * @returns false if the queue has been deleted.
  */
 export async function alterGroup(
   host: NamedHost,

@@ -21,14 +21,18 @@ export interface NamedHost extends Pick<GatewayOptions, "cluster"> {
   readonly topics: QueueTopics;
 }
 
-/** The `share.owner` of the entry's group. */
+/**
+ * The value of the `share.owner` setting that marks a share group as belonging to the named queue with
+ * this id.
+ */
 export function ownerOf({ protocol }: NamedHost, { id }: { readonly id: string }): string {
   return `${protocol}:${id}`;
 }
 
 /**
- * Ties client requests to one topic id. Call it only once this node's metadata has had the topic, or a new
- * topic would look deleted.
+ * Returns the option that ties client requests to one topic id, so that they cannot reach a later topic
+ * of the same name. Call it only once this node's metadata has had the topic, or a new topic would look
+ * deleted.
  */
 export function pinOf({ gateway }: NamedHost, { topic, topicId }: TopicRef): TopicPin {
   return { topicId, exists: () => gateway.topicOf(topic)?.topicId === topicId };

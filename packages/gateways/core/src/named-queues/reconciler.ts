@@ -25,13 +25,17 @@ import {
 } from "./stored-entry.ts";
 import { reap, type Tombstone, tombstonePrefix, tombstonesOf } from "./tombstones.ts";
 
-/** Thrown to stop work on a registry entry that another caller has changed since it was read. */
+/**
+ * Thrown to stop work on the catalog entry of a named queue or topic that another caller has changed
+ * since it was read.
+ */
 class Superseded extends Error {}
 
 /**
- * Brings topics and groups in line with a registry's entries. "creating" and "altering" lead to "ready", and
- * "deleting" to the entry's removal. Each transition is conditional on the entry's version, so a stalled node
- * cannot bring a deleted entry back.
+ * Creates, changes and deletes the topics and share groups behind named queues and topics, as their
+ * catalog entries ask. An entry in the state "creating" or "altering" becomes "ready", and one in
+ * "deleting" is removed. Each step is conditional on the entry's version, so a stalled node cannot bring
+ * a deleted queue back.
  */
 export class Reconciler<Attributes> {
   readonly table: CatalogJsonTable<StoredEntry<Attributes>>;
@@ -65,7 +69,8 @@ export class Reconciler<Attributes> {
   }
 
   /**
-   * Carries out an entry's pending creation, change or deletion.
+   * Carries out the pending creation, change or deletion that the catalog entry of a named queue or topic
+   * records.
    * @returns the ready entry; undefined once it is deleted, or if another node has changed it.
    */
   async finish(row: EntryRow<Attributes>, signal: AbortSignal): Promise<EntryRow<Attributes> | undefined> {
@@ -86,14 +91,18 @@ export class Reconciler<Attributes> {
     }
   }
 
-  /** Stores the intent to delete the entry. @returns undefined if another node has changed it. */
+  /**
+   * Marks the catalog entry of a named queue or topic as "deleting", so that any node can finish the
+   * deletion.
+   * @returns the marked entry, or undefined if another node has changed the entry first.
+   */
   async markDeleted(row: EntryRow<Attributes>, signal: AbortSignal): Promise<EntryRow<Attributes> | undefined> {
     if (row.value.state === "deleting") return row;
     return this.table.put(row.key, { ...row.value, state: "deleting" }, row.version, signal);
   }
 
   /**
-   * Deletes an entry with its storage.
+   * Deletes a named queue or topic: its catalog entry, and the share group and topic that only it uses.
    * @returns false if another node has changed the entry first, and nothing was deleted.
    */
   async remove(row: EntryRow<Attributes>, signal: AbortSignal): Promise<boolean> {
@@ -103,8 +112,9 @@ export class Reconciler<Attributes> {
   }
 
   /**
-   * Runs a row's background task, if it has one, once the row is unchanged for about `delayMs`. Jitter lets
-   * one node act first.
+   * Watches a catalog table for work that a failed node may have left unfinished. Once a row has been
+   * unchanged for about `delayMs`, runs the task that `taskOf` returns for it, if any. The delay has
+   * jitter, so that the nodes do not all run the task at once.
    */
   #watch<Value>(
     table: CatalogJsonTable<Value>,
@@ -147,8 +157,9 @@ export class Reconciler<Attributes> {
   }
 
   /**
-   * Creates, adopts or checks a new entry's topic.
-   * @returns the entry with the topic's id and actual origin; undefined if the topic to adopt was deleted.
+   * Creates, adopts or checks the topic behind a new named queue or topic.
+   * @returns its catalog entry, with the topic's id and whether the topic was created or adopted;
+   *   undefined if the topic to adopt was deleted.
    */
   async #joinTopic(entry: StoredEntry<Attributes>, signal: AbortSignal) {
     const { topics } = this.#host;

@@ -14,23 +14,30 @@ export interface StoredGroup {
 export interface StoredEntry<Attributes = unknown> {
   readonly id: string;
   /**
-   * The entry's lifecycle state. Clients see it only while it is "ready" or "altering". Any node may finish a
-   * pending change.
+   * The lifecycle state of the named queue or topic. Clients see it only while it is "ready" or
+   * "altering". Any node may finish a pending change.
    */
   readonly state: "creating" | "ready" | "altering" | "deleting";
   readonly createdAtMs: number;
   readonly updatedAtMs: number;
   readonly topic: string;
-  /** The id of the entry's topic. Undefined while the entry has yet to create the topic. */
+  /** The id of the topic behind this named queue or topic. Undefined while that topic has yet to be created. */
   readonly topicId?: TopicId | undefined;
   /**
-   * How the entry got its topic: it "created" the topic (or is about to), "adopted" an existing topic, or
-   * "borrowed" another entry's. An entry changes the settings only of a topic that it created.
+   * How this named queue or topic got its underlying topic: it "created" the topic (or is about to),
+   * "adopted" an existing topic, or "borrowed" that of another named resource, as a subscription does. It
+   * changes the settings only of a topic that it created.
    */
   readonly origin: "created" | "adopted" | "borrowed";
-  /** The partitions and settings with which to create the topic. Absent if the topic belongs to another entry. */
+  /**
+   * The partitions and settings with which to create the topic. Absent if the topic belongs to another
+   * named resource, as a subscription's topic does.
+   */
   readonly newTopic?: Omit<NewTopic, "name"> | undefined;
-  /** The topic settings that an "altering" entry is yet to apply. */
+  /**
+   * The topic settings that a change of this named queue or topic has yet to apply, while `state` is
+   * "altering".
+   */
   readonly pendingConfig?: NewTopic["config"] | undefined;
   readonly group?: StoredGroup | undefined;
   readonly attributes: Attributes;
@@ -49,8 +56,8 @@ export function nameOf({ key }: EntryRow): string {
 }
 
 /**
- * The settings of an entry's new topic. Compaction is off by default, since it would reject records without a
- * key.
+ * The settings of the topic that is created for a named queue or topic. Compaction is off by default,
+ * since it would reject records without a key.
  */
 export function newTopicConfigOf({ newTopic }: StoredEntry): NewTopic["config"] {
   return { "cleanup.policy": "delete", ...newTopic!.config };
@@ -64,7 +71,10 @@ export function groupClaimKey(groupId: string): string {
   return `group\0${groupId}`;
 }
 
-/** The catalog keys that exist exactly as long as the entry, so that no other entry gets its topic or its group. */
+/**
+ * The catalog keys that mark a topic and a share group as taken by this named queue or topic, so that no
+ * other in its registry gets them. They exist exactly as long as its own catalog entry.
+ */
 export function claimKeysOf({ origin, topic, group }: StoredEntry): string[] {
   return [...(origin === "borrowed" ? [] : [topicClaimKey(topic)]), ...(group ? [groupClaimKey(group.id)] : [])];
 }
@@ -81,8 +91,8 @@ export interface LiveEntry<Attributes = unknown> extends Named<Attributes> {
 const liveEntries = new WeakMap<EntryRow, LiveEntry>();
 
 /**
- * Converts a stored row to the entry that protocols see, always the same object per row. Undefined while the
- * entry is being created or deleted.
+ * Converts a catalog row to the named queue or topic that protocols see, always the same object per row.
+ * Undefined while the queue or topic is being created or deleted.
  */
 export function liveEntryOf<Attributes>(row: EntryRow<Attributes> | undefined): LiveEntry<Attributes> | undefined {
   if (row === undefined || !isVisible(row.value)) return undefined;

@@ -12,8 +12,8 @@ import type { NamedHost } from "./host.ts";
 
 const sweepSizeMin = 64;
 /**
- * A backpressure callback that does nothing. A request has no connection to pause. The publisher's pool bounds
- * its memory.
+ * A backpressure callback that does nothing, for writes that come from a single request and so have no
+ * connection to pause. Their memory is bounded by the publisher's buffer pool instead.
  */
 const noHold = () => () => {};
 

@@ -32,11 +32,15 @@ export class AckSender {
   #waiting: HeldJob[] = [];
   readonly #sending = new Set<LeaderLink>();
   /**
-   * The number of acks that are waiting or in flight. Invariant: every held job with an ack type is counted.
-   * Otherwise `stored` would resolve early, and a client would be told that a pending ack is durable.
+   * The number of acks that are waiting or in flight. Invariant: every acknowledged job whose ack has not
+   * completed is counted. Otherwise `stored` would resolve early, and a client would be told that a
+   * pending ack is durable.
    */
   #unstored = 0;
-  /** The pending calls of `stored`, each with the jobs that it still waits for. */
+  /**
+   * The callers of `stored()` that wait for acks to become durable, each with the jobs whose acks are
+   * still pending.
+   */
   #barriers: { jobs: HeldJob[]; readonly resolve: () => void }[] = [];
   #isFlushDue = false;
   /**
@@ -50,7 +54,10 @@ export class AckSender {
     this.#options = options;
   }
 
-  /** Queues a job's ack for the next batch. The job must be held, and have its `ackType` set. */
+  /**
+   * Queues a job's ack for the next batch. The job must still be locked for this node, and have its
+   * `ackType` set.
+   */
   add(job: HeldJob): void {
     const { clock } = this.#options;
     if (isRequeued(job)) this.requeueing.add(job);
@@ -65,7 +72,10 @@ export class AckSender {
     this.#stall ??= clock.setTimer(gatewayRequestMs, () => this.#checkProgress());
   }
 
-  /** Stops holding a job, and reports the outcome of its ack if it has one. Ignores a job that is no longer held. */
+  /**
+   * Removes a job from the list of jobs that this node has locked, and passes `error` to the callback
+   * that waits for its ack, if any. Does nothing if the job was already removed.
+   */
   end(job: HeldJob, error: ClusterError | undefined): void {
     if (!job.isHeld) return;
     this.#options.jobs.delete(job);
@@ -127,8 +137,9 @@ export class AckSender {
   }
 
   /**
-   * Reports a timeout to all waiting callers if no ack was stored for `gatewayRequestMs`. The acks are still
-   * sent, but an accept or reject becomes a release if its client now expects a redelivery.
+   * Reports a timeout to all callers that wait for acks, if no ack was stored for `gatewayRequestMs`. The
+   * acks are still sent. But a client that is told of the timeout expects its job to be delivered again,
+   * so its accept or reject is changed into a release, which requeues the job.
    */
   #checkProgress(): void {
     const { clock, groupId, jobs } = this.#options;
@@ -155,7 +166,10 @@ export class AckSender {
   }
 }
 
-/** Whether a call of `stored` still waits for the ack of any of its jobs. If not, this resolves the call. */
+/**
+ * Whether a caller of `AckSender.stored` must go on waiting, because the ack of one of `barrier.jobs` is
+ * still pending. If none is, this resolves the caller's promise.
+ */
 function isStillWaiting(barrier: { jobs: HeldJob[]; readonly resolve: () => void }): boolean {
   barrier.jobs = barrier.jobs.filter(({ isHeld }) => isHeld);
   if (barrier.jobs.length === 0) barrier.resolve();

@@ -78,7 +78,8 @@ export class Consumer implements QueueConsumer, LoopConsumer, IsolatedConsumer {
   }
 
   /**
-   * The delivery count from which a job whose consumer closed is delivered alone.
+   * The delivery count from which a job that a closed consumer left unacknowledged is delivered alone, to
+   * test whether it crashes consumers.
    * @internal
    */
   get suspectFrom(): number {

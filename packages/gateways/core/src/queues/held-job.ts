@@ -42,8 +42,9 @@ export class HeldJob {
    */
   stored: Stored | undefined = undefined;
   /**
-   * Whether the ack stands even if storing it times out. If false, the client is told of the timeout and
-   * expects a redelivery, so a late accept or reject becomes a release.
+   * Whether the job's ack keeps its type even if storing it times out. If false, the client is told of
+   * the timeout and expects the job again, so a pending accept or reject is changed into a release, which
+   * requeues the job.
    */
   isFinal = true;
   /** The previous job in the `HeldList`. Invariant: set exactly when `next` is. */

@@ -79,8 +79,9 @@ export class HeldJobs {
   readonly topic: string;
   readonly decoding: RawJobs["decoding"];
   /**
-   * The `share.owner` that requests expect the group to have, so that they cannot reach a recreated queue.
-   * Each reader sets it when it starts.
+   * The value that the share group's `share.owner` setting must have for this node's requests to succeed.
+   * It keeps them from reaching a queue that was deleted and created again. Each `JobReader` sets it when
+   * it starts.
    */
   ifOwner = "";
   /**
@@ -93,12 +94,13 @@ export class HeldJobs {
   /** How many jobs this node's consumers have accepted so far. Read-ahead derives their speed from it. */
   accepted = 0;
   /**
-   * How many jobs this node has released or returned so far. If it rises during a request, the response may
-   * overtake a requeued job.
+   * How many jobs this node has put back into the queue so far. If the count rises while an acquire
+   * request is in flight, the response's jobs may be out of order, since a requeued job should come
+   * before them.
    */
   requeues = 0;
   /**
-   * The sequence number of the latest grant of credit, which is a request for jobs, to any of the queue's
+   * The sequence number of the latest request for jobs that this node has sent to any of the queue's
    * leaders.
    */
   grantNumber = 0;
@@ -200,8 +202,8 @@ export class HeldJobs {
   }
 
   /**
-   * Decodes one partition's acquired jobs, and tracks them as held.
-   * @throws {ClusterError} CORRUPT_MESSAGE, in which case no job is tracked.
+   * Decodes one partition's acquired jobs, and adds them to the jobs that this node has locked.
+   * @throws {ClusterError} CORRUPT_MESSAGE, in which case no job is added.
    */
   receive(link: LeaderLink, id: PartitionId, acquired: AcquiredJobs): ReceivedJob[] {
     const jobs: ReceivedJob[] = [];
@@ -227,7 +229,8 @@ export class HeldJobs {
   }
 
   /**
-   * Acknowledges a held job. The ack is sent with the next batch. Call it at most once per job.
+   * Acknowledges a job that this node has locked. The ack is sent with the next batch. Call it at most
+   * once per job.
    * @param stored called once the ack is durable, or has failed or timed out.
    * @param isFinal true if the client is not told of a failed ack, and so expects no redelivery.
    */

@@ -31,26 +31,31 @@ export interface IsolatedConsumer {
    */
   readonly suspectFrom: number;
   /**
-   * Whether the consumer relies on the queue's order. If so, later jobs may overtake suspected poison jobs
-   * only after an isolation of at least `rotationMs` has timed out.
+   * Whether the consumer relies on the queue's order. The search for a job that crashes consumers can
+   * reorder jobs. For such a consumer, it does so only after a suspected job has run alone, or waited to,
+   * for at least `rotationMs` without a result.
    */
   readonly keepsOrder?: boolean;
   /**
-   * Whether the consumer receives several jobs of one key at once. Setting such a job aside would break the
-   * key's order.
+   * Whether the consumer receives several jobs of one key at once. If so, the search for a job that
+   * crashes consumers does not withhold a keyed job to put it into another batch, since that would break
+   * the key's order.
    */
   readonly followsKeys?: boolean;
   wake(): void;
 }
 
 /**
- * A period in which no other job is delivered, because a consumer waits for a suspected poison job or runs it
- * alone.
+ * A period in which ordinary deliveries pause, so that a job suspected of crashing consumers can run
+ * alone and a crash can be blamed on it. The consumer is either waiting for that job or running it.
  */
 interface IsolationPeriod {
   readonly consumer: IsolatedConsumer;
   readonly timer: Timer;
-  /** The suspected poison job that is running alone. Undefined while the consumer still waits for it. */
+  /**
+   * The job that is running alone, to test whether it crashes its consumer. Undefined until it has been
+   * delivered.
+   */
   readonly running: { readonly suspect: Suspect; readonly location: HeldJob } | undefined;
 }
 
@@ -72,30 +77,43 @@ export class Isolation {
   #unsettled = 0;
   #period: IsolationPeriod | undefined;
   /**
-   * Suspected poison jobs that have already run alone, and stay locked so that the node can acquire the jobs
-   * behind them. Invariant: empty outside an isolation period, whose end is all that requeues them.
+   * Jobs that are suspected of crashing consumers, but have already run alone without a crash. The node
+   * keeps them locked and undelivered, so that it can acquire and test the jobs behind them. Invariant:
+   * empty while `#period` is unset, since only the end of that period requeues them.
    */
   readonly #setAside = new Map<HeldJob, Suspect>();
-  /** The consumers whose credit is withheld during the isolation period, and which must be woken when it ends. */
+  /**
+   * The consumers whose deliveries are paused so that a job suspected of crashing consumers can run
+   * alone. They must be woken afterwards.
+   */
   readonly #withheld = new Set<IsolatedConsumer>();
-  /** The consumer whose last job was a suspected poison job. More may follow, so its credit is limited to one job. */
+  /**
+   * The consumer whose last job was suspected of crashing consumers. The next jobs may be suspected too
+   * and have to run alone, so this consumer gets one job at a time.
+   */
   #limitedToOneJob: IsolatedConsumer | undefined;
   /**
-   * Whether isolation has stopped for good, because a period timed out with unacknowledged jobs. Such a client
-   * runs long jobs or acknowledges in batches.
+   * Whether this client no longer gets jobs that are suspected of crashing it one at a time. It is set
+   * for good once the client has failed to acknowledge within the time limit of such a test. The client
+   * then runs long jobs or acknowledges in batches, and further tests would only stall it.
    */
   #isDisabled = false;
   /**
-   * The suspected poison job that last ran alone for at least `rotationMs` with neither an ack nor a crash. A
-   * crash within `forMs` of that timeout (`atMs`, monotonic) suggests that the consumer was waiting for a full
-   * batch.
+   * The last job that was suspected of crashing consumers and then ran alone for at least `rotationMs`,
+   * with neither an ack nor a crash. Other jobs were delivered again from `atMs` (monotonic). A crash
+   * within `forMs` of that suggests that the consumer starts work only once it has a full batch.
    */
   #lastTimeout: { readonly suspect: Suspect; readonly atMs: number; readonly forMs: number } | undefined;
-  /** The fallback search for a poison job among batches of jobs. It starts when an isolation period times out. */
+  /**
+   * The fallback search for the job that crashes a consumer, which spreads the suspected jobs over
+   * different batches. It starts when delivering them one at a time has timed out, as with a consumer
+   * that waits for a full batch.
+   */
   #separation: Separation | undefined;
   /**
-   * The consumer crash that is being processed. It is assessed at the first abandoned job, so that the last
-   * job does not seem to have run alone.
+   * The consumer crash whose unacknowledged jobs are being released one by one. Whether the consumer had
+   * only one job (`wasAlone`), and which job to blame, is decided before the first release. Otherwise the
+   * last job would always seem to have run alone, and be blamed.
    */
   #currentCrash:
     | { readonly crash: Crash; readonly wasAlone: boolean; readonly blamed: Suspect | undefined }
@@ -107,8 +125,9 @@ export class Isolation {
   }
 
   /**
-   * Returns how much of its credit the consumer may use now: at most one job while a suspected poison job is
-   * isolated.
+   * Returns how many jobs the consumer may receive now, out of the `credit` that it asks for. That is at
+   * most one while jobs suspected of crashing consumers are being delivered alone, to find the one at
+   * fault.
    */
   limit(consumer: IsolatedConsumer, credit: number): number {
     this.#separation?.noteCredit(consumer.loop.held, credit);
@@ -119,7 +138,8 @@ export class Isolation {
   }
 
   /**
-   * Decides whether a job may be delivered now. Call it only if `limit` has left the consumer credit.
+   * Decides whether a job may be delivered now, given that a job suspected of crashing consumers must run
+   * alone. Call it only if `limit` has left the consumer credit.
    * @returns "deliver", after which `settle` must follow; "decline" if the caller keeps the job; or
    *   "set-aside" if this object keeps the job and requeues it later.
    */
@@ -173,8 +193,8 @@ export class Isolation {
   }
 
   /**
-   * Removes a consumer that wants no more jobs, and requeues the jobs set aside for it. It may still
-   * acknowledge its jobs.
+   * Removes a consumer that wants no more jobs, and requeues the jobs that were withheld from it in the
+   * search for a job that crashes consumers. The consumer may still acknowledge the jobs that it has.
    */
   leave(consumer: IsolatedConsumer): void {
     this.#separation?.giveBack();
@@ -211,10 +231,10 @@ export class Isolation {
   }
 
   /**
-   * Counts a crash that came soon after this job's isolation timed out and other jobs joined it. Call it once
-   * per abandoned job.
-   * @returns whether that has happened `batchCrashesMax` times, so that the delivery limit now applies to the
-   *   job.
+   * Counts a consumer's crash against a job, if the consumer survived having that job alone but crashed
+   * soon after it got further jobs. Call once per job that the consumer left unacknowledged.
+   * @returns whether that has happened `batchCrashesMax` times, so that the delivery limit now applies to
+   *   the job.
    */
   #crashesInBatches(suspect: Suspect | undefined): boolean {
     const lastTimeout = this.#lastTimeout;

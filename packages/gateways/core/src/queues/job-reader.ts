@@ -24,7 +24,8 @@ export interface JobSink {
   /**
    * Receives the jobs of one response. The sink must acknowledge each of them.
    * @param isFull whether the response has as many jobs as were requested.
-   * @param requeues the value of `HeldJobs.requeues` when the request was sent.
+   * @param requeues how many jobs the node had requeued when the request was sent. If `HeldJobs.requeues`
+   *   is higher now, these jobs may overtake a requeued one.
    */
   receive(jobs: readonly ReceivedJob[], isFull: boolean, requeues: number): void;
   /**
@@ -50,7 +51,10 @@ interface LinkState {
   credit: Credit | undefined;
   /** The sequence number of this reader's latest request for jobs at this leader. */
   grantNumber: number;
-  /** The sequence number of the latest request that did not wait, and found no job at this leader. */
+  /**
+   * The sequence number of the latest acquire request that found the queue empty at this leader. Only
+   * requests that return at once count, not long polls.
+   */
   emptyGrant: number;
   hasBacklog: boolean;
 }
@@ -73,7 +77,11 @@ export class JobReader implements AttachedReader {
   readonly #states = new WeakMap<LeaderLink, LinkState>();
   #selection: JobSelection;
   #inFlight = 0;
-  /** The pending calls of `whenEmpty`, oldest first. Only requests numbered above `afterGrant` can satisfy a call. */
+  /**
+   * The callers of `whenEmpty` that wait for the queue to be found empty, oldest first. `afterGrant` is
+   * the sequence number of the last acquire request sent before the call. Only later requests count,
+   * since an earlier one could have missed a job.
+   */
   #checks: { readonly afterGrant: number; readonly done: () => void }[] = [];
   #closed: PromiseWithResolvers<void> | undefined;
 
@@ -255,8 +263,9 @@ export class JobReader implements AttachedReader {
 }
 
 /**
- * Replaces a pooled chunk with a copy, since protocols may keep views of a job for any time. A young collection frees
- * the copy. A slab that is never released has usually aged in the log's cache, and needs a full collection.
+ * Copies a chunk out of a pooled buffer, and gives the buffer back to the pool. Protocols may keep a
+ * job's bytes for any time, so the buffer could otherwise never be reused. Only a full garbage collection
+ * would usually free it, whereas a cheap young-generation collection frees the copy.
  */
 function copyOutOfPool(chunk: Uint8Array): Uint8Array {
   if (!isLeased(chunk)) return chunk;

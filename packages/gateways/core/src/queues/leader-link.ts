@@ -15,16 +15,17 @@ export interface LinkOwner {
   subscribe(leader: NodeId, ended: (error: ClusterError) => void): JobSubscription;
   hold(subscription: JobSubscription, link: LeaderLink): ReturnType<JobSubscription["hold"]>;
   /**
-   * Renews the node's locks in these partitions. With `hasHold`, it also gives up the jobs whose locks are
-   * lost.
+   * Renews the node's job locks in these partitions.
+   * @param hasHold whether the leader keeps locks for as long as the subscription lasts. A missing lock
+   *   then means that the job was taken from this node, so the job is dropped and its consumer closed.
    * @throws {ClusterError}
    */
   renew(subscription: JobSubscription, partitions: readonly PartitionId[], hasHold: boolean): Promise<void>;
   /** Reports that a link has become ready, or that its backoff is over and it may be opened again. */
   changed(): void;
   /**
-   * Creates a separate link for partitions that failed on `link`, so that their retries do not disturb the
-   * others.
+   * Creates a separate subscription to the same leader (a link) for partitions that failed on `link`, so
+   * that their retries do not disturb the others.
    */
   split(link: LeaderLink, partitions: readonly PartitionId[]): LeaderLink;
   /**
@@ -36,8 +37,9 @@ export interface LinkOwner {
 
 const backoffMsMin = 50;
 /**
- * The shortest backoff at a broker of an older release. It outlasts a pending poll there, which could
- * otherwise lock the jobs that the next subscription requeues.
+ * The shortest wait before subscribing again at a broker that runs an older release. A long poll of the
+ * failed subscription may still be pending there. The wait outlasts that poll, which could otherwise lock
+ * the jobs that the new subscription requeues.
  */
 const releasedBackoffMsMin = 600;
 const backoffMsMax = 1_000;
@@ -55,9 +57,9 @@ export class LeaderLink {
   /** The partitions that this link covers. Partitions that fail while others work move to a new link. */
   partitions: readonly PartitionId[];
   /**
-   * The partitions for which requests may be sent: all of the link's, or none. Invariant: empty until the
-   * current subscription has reconciled its locks with the leader, or new jobs could overtake those of a lost
-   * response.
+   * The partitions for which requests may be sent to this leader: all of `partitions`, or none. It stays
+   * empty until the node has told the leader which jobs it has, so that the leader has requeued the jobs
+   * of any lost response. Otherwise new jobs could overtake those.
    */
   ready: readonly PartitionId[] = [];
   subscription: JobSubscription | undefined;
@@ -71,8 +73,8 @@ export class LeaderLink {
   /** When this link's current series of failures began, in monotonic milliseconds. Undefined after a success. */
   failingSinceMs: number | undefined;
   /**
-   * The sequence number of the latest request for jobs on this link. A new reader asks the link with the
-   * lowest first.
+   * The sequence number of the latest request for jobs that was sent to this leader. A new reader starts
+   * with the leader whose number is lowest, so that no leader's jobs starve.
    */
   grantNumber = 0;
   /** When this link last subscribed, in monotonic milliseconds. */

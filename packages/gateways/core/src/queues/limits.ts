@@ -42,21 +42,28 @@ export const socketWaitMsMax = 5_000;
 /** The memory of a node's locked, undelivered jobs above which jobs no longer wait for a full socket to drain. */
 export const socketWaitBytesMax = 67_108_864;
 
-/** The most suspected poison jobs that a node remembers for MQTT and ZeroMQ, and again for AMQP and STOMP. */
+/**
+ * The most jobs that a node remembers as possible causes of consumer crashes. MQTT and ZeroMQ share one
+ * such limit, and AMQP and STOMP share another.
+ */
 export const suspectsMax = 100_000;
 /** How long a job runs alone when it is first suspected of crashing its consumer. */
 export const isolationMsMin = 1_000;
 /**
- * The isolation time from which a suspected poison job that ran alone without a crash lets the other suspects
- * go first. It is also the longest that a suspect waits for its consumer to finish other jobs.
+ * How long a job that is suspected of crashing consumers must run alone without a crash before the other
+ * suspected jobs get their turn to run alone. It is also the longest that such a job waits for its
+ * consumer to finish other jobs.
  */
 export const rotationMs = 8_000;
 export const isolationMsMax = 3_600_000;
 /**
- * How often a job may survive running alone and then crash its consumer in a batch, before the delivery limit
- * applies to it. Between two such crashes the other suspects run alone, which would expose a poison job among
- * them.
+ * How often a consumer may survive having a job alone, and then crash once it gets further jobs, before
+ * the queue's delivery limit applies to that job. Until then the job is spared, since another job of the
+ * batch may be the cause. Between two such crashes those other jobs run alone, which would expose it.
  */
 export const batchCrashesMax = 3;
-/** The most suspected poison jobs that a node holds back for one consumer. Beyond that, it delivers them together. */
+/**
+ * The most jobs that a node withholds from a consumer in order to deliver them in different batches, and
+ * so find the one that crashes the consumer. At this limit, it gives up and delivers them together.
+ */
 export const separatedJobsMax = 1_000;

@@ -13,14 +13,18 @@ import { jobsPerTakeMax } from "./limits.ts";
 export interface PullQueueOptions {
   readonly topic: string;
   /**
-   * Ties requests to one topic id. If set, the jobs of a lost response are requeued at once; otherwise their
-   * locks must expire.
+   * Ties requests to one topic id, so that they cannot reach a later topic of the same name. Only with
+   * this option are failed acquire requests retried, which requeues the jobs of a lost response. Without
+   * it, those jobs wait for their locks to expire.
    */
   readonly pin?: TopicPin;
   readonly clock: Clock;
   readonly jobs: RawJobs;
   readonly groupId: string;
-  /** The polls fail with GROUP_ID_NOT_FOUND while the group lacks this `share.owner`. */
+  /**
+   * The value that the group's `share.owner` setting must have, so that polls cannot reach a later queue
+   * of the same name. With any other value they fail with GROUP_ID_NOT_FOUND.
+   */
   readonly ifOwner?: string;
   readonly from: "earliest" | "latest";
   /** Aborts when the node shuts down. */
@@ -63,8 +67,8 @@ type Take = AcquireParameters & Pick<TakeOptions, "limit" | "waitMs" | "stopWait
  */
 const pollMs = 20_000;
 /**
- * How many large polls may have acquire requests of their own during a backlog, so that their reads and writes
- * overlap.
+ * The most large polls that may each send their own acquire request while the queue has a backlog,
+ * instead of sharing one. Parallel requests let the leader overlap their log reads and state writes.
  */
 const overlappingTakesMax = 3;
 const recoveryBackoffMs = 500;
@@ -93,7 +97,10 @@ export class PullQueue {
   #isServing = false;
   /** Whether the last acquire returned at least `jobsPerTakeMax` jobs, which suggests that more are ready. */
   #hasBacklog = false;
-  /** The number of acquires in flight that each serve a single poll. */
+  /**
+   * The number of acquire requests in flight that serve one client's poll each, instead of all waiting
+   * polls.
+   */
   #ownTakes = 0;
   #failure: ClusterError | undefined;
 

@@ -36,8 +36,9 @@ export class QueueNode implements HoldingNode {
   }
 
   /**
-   * Returns the tracker of this node's locked jobs in a queue. Call its `retain` at once. A queue has only one
-   * tracker, because a leader requeues every job of the node that a subscribing tracker does not list.
+   * Returns the tracker of this node's locked jobs in a queue. Call its `retain` at once. A queue has
+   * only one tracker per node. When a tracker subscribes, it lists its jobs and the leader requeues the
+   * node's other jobs, so two trackers would give away each other's.
    */
   heldJobsOf(groupId: string, topic: string): HeldJobs {
     const key = `${topic} ${groupId}`;

@@ -27,7 +27,11 @@ export interface QueuesOptions extends Pick<GatewayOptions, "ports" | "nodeId"> 
 
 interface RunningQueue {
   readonly loop: QueueLoop;
-  /** The node's epoch when its consumers registered with the temporary queue. Undefined for a durable queue. */
+  /**
+   * The epoch that this node had when its consumers registered with the temporary queue; undefined for a
+   * durable queue. If the node's epoch differs now, the node was fenced, and the queue may have been
+   * deleted meanwhile.
+   */
   readonly epoch: number | undefined;
 }
 
@@ -46,8 +50,8 @@ export class Queues implements GatewayQueues {
   readonly #loops = new Map<string, RunningQueue>();
   readonly #suspects = new Suspects();
   /**
-   * The poison-job isolation of each connection. A job that crashes a client takes down its consumers of all
-   * queues.
+   * For each connection, the search for jobs that crash its client. It spans the connection's consumers
+   * of all queues, since they crash together.
    */
   readonly #isolations = new WeakMap<BusCaller, Isolation>();
   #registry: QueueRegistry | undefined;

@@ -63,8 +63,8 @@ export class ReadAhead {
    */
   size = 0;
   /**
-   * The most jobs to request for the consumers' credit. It shrinks when jobs had to be returned because a
-   * socket stayed full.
+   * The most jobs to acquire in one request for consumers that are ready for them. It shrinks when
+   * acquired jobs had to go back to the queue because a consumer's socket stayed full.
    */
   takeMax: number = jobsPerTakeMax;
   readonly #options: ReadAheadOptions;
@@ -150,8 +150,8 @@ export class ReadAhead {
   }
 
   /**
-   * Keeps the undelivered jobs until their time limit, and then returns them to the queue. Call it when the
-   * consumers' credit is used up.
+   * Call when the consumers can take no more jobs. Keeps the remaining buffered jobs for a limited time,
+   * and then returns them to the queue so that other nodes can get them.
    */
   keepRest(): void {
     if (this.size === 0) return;

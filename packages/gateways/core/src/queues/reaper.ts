@@ -15,9 +15,9 @@ const retryMsMax = 30_000;
 const scanEntries = 200;
 
 /**
- * Deletes the temporary queues that no consumer or session uses. A queue's entry is first replaced by a
- * "removed" entry, which stays until the share group is deleted. So a crash between the two steps leaks no
- * group.
+ * Deletes the temporary queues that no consumer or session uses. A queue's catalog entry is first
+ * replaced by a "removed" marker, which stays until the share group is deleted. So a crash between the
+ * two steps leaks no group.
  */
 export class QueueReaper implements CatalogService {
   readonly #ports: GatewayPorts;

@@ -25,8 +25,9 @@ export interface QueueEntry {
   readonly groupId: string;
   readonly holder: string;
   /**
-   * Set until the group's start offsets are stored. A group that is missing after that was deleted, and has
-   * lost its position.
+   * Set from the temporary queue's creation until its share group has stored its start offsets. It tells
+   * a group that does not exist yet from one that was deleted, which must restart at the earliest record
+   * to skip no job.
    */
   readonly isStarting?: true | undefined;
 }

@@ -14,13 +14,14 @@ import type { GroupSpec } from "./storage/queue-groups.ts";
 export interface ConsumerRegistration {
   readonly groupId: string;
   /**
-   * The node's epoch when the claim was stored. Fencing changes the epoch, and the node then no longer holds
-   * the claim.
+   * The epoch that this node had when it registered the consumer with the temporary queue. If the node is
+   * fenced, its epoch changes, and it can no longer rely on the registration to keep the queue from being
+   * deleted.
    */
   readonly epoch: number;
   /**
-   * Lets this claim on the queue expire after `keepMs`, unless its session has claimed the queue again since.
-   * Never rejects.
+   * Ends this consumer's registration after `keepMs`, so that the temporary queue can then be deleted.
+   * Does nothing if the same session has registered again since. Never rejects.
    */
   end(keepMs: number): Promise<void>;
 }
@@ -28,14 +29,18 @@ export interface ConsumerRegistration {
 const retryMs = 1_000;
 
 /**
- * Registers temporary queues and their consumers in the catalog. A consumer's claim is written atomically with
- * a check or the creation of the queue's entry, so that no consumer joins a queue that was just deleted.
+ * Registers temporary queues and their consumers in the catalog. A consumer's registration is written
+ * atomically with a check or the creation of the queue's entry, so that no consumer joins a queue that
+ * was just deleted.
  */
 export class QueueRegistry {
   readonly #ports: GatewayPorts;
   readonly #catalog: Catalog;
   readonly #closing: AbortSignal;
-  /** Whether the feature level guarantees that every node sets `QueueEntry.isStarting` when it creates a queue. */
+  /**
+   * Whether the cluster's feature level guarantees that every node flags a new queue with `isStarting`.
+   * Only then does a missing flag prove that the queue's share group has existed before.
+   */
   readonly #marksStarts: () => boolean;
   /**
    * Each user's latest queue creation. Concurrent creations could exceed the user's limit, so each waits for
@@ -126,7 +131,8 @@ export class QueueRegistry {
   }
 
   /**
-   * Stores a consumer's claim (`put`) on an existing temporary queue.
+   * Registers a consumer with an existing temporary queue, by writing `put` to the catalog if the queue
+   * is still there.
    * @returns undefined if the queue does not exist.
    */
   async #join(identity: string, put: CatalogChange): Promise<Joined | undefined> {
@@ -141,7 +147,7 @@ export class QueueRegistry {
   }
 
   /**
-   * Stores a new temporary queue together with its first consumer's claim (`put`).
+   * Stores a new temporary queue together with its first consumer's registration (`put`).
    * @returns undefined if another caller has created the queue first.
    */
   async #create(
@@ -212,7 +218,7 @@ export class QueueRegistry {
 
 interface Joined {
   readonly groupId: string;
-  /** The catalog version of the consumer's claim on the queue. */
+  /** The version of the catalog entry that registers the consumer with the temporary queue. */
   readonly version: number;
 }
 

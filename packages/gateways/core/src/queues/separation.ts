@@ -12,47 +12,69 @@ import { separatedJobsMax } from "./limits.ts";
 import type { Crash, Suspect } from "./suspects.ts";
 
 /**
- * Finds a poison job by delivering the jobs of one consumer crash in different batches. Each such job is
- * running, set aside, or back in the queue. At first one job per crash may run. That limit doubles whenever a
- * consumer with credit waits too long, so a consumer that needs a full batch does not stall.
+ * Finds the job that crashes a consumer which works in batches. The jobs that were unacknowledged in one
+ * crash are redelivered in different batches, so that only the job at fault is in a crash again. At first
+ * one job per crash may run, and the node withholds the others. That limit doubles whenever a consumer
+ * waits too long for more jobs, so that a consumer that needs a full batch does not stall.
  */
 export class Separation {
-  /** When the limit on jobs of one crash that may run together was last doubled, in monotonic milliseconds. */
+  /**
+   * The monotonic time at which `#jobsPerCrashMax` last doubled. That limit keeps the jobs from one
+   * consumer crash in different batches, to find the job at fault. It doubles when the consumer has
+   * waited too long for more jobs.
+   */
   widenedMs: number = Number.NEGATIVE_INFINITY;
   readonly #clock: Clock;
   /**
-   * The queues whose consumer last reported no credit. Such a consumer is not stalled by the jobs that are
-   * held back.
+   * The queues whose consumer can take no more jobs at the moment. Withholding jobs that are suspected of
+   * crashing it does not stall such a consumer, so there is no need to deliver more of them together.
    */
   readonly #withoutCredit = new WeakSet<HeldJobs>();
   readonly #waitMs: number;
-  /** The suspected poison jobs that the consumer holds, each with the crash that it was last in. */
+  /**
+   * The delivered, unacknowledged jobs that may have caused an earlier consumer crash, each with its
+   * latest crash.
+   */
   readonly #running = new Map<HeldJob, { readonly suspect: Suspect; readonly crash: Crash }>();
   /**
-   * For each consumer crash, how many of its jobs are running again. Invariant: the crash of every running job
-   * has an entry, and no entry is 0. The map's size decides whether a single job can be blamed.
+   * For each earlier consumer crash, how many of the jobs that were unacknowledged in it are running
+   * again; never 0. A new crash can be blamed on a single job only if every count is 1.
    */
   readonly #counts = new Map<Crash, number>();
-  /** Suspected poison jobs that the node keeps locked, so that it can acquire the jobs behind them. */
+  /**
+   * The jobs that are withheld from the consumer while other jobs from the same consumer crash run, so
+   * that a new crash points to one job. They stay locked, so that the node can acquire the jobs behind
+   * them.
+   */
   readonly #setAside = new Map<HeldJob, { readonly queue: HeldJobs; readonly crash: Crash }>();
   #jobsPerCrashMax = 1;
   #timer: Timer | undefined;
 
-  /** @param waitMs how long a job is held back while the consumer acknowledges no other job from the same crash. */
+  /**
+   * Starts a search for the job that crashes a consumer, which delivers the jobs of one crash in
+   * different batches.
+   * @param waitMs how long to withhold such jobs while the consumer acknowledges no other job from the
+   *   same crash.
+   */
   constructor(clock: Clock, waitMs: number) {
     this.#clock = clock;
     this.#waitMs = waitMs;
   }
 
-  /** Records whether a queue's consumer has credit, and so may be waiting for the jobs that are held back. */
+  /**
+   * Records whether a queue's consumer can take more jobs (`credit` above 0). To find the job that
+   * crashes a consumer, this class withholds suspected jobs and delivers them in different batches. A
+   * consumer that can take more may be stalled by that, so it gradually gets more of them at once.
+   */
   noteCredit(queue: HeldJobs, credit: number): void {
     if (credit > 0) this.#withoutCredit.delete(queue);
     else this.#withoutCredit.add(queue);
   }
 
   /**
-   * Holds a job back if the consumer already runs as many jobs from the same crash as are allowed.
-   * @returns whether the job was held back.
+   * Withholds a job that may have caused a consumer crash, if the consumer already has as many jobs from
+   * that crash as are allowed. Running them apart shows which one is at fault.
+   * @returns whether the job was withheld. It then stays locked until this object requeues it.
    */
   setAside(queue: HeldJobs, location: HeldJob, suspect: Suspect | undefined): boolean {
     const crash = unexplainedCrashOf(suspect);
@@ -65,7 +87,10 @@ export class Separation {
     return true;
   }
 
-  /** Records that a suspected poison job is running. Call `settle` when its delivery ends. */
+  /**
+   * Records the delivery of a job that may have caused an earlier consumer crash, so that the other jobs
+   * from that crash are kept out of its batch. Call `settle` when the delivery ends.
+   */
   deliver(location: HeldJob, suspect: Suspect | undefined): void {
     const crash = unexplainedCrashOf(suspect);
     if (suspect === undefined || crash === undefined) return;
@@ -73,7 +98,11 @@ export class Separation {
     this.#counts.set(crash, (this.#counts.get(crash) ?? 0) + 1);
   }
 
-  /** Records the end of a delivery, and requeues one held-back job from the same crash so that it can run next. */
+  /**
+   * Records that a job's delivery has ended. If the job was suspected of causing a consumer crash, other
+   * jobs from that crash may have been withheld so that they run apart. One of them is now requeued, to
+   * run next.
+   */
   settle(location: HeldJob): void {
     const crash = this.#running.get(location)?.crash;
     if (crash === undefined) return;
@@ -91,9 +120,11 @@ export class Separation {
   }
 
   /**
-   * Records a consumer crash, before its jobs are released. Any new job in the batch may have caused a single
-   * crash, so a suspected job is blamed only for its second crash apart from the other suspects.
-   * @returns the suspect to blame, if there is exactly one.
+   * Records that the consumer has crashed, and looks for the job at fault. Call before its jobs are
+   * released. One crash proves little, since any job in the batch may have caused it. So a job is blamed
+   * only when it is in a second crash although it was kept apart from the other jobs of its previous
+   * crash.
+   * @returns the job to blame, if there is exactly one.
    */
   crashed(crash: Crash): Suspect | undefined {
     if (this.#running.size > this.#counts.size) return undefined;
@@ -103,7 +134,10 @@ export class Separation {
     return repeated.length === 1 ? repeated[0] : undefined;
   }
 
-  /** Requeues all suspected poison jobs that are being held back, without counting a delivery. */
+  /**
+   * Requeues, without counting a delivery, all jobs that were withheld from the consumer in the search
+   * for the job that crashes it.
+   */
   giveBack(): void {
     this.#timer?.cancel();
     this.#timer = undefined;

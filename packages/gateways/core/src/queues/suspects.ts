@@ -6,40 +6,60 @@
 import type { HeldJob } from "./held-job.ts";
 import { isolationMsMax, isolationMsMin, rotationMs, suspectsMax } from "./limits.ts";
 
-/** The most consumer crashes that are remembered for one suspected poison job. */
+/** The most consumer crashes that are remembered for one job that may have caused them. */
 const crashesMax = 8;
 
 /** One event in which a consumer closed with unacknowledged jobs. All of these jobs share this object. */
 export interface Crash {
-  /** Whether one of the consumer's jobs has been blamed, so that this crash is no evidence against the others. */
+  /**
+   * Whether one of the jobs that the consumer had when it crashed has been identified as the cause. The
+   * crash then no longer counts against the other jobs.
+   */
   isExplained: boolean;
 }
 
-/** The history of a suspected poison job: a job that a consumer had not acknowledged when it closed. */
+/**
+ * The history of a job that may be crashing its consumers (a poison job). A job comes under suspicion
+ * when a consumer closes without having acknowledged it.
+ */
 export class Suspect {
   /** The latest consumer crashes during which this job was unacknowledged, newest first. */
   crashes: readonly Crash[] = [];
-  /** The latest consumer crash in which this job ran apart from all other jobs of its previous crash. */
+  /**
+   * The latest consumer crash that this job was in although it had been kept apart from the other jobs of
+   * its previous crash. A second such crash identifies this job as the cause.
+   */
   separatedCrash: Crash | undefined;
-  /** How many milliseconds this job runs alone before its consumer gets other jobs again. */
+  /**
+   * For how many milliseconds this job is its consumer's only job, to test whether it is what crashes
+   * consumers. After that time the consumer gets other jobs again.
+   */
   isolationMs: number = isolationMsMin;
   /**
-   * Whether this job has run alone for at least `rotationMs` without a crash, so that other suspected jobs go
-   * first.
+   * Whether this job has been its consumer's only job for at least `rotationMs` without a crash. Each job
+   * that a crashed consumer left unacknowledged may have caused the crash, and is tested alone like this.
+   * Once this is set, the other such jobs are tested before this one runs again.
    */
   hasRunAlone = false;
-  /** How often a consumer survived running this job alone, and then closed soon after it got other jobs. */
+  /**
+   * How often a consumer survived running this job alone, and then closed soon after it got other jobs.
+   * That pattern suggests a consumer that starts work only on a full batch, and that this job may be
+   * crashing.
+   */
   batchCrashes = 0;
 
   /**
-   * Records that another consumer has closed while it held this job, which doubles the isolation time up to
-   * `rotationMs`.
+   * Records that one more consumer has closed without acknowledging this job, which may be crashing them.
+   * That doubles the time for which the job is next tested alone, up to `rotationMs`.
    */
   abandoned(): void {
     if (this.isolationMs < rotationMs) this.isolationMs *= 2;
   }
 
-  /** Records that this job ran alone for `isolationMs`, and its consumer neither acknowledged it nor closed. */
+  /**
+   * Records that a test of whether this job crashes consumers had no result: the job ran alone for
+   * `isolationMs`, and its consumer neither acknowledged it nor closed.
+   */
   isolationTimedOut(): void {
     if (this.isolationMs < rotationMs) return;
     this.hasRunAlone = true;
@@ -49,8 +69,8 @@ export class Suspect {
 
 export class Suspects {
   /**
-   * The suspected poison jobs, in the order of their latest crashes. Invariant: at most `suspectsMax`, because
-   * a job that another node finishes is only ever removed by eviction.
+   * The jobs that may have crashed their consumers, in the order of their latest crashes. Invariant: at
+   * most `suspectsMax`, because a job that another node finishes is only ever removed by eviction.
    */
   readonly #suspects = new Map<string, Suspect>();
 
@@ -58,7 +78,7 @@ export class Suspects {
     return this.#suspects.get(keyOf(groupId, location));
   }
 
-  /** Records that a consumer has closed without acknowledging this job, which makes the job a suspect. */
+  /** Records that a consumer has closed without acknowledging this job, so the job may have crashed it. */
   add(groupId: string, location: HeldJob, crash: Crash): void {
     const key = keyOf(groupId, location);
     const known = this.#suspects.get(key);

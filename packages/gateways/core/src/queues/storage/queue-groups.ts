@@ -29,7 +29,10 @@ export interface DescribedGroup extends FoundGroup {
 export interface GroupSpec {
   readonly groupId: string;
   readonly topic: string;
-  /** The topic id that the node's internal client must see in its metadata before the group starts. */
+  /**
+   * The id that the group's topic must have. Opening the group waits until the node's internal client
+   * sees this id, so that the group does not start on a deleted topic of the same name.
+   */
   readonly pin?: TopicPin | undefined;
   readonly from: "earliest" | "latest";
   readonly isSoleTopic?: boolean | undefined;
@@ -45,19 +48,20 @@ export interface GroupSpec {
 }
 
 /**
- * How a queue treats a share group that has its group id, but that it does not own yet. "join" and "merge"
- * write without checking the owner, so they can also reach the group of a later queue with that name.
+ * What to do when a queue is opened, and a share group with its group id exists but does not belong to it
+ * yet. "join" and "merge" do not check the group's `share.owner`, so a delayed call can also change the
+ * group of a later queue with the same name.
  */
 export type Takeover =
-  /** Gives the group the queue's settings only if the group has none. */
+  /** The queue uses the existing share group, and gives it the queue's settings only if it has none. */
   | "join"
-  /** Adds the queue's settings to the group's. */
+  /** The queue uses the existing share group, and adds its own settings to the group's. */
   | "merge"
-  /** Uses the group unchanged. */
+  /** The queue uses the existing share group, and leaves the group's settings and owner unchanged. */
   | "share"
-  /** Replaces all the group's settings. */
+  /** The queue takes over the existing share group, and replaces all the group's settings with its own. */
   | "reset"
-  /** Deletes the group with its jobs, and creates it again. */
+  /** The queue deletes the existing share group with its jobs, and creates a new group with the same id. */
   | "replace";
 
 const allKeys = Object.keys(queueConfigTable);

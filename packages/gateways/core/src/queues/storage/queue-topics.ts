@@ -85,8 +85,9 @@ export class QueueTopics {
   }
 
   /**
-   * Creates a queue's topic, or adopts the existing topic of that name. Store the queue's `topicClaimKey`
-   * first, or the deletion of another queue could take the topic with it.
+   * Creates a queue's topic, or adopts the existing topic of that name. First record in the catalog that
+   * the queue uses the topic (`topicClaimKey`), or deleting another queue could delete the topic as
+   * unused.
    */
   async ensure(topic: string, config: TopicConfig, signal: AbortSignal, partitions = 1): Promise<JoinedTopic> {
     for (;;) {

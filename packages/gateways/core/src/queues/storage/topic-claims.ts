@@ -17,7 +17,10 @@ import { topicClaimKey } from "../../topic-names.ts";
  */
 export type Confirm = () => Promise<void>;
 
-/** A queue whose entry is marked as deleted, and stays until its storage is removed. */
+/**
+ * A queue that is being deleted, and so stops using its topic. Its catalog entry stays until the cleanup
+ * is done.
+ */
 export interface Departure extends TopicRef {
   /** The name of the catalog table in which the deleted queue is registered. */
   readonly table: string;
@@ -40,8 +43,8 @@ const registryTables = [exchangesTable.name, "sqs.queues", "sns.topics", "pubsub
 const deletedClaimMs = 600_000;
 
 /**
- * Lists the catalog tables, other than `table`, with an entry that uses the topic. Listing share groups would
- * miss entries without a group, such as a Pub/Sub topic.
+ * Lists the catalog tables, other than `table`, with a named queue or topic that uses the topic. Listing
+ * share groups would miss those without a group, such as a Pub/Sub topic.
  */
 export async function otherRegistriesOn(
   { catalog }: GatewayOptions["cluster"],
@@ -110,7 +113,8 @@ export class TopicClaims {
   }
 
   /**
-   * Writes a topic's usage state to the catalog, unless the feature level allows nodes that would ignore it.
+   * Writes to the catalog whether a deleted queue's topic is still in use or is being deleted. The write
+   * is skipped below `featureLevels.queueOwners`, where older nodes would ignore it.
    * @returns the new version, 0 if the write was skipped, or undefined after a conflict.
    */
   async #store(
@@ -127,7 +131,10 @@ export class TopicClaims {
     return result.kind === "written" ? result.version : undefined;
   }
 
-  /** Lets the catalog entries expire that describe topics which an operator has deleted. */
+  /**
+   * Finds the topics that an operator has deleted, and lets the catalog entries that record their use by
+   * queues expire.
+   */
   async #prune(signal: AbortSignal): Promise<void> {
     const { cluster, catalog, topicOf } = this.#options;
     for (let after: string | undefined, more = true; more; ) {
