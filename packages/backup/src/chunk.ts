@@ -32,8 +32,8 @@ export interface Chunk {
 }
 
 /**
- * The target size of a chunk, which ends with the batch that reaches this size. With one more batch
- * of 1 MiB, a chunk still fits the largest pooled buffer.
+ * The target size of a chunk: one object in the backup store, which holds consecutive record batches.
+ * The last batch may exceed the target, so it leaves 1 MiB free in the largest pooled buffer.
  */
 export const chunkBytes = 7_340_032;
 /**

@@ -15,8 +15,9 @@ import { withLateSchemas } from "./late-schemas.ts";
 import { isBeingRestored, isInternalTopic } from "./topic-kinds.ts";
 
 /**
- * The order in which the internal topics' end offsets are read. The catalog records an intent
- * before it changes a queue, so its backup must not be older than that of the queues.
+ * The order in which a backup reads the internal topics' end offsets. The catalog topic logs each
+ * planned change of a queue before the queue topic shows it. So it comes last, or a backup could hold a
+ * change without its plan.
  */
 const stateOrder = [offsetsTopicName, queueTopicName, catalogTopicName];
 /**

@@ -19,9 +19,10 @@ const readBytes = 1_048_576;
 const decoder = new TextDecoder();
 
 /**
- * Extends the backup's end offsets in the catalog topic, to include schemas that were registered
- * while the offsets were chosen.
- * @returns undefined if that would also add other entries, or if the catalog was created meanwhile.
+ * Moves a backup's end offsets in the catalog topic (which stores the schemas) forward, to include
+ * schemas registered while the offsets were being chosen. Backed-up records may need them.
+ * @returns undefined if that would also include catalog records other than schemas, or if the catalog
+ * was created meanwhile.
  * @throws {ClusterError} with a retriable code if a catalog partition's leader has changed.
  */
 export async function withLateSchemas(
@@ -44,8 +45,9 @@ export async function withLateSchemas(
 }
 
 /**
- * Returns the offset after the last schema that a catalog partition has between `endOffset` and
- * `belowOffset`. Undefined if an entry of another kind precedes that schema.
+ * Reads a partition of the internal catalog topic from `endOffset` to `belowOffset`, and returns the
+ * offset after the last schema there. Undefined if other data precedes that schema, since only schemas
+ * may be newer than the rest of a backup.
  */
 async function endOfSchemas(
   view: ClusterView,
@@ -71,8 +73,8 @@ async function endOfSchemas(
 }
 
 /**
- * Returns the table name in a catalog record's key, or undefined if the record is not a table
- * entry. Layout: docs/formats/catalog.md.
+ * The internal catalog topic stores rows of several tables, such as "schemas". This returns the table
+ * that a record's key names, or undefined if the record is not a row. See docs/formats/catalog.md.
  */
 function tableOf(key: Uint8Array | null): string | undefined {
   if (key === null) return undefined;

@@ -20,8 +20,8 @@ export const lockLapseMs = 600_000;
 const content = new TextEncoder().encode("A lock of a varve backup command. It lapses after ten minutes.\n");
 const releaseMsMax = 5_000;
 /**
- * A write of the lock that took this long may have been retried, and its first attempt could still
- * reach the store.
+ * The duration from which a write of the backup store's lock object is assumed to have been retried.
+ * Its first attempt could then still arrive, and recreate the lock after its release.
  */
 const slowWriteMs = 1_000;
 const idOf = (key: string) => key.slice(key.indexOf("-") + 1);
@@ -34,8 +34,8 @@ export class Lock implements AsyncDisposable {
   #renewing: Promise<unknown> | undefined;
   #renewedMs = Number.NEGATIVE_INFINITY;
   /**
-   * The number of lock writes that may have an abandoned attempt, which could recreate the lock
-   * after its deletion.
+   * How many writes of the lock object may still reach the store late, and so recreate the lock after
+   * its deletion.
    */
   #doubtfulWrites = 0;
 
@@ -89,7 +89,10 @@ export class Lock implements AsyncDisposable {
     return live.some((key) => key.startsWith(prefix + kind) && !live.includes(releasedKeyOf(key)));
   }
 
-  /** Waits until no removal of backups is running. Called by the holder of a "use" lock. */
+  /**
+   * Waits until no process is deleting backups from the store. A backup or restore calls this after
+   * writing its own lock.
+   */
   async awaitRemovals({ signal, onWait }: TransferOptions): Promise<void> {
     while (await this.hasLiveLock("remove", signal)) {
       onWait?.("backups are being removed from the store");

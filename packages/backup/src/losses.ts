@@ -21,7 +21,10 @@ export interface TransactionRange {
 export interface PartitionLoss {
   readonly topic: BackedUpTopic;
   readonly id: PartitionId;
-  /** The chunks that are restored as gaps, in offset order, each with the reason. */
+  /**
+   * The chunks (stored runs of record batches) that the restore leaves out of this partition, in offset
+   * order, each with the reason.
+   */
   readonly chunks: ReadonlyMap<Chunk, string>;
   /** Transactions that were open where a lost chunk begins. That chunk may hold their abort markers. */
   readonly transactions: readonly TransactionRange[];
@@ -139,7 +142,10 @@ export function gapsOf({ topic, id: { partition }, chunks, transactions }: Parti
     .sort((one, other) => one.firstOffset - other.firstOffset);
 }
 
-/** Says for each topic with a gap what that means to its readers. */
+/**
+ * Returns a warning for each topic that loses records in a restore, which says how its readers are
+ * affected.
+ */
 export function lossWarnings(losses: readonly PartitionLoss[]): string[] {
   return Array.from(new Set(losses.map(({ topic }) => topic)), (topic) => {
     const consequence = isCompacted(topic)

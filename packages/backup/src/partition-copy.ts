@@ -81,7 +81,10 @@ export class PartitionCopy {
     this.#isCompacted = isCompacted;
   }
 
-  /** The stored chunks that were found corrupt, and whether each has been replaced under its name. */
+  /**
+   * The partition's objects in the backup store that were found corrupt, and whether each has been
+   * uploaded again.
+   */
   get corruptChunks(): { readonly chunk: Chunk; readonly isRepaired: boolean }[] {
     return this.#corrupt.map((chunk) => ({ chunk, isRepaired: this.#stored.has(chunk) }));
   }

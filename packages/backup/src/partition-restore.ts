@@ -118,7 +118,10 @@ async function load(
   return bytes;
 }
 
-/** Copies `bytes` with a gap in place of each batch of these transactions, and releases `bytes`. */
+/**
+ * Copies record batches, but replaces those of the given transactions by empty batches with the same
+ * offsets. Returns the input buffer to its pool.
+ */
 function withoutTransactions(
   bytes: Uint8Array,
   transactions: readonly TransactionRange[],

@@ -53,7 +53,10 @@ export interface RestorePlan {
   readonly warnings: readonly string[];
 }
 
-/** The backup from which the cluster, or the topic that the options name, is being restored. */
+/**
+ * Returns the id of the backup whose restore has begun but not finished, if any. If the options name a
+ * topic, only a restore of that topic counts.
+ */
 export function unfinishedBackupId(
   { topics }: MetadataExport,
   { topic, name = topic }: PlanOptions,
@@ -151,8 +154,8 @@ function specOf(
 }
 
 /**
- * Hashes a restore's options and gaps, which a resumed run must repeat. Other options could not
- * apply to the topics that already exist, and other gaps would misreport what their logs lack.
+ * Hashes a restore's options and the offset ranges that it leaves out. An interrupted restore may be
+ * resumed only with the same hash, since its topics were already created and partly filled accordingly.
  */
 function fingerprintOf({ topic, name, replicationFactor, config = {} }: PlanOptions, gaps: readonly Gap[]): string {
   const ranges = gaps.map((gap) => [gap.topic, gap.partition, gap.firstOffset, gap.lastOffset]);

@@ -39,9 +39,9 @@ export class Selection {
   }
 
   /**
-   * Returns the manifest's `partial` field, or undefined if the pattern selects every name. Any
-   * other pattern makes the backup partial even if it omits no topic today, since an earlier backup
-   * may hold a topic that was deleted.
+   * Returns the manifest's `partial` field, or undefined if the topic pattern selects every name. Any
+   * other pattern counts as partial even if it omits nothing today, so that this backup never
+   * supersedes an older one that holds a since deleted topic.
    */
   describe(topics: readonly ExportedTopic[]): Manifest["partial"] {
     if (this.#parts.every((part) => /^\.?\*$/.test(part))) return undefined;

@@ -40,7 +40,10 @@ export class Transfer {
     this.#throttledUntilMs = clock.monotonicMs();
   }
 
-  /** How much one request should carry, so that a throttled copy has no bursts. */
+  /**
+   * How many bytes one request of a backup or restore should carry, up to `bytesMax`. A rate limit
+   * makes it smaller, to avoid bursts.
+   */
   stepBytes(bytesMax: number): number {
     return Math.min(bytesMax, Math.max(16_384, Math.floor((this.#options.bytesPerSecond ?? Infinity) / 16)));
   }

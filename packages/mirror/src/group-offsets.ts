@@ -24,11 +24,15 @@ import type { Clock } from "@varve/runtime";
 import { alterMirror, type MirrorContext, slices } from "./context.ts";
 
 /**
- * The most group offsets in one request to a coordinator. Each group counts as `groupWeight` more.
+ * The most group offsets that a mirror sends in one request to a coordinator. Each group's own overhead
+ * counts as `groupWeight` further offsets.
  */
 const requestOffsetsMax = 2_000;
 const groupWeight = 4;
-/** An offset that the source still has must not expire here, so it is committed again after this share of its retention. */
+/**
+ * The fraction of `offsets.retention.minutes` after which a mirror commits an unchanged group offset
+ * again, so that it does not expire here while the source still has it.
+ */
 const renewalShare = 0.1;
 const activeCodes: readonly ErrorCode[] = [
   "UNKNOWN_MEMBER_ID",
@@ -187,10 +191,9 @@ export class OffsetReceiver {
   }
 
   /**
-   * Whether the group's members must be removed, and restarted at the source's offsets. When a
-   * former primary returns as a standby and truncates its logs, surviving members may hold
-   * discarded records, or have lost their output. So each group is reset once, after all logs are
-   * truncated.
+   * Whether a group's members must be forced to rejoin at the source's offsets. That happens once per
+   * group, after a former primary has become a standby and truncated its logs, since members that kept
+   * running may have read records that are now gone.
    */
   #needsReset({ name, isProvisional, isDeletion }: MirroredOffsets, groupId: string): boolean {
     const { id, revision, isStandby, discard } = mirrorOf(this.#host.metadata.image, name)!;

@@ -6,13 +6,12 @@ import { type MetadataImage, topicByName } from "@varve/metadata";
 import { catalogTopicName, featureLevels, isStateTopic, type MirrorConfig, queueTopicName } from "@varve/model";
 
 /**
- * The kinds of topics, in the order in which a mirror copies them. Their end offsets in the source
- * are read in reverse order, so that state never gets ahead of the records that it refers to.
+ * The kinds of topics, in the order in which a mirror copies them. Their end offsets in the source are
+ * read in reverse order, so that copied state never refers to records that the mirror lacks.
  *
- * The catalog precedes the queues, since it records an intent before it changes a queue. Changelogs
- * precede repartition topics: a pipeline deletes the repartition records that its state includes,
- * so the state must arrive before that deletion. State may be ahead of those records, since the
- * pipeline can derive them again.
+ * The catalog topic logs each planned change of a queue, so it precedes the queues' state. A pipeline
+ * deletes repartition records once its changelog reflects them, so the changelog must arrive before
+ * that deletion. It may be ahead of those records, since the pipeline can derive them again.
  */
 export const stages = ["records", "catalog", "queues", "changelogs", "repartitions"] as const;
 export type Stage = (typeof stages)[number];
@@ -28,9 +27,9 @@ export function pipelineOf(topicName: string): string | undefined {
 }
 
 /**
- * Returns the stage in which a topic is copied. The supervisor and the partitions' leaders must
- * agree on it, so pipelines' topics get their own stages only from the feature level that all of
- * them understand.
+ * Returns a topic's place in a mirror's copy order, in which records precede the state that refers to
+ * them. All brokers must agree on the order, so a pipeline's topics count as plain "records" until
+ * every broker is upgraded.
  */
 export function stageOf(image: MetadataImage, mirror: MirrorConfig, topicName: string): Stage {
   const isCompacted = (name: string) => topicByName(image, name)?.config["cleanup.policy"].includes("compact");

@@ -47,7 +47,10 @@ export class Admin extends TopicAdmin {
   readonly security: SecurityAdmin;
   readonly settings: SettingsAdmin;
   readonly mirrors: MirrorAdmin;
-  /** For `varve backup`. @internal */
+  /**
+   * The low-level broker calls with which the `varve backup` command backs up and restores a cluster.
+   * @internal
+   */
   readonly backupCalls: BackupCalls;
   readonly #context: ClientContext;
 

@@ -57,7 +57,10 @@ export class ClientResources {
     return this.#jobs;
   }
 
-  /** @throws {ClusterError} once the client has started to close. */
+  /**
+   * Checks that the client is still usable.
+   * @throws {ClusterError} once the client has started to close.
+   */
   assertOpen(): void {
     if (this.#closing !== undefined) throw closedError();
   }
@@ -101,7 +104,11 @@ export class ClientResources {
     for (const outcome of ended) if (outcome.status === "rejected") throw outcome.reason;
   }
 
-  /** A member reports its own failure, through its loop or its run. */
+  /**
+   * Closes the client's group members and queue workers, and waits for them until `signal` aborts.
+   * Their errors are ignored here, since the application gets those from each one's own loop or
+   * promise.
+   */
   async #closeMembers(signal: AbortSignal | undefined): Promise<void> {
     const members = [...this.members, ...this.queues.workers];
     for (const member of members) member.close();

@@ -7,7 +7,11 @@ import type { AuthOptions, ConnectOptions, TlsOptions, TokenAuth } from "./conne
 
 const passwordMechanisms: readonly string[] = ["SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN"];
 
-/** @throws {ClusterError} INVALID_CONFIG. */
+/**
+ * Validates the `tls` option of `connect`, and returns the connections' TLS settings, or undefined for
+ * no TLS.
+ * @throws {ClusterError} INVALID_CONFIG.
+ */
 export function parseTls(tls: ConnectOptions["tls"]): ClientTls | undefined {
   if (tls === undefined || tls === false) return undefined;
   if (tls !== true && !isObject(tls))
@@ -25,7 +29,8 @@ export function parseTls(tls: ConnectOptions["tls"]): ClientTls | undefined {
 }
 
 /**
- * @returns the source of each login's credentials.
+ * Validates the `auth` option of `connect`.
+ * @returns a function that supplies the credentials for each login, or undefined without `auth`.
  * @throws {ClusterError} INVALID_CONFIG.
  */
 export function parseAuth(
@@ -67,7 +72,10 @@ function authoritiesOf({ ca }: TlsOptions): string | undefined {
   return Array.from(ca, (entry: unknown, index) => pemOf(entry ?? null, `ca[${index}]`)).join("\n");
 }
 
-/** @param name the option, for messages. */
+/**
+ * Checks that a TLS option holds a PEM certificate or key, and returns it as text.
+ * @param name the option's name, such as "cert" or "key".
+ */
 function pemOf(given: unknown, name: string): string | undefined {
   if (given === undefined) return undefined;
   const text = given instanceof Uint8Array ? new TextDecoder().decode(given) : given;
@@ -79,14 +87,20 @@ function pemOf(given: unknown, name: string): string | undefined {
   return text;
 }
 
-/** Ignored for a key that is not encrypted, as in Node. */
+/**
+ * Returns the passphrase for an encrypted TLS key, and throws if it is missing. For an unencrypted key
+ * it returns undefined, since Node ignores the passphrase too.
+ */
 function passphraseOf({ passphrase }: TlsOptions, key = ""): string | undefined {
   if (!/BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED/.test(key)) return undefined;
   if (typeof passphrase !== "string") throw invalid("tls.key is encrypted, so it needs tls.passphrase as a string");
   return passphrase;
 }
 
-/** Surrounding whitespace is allowed, as in a token read from a file. */
+/**
+ * Whether a value can be a login token: printable ASCII without spaces. Surrounding whitespace is
+ * allowed, since tokens are often read from files.
+ */
 function isToken(value: unknown): value is string {
   return typeof value === "string" && /^[!-~]+$/.test(value.trim());
 }

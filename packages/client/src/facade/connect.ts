@@ -131,7 +131,10 @@ export async function connect(bootstrap: string | readonly string[], options: Co
   return varve;
 }
 
-/** A peer that does not speak HTTP/2 accepts the connection and then breaks it. */
+/**
+ * Returns a connection error's message. If the peer accepted the connection and then broke it, as a
+ * Kafka listener does with a gRPC client, a hint to check the port is added.
+ */
 function withPortHint({ message, details }: Pick<Failure, "message" | "details">): string {
   if (details?.reason !== "connection-broken") return message;
   return `${message.trimEnd()}\nIs this a Kafka port? Varve's SDK and CLI connect to the gRPC listener, on port ${defaultPort} by default.`;
@@ -161,7 +164,10 @@ async function warnProcess(message: string): Promise<void> {
 const scheme = "varve://";
 const hostAndPort = /^(\[[0-9a-fA-F:.]+\]|[^\s:/[\]@]+)(?::(\d{1,5}))?$/;
 
-/** @returns `host:port` of each. @throws {ClusterError} INVALID_CONFIG. */
+/**
+ * Parses the broker addresses that were given to `connect` into `host:port` strings.
+ * @throws {ClusterError} INVALID_CONFIG.
+ */
 export function parseBootstrap(bootstrap: string | readonly string[]): readonly string[] {
   const texts = typeof bootstrap === "string" ? [bootstrap] : bootstrap;
   if (!Array.isArray(texts) || !texts.every((text) => typeof text === "string")) {

@@ -5,8 +5,9 @@ import type { DecodedRecord, DecodeNeeds } from "../log/schemas/record-decoder.t
 import type { Varve } from "./varve.ts";
 
 /**
- * Like `batch.forEach`, and as cheap until a schema has to be fetched.
- * @throws as `RecordDecoder.decode`, after the records before that one.
+ * Decodes each record of a batch with the schema registry, and calls `visit` with it. Records are
+ * visited synchronously until one needs a schema that is not cached.
+ * @throws the first decoding error, after the earlier records have been visited.
  */
 export async function forEachDecoded(
   { admin, raw }: Varve,

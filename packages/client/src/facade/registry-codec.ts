@@ -114,7 +114,10 @@ async function dependenciesOf({ admin }: Varve, references: readonly SchemaRefer
   return [...texts].map(([name, text]) => ({ name, text }));
 }
 
-/** A denial or a broken reader schema says nothing about the record, which must not be skipped as invalid. */
+/**
+ * Marks a schema registry error as retriable. A denied request or a broken reader schema is not the
+ * record's fault, so a consumer must not skip the record as invalid.
+ */
 function asOutage(error: unknown): unknown {
   if (error instanceof ClusterError && error.retriable) return error;
   return Object.assign(new Error(`schema registry: ${toFailure(error).message}`, { cause: error }), {

@@ -118,7 +118,10 @@ const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Plac
   admin: names("validateOnly", "signal"),
 };
 
-/** By normalized name. Each suggestion starts with one of our options. */
+/**
+ * Maps option names of other clients, in lower case and without punctuation, to the Varve option that a
+ * warning suggests instead.
+ */
 const suggestions: ReadonlyMap<string, string> = new Map([
   ["ssl", "tls: true, or tls: { ca, cert, key }"],
   ["sasl", "auth: { username, password, mechanism }, or auth: { token }"],
@@ -159,7 +162,10 @@ export class UnknownOptions implements OptionChecker {
     this.#warn = warn;
   }
 
-  /** Warns once for each place and name. */
+  /**
+   * Warns of each unknown option in `given`, once per option name and `place` (the call or object that
+   * takes the options).
+   */
   check(place: OptionPlace, given: object | undefined): void {
     if (typeof given === "string")
       return this.warnOnce(`${place}: ${describeValue(given)} is ignored; options are an object`);

@@ -182,7 +182,7 @@ export class Varve implements AsyncDisposable {
   readonly #context: ClientContext;
   readonly #resources: ClientResources;
 
-  /** Made by `connect`. */
+  /** Creates the client on existing connections. Applications call `connect` instead. */
   constructor(context: ClientContext) {
     this.#context = context;
     this.#resources = new ClientResources(context, (topic, record, signal) => this.send(topic, record, { signal }));
@@ -289,7 +289,7 @@ export class Varve implements AsyncDisposable {
    */
   queue<Jobs extends JobDefinitions>(definition: QueueDefinition<Jobs>): Queue<Jobs>;
   /**
-   * A job queue with typed job names. It needs no topic or group. See docs/queues.md.
+   * Returns a job queue with typed job names. Its first use creates its topic and group. See docs/queues.md.
    *
    * ```ts
    * const mail = varve.queue("mail", { jobs: { welcome: z.object({ to: z.string() }) }, retry: { attempts: 3 } });

@@ -13,8 +13,8 @@ import { CopyError } from "./continue-log.ts";
 import type { SourceLog } from "./source-log.ts";
 
 /**
- * How many times per `delete.retention.ms` the copy of a compacted state topic asks for its
- * source's end offset, to prove that it has missed no tombstone.
+ * How many times per `delete.retention.ms` an idle mirror of a compacted topic asks for the source's
+ * end offset. Being caught up that recently proves that it has missed no tombstone.
  */
 const probesPerRetention = 8;
 const probeIntervalMsMin = 500;
@@ -89,8 +89,9 @@ export class CompactionGuard {
   }
 
   /**
-   * The truncation that returns the log to its last consistent state, if the log ends partway
-   * through a range that the source had compacted. Otherwise undefined.
+   * The truncation that makes a mirrored log consistent again, or undefined if none is needed. A log
+   * that ends inside a range which the source had compacted lacks both the old and the new values of
+   * some keys, so it goes back to that range's start.
    */
   get rollback(): Truncation | undefined {
     const { log, config } = this.#copy.partition;
@@ -102,8 +103,8 @@ export class CompactionGuard {
   }
 
   /**
-   * Whether a lookup of the source's end offset is due; if so, restarts the interval. An idle copy
-   * of a state topic sends no fetches, and so needs these lookups to know that it is current.
+   * Whether it is time to ask for the source's end offset; if so, restarts the interval. A mirrored
+   * partition that sends no fetches needs these requests to prove that it has missed no tombstone.
    */
   startProbeIfDue(nowMs: number): boolean {
     const { config } = this.#copy.partition;
@@ -125,19 +126,19 @@ export class CompactionGuard {
   }
 
   /**
-   * Marks an empty log as current as of this fetch. An empty log holds no values, and so cannot
-   * miss tombstones that the source removed earlier.
+   * If the mirrored log is empty, notes that it has missed no tombstone as of the fetch at `askedMs`:
+   * it holds no value that an earlier tombstone could have deleted.
    */
   noteFetch(askedMs: number): void {
     if (this.#copy.partition.log.logEnd <= this.#copy.partition.log.logStart) this.noteSourceEnd(offsetZero, askedMs);
   }
 
   /**
-   * Marks the copy as stale if the source may have removed a tombstone for one of its keys. Called
-   * before compacted batches are appended. A stale copy keeps its records, since the source could
-   * be lost.
-   * @throws {ClusterError} also after starting a comparison of keys, and the caller must then fetch
-   * again.
+   * Marks a mirrored topic as stale if the source may have removed a tombstone before it was copied.
+   * Call it before appending compacted batches. A stale topic keeps its records, since they are needed
+   * if the source is lost.
+   * @throws {ClusterError} also while the keys of both logs are being compared; the caller then fetches
+   * again later.
    */
   async checkTombstones(sourceStart: Offset, source: SourceLog): Promise<void> {
     const { host, mirror, ports } = this.#context;
@@ -164,8 +165,8 @@ export class CompactionGuard {
   }
 
   /**
-   * Records in the metadata that the log is inconsistent until it reaches `sourceEnd`, since it
-   * lacks compacted values whose replacements come later. Called before such batches are appended.
+   * Marks the mirrored log as inconsistent until it reaches `sourceEnd`. Call it before appending
+   * batches that the source has compacted: they lack old values whose replacements are not copied yet.
    * @param sourceEnd the source's end offset, read after fetching the batches.
    * @throws {ClusterError}
    */
@@ -179,8 +180,8 @@ export class CompactionGuard {
   }
 
   /**
-   * Clears the record of an inconsistent range once the log has passed its end, which lets this
-   * cluster compact the log again.
+   * A mirrored log is marked as inconsistent while it is partway through offsets that the source had
+   * compacted. This removes the mark once the log has passed them, so that local compaction can resume.
    * @throws {ClusterError}
    */
   async closeTornRange(): Promise<void> {
@@ -233,7 +234,7 @@ export class CompactionGuard {
   }
 }
 
-/** Whether the fetched batches lack a record between the two offsets. */
+/** Whether the fetched batches skip any offset from `from` to below `below`, as they do after compaction. */
 export function lacksRecords(chunks: readonly Uint8Array[], from: number, below: number): boolean {
   let [next, isLacking] = [from, false];
   for (const chunk of chunks) {

@@ -40,7 +40,10 @@ const bytesPerVersion = 96;
  */
 const keyDecoder = new TextDecoder("latin1");
 
-/** The logs cannot be compared, and a retry would not change that. */
+/**
+ * Thrown if a mirrored partition's keys cannot be compared with the source's, for example because they
+ * exceed the memory limit. A retry would not help.
+ */
 class Incomparable extends Error {}
 
 /**
@@ -63,7 +66,10 @@ export async function compareKeys(context: MirrorContext, copy: LogCopy, source:
   }
 }
 
-/** Returns the offset of each key's value. Records below the source's start are about to be deleted, and do not count. */
+/**
+ * Reads a mirrored partition, and maps each key that is not deleted to the offset of its latest value.
+ * Records below the source's start offset are ignored, since the mirror is about to delete them.
+ */
 async function liveKeys(context: MirrorContext, copy: LogCopy, sourceStart: Offset): Promise<Map<string, number>> {
   const { logStart, logEnd } = copy.partition.log;
   const start = Math.max(logStart, sourceStart) as Offset;
@@ -86,9 +92,9 @@ async function liveKeys(context: MirrorContext, copy: LogCopy, sourceStart: Offs
 }
 
 /**
- * Reads the source's log, and removes from `unseen` each key found at the same or a later offset.
- * @returns a wall time as of which the copy has missed no tombstone, or 0 if the source lacks a
- * key.
+ * Checks that a mirror's keys still exist in the source: reads the source's log, and removes from
+ * `unseen` each key found at the same or a later offset.
+ * @returns a wall time as of which the copy has missed no tombstone, or 0 if the source lacks a key.
  */
 async function findInSource(
   context: MirrorContext,

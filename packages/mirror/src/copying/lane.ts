@@ -12,8 +12,9 @@ export interface FetchTarget {
   readonly copy: PartitionCopy;
   readonly source: SourcePartition;
   /**
-   * The offset up to which the supervisor lets a state topic be copied, so that state never gets
-   * ahead of its records. Undefined for ordinary topics.
+   * For a topic that holds queue or pipeline state, the offset below which it may be copied now. The
+   * limit keeps that state from referring to records which the mirror lacks. Undefined for other
+   * topics.
    */
   readonly below: Offset | undefined;
   readonly isInternal: boolean;

@@ -37,8 +37,8 @@ export class PartitionCopy {
   readonly partition: Partition;
   readonly compaction: CompactionGuard;
   /**
-   * How far the supervisor currently lets this partition of a state topic be copied. Undefined for
-   * ordinary topics.
+   * For a partition that holds queue or pipeline state, how far it may be copied now without referring
+   * to records that the mirror lacks. Undefined for other topics.
    */
   limit: CopyLimit | undefined;
   /** Whether a fetch or a promotion step is in progress for this partition. */
@@ -49,11 +49,15 @@ export class PartitionCopy {
   #verifiedEpoch: number | undefined;
   #sourceStart: Offset = offsetZero;
   /**
-   * The header of the local log's last batch, until it has been fetched again and compared. Equal
-   * leader epochs do not prove equal logs if the source was restored from a snapshot.
+   * The header of the local log's last batch, kept until the same batch has been fetched from the
+   * source and compared. Equal leader epochs do not prove equal logs if the source was restored from a
+   * snapshot.
    */
   #lastBatch: BatchHeader | undefined;
-  /** The log's end before the last append. Until that is committed, nothing more is fetched. */
+  /**
+   * The local log's end offset before the last append. The next fetch waits until the high watermark
+   * reaches it, so that copying cannot outrun local replication.
+   */
   #earlierEnd: Offset = offsetZero;
   #failure: { readonly message: string; readonly sinceMs: number; readonly retryAtMs: number } | undefined;
 
@@ -101,8 +105,8 @@ export class PartitionCopy {
   }
 
   /**
-   * Whether the partition takes part in the next fetch.
-   * @param below the offset up to which a state topic may be copied.
+   * Whether the next fetch from the source should include this partition.
+   * @param below the offset at which copying must stop for now, if there is one.
    */
   needsFetch(below: Offset | undefined): boolean {
     if (this.#awaitsState) return false;
@@ -148,8 +152,8 @@ export class PartitionCopy {
   }
 
   /**
-   * Appends fetched batches to the local log. The caller still owns the chunks.
-   * @param cutEnd the offset up to which a state topic may be copied.
+   * Appends batches from the source to the local log. The caller still owns their buffers.
+   * @param cutEnd the offset at which copying must stop for now, if there is one.
    * @throws {ClusterError}
    */
   async append(
@@ -209,7 +213,10 @@ export class PartitionCopy {
     await this.log.commit(this.#earlierEnd);
   }
 
-  /** Clears the partition's failure, when its log is verified and needs no fetch. */
+  /**
+   * Forgets the last error in copying this partition. Called when the log matches the source's and
+   * there is nothing to fetch.
+   */
   clearFailure(): void {
     this.#failure = undefined;
   }
@@ -238,7 +245,10 @@ export class PartitionCopy {
     return this.log.leadership.durableEnd !== undefined;
   }
 
-  /** Whether the source has deleted repartition records that neither this log nor the copied state has. */
+  /**
+   * Whether copying this repartition topic must wait for its pipeline's changelog. That is so if the
+   * source has deleted records which were never copied, and whose effects the copied state lacks too.
+   */
   get #awaitsState(): boolean {
     const { startOffset = this.#sourceStart } = this.limit ?? {};
     return this.#sourceStart > Math.max(this.partition.log.logEnd, startOffset);
@@ -279,7 +289,10 @@ export class PartitionCopy {
     throw new CopyError(`${lacked}, in which this cluster changed its ${tables.join(", ")}; ${discard}; ${effect}`);
   }
 
-  /** The name of a topic that only this cluster has. */
+  /**
+   * Returns the name of any user topic that this cluster has and the mirror's source lacks, or
+   * undefined if there is none.
+   */
   async #ownTopic(): Promise<string | undefined> {
     const ids = new Set<string>((await describeSource(this.#context)).topics.map(({ topicId }) => topicId));
     const topics = [...this.#context.host.metadata.image.topics.values()];
@@ -342,7 +355,7 @@ function hasWholeBatch(chunk: Uint8Array): boolean {
   return chunk.length >= batchHeaderBytes && batchSize(chunk, 0) <= chunk.length;
 }
 
-/** Whether compaction has left the batch alone. */
+/** Whether this is a data batch that compaction has not rewritten. */
 function isAsProduced(batch: Uint8Array): boolean {
   const { baseOffset, lastOffset, recordCount } = readBatchHeader(batch);
   const attributes = attributesOf(batch, 0);

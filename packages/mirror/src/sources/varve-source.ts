@@ -62,8 +62,9 @@ export class VarveSource implements MirrorSource {
   #schemas = new Map<string, VersionedSchema>();
 
   /**
-   * @param localDefaults returns this cluster's topic defaults. A default that both clusters share
-   * is not copied as an override, since queues treat overrides differently.
+   * Creates the client by which a mirror reads another Varve cluster.
+   * @param localDefaults returns this cluster's topic defaults. A default that both clusters share is
+   * not copied as an override, since queues treat overrides differently.
    */
   constructor(ports: MirrorPorts, access: SourceAccess, localDefaults: () => TopicConfig) {
     this.#brokers = new VarveBrokers(ports, access);
@@ -214,8 +215,9 @@ export class VarveSource implements MirrorSource {
   }
 
   /**
-   * Reads internal topics through the backup API, since a fetch cannot read the catalog. No end
-   * offset is given, since a compacted batch may span any offset.
+   * Reads partitions of the source's internal topics. It uses the backup API, since an ordinary fetch
+   * cannot read all of those topics. The reads have no end offset, which could fall inside a compacted
+   * batch.
    */
   #readInternal(
     leader: NodeId,

@@ -73,7 +73,10 @@ export async function followAccess(
   rejectProblems(problems);
 }
 
-/** @throws {ClusterError} INVALID_CONFIG listing the problems, if there are any. */
+/**
+ * Fails if any problems were found in copying a source cluster's access rules.
+ * @throws {ClusterError} INVALID_CONFIG listing the problems, if there are any.
+ */
 export function rejectProblems(problems: readonly string[]): void {
   if (problems.length > 0)
     throw new ClusterError("INVALID_CONFIG", abridge(problems, listedProblemsMax).join(". Also, "));

@@ -8,7 +8,7 @@ import { orFailed } from "../copying/lane.ts";
 import { pipelineOf, stages } from "../stages.ts";
 import { copyOf } from "./topics.ts";
 
-/** Where a partition ends in the source. */
+/** The start and end offsets of one partition in a mirror's source cluster. */
 export interface End {
   /** The partition's id in this cluster, whose topic id may differ from the source's. */
   readonly id: PartitionId;
@@ -24,15 +24,21 @@ export interface Measurement {
 }
 
 /**
- * A consistent snapshot of the source's end offsets and group offsets, which the mirror copies
- * stage by stage.
+ * A consistent snapshot of the end offsets and group offsets in a mirror's source. The mirror copies up
+ * to it in stages: first ordinary topics, and then the queue and pipeline state that refers to them.
  */
 export interface Cut {
   /** The monotonic time just before this snapshot of the source's offsets was read. */
   readonly takenMs: number;
-  /** The source's end offsets, grouped by the stage in which their topics are copied. */
+  /**
+   * The source partitions' end offsets, grouped in the order of copying: ordinary topics first, and
+   * then each kind of queue and pipeline state.
+   */
   stages: readonly (readonly End[])[];
-  /** The number of stages whose partitions are copied up to their end offsets. */
+  /**
+   * How many of the groups of partitions in `stages`, which a mirror copies in order, have reached this
+   * snapshot's end offsets.
+   */
   reached: number;
   readonly groups: readonly SourceGroup[];
   /**
@@ -41,8 +47,9 @@ export interface Cut {
    */
   readonly withheld: Set<string>;
   /**
-   * Whether the snapshot's end offsets include the commit markers of all transactions that its
-   * state may depend on. If not, copying state waits for all open transactions.
+   * Whether the source finished its transaction commits in progress before these end offsets were read.
+   * If not, the mirror waits for open transactions to end before it copies state that may depend on
+   * them.
    */
   readonly hasAllMarkers: boolean;
 }
@@ -91,8 +98,9 @@ export async function measure(context: MirrorContext, topics: readonly SourceTop
 }
 
 /**
- * Returns the offsets up to which state topics may be copied now. A stage gets its limits only once
- * all earlier stages are copied.
+ * Returns the offsets up to which a mirror may now copy the topics that hold queue and pipeline state.
+ * A topic is listed only once those before it in the copy order are done, so that state never refers to
+ * missing records.
  */
 export function limitsOf({ stages: all, reached, groups }: Cut): CopyLimit[] {
   const limitOf = ({ id, topicName, startOffset, endOffset }: End): CopyLimit => {
@@ -109,8 +117,9 @@ export function limitsOf({ stages: all, reached, groups }: Cut): CopyLimit[] {
 }
 
 /**
- * Defers a partition, and the topic that depends on it, to a later snapshot of the source. The rest
- * of `cut` is still copied.
+ * Removes a partition from the snapshot of offsets that a mirror is copying, so that the rest can
+ * complete. A topic that must not get ahead of it, such as a changelog's repartition topic, is removed
+ * too. Both wait for a later snapshot.
  */
 export function withhold(cut: Cut, end: End): void {
   const { topicName } = end;

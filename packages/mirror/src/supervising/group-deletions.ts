@@ -12,9 +12,15 @@ import { unwrap } from "../copying/source-log.ts";
 /** One partition of the source's offsets topic. */
 interface Shard {
   next: Offset;
-  /** Whether the last read reached the log's end. Until then, a later commit may undo a deletion. */
+  /**
+   * Whether this partition of the source's offsets topic has been read to its end. Its tombstones are
+   * applied only then, since an unread commit may supersede them.
+   */
   isCurrent: boolean;
-  /** The deletions that are not applied here yet, by `keyOf`. */
+  /**
+   * The group offsets that the source has deleted and this cluster has not yet, keyed by partition,
+   * topic and group.
+   */
   readonly deleted: Map<string, OffsetPlace>;
 }
 
@@ -53,7 +59,10 @@ export class GroupDeletions {
     );
   }
 
-  /** Forgets the pending deletions, except those of `keptGroupIds`. */
+  /**
+   * Forgets the source's deletions of group offsets once they have been applied here. Those of
+   * `keptGroupIds` stay pending.
+   */
   settle(keptGroupIds: ReadonlySet<string>): void {
     for (const { deleted } of this.#shards.filter(({ isCurrent }) => isCurrent))
       for (const [key, { groupId }] of deleted) if (!keptGroupIds.has(groupId)) deleted.delete(key);

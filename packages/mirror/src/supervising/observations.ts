@@ -115,7 +115,10 @@ export class Observations {
     return this.cluster?.topics.some(({ name }) => !copied.has(name) && !name.startsWith("_")) ?? true;
   }
 
-  /** The failure, paused topic or stale copy that blocks a promotion without force, if any. */
+  /**
+   * Why the mirror cannot be promoted without `force`: a failure, a paused topic, or a topic that may
+   * have missed a tombstone. Undefined if there is no such reason.
+   */
   get obstacle(): string | undefined {
     const [failing] = this.#problems;
     if (failing !== undefined) return `${failing[0]}: ${failing[1].message}`;
@@ -123,7 +126,10 @@ export class Observations {
     return topic ? `topic ${topic.name} is ${topic.state}: ${topic.problem}` : staleWarnings(this.#context)[0];
   }
 
-  /** The names of the copies that may have missed a tombstone. */
+  /**
+   * The names of the mirrored topics that may have missed a tombstone, and so may hold keys that the
+   * source has deleted.
+   */
   get staleTopics(): string[] {
     return staleCopies(this.#context.host.metadata.image, this.#context.mirror.name).map(({ name }) => name);
   }

@@ -121,9 +121,10 @@ export class GroupOffsets {
 }
 
 /**
- * Drops the metadata of offsets that were moved to the start of their logs. A pipeline whose input
- * has expired cannot build its state again, so its offsets' metadata goes on naming the changelog,
- * and it stops if that is empty. See docs/formats/changelog.md.
+ * Prepares the placeholder offsets that a group gets at the start of its logs while a mirror is behind.
+ * Their metadata is dropped, with one exception. A pipeline whose early input has expired cannot
+ * rebuild its state, so it keeps its changelog's id, which makes it stop if that changelog is empty.
+ * See docs/formats/changelog.md.
  */
 function toProvisional({ groupId, offsets }: SourceGroup): SourceGroup {
   // The copy of a repartition topic may end before the source's start.

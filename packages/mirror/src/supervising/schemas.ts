@@ -32,11 +32,11 @@ export class SchemaImport {
   /** Describes the source's schema versions that could not be imported at the last attempt. */
   missing: readonly string[] = [];
   readonly #context: MirrorContext;
-  /** The versions whose id is known to name the same schema in both clusters. */
+  /** The schema versions whose ids are known to name the same schema in the source and in this cluster. */
   readonly #verified = new Set<string>();
   /**
-   * The highest schema id that `skipIds` has reserved, so that a repeated call does not skip
-   * further.
+   * The schema id up to which this cluster's registry has skipped ids, to avoid those that the source
+   * may still issue. It is kept so that a repeated `skipIds` does not skip further.
    */
   #skippedId: number | undefined;
 
@@ -142,9 +142,9 @@ export class SchemaImport {
   }
 
   /**
-   * Whether a schema version came from this mirror's source. A version that was imported below
-   * feature level 7 names no source. It counts if this supervisor has seen it in the source, or if
-   * it belongs to a copied topic and has an id that the source has issued and dropped.
+   * Whether a schema version came from this mirror's source. Older imports do not record their source.
+   * Those count if they were seen in the source, or belong to a mirrored topic and have an id that the
+   * source has issued but no longer lists.
    */
   #isImported(one: ImportedVersion, sourceIds: ReadonlySet<number>, sourceHighestId: number): boolean {
     if (one.source !== undefined) return one.source === this.#sourceId;

@@ -36,8 +36,8 @@ const idleFactor = 4;
 const promotionLeaseMs = 3_000;
 const stateAgeMsMax = 30_000;
 /**
- * When a mirror is further behind than this, groups without offsets get provisional offsets at the
- * start of their logs. A healthy mirror stays below it.
+ * Once a mirror is this far behind, groups without copied offsets get placeholder offsets at the start
+ * of their logs. After a forced failover they would otherwise start at the end, and skip records.
  */
 const provisionalAfterMs = 3_000;
 const namedSchedulesMax = 5;
@@ -66,12 +66,15 @@ export class Supervisor {
   #cut: Cut | undefined;
   #hasDroppedCut = false;
   /**
-   * How many consecutive snapshots of the source were copied without any changelog being ahead of
-   * the snapshot's end offsets.
+   * Counts the consecutive rounds of copying after which no pipeline changelog was ahead of the other
+   * mirrored topics. Two such rounds show that a failover can trust the copied state.
    */
   #stagedCuts = 0;
   #slowAtMs = Number.NEGATIVE_INFINITY;
-  /** Each topic's problem, by name, from the last round that read all topics' settings. */
+  /**
+   * By topic name, the problem that the last full check of the source's topic settings found. That
+   * check is rare, so its results are kept for the status in between.
+   */
   #slowProblems: ReadonlyMap<string, string> = new Map();
   #sourceProducerId = 0;
   #waitsFor: string;
@@ -222,8 +225,8 @@ export class Supervisor {
   }
 
   /**
-   * Whether copying the topic waits for an operator: it is paused, was recreated in the source, or
-   * its name is taken in this cluster.
+   * Whether mirroring this topic needs an administrator's action: it is paused, was recreated in the
+   * source, or its name is taken in this cluster.
    */
   #isPaused(topic: SourceTopic): boolean {
     const { host, mirror } = this.#context;
@@ -292,9 +295,9 @@ export class Supervisor {
   }
 
   /**
-   * Records in the metadata when no changelog is ahead of the other topics any more. Below
-   * `featureLevels.mirroredPipelines`, changelogs were copied without limits. Two snapshots in a
-   * row must show this, since an unlimited fetch may have been in flight during the first.
+   * Records in the cluster's metadata that no mirrored changelog is ahead of its pipeline's other
+   * topics, which older brokers did not ensure. Two rounds of copying in a row must show this, since a
+   * fetch from before the upgrade may have been in flight during the first.
    */
   async #noteIfStaged(cut: Cut, reports: ReadonlyMap<string, CopyReport>): Promise<void> {
     const { host, mirror } = this.#context;
@@ -307,9 +310,9 @@ export class Supervisor {
   }
 
   /**
-   * Whether to drop a snapshot of the source as too old: compaction may have replaced some of its
-   * state with versions beyond its end offsets. Never true twice in a row, so that a mirror that
-   * stays behind still gets state.
+   * Whether the snapshot of source offsets that the mirror is copying is too old to finish: compaction
+   * may have removed state that it needs. Never true twice in a row, or a mirror that stays behind
+   * would never copy any state.
    */
   #isOutdated({ stages: [, ...state], takenMs }: Cut): boolean {
     this.#hasDroppedCut = !this.#hasDroppedCut && state.flat().length > 0 && this.#nowMs - takenMs > stateAgeMsMax;

@@ -27,7 +27,8 @@ import {
 import { alterMirror, type MirrorContext, slices } from "../context.ts";
 
 /**
- * The most partitions in one request to the controller. Each topic counts as `topicWeight` more.
+ * The most partitions that a mirror names in one request to the controller. Each topic's own overhead
+ * counts as `topicWeight` further partitions.
  */
 const requestPartitionsMax = 4_000;
 const topicWeight = 20;

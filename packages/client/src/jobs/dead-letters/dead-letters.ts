@@ -80,7 +80,10 @@ export async function unsettledPartitions(
   });
 }
 
-/** Reads from `from` to the partition's `end`, and passes over long runs of `skipped` offsets. */
+/**
+ * Yields a partition's record batches from offset `from` to `end`. It seeks past offsets in `skipped`
+ * between batches, but a yielded batch may still hold some.
+ */
 export async function* batchesOf(
   context: ClientContext,
   { topic, partition, end }: PartitionRange,

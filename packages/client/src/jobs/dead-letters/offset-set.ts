@@ -16,8 +16,8 @@ export class OffsetSet {
   readonly #ranges: Range[] = [];
 
   /**
-   * Rebuilds a set from its `floor` and the text that `encode` returned. Text in another format gives
-   * just the offsets below `floor`.
+   * Rebuilds a set of offsets: all below `floor`, plus those in `text`, which `encode` has produced.
+   * Text in any other format is ignored.
    */
   static decode(floor: number, text: string): OffsetSet {
     const set = new OffsetSet();

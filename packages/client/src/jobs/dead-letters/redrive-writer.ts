@@ -36,9 +36,9 @@ const timeoutMs = sessionTimeoutMs;
 const deniedCodes: readonly ErrorCode[] = ["TRANSACTIONAL_ID_AUTHORIZATION_FAILED", "INVALID_TRANSACTION_TIMEOUT"];
 
 /**
- * Writes the copies of redriven dead letters, and commits the redrive's progress. A crash after an early
- * commit would lose jobs, so the commit follows the copies, or for a pipeline shares their transaction.
- * Transactions are untried, in use, or denied for the rest of the call.
+ * Copies dead letters back to their topics, and commits how far it has got. A crash after an early
+ * commit would lose jobs, so the commit follows the copies. For a pipeline's dead letters both share a
+ * transaction, unless the cluster denies it.
  */
 export class RedriveWriter {
   readonly #context: ClientContext;

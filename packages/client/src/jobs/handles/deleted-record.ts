@@ -6,7 +6,10 @@ import { listPositions } from "../../connection/routing/list-positions.ts";
 import { findLetter } from "./job-actions.ts";
 import type { SavedJobRef } from "./job-status.ts";
 
-/** Whether the job's record is deleted, and a dead letter has that record's position and timestamp. */
+/**
+ * Whether a job lives on only in the dead-letter topic: its original record is deleted, and a dead
+ * letter names that record's position and timestamp.
+ */
 export async function survivesAsLetter(
   context: ClientContext,
   groupId: string,

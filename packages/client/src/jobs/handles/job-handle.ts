@@ -75,8 +75,9 @@ export interface JobHandleOptions {
   /** The schema and codec of the job's result. Without them the result is parsed JSON, or bytes. */
   readonly format?: ValueFormat | undefined;
   /**
-   * Whether the queue tracks the job even without an id, as it does for a queue object. A change
-   * must then look the job up first, since its replacement or redrive is at another position.
+   * Whether the queue follows this job even without an id, as it does for jobs from `queue.add`. A
+   * redrive or a duplicate may have moved the job to another offset, so `cancel`, `retry` and `discard`
+   * then look it up first.
    */
   readonly isTracked?: boolean;
 }
@@ -117,8 +118,9 @@ export class JobHandle<Result = unknown> {
   }
 
   /**
-   * For the SDK's own use: looks up a job's status without searching the dead letters. `target` says
-   * where a change must be applied, and is undefined if the log has lost the job.
+   * For the SDK's own use: looks up a job's status without searching the dead letters. `target`
+   * identifies the job for a cancel, retry or discard, and is undefined if a log truncation has removed
+   * the job.
    */
   static async locate(
     handle: JobHandle,
@@ -197,7 +199,10 @@ export class JobHandle<Result = unknown> {
     }
   }
 
-  /** Ends an unfinished job without a dead letter, which frees its id. A running one needs `force`. */
+  /**
+   * Cancels an unfinished job. No dead letter is written, and the job's id can be used again.
+   * Cancelling a running job needs `force`.
+   */
   async cancel(options: CancelOptions = {}): Promise<JobChange> {
     return this.#change(cancelJob, options);
   }
@@ -230,7 +235,10 @@ export class JobHandle<Result = unknown> {
     return isUnknown ? { changed: false, outcome: "unknown" } : change;
   }
 
-  /** Whether the log has lost the job, and another record has its offset. */
+  /**
+   * Whether a lookup shows that this job's record was lost, as in a failover, and that its offset now
+   * holds another record.
+   */
   #isLost({ state, position }: JobStatus | JobDescription): boolean {
     return this.#position !== undefined && state === "unknown" && position === undefined;
   }
@@ -381,8 +389,9 @@ export class JobHandle<Result = unknown> {
 }
 
 /**
- * Swallows a job lookup's lasting errors. A change by position must still work where lookups do not: for
- * a consumer group, an older cluster, or a caller without the permission.
+ * A `catch` handler that turns a job lookup's permanent error into undefined, and rethrows transient
+ * ones. Lookups fail for consumer groups, on older clusters and without the permission, but the caller
+ * can still cancel, retry or discard the job by its offset.
  */
 function ifNoLookup(error: unknown): undefined {
   if (!(error instanceof ClusterError) || (isTransient(error) && !isTopicGone(error))) throw error;

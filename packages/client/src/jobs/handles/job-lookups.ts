@@ -13,9 +13,9 @@ import { JobWatcher } from "./job-watcher.ts";
 const lookupsMax = 32;
 
 /**
- * Looks up single jobs for all handles of one client. A lookup waits for one of `lookupsMax` slots, and
- * then runs. It gives up its slot while it waits for an open transaction, since that transaction may
- * need a lookup of its own and would deadlock.
+ * Looks up single jobs for all handles of one client, a limited number at a time. A lookup that waits
+ * for an open transaction does not count against the limit, since that transaction may need a lookup of
+ * its own and would deadlock.
  */
 export class JobLookups {
   readonly context: ClientContext;

@@ -29,8 +29,9 @@ interface Poll {
 }
 
 /**
- * How many long polls may be less than half full. At this number the smallest is cancelled, and its jobs
- * join the poll for the newly awaited jobs.
+ * The client awaits job results through long polls, each for many jobs. Once this many polls are less
+ * than half full, the smallest is merged into the next new one, which keeps the number of open requests
+ * low.
  */
 const partialPollsMax = 4;
 /**
@@ -152,7 +153,10 @@ export class JobWatcher {
     this.#end(poll);
   }
 
-  /** Repeats the request until the coordinator has responded. */
+  /**
+   * Sends a long poll for these jobs to the queue's coordinator, and retries transient failures until
+   * it responds.
+   */
   async #send(jobs: readonly AwaitedJob[], signal: AbortSignal, untilRead = false): Promise<AwaitJobsResponse> {
     const { brokers, ports } = this.#context;
     const request = { groupId: this.#groupId, jobs, maxWaitMs: awaitJobsMsMax, ...(untilRead && { untilRead }) };

@@ -22,9 +22,9 @@ interface OutcomeLookup {
 const waitMsMax = 10_000;
 
 /**
- * Asks a queue whether new jobs were added, or dropped, held or swapped in by deduplication. A lookup is
- * waiting for its batch, in flight, or resolved. It never fails, because a caller would take an error
- * for a failed add and send the stored job again.
+ * Finds out what deduplication did with jobs that `queue.add` has just stored, for example whether they
+ * were dropped as duplicates. It asks about many jobs in one request. A failure gives the outcome
+ * "unknown", since an error would make the application add the stored job again.
  */
 export class Admissions {
   readonly #lookups: JobLookups;

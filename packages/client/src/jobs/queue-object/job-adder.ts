@@ -126,9 +126,10 @@ export class JobAdder {
   }
 
   /**
-   * Sends records through `pass`, in call order. If another client has deleted the queue and none of the
-   * records was stored, creates the queue again and retries once.
-   * @param pass must add to `sends` the promise of each record that can succeed or fail by itself.
+   * Sends the records of one add, after those of earlier adds. If another client has deleted the queue
+   * and no record was stored, this creates the queue again and retries once.
+   * @param pass does the sending. It appends each send's promise to `sends`, which shows whether any
+   * record was stored.
    */
   async #store<T>(
     records: readonly MaybePromise<JobRecord>[],
@@ -150,7 +151,10 @@ export class JobAdder {
     }
   }
 
-  /** Passes the records on once they are encoded, the queue exists, and earlier calls have passed theirs on. */
+  /**
+   * Calls `pass` to send an add's records, once they are encoded, the queue exists, and all earlier
+   * adds have started their sends. That keeps jobs in the order of the calls.
+   */
   #passInOrder<T>(
     records: readonly MaybePromise<JobRecord>[],
     signal: AbortSignal | undefined,

@@ -98,8 +98,8 @@ export function markHandled(record: MaybePromise<JobRecord>): MaybePromise<JobRe
 
 /**
  * Picks the options of `add` that the producer turns into headers, or undefined if there are none. A
- * record without job options may overtake one with them, so a job with a deduplication id always gets an
- * object.
+ * deduplicated job always gets an object: records without one skip a check in the producer, and could
+ * overtake the job that they should replace.
  */
 function jobOptionsOf(options: AddOptions): JobOptions | undefined {
   const { id: jobId, priority, delayMs, deliverAt, expiresInMs, expiresAt, deduplication } = options;

@@ -17,7 +17,10 @@ export async function dataOf(kinds: JobKinds, record: ConsumerRecord): Promise<u
   return decoded.value;
 }
 
-/** Gives each job its `data`. An invalid job gets a `dataError`, and does not fail the list. */
+/**
+ * Decodes the record of each listed job into a `data` field. A job that fails its schema gets a
+ * `dataError` instead, so that it does not fail the whole list.
+ */
 export function withData<Jobs, Listed extends { readonly record: ConsumerRecord }>(
   kinds: JobKinds,
   jobs: readonly Listed[],

@@ -41,7 +41,11 @@ export class NamedHandlers {
   readonly #calls: JobCalls;
   readonly #mismatches: SchemaMismatches;
 
-  /** @throws {ClusterError} INVALID_CONFIG */
+  /**
+   * Checks the handlers that were given to `queue.work`, and builds the filter that selects jobs with
+   * their names.
+   * @throws {ClusterError} INVALID_CONFIG
+   */
   constructor(host: QueueHost, kinds: JobKinds, handlers: object) {
     if (typeof handlers !== "object" || handlers === null)
       throw kinds.invalid("work takes a handler for each job name, as in { welcome: (job) => … }");

@@ -164,7 +164,10 @@ export interface QueueJobList<Data> extends JobList {
   readonly jobs: readonly (PeekedJob & Data)[];
 }
 
-/** The arguments of `add` after the name. */
+/**
+ * The arguments of `queue.add` after the job's name: its data, which is optional without a schema, and
+ * its options.
+ */
 export type AddArguments<Definition> =
   unknown extends JobInput<Definition>
     ? [data?: unknown, options?: AddOptions & AddCallOptions]

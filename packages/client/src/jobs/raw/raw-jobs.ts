@@ -67,7 +67,10 @@ const startKey = "share.auto.offset.reset";
  * so any client can acknowledge a job that another acquired.
  */
 export class RawJobs {
-  /** Functions that decode and order the jobs in the responses of a `subscribe` stream. */
+  /**
+   * Functions that decode the jobs which a broker sends on a `subscribe` stream, and sort them by
+   * priority.
+   */
   readonly decoding: {
     readonly storedCodecsOf: typeof storedCodecsOf;
     readonly forEachJob: typeof forEachJob;

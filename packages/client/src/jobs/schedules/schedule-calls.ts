@@ -21,7 +21,10 @@ export class ScheduleCalls {
   readonly #context: ClientContext;
   readonly #limiter = new Semaphore(callsMax);
   #successes = 0;
-  /** The error of the last call that timed out while no other succeeded. */
+  /**
+   * The error of the last schedule call that timed out while no other call succeeded. That suggests an
+   * outage, so the calls that were waiting for their turn fail with it too.
+   */
   #stall: ClusterError | undefined;
 
   constructor(context: ClientContext) {

@@ -43,7 +43,10 @@ export class PendingAck {
     return this.followers?.leases.at(-1) ?? this.lease;
   }
 
-  /** Extends this ack to one more job if both are plain accepts of neighbours, and returns whether it did. */
+  /**
+   * Tries to cover one more job with this ack, and returns whether it did. That works if both jobs are
+   * accepted without a result, at consecutive offsets, and this ack has never failed.
+   */
   tryAppend(lease: Lease, action: JobAction, done: AckCallback, deadlineMs: number): boolean {
     if (action !== accept || this.action !== accept || deadlineMs !== this.deadlineMs) return false;
     if (this.isAlone || this.inDoubtFailure !== undefined || !isNextJob(this.lastLease, lease)) return false;

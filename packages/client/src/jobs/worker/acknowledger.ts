@@ -20,7 +20,10 @@ export interface AcknowledgerOptions {
   readonly closing: AbortSignal;
   /** Called when an ack is confirmed or has failed for good, just before the ack's own callback. */
   readonly onEnded: (ack: PendingAck, error: AckError | undefined, confirmation: Confirmation | undefined) => void;
-  /** Called in place of `onEnded` for each further job that shares a confirmed accept. */
+  /**
+   * When the broker confirms one ack that accepts several jobs, this is called for each job but the
+   * first. The first is reported through `onEnded`.
+   */
   readonly onAccepted: (lease: Lease, confirmation: Confirmation) => void;
   /** Called after each response and each flush, when the number of unconfirmed acks may have fallen. */
   readonly onSettled: () => void;
@@ -55,8 +58,8 @@ export class Acknowledger {
    */
   #canPostpone = false;
   /**
-   * Whether the last request began with a postponement. Postponements that are sent alone alternate with
-   * other acks, so that neither kind starves.
+   * Whether the last ack request began with a "postpone". Until a broker is known to support those,
+   * each needs its own request, and they take turns with other acks so that neither kind starves.
    */
   #wasPostponement = false;
   #isDisposed = false;
@@ -75,7 +78,7 @@ export class Acknowledger {
     return this.#unsettled;
   }
 
-  /** The leases of the jobs whose acks are waiting or in flight. */
+  /** The locks of the jobs whose acks are waiting to be sent or in flight. */
   get leases(): Lease[] {
     return [...this.#waiting.values(), ...[...this.#sent.values()].flat()]
       .flat()
@@ -165,7 +168,10 @@ export class Acknowledger {
     return ranges.slice(free).flat().concat(alone);
   }
 
-  /** Whether an ack may still be sent. If it has timed out or lost its purpose, this also fails the ack. */
+  /**
+   * Whether an ack or lock renewal should still be sent. If it has timed out, its worker or topic is
+   * gone, or it would renew a finished job's lock, this fails it and returns false.
+   */
   #isLive(ack: PendingAck, nowMs: number): boolean {
     const { lease, action } = ack;
     const isObsolete = action.kind === "renew" && lease.state === "finished";

@@ -83,8 +83,9 @@ interface LeaderState {
 interface Isolation {
   readonly partition: QueuePartition;
   /**
-   * Until when the worker waits for ordinary jobs to finish before it acquires suspected ones, on the
-   * monotonic clock. Set once it holds the `SuspectLock`.
+   * Jobs that may have crashed earlier workers should run apart from others. This is until when the
+   * worker waits for its other jobs to finish first, on the monotonic clock. Unset until that wait
+   * begins.
    */
   drainUntilMs?: number;
 }
@@ -387,8 +388,8 @@ export class Acquirer implements SuspectRunner {
   }
 
   /**
-   * Decodes one partition's acquired jobs into leases, and gives back the jobs that this worker cannot
-   * handle.
+   * Decodes one partition's acquired jobs and starts tracking their locks. Jobs that this worker cannot
+   * handle return to the queue.
    * @throws {ClusterError} CORRUPT_MESSAGE
    */
   #receive(partition: QueuePartition, jobs: AcquiredJobs, sentAtMs: number, isIsolating: boolean): readonly Lease[] {

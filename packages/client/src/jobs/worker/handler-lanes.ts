@@ -24,8 +24,9 @@ interface Lane {
   /** Whether the handler has ignored its timeout, so that the attempt fails whatever the handler does later. */
   isStuck: boolean;
   /**
-   * Fails the attempt and frees the jobs' locks. Set if a lock may be kept while a timed-out handler
-   * still runs.
+   * Ends the hold on the jobs of a handler that keeps running after its timeout: fails their attempts
+   * and frees their locks. Set only during such a hold, which keeps the jobs counted against the
+   * queue's limits.
    */
   release?: (() => void) | undefined;
 }
@@ -49,9 +50,8 @@ export function runHandlers(worker: QueueWorker, handler: JobHandler | BatchWork
 /**
  * Runs a worker's handler in `concurrency` loops, called lanes.
  *
- * A lane is waiting for a job, running one, or stuck in a handler that ignores its timeout. A stuck lane
- * leaves `#lanes`, so that closing never waits for it. It is replaced once: immediately for a queue
- * object, and otherwise when its handler ends.
+ * If a handler ignores its timeout, its lane is abandoned, so that closing never waits for it. A new
+ * lane takes its place: immediately for `queue.work`, and for `varve.work` when that handler ends.
  */
 class HandlerLanes {
   readonly #worker: QueueWorker;

@@ -54,9 +54,9 @@ export interface JobLeasesOptions {
 /**
  * Tracks the job locks that one worker holds, renews them, and enforces processing timeouts.
  *
- * A lease goes from "prefetched" through "running" to "finished", and is in `#held` until then. It runs
- * again only if the leader rejects the delay in its ack. Once a lock expires, another worker may run the
- * same job. So no job starts after its `trustedUntilMs`, and a running job's signal aborts then.
+ * Each job goes from "prefetched" through "running" to "finished"; it goes back to "running" only if
+ * the leader rejects the delay in its ack. Once a lock expires, another worker may run the same job. So
+ * when a lock may have expired, a prefetched job is not started, and a running job's signal aborts.
  */
 export class JobLeases implements LeaseOwner {
   readonly #options: JobLeasesOptions;
@@ -143,8 +143,9 @@ export class JobLeases implements LeaseOwner {
   }
 
   /**
-   * Ends a delivery and queues its ack. After an abort by a shutdown or outage, a release without a
-   * delay becomes a return, which costs the job no attempt.
+   * Ends this worker's delivery of a job, and queues its ack. If a shutdown or outage has aborted the
+   * job, its failure is not its own fault, so an ordinary "release" is sent as a "return", which costs
+   * no attempt.
    */
   finish(lease: Lease, given: JobAction, done: AckCallback, nowMs: number = this.#options.clock.monotonicMs()): void {
     const action: JobAction =
@@ -186,7 +187,7 @@ export class JobLeases implements LeaseOwner {
     this.#options.acks.add(lease, action, this.#options.clock.monotonicMs(), done);
   };
 
-  /** Updates a job's lease after its ack or renewal has been confirmed or has failed. */
+  /** Updates what the worker knows of a job's lock, after an ack or renewal was confirmed or has failed. */
   ackEnded({ lease, action }: PendingAck, error: AckError | undefined, confirmation: Confirmation | undefined): void {
     if (error !== undefined && isRevocation(error)) this.#revoke(lease, error);
     if (action.kind === "renew") return;
@@ -196,7 +197,10 @@ export class JobLeases implements LeaseOwner {
     if (error?.code === "INVALID_REQUEST" && "delayMs" in action) this.#reopen(lease);
   }
 
-  /** Stops watching a job's accept, and remembers it if it ended after the lock may have expired. */
+  /**
+   * Notes that a job's "accept" ack was confirmed or has failed. If the lock may have expired by then,
+   * the job is remembered, so that a redelivery does not run it twice.
+   */
   acceptEnded(lease: Lease, endedAtMs: number): void {
     if (endedAtMs >= lease.trustedUntilMs && this.#accepting.has(lease)) this.#watchAccept(lease, endedAtMs);
     this.#accepting.delete(lease);

@@ -11,8 +11,8 @@ import type { QueueWorker } from "./queue-worker.ts";
 export const loopConcurrency = 1_000;
 
 /**
- * The async iterable that `work` returns without a handler. It is unused, iterating or ended. Leaving a
- * loop closes the worker and releases its jobs, so only one loop is allowed.
+ * The async iterable of jobs that `work` returns without a handler. Leaving a loop closes the worker
+ * and releases its jobs, so it can be iterated only once.
  */
 export class JobLoop implements JobStream {
   readonly #worker: QueueWorker;

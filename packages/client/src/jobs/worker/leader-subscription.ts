@@ -35,8 +35,8 @@ interface Pending {
 const waitMsMax = 60_000;
 const overdueCheckMs = 100;
 /**
- * The waiting time that an idle subscription passes to `metadata.refresh`. So long a time selects the
- * slowest rate of lookups.
+ * The outage duration that an idle worker claims when it refreshes metadata. Refreshes get rarer as an
+ * outage lasts, so this large value selects the slowest rate.
  */
 const idleWaitedMs = 60_000;
 

@@ -3,8 +3,8 @@
 import type { Lease } from "./lease.ts";
 
 /**
- * A set of leases that needs no hashing, because each lease stores its own index. A lease must be in at
- * most one such set, since a second would overwrite that index.
+ * A set of job locks (`Lease`) that needs no hashing, because each lock stores its own index. A lock
+ * must be in at most one such set, since a second would overwrite that index.
  */
 export class LeaseSet {
   readonly #leases: Lease[] = [];
@@ -29,7 +29,7 @@ export class LeaseSet {
     lease.position = -1;
   }
 
-  /** Iterates over the leases in no particular order, and skips any that are deleted during the loop. */
+  /** Iterates over the job locks in no particular order, and skips any that are deleted during the loop. */
   *[Symbol.iterator](): Iterator<Lease> {
     for (const lease of this.#leases.slice()) if (this.has(lease)) yield lease;
   }

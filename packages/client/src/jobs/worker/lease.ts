@@ -20,7 +20,10 @@ export interface Confirmation {
   readonly receivedAtMs: number;
 }
 
-/** Receives the outcome of one job's ack. It gets the lease, so that many jobs can share one callback. */
+/**
+ * Receives the outcome of one job's ack. `lease` identifies the job, so that many jobs can share one
+ * callback.
+ */
 export type AckCallback = (error: AckError | undefined, lease: Lease, confirmation?: Confirmation) => void;
 
 export interface LeaseOwner {
@@ -53,7 +56,7 @@ export interface Grant {
 /** The jobs of one call of a batch handler, which share one `job.signal`. */
 export interface Batch {
   readonly leases: readonly Lease[];
-  /** The controller of the shared signal. It is created on first use. */
+  /** The controller of the `job.signal` that all jobs of this batch share. It is created on first use. */
   controller: AbortController | undefined;
   /** Whether the application has read the signal of any job in the batch. */
   wasSignalRead: boolean;
@@ -101,7 +104,10 @@ export class Lease implements JobLock {
   isRevoked = false;
   /** Whether the job's handler or loop has ended, so that the application will not try another ack. */
   isApplicationDone = false;
-  /** Whether a shutdown, an outage or another job of its batch aborted the job. A failure is then no attempt. */
+  /**
+   * Whether the job's signal was aborted by a shutdown, an outage or another job of its batch. If the
+   * handler then fails, that does not count against the job's attempts.
+   */
   isInterrupted = false;
   /** The job's first "accept" ack. A repeated accept resends it, so that both carry the same result. */
   acceptance: JobAction | undefined;
@@ -109,7 +115,7 @@ export class Lease implements JobLock {
   wasSignalRead = false;
   /** The batch in which the job runs. Undefined unless a batch handler has got the job. */
   batch: Batch | undefined;
-  /** This lease's index in the `LeaseSet` that holds it, or -1 if none does. */
+  /** This job lock's index in the array of the `LeaseSet` that holds it, or -1 if none does. */
   position = -1;
   readonly #owner: LeaseOwner;
   #job: Job | undefined;
@@ -160,7 +166,10 @@ export class Lease implements JobLock {
     return this.#controller.signal;
   }
 
-  /** The name that a queue object gave the job. Read it only before `handOver`. */
+  /**
+   * The job's name, as given to `queue.add`. It comes from the job's record, so read it before
+   * `handOver` drops that record.
+   */
   get jobName(): string | undefined {
     this.#jobName ??= nameOf(this.#job!);
     return this.#jobName;
@@ -180,8 +189,8 @@ export class Lease implements JobLock {
   }
 
   /**
-   * Returns the `Job` for the application; call it only once. The lease drops its reference, so that a
-   * pending ack does not keep a whole acquire response in memory.
+   * Returns the `Job` for the application; call it only once. This object then forgets the job's
+   * record, so that a pending ack does not keep a whole broker response in memory.
    */
   handOver(): Job {
     const job = this.#job!;

@@ -23,27 +23,28 @@ export interface LostJobsOptions {
 }
 
 /**
- * The fields of a lease that identify one delivery of a job. A whole lease could keep an acquire
- * response in memory.
+ * Identifies one delivery of a job. It is kept instead of the full `Lease` (the job's lock), which
+ * could hold a whole broker response in memory.
  */
 type Delivery = Pick<Lease, "offset" | "deliveryCount" | "grant">;
 
 const unconfirmedMax = 10_000;
 
 /**
- * Frees the jobs that are locked for this worker but are not in its hands. The worker lists the jobs
- * that it has, and the leader returns all others to the queue.
+ * Frees jobs that a leader has locked for this worker but that never arrived, as after a lost response.
+ * The worker lists the jobs that it has, and the leader returns all others to the queue.
  *
- * A partition is in sync, due for this exchange after a failure, or in the exchange. No acquire for it
- * may be in flight during the exchange, or the leader would free jobs that the worker is about to run.
+ * No acquire for the partition may be in flight during this exchange, or the leader would free jobs
+ * that the worker is about to run.
  */
 export class LostJobs {
   readonly #options: LostJobsOptions;
   readonly #due = new Set<QueuePartition>();
   readonly #inProgress = new Set<QueuePartition>();
   /**
-   * Deliveries whose acks have failed. They are listed as received, because the jobs may have run and
-   * the leader must count the attempt.
+   * The job deliveries whose acks have failed. When the worker tells a leader which jobs it has
+   * received, it includes these: they may have run, so the leader must not take them back as
+   * undelivered.
    */
   readonly #unconfirmed: Delivery[] = [];
   #generation = 0;

@@ -106,7 +106,11 @@ export class QueueWorker {
    * after it has acknowledged its job.
    */
   handlers: Promise<unknown> = Promise.resolve();
-  /** Whether a timeout always fails the attempt, and a handler that ignores it gives up its share of `concurrency`. */
+  /**
+   * True for `queue.work`: a timeout always fails the attempt, and a handler that keeps running no
+   * longer counts against the worker's `concurrency`. With `varve.work`, a late handler may still
+   * succeed.
+   */
   readonly isStrictOnTimeouts: boolean;
   /**
    * Tells whether a running job keeps others waiting under the queue's limits. Set only for the worker
@@ -334,8 +338,8 @@ export class QueueWorker {
   }
 
   /**
-   * Waits up to a second for the first heartbeat to end. In an outage the worker goes on to store its
-   * settings, which warns of what it is waiting for.
+   * Waits for the worker's first heartbeat to end, but at most a second. A longer wait would be silent,
+   * whereas the next step of the start warns the application of an outage.
    */
   async #awaitFirstHeartbeat(): Promise<void> {
     const timer = this.context.ports.clock.setTimer(firstHeartbeatMsMax, this.#firstHeartbeat.resolve);

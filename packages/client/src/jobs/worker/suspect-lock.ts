@@ -1,10 +1,14 @@
 // Lets one worker of a client at a time run suspects: jobs that may have crashed their earlier workers.
 
-/** What the holder of a `SuspectLock` needs from each worker of its client, to wait until all are idle. */
+/**
+ * One worker, as the other workers of its client see it. Before any of them runs a job that may crash
+ * the process, it uses this interface to wait until all are idle.
+ */
 export interface SuspectRunner {
   /**
-   * Whether this worker has an acquire or an ack in flight, or holds a job that is suspected of crashing
-   * workers. No further suspected job may be acquired meanwhile.
+   * Whether this worker has a request for jobs or an ack in flight, or holds a job that may have
+   * crashed earlier workers. The client starts no further such job meanwhile, so that a crash is blamed
+   * on the right one.
    */
   readonly isUnsettled: boolean;
   /** Whether this worker has running or prefetched jobs. */
@@ -28,7 +32,10 @@ export class SuspectLock {
     return this.#holder !== undefined && this.#holder !== runner;
   }
 
-  /** Gives the lock to this worker. Call it only if `excludes` is false for the worker. */
+  /**
+   * Gives this worker the sole right to acquire jobs, while it runs some that may crash the process.
+   * The caller must have checked with `excludes` that no other worker has that right.
+   */
   take(runner: SuspectRunner): void {
     this.#holder = runner;
   }

@@ -9,29 +9,44 @@ import { topicsMax } from "../../connection/metadata/metadata-cache.ts";
 import type { PreparedJob } from "./prepare-jobs.ts";
 
 const refreshMs = 10_000;
-/** An older broker reveals the retention only with the describe-configs permission, and every denial is audited. */
+/**
+ * How long to wait before asking for a topic's retention again after the request was denied. The wait
+ * is long because each denial adds to the broker's audit log.
+ */
 const deniedRefreshMs = 600_000;
 
 interface Lookup {
   found?: JobTopic;
   readonly topic: Promise<JobTopic>;
-  /** The longest delay for which it has made retention wait. */
+  /**
+   * The job delay that this request announced to the broker, so that retention keeps such jobs until
+   * they are due. 0 if it announced none.
+   */
   readonly holdMs: number;
-  /** Monotonic. Infinite until it has ended. */
+  /**
+   * When this cached description of a topic becomes stale, on the monotonic clock. Infinity while its
+   * request is in flight.
+   */
   expiresAtMs: number;
 }
 
 export class JobChecks {
   readonly #context: ClientContext;
   readonly #lookups = new Map<string, Lookup>();
-  /** Stays true, since a cluster's feature level never falls. */
+  /**
+   * Whether the cluster is known to support job ids, priorities, expiry and results. It is never reset,
+   * since a cluster's feature level cannot fall.
+   */
   #hasJobsLevel = false;
 
   constructor(context: ClientContext) {
     this.#context = context;
   }
 
-  /** Whether the jobs are known to pass, so that `check` can be skipped. */
+  /**
+   * Whether cached information already shows that the cluster and topic can honour these jobs' options,
+   * so that the asynchronous `check` can be skipped.
+   */
   passes(name: string, jobs: readonly PreparedJob[]): boolean {
     return jobs.every((job) => (this.#hasJobsLevel || !job.newOption) && this.#isKeptUntilDue(name, job));
   }
@@ -44,7 +59,10 @@ export class JobChecks {
   }
 
   /**
-   * @throws {ClusterError} UNSUPPORTED_VERSION; INVALID_REQUEST if a job could be deleted before it is due.
+   * Checks that the cluster supports these jobs' options, and that the topic's retention keeps delayed
+   * jobs until they are due.
+   * @throws {ClusterError} UNSUPPORTED_VERSION; INVALID_REQUEST if a job could be deleted before it is
+   * due.
    */
   async check(name: string, jobs: readonly PreparedJob[], signal: AbortSignal | undefined): Promise<void> {
     if (this.passes(name, jobs)) return;
@@ -87,7 +105,10 @@ export class JobChecks {
     return topic;
   }
 
-  /** Undefined if the broker is older, and the user may not read the topic's settings. */
+  /**
+   * Asks a broker for the topic's retention and the cluster's feature level, and to keep jobs that are
+   * delayed by up to `holdMs`. Undefined if an older broker denies access to the topic's settings.
+   */
   async #describe(name: string, holdMs: number): Promise<JobTopic | undefined> {
     const { brokers, metadata } = this.#context;
     const what = `describing ${name}`;
@@ -118,7 +139,12 @@ export async function featureLevelAt(
   return found?.featureLevel ?? featureLevels.queues;
 }
 
-/** An older broker would ignore the headers of `feature`. @throws {ClusterError} UNSUPPORTED_VERSION */
+/**
+ * Checks that the cluster is new enough for per-job retries, deduplication and flows, whose headers an
+ * older broker would silently ignore.
+ * @param feature names what the caller needs, for the error message.
+ * @throws {ClusterError} UNSUPPORTED_VERSION
+ */
 export async function requireJobRules(
   context: ClientContext,
   feature: string,

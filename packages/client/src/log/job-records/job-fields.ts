@@ -15,24 +15,27 @@ export function priorityOf(record: Headers): number {
   return integerOf(record, queueHeaders.priority) ?? 0;
 }
 
-/** The most urgent first. A response lists its jobs by partition and offset. */
+/** Returns the jobs with the highest priority first. Brokers list them by partition and offset instead. */
 export function byPriority<Job extends { readonly record: Headers }>(jobs: readonly Job[]): readonly Job[] {
   if (jobs.length < 2 || jobs.every(({ record }) => priorityOf(record) === 0)) return jobs;
   const priorities = jobs.map(({ record }) => priorityOf(record));
   return [...jobs.keys()].sort((one, other) => priorities[other]! - priorities[one]!).map((at) => jobs[at]!);
 }
 
-/** Milliseconds since the Unix epoch. */
+/** When a job expires, in milliseconds since the Unix epoch. Undefined if it never does. */
 export function expiryOf(record: Headers): number | undefined {
   return integerOf(record, queueHeaders.expiresAt);
 }
 
-/** The name that a queue object gave it. */
+/** A job's name, as given to `queue.add`. Undefined for a record without the name header. */
 export function nameOf(record: Headers): string | undefined {
   return textOf(record, workerHeaders.name);
 }
 
-/** Undefined if it has none of its own. */
+/**
+ * The `timeoutMs` that a job was added with. Undefined if the job has none, so that the worker's
+ * timeout applies.
+ */
 export function timeoutOf(record: Headers): number | undefined {
   const timeoutMs = integerOf(record, workerHeaders.timeoutMs);
   return timeoutMs !== undefined && timeoutMs > 0 ? timeoutMs : undefined;

@@ -6,7 +6,7 @@ import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 
 export interface StoredResult {
   readonly value: unknown;
-  /** Why there is no value. */
+  /** Why the job's result could not be stored or read, for example because it was too large. */
   readonly problem: string | undefined;
 }
 
@@ -23,7 +23,10 @@ export class EncodedResult {
   }
 }
 
-/** As for the broker, the last header counts. */
+/**
+ * Whether a job was sent with `keepResult`. If that header is repeated, the last one counts, as in the
+ * broker.
+ */
 export function keepsResult({ headers }: Pick<ConsumerRecord, "headers">): boolean {
   const value =
     headers.length === 0 ? undefined : headers.findLast(({ key }) => key === queueHeaders.keepResult)?.value;
@@ -34,7 +37,10 @@ export function acceptWith(value: unknown): JobAction {
   return { kind: "accept", result: encodeResult(value) };
 }
 
-/** Never throws, because the job has succeeded: a value that cannot be stored becomes an "error" result. */
+/**
+ * Encodes a handler's return value as the job's result. A value that cannot be stored becomes an
+ * "error" result; throwing would retry a job that has succeeded.
+ */
 function encodeResult(value: unknown): JobResult | undefined {
   if (value === undefined) return undefined;
   if (value instanceof EncodedResult) return value.stored;
@@ -56,10 +62,13 @@ export function decodeResult(result: JobResult | undefined): StoredResult {
   }
 }
 
-/** JSON, or why the value cannot be reported. */
+/** A value passed to `job.progress`, as JSON bytes. A string instead says why it could not be encoded. */
 export type EncodedProgress = Uint8Array | string;
 
-/** Never throws, because a report must not fail its job. */
+/**
+ * Encodes a value passed to `job.progress` as JSON bytes. For an invalid or oversized value it returns
+ * an error text, since throwing would fail the job.
+ */
 export function encodeProgress(value: unknown): EncodedProgress {
   try {
     const bytes = toJson(value);
@@ -71,7 +80,7 @@ export function encodeProgress(value: unknown): EncodedProgress {
   }
 }
 
-/** What a worker of another client sent may not be JSON. It then stays text. */
+/** Parses a job's stored progress as JSON. Other clients may store any text, which is returned as a string. */
 export function decodeProgress(bytes: Uint8Array): unknown {
   if (bytes.length === 0) return undefined;
   const text = decoder.decode(bytes);
@@ -82,7 +91,10 @@ export function decodeProgress(bytes: Uint8Array): unknown {
   }
 }
 
-/** JSON has these as `{}`, or as an object of another shape. */
+/**
+ * The classes whose content `JSON.stringify` loses, usually by writing `{}`. Job results must not
+ * contain them.
+ */
 const lossyClasses = [Map, Set, WeakMap, WeakSet, Error, RegExp, Promise, ArrayBuffer];
 
 /** A replacer that throws where JSON would lose a value's content. A `toJSON` method is trusted, except a Buffer's. */

@@ -15,10 +15,13 @@ export interface JobLock {
   readonly deliveryCount: number;
   readonly signal: AbortSignal;
   acknowledge(action: JobAction): Promise<void>;
-  /** @param json the encoded value of `Job.progress`. */
+  /**
+   * Sends the encoded value of a `job.progress` call to the broker, in the background.
+   * @param json the encoded value of `Job.progress`.
+   */
   reportProgress?(json: EncodedProgress): void;
   reportLog?(message: string): void;
-  /** The application is about to release or reject `job`. */
+  /** Called just before the application releases or rejects `job`, so that tracing can record the cause. */
   reportFailure?(job: Job, cause: unknown): void;
 }
 
@@ -61,7 +64,10 @@ export class Job extends ConsumerRecord {
     this.#lock = lock;
   }
 
-  /** @internal */
+  /**
+   * Returns the worker's lock on a job, through which the SDK acknowledges it.
+   * @internal
+   */
   static lockOf(job: Job): JobLock {
     return job.#lock;
   }
@@ -127,7 +133,7 @@ export class Job extends ConsumerRecord {
   }
 }
 
-/** What a dead letter keeps of a thrown value. */
+/** Extracts the message and stack trace of a thrown value, for the failed job's dead letter. */
 export function failureOf(cause: unknown): { readonly cause: string; readonly stack: string | undefined } {
   return { cause: causeText(cause), stack: describeFailure(cause) };
 }
@@ -136,13 +142,13 @@ export function causeText(cause: unknown): string {
   return toFailure(cause).message.slice(0, deadLetterCauseLengthMax).toWellFormed();
 }
 
-/** An accept, release or reject was not confirmed. */
+/** Thrown when the broker has not confirmed a job's `accept`, `release`, `postpone` or `reject`. */
 export class AckError extends ClusterError {
   override readonly name = "AckError";
   readonly topic: string;
   readonly partition: number;
   readonly offset: Offset;
-  /** `refused`: nothing changed. `unknown`: the ack may have taken effect. */
+  /** Whether the failed ack may still have taken effect: "unknown" if so, and "refused" if nothing changed. */
   readonly outcome: DeliveryOutcome;
 
   constructor(

@@ -7,32 +7,44 @@ import { checkNumbers, type ProducerRecord } from "../../base/records/producer-r
 import { withHeaders } from "../../base/records/with-headers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 
-/** 1973. As seconds, every date up to the year 5000 is below it. */
+/** A time in 1973, in Unix milliseconds. A smaller timestamp was probably given in seconds by mistake. */
 const plausibleTimeMsMin = 100_000_000_000;
 const implausibleTime =
   "deliverAt is a time before 1974, so the job is due at once; pass a Date or Unix time in milliseconds, not seconds, or use delayMs";
-/** The range of `Date`. */
+/** The latest time that a `Date` can hold, in Unix milliseconds. */
 const timeMsMax = 8_640_000_000_000_000;
-/** The most that a header's 15 digits hold. */
+/** The latest expiry time that fits into the 15 digits of a job's header, in Unix milliseconds. */
 const headerTimeMsMax = 999_999_999_999_999;
 const newOptions = ["jobId", "priority", "expiresInMs", "expiresAt"] as const;
 const encoder = new TextEncoder();
 
-/** A record whose options have become headers, and what the cluster must support for it. */
+/**
+ * A job that is ready to send: its record, with the job options as headers, and the facts needed to
+ * check that the cluster can honour them.
+ */
 export interface PreparedJob {
   readonly record: ProducerRecord;
   readonly jobId: string | undefined;
-  /** The first option that needs `featureLevels.jobs`. */
+  /**
+   * The name of one of this job's options that an older cluster would ignore, such as `priority`.
+   * Undefined if it has no such option.
+   */
   readonly newOption: keyof JobOptions | undefined;
-  /** From the record's timestamp, which is where retention counts from, to its due time. */
+  /**
+   * How old a delayed job's record will be when the job is due, for comparison with the topic's
+   * retention. Undefined without a delay.
+   */
   readonly dueAgeMs: number | undefined;
-  /** Ends an error about the delay. */
+  /**
+   * Text to append to an error about too long a delay. With `deliverAt` it shows the client's clock,
+   * which may be wrong; otherwise it is empty.
+   */
   readonly clockNote: string;
 }
 
 /**
- * @returns one copy per record.
- * @throws {ClusterError} INVALID_CONFIG for a bad option; as `copyOf` and `checkNumbers`.
+ * Validates job options, and returns a copy of each record with those options as headers.
+ * @throws {ClusterError} INVALID_CONFIG for a bad option; also for a malformed record.
  */
 export function prepareJobs(
   context: ClientContext,
@@ -126,7 +138,10 @@ function checkPriority(priority: number): void {
   throw invalid(`priority is ${describeValue(priority)}; it must be ${range}`);
 }
 
-/** An `expiresAt` that has just passed is no mistake of the caller, and the queue counts the job as expired. */
+/**
+ * Rejects an expiry that is clearly a mistake: zero, given in seconds, or before the job is due. An
+ * `expiresAt` that has merely passed is allowed, and the queue counts that job as expired.
+ */
 function checkExpiry({ expiresInMs }: JobOptions, expiryMs: number, dueMs: number | undefined, nowMs: number): void {
   if (expiresInMs === 0) throw invalid("expiresInMs is 0, so the job could never run; leave it out for no expiry");
   if (isImplausible(expiryMs, nowMs))
@@ -141,7 +156,10 @@ function isImplausible(timeMs: number, nowMs: number): boolean {
   return timeMs < plausibleTimeMsMin && nowMs >= plausibleTimeMsMin;
 }
 
-/** @returns the value, rounded up so that no job is early. @throws {ClusterError} INVALID_CONFIG */
+/**
+ * Validates a delay option, and rounds it up to whole milliseconds so that no job runs early.
+ * @throws {ClusterError} INVALID_CONFIG
+ */
 export function checkDelayMs(name: string, value: number): number {
   if (typeof value === "number" && value >= 0 && value <= timeMsMax) return Math.ceil(value);
   throw invalid(`${name} is ${describeValue(value)}; it must be a number of milliseconds, 0 or more`);

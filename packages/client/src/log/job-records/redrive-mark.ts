@@ -3,10 +3,13 @@
 import type { TopicId } from "@varve/model";
 import { type LogRecord, redriveHeaders, redriveMarkOf } from "@varve/record";
 
-/** Names the consumer group that gets a copy. The mark then names no queue, so that all of them skip it. */
+/**
+ * The header that names the consumer group for which a dead letter was put back into its topic. Queues
+ * and the SDK's other groups skip that record, since they have had the original.
+ */
 export const consumerGroupHeader = "varve.queue.consumer";
 
-/** A consumer group's view of one topic. */
+/** Identifies a consumer group and a topic that it reads. */
 export interface GroupReader {
   readonly groupId: string;
   readonly topicId: TopicId;
@@ -23,7 +26,10 @@ export function markFor(
   return [...redriveHeaders(record, topicId, ""), [consumerGroupHeader, groupId]];
 }
 
-/** Whether the record repeats an earlier one of its topic for the sake of a queue or another group. */
+/**
+ * Whether a record is a dead letter that was put back into its topic for a queue or another group. This
+ * reader has already had the original, and should skip it.
+ */
 export function isForeignCopy(record: Pick<LogRecord, "key" | "value" | "headers">, reader: GroupReader): boolean {
   const mark = record.headers.length > 1 ? redriveMarkOf(record, reader.topicId) : undefined;
   if (mark?.isScoped !== true) return false;

@@ -5,8 +5,8 @@ import type { Task } from "../tasks/task.ts";
 import { noTime } from "../time/event-clock.ts";
 
 /**
- * Returns the time up to which a task's state entries may close or expire now. The result is an
- * event time if `settings` are given, and otherwise `wallMs`.
+ * Returns the time up to which a partition's windows may close and its keys expire now. The result is
+ * an event time if `settings` are given, and otherwise `wallMs`.
  */
 export function dueLimitMs(task: Task, settings: EventTimeSettings | undefined, wallMs: number): number {
   if (settings === undefined) return wallMs;

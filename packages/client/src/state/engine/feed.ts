@@ -33,8 +33,8 @@ import { startUpkeep } from "./upkeep.ts";
  */
 const dueKeysMax = 10_000;
 /**
- * The polling interval of a task that waits for a lagging input. An empty fetch does not wake the
- * task.
+ * How often a pipeline that merges inputs by time checks whether a lagging input has caught up. It must
+ * poll, since a fetch without records does not wake it.
  */
 const lagPollMs = 20;
 
@@ -50,9 +50,12 @@ export class StateFeed implements Feed {
   readonly #keyCheck: KeyCheck;
   readonly #splitKeys: SplitKeyCheck;
   readonly #updates: UpdateEmitter;
-  /** The tasks in the open transaction. */
+  /**
+   * The pipeline's tasks (its units of work, usually one per partition) that take part in the open
+   * transaction.
+   */
   readonly #joined = new Set<Task>();
-  /** Ends the current wait for input. */
+  /** The controller whose abort wakes the pipeline from its current wait for input. */
   #waiting: AbortController | undefined;
   /** The monotonic time at which the previous transaction stopped accepting records. */
   #lastEndMs = Number.NEGATIVE_INFINITY;
@@ -92,7 +95,10 @@ export class StateFeed implements Feed {
     });
   }
 
-  /** Whether a run with `until` has handled every record, and closed every entry that is due. */
+  /**
+   * Whether a pipeline with an `until` option is done: it has handled every record up to there, and
+   * every window, timer and expiry that is due.
+   */
   async hasReachedEnd(): Promise<boolean> {
     const member = this.#member;
     const { topics, operator, warnOnce } = this.#processor;
@@ -128,8 +134,8 @@ export class StateFeed implements Feed {
   }
 
   /**
-   * Processes records and due entries in the transaction, until the commit interval or a size limit
-   * is reached.
+   * Fills a transaction: processes input records and due windows, timers and expiries, until the commit
+   * interval or a size limit is reached.
    */
   async fill(tx: OpenTransaction, inputs: PipelineInputs): Promise<void> {
     const { clock } = this.#member.context.ports;
@@ -164,7 +170,10 @@ export class StateFeed implements Feed {
     await this.#finish(tx);
   }
 
-  /** Adds the waiting updates and the changes of the state to the transaction. */
+  /**
+   * Prepares a transaction for its commit: emits the collected aggregate updates, and writes the
+   * changed state to the changelog.
+   */
   async #finish(tx: OpenTransaction): Promise<void> {
     const { topics, operator } = this.#processor;
     tx.signal.throwIfAborted();
@@ -221,8 +230,8 @@ export class StateFeed implements Feed {
   }
 
   /**
-   * Finds a task that has work to do now.
-   * @param closed tasks whose due entries wait for the next transaction.
+   * Finds a task (the processing of one partition) that has records to handle or other work to do now.
+   * @param closed tasks whose due windows and timers this transaction has already handled.
    */
   #runnable(closed?: ReadonlySet<Task>): Task | undefined {
     this.#tasks.reconcile();
@@ -238,7 +247,10 @@ export class StateFeed implements Feed {
     return undefined;
   }
 
-  /** Waits for a batch, another cause to look at the tasks, or the monotonic time `untilMs`. */
+  /**
+   * Waits for the next fetched batch, and queues it for processing. Returns without one when woken, or
+   * at the latest at the monotonic time `untilMs`.
+   */
   async #receive(untilMs: number): Promise<void> {
     const { clock } = this.#member.context.ports;
     const isMerging = (task: Task) =>
@@ -270,8 +282,9 @@ export class StateFeed implements Feed {
   }
 
   /**
-   * Closes the task's due windows, timers and expired keys. Entries that the open transaction has
-   * written are included only if the operator has timers.
+   * Closes one partition's due windows, fires its due timers and removes its expired keys. Uncommitted
+   * ones can wait for the next transaction, unless the pipeline uses timers, which must fire in time
+   * order.
    * @returns false if the transaction must end.
    */
   async #closeDue(task: Task, tx: OpenTransaction, inputs: PipelineInputs): Promise<boolean> {
@@ -297,7 +310,10 @@ export class StateFeed implements Feed {
     return !("length" in keys) || keys.length < dueKeysMax;
   }
 
-  /** Handles records until the task has none to take. @returns false if the transaction must end. */
+  /**
+   * Processes one partition's fetched records in the transaction, until no more are ready.
+   * @returns false if the transaction must end.
+   */
   async #handleRecords(task: Task, tx: OpenTransaction, inputs: PipelineInputs): Promise<boolean> {
     const processor = this.#processor;
     const { state } = task;
@@ -345,8 +361,9 @@ export class StateFeed implements Feed {
   }
 
   /**
-   * Decides whether the transaction handles one more record or due entry: "go" at once, a promise
-   * after a wait, or "end". Time and size limits never prevent the first step.
+   * Decides whether the transaction may handle one more record, window or timer: "go" for yes, a
+   * promise for yes after a wait, or "end". The first one is exempt from the time and size limits, so
+   * that every transaction makes progress.
    */
   #nextStep(task: Task, tx: OpenTransaction, inputs: PipelineInputs): "go" | "end" | Promise<void> {
     const member = this.#member;
@@ -364,7 +381,10 @@ export class StateFeed implements Feed {
     return tx.hasSpace ? "go" : tx.ready();
   }
 
-  /** Whether a failed attempt is still in its backoff, for which `awaitBackoff` then waits. */
+  /**
+   * Whether a record or result whose handler failed is still in its retry backoff. If so, notes the
+   * backoff's end, for `awaitBackoff` to sleep until.
+   */
   #mustWait(task: Task, { partition }: InputQueue, id: AttemptId): boolean {
     const untilMs = this.#attempts.retryAtMs(partition, id);
     if (untilMs <= this.#member.context.ports.clock.monotonicMs()) return false;

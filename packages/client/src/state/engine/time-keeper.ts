@@ -23,9 +23,9 @@ export class TimeKeeper {
   readonly #topics: StateTopics;
   readonly #settings: EventTimeSettings;
   /**
-   * Tracks since when inputs have been idle. `seen` holds the `seenMs` of their last records, and
-   * `atMs` the wall time at which a probe first saw those values. The key is a task, or `this` for
-   * all repartitioned inputs.
+   * Remembers since when inputs have had no new record. `seen` identifies their last records, and
+   * `atMs` is the wall time at which that value was first observed. The key is the task that reads the
+   * inputs, or `this` if they are repartitioned.
    */
   readonly #idleSince = new WeakMap<object, { readonly seen: string; readonly atMs: number }>();
   /**
@@ -41,8 +41,8 @@ export class TimeKeeper {
   }
 
   /**
-   * Looks up the inputs' end offsets, and tells each task with open entries up to which event time
-   * it may close them (`Task.grant`).
+   * Looks up the inputs' end offsets, to let stream time advance in partitions that get no records.
+   * Their windows and timers would otherwise stay open forever.
    */
   async probe(all: Iterable<Task>): Promise<void> {
     const { clock } = this.#member.context.ports;
@@ -74,9 +74,9 @@ export class TimeKeeper {
   }
 
   /**
-   * Advances stream time for tasks that read the repartition topic, to that of the slowest original
-   * input with a backlog. That time applies only once a task has read all that was repartitioned by
-   * then, so the order of the three lookups matters.
+   * Advances stream time in the partitions of the repartition topic, to that of the slowest pipeline
+   * input with a backlog. The new time applies only after a partition is read to its current end, or
+   * records still on their way would become late.
    */
   async #grantFromSources(tasks: readonly Task[], checkHealth: () => void): Promise<void> {
     const { context, closing } = this.#member;

@@ -12,7 +12,8 @@ export function needsSweep({ header }: PartitionState, { ttlMs }: Operator): boo
 }
 
 /**
- * Gives a time to live to as many stored keys without one as fit in one transaction.
+ * Adds an expiry to keys that were stored before the pipeline had a `ttlMs`. Each call handles as many
+ * keys as fit into one transaction.
  * @returns whether all keys have been visited.
  */
 export async function sweep(state: PartitionState, { ttlMs, eventTime }: Operator, wallMs: number): Promise<boolean> {

@@ -23,7 +23,7 @@ const keptChecks = 3;
 interface Trimming {
   /** The partition's committed offsets at the last checks, oldest first. */
   readonly positions: Offset[];
-  /** The records below this offset are deleted. */
+  /** The offset below which this partition of the repartition topic has already been deleted. */
   start: number;
 }
 

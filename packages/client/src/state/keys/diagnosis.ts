@@ -9,7 +9,7 @@ import { partitioners } from "./partitioners.ts";
 export interface Sighting {
   /** The key, shortened for a message. */
   readonly label: string;
-  /** The key's hash under each of `partitioners`. */
+  /** The record key's hash under each known Kafka partitioner, in the order of `partitioners`. */
   readonly hashes: readonly number[];
   readonly topic: string;
   readonly partition: number;
@@ -20,7 +20,10 @@ export interface Sighting {
 export interface Diagnosis {
   /** Names a key that is in two partitions. */
   readonly example: string;
-  /** Names the ways in which the keys were partitioned, if a few of them explain the whole sample. */
+  /**
+   * Text that names the partitioners and partition counts which put equal keys into different
+   * partitions. Undefined if the sampled keys do not prove a cause.
+   */
   readonly cause: string | undefined;
 }
 
@@ -43,8 +46,9 @@ const chanceMax = 1e-9;
 const searchedMax = 500;
 
 /**
- * Looks for a key that is in two partitions, and for the cause.
- * @returns undefined if no unread key of the sample is in two partitions.
+ * Searches sampled records for a key that is in two partitions, which would split its state, and for
+ * the partitioners that caused this.
+ * @returns undefined if no such key has a record left to process.
  */
 export function diagnose(sample: readonly Sighting[], partitionCount: number): Diagnosis | undefined {
   const byKey = [...Map.groupBy(sample, ({ hashes }) => hashes.join()).values()];

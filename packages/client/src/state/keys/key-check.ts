@@ -24,7 +24,10 @@ export class KeyCheck {
   readonly #member: Member;
   readonly #processor: Processor;
   readonly #onSampled: () => void;
-  /** A bit set of the `partitioners` that fit this instance's records so far. Never empty. */
+  /**
+   * A bit set of the known Kafka partitioners that would have put every key seen so far into the
+   * partition where it was found. Never empty.
+   */
   #candidates: number;
   #misplaced = 0;
   #nextSampleAt = 1;

@@ -22,7 +22,11 @@ export const partitioners: readonly Partitioner[] = [
 export const ownPartitioner = 1;
 export const allPartitioners: number = 2 ** partitioners.length - 1;
 
-/** @returns the subset of `candidates` that would send the key to this partition. */
+/**
+ * Returns those of the candidate partitioners that would send `key` to `partition`, out of `count`
+ * partitions. Both sets have one bit per index in `partitioners`.
+ * @returns the subset of `candidates` that would send the key to this partition.
+ */
 export function fittingPartitioners(candidates: number, key: Uint8Array, partition: number, count: number): number {
   let fitting = 0;
   for (let at = 0; at < partitioners.length; at += 1)

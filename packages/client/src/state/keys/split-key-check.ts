@@ -10,7 +10,10 @@ import type { Task } from "../tasks/task.ts";
 import { fittingPartitioners, ownPartitioner } from "./partitioners.ts";
 import { labelOf } from "./sample.ts";
 
-/** Bounds the reads of the stores for one transaction, and for one sample of the changelog. */
+/**
+ * The most state lookups spent on finding keys that have state in two partitions: per transaction
+ * (`commit`), and per sample of the changelog (`sample`).
+ */
 const lookupsMax = { commit: 200, sample: 10_000 };
 const sampleMsMax = 5_000;
 const sampleBackoffMs = { min: 10_000, max: 600_000 };
@@ -24,8 +27,9 @@ export class SplitKeyCheck {
   readonly #tasks: Iterable<Task>;
   #hasWarned = false;
   /**
-   * Whether this instance has stored a key that hashes to another partition. If a key has state in
-   * two partitions, this is true of at least one of their owners.
+   * Whether this instance has stored state for a key that hashes to another partition. Only then does
+   * it search the changelog for keys with state in two partitions, since each such key is misplaced in
+   * at least one.
    */
   #hasForeignKey = false;
   /**
@@ -104,7 +108,10 @@ export class SplitKeyCheck {
     return [...this.#tasks].filter(({ state, isOwned }) => state !== undefined && isOwned);
   }
 
-  /** Warns if the state entry `id` of `partition` also exists in another task among `holders`. */
+  /**
+   * Warns if the state key `id` of `partition` also has state in another partition among `holders`,
+   * since each then sees only part of the key's records.
+   */
   #lookUp(holders: readonly Task[], id: string, partition: number): void {
     const other = holders.find((task) => task.partition !== partition && task.state!.get(id) !== undefined);
     if (other === undefined || other.hasMisplacedKeys) return;

@@ -64,7 +64,10 @@ export interface WindowOptions<T, Value>
   readonly merge?: ((earlier: NoInfer<Value>, later: NoInfer<Value>) => NoInfer<Value>) | undefined;
 }
 
-/** Infers the members of an `initial` that is a `Set` or a `Map`, and turns that into a compile error. */
+/**
+ * Makes it a compile error to give an aggregate a `Set` or `Map` as its `initial` value, since state is
+ * stored as JSON.
+ */
 type JsonInitial<Value, Member> = { readonly initial: Value | ReadonlySet<Member> | ReadonlyMap<Member, unknown> } & ([
   Member,
 ] extends [never]

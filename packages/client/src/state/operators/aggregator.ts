@@ -49,9 +49,9 @@ export interface AggregatorOptions {
 }
 
 /**
- * Applies an aggregate's `add` and `merge` functions, and passes results to its handler. Values go
- * in and out as JSON, or as references into `LargeValues`. An `id` is the key of the state entry
- * that holds a value.
+ * Applies an aggregate's `add` and `merge` functions, and passes results to its handler. Values are
+ * JSON text; a large one stays parsed in `LargeValues`, and a placeholder such as `#3` stands for it.
+ * An `id` is a value's key in the state store.
  */
 export class Aggregator {
   readonly emitsUpdates: boolean;
@@ -67,7 +67,8 @@ export class Aggregator {
   }
 
   /**
-   * Adds a record to the stored aggregate, and returns the new value as JSON or as a reference.
+   * Adds a record to the stored aggregate. Returns the new value as JSON, or a placeholder such as `#3`
+   * for a large value that stays parsed until the commit.
    * @param isShared whether other windows get the record too.
    */
   add(arrival: Arrival, id: string, stored: string | undefined, isShared = false): string {

@@ -26,7 +26,10 @@ export interface StateSet extends Iterable<string> {
   readonly size: number;
   has(member: string): boolean;
   add(member: string): void;
-  /** @returns whether the set had the member. */
+  /**
+   * Removes a member from the set.
+   * @returns whether the set had the member.
+   */
   delete(member: string): boolean;
   clear(): void;
 }
@@ -37,12 +40,15 @@ export interface StateMap<Item> extends Iterable<[name: string, item: Item]> {
   has(name: string): boolean;
   get(name: string): Item | undefined;
   set(name: string, item: Item): void;
-  /** @returns whether the map had the name. */
+  /**
+   * Removes the item with this name from the map.
+   * @returns whether the map had the name.
+   */
   delete(name: string): boolean;
   clear(): void;
 }
 
-/** What a collection needs from the handler's view of the state. */
+/** What a list, set or map in `tx.state` needs to read, write and expire its stored members. */
 export interface CollectionHost {
   /**
    * Returns the partition's state.

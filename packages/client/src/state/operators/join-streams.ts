@@ -38,7 +38,11 @@ export interface JoinStreamsOptions<Left, Right, Kind>
   readonly right: Right;
   /** Two records match if their event times differ by at most this much. */
   readonly withinMs: number;
-  /** "left" also emits a left record without a match once its window has closed, and "outer" any. Default "inner". */
+  /**
+   * Which records are emitted even if they find no match: none ("inner", the default), those of the
+   * left topic ("left"), or those of both topics ("outer"). They are emitted once the time for a match
+   * has passed.
+   */
   readonly kind?: Kind | undefined;
 }
 
@@ -60,7 +64,8 @@ interface Stored {
 }
 
 /**
- * Starts a pipeline that calls `handler` with each matching pair. See docs/state.md.
+ * Starts a pipeline that joins two topics. It calls `handler` with each pair of records that have the
+ * same key, and event times at most `withinMs` apart. See docs/state.md.
  * @throws {ClusterError} INVALID_CONFIG
  */
 export function joinStreams<const Left extends TopicRef, const Right extends TopicRef, Kind extends JoinKind = "inner">(

@@ -81,7 +81,10 @@ export function joinTable<const Stream extends TopicRef, const Table extends Top
   });
 }
 
-/** Decides which row a record gets, and warns if a rebuild could decide otherwise. */
+/**
+ * Finds the table row for each record of a stream-table join. It warns if timing has affected the
+ * choice, so that replaying the inputs could give another result.
+ */
 class TableLookup {
   /**
    * The settings by which replaced versions of table rows expire. Undefined if the join keeps only

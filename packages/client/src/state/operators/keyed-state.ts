@@ -149,7 +149,10 @@ function viewSettingsOf<Value>(host: OperatorHost, options: KeyedStateOptions<Va
   };
 }
 
-/** Removes a due value, collection or timer. @returns the call of its callback, if there is one. */
+/**
+ * Removes an expired value or collection, or a timer that is due, from keyed state.
+ * @returns the pending call of `onExpire` or `onTimer`, if one applies.
+ */
 function closeEntry<Value>(
   settings: ViewSettings<Value>,
   { onTimer, onExpire }: KeyedStateOptions<Value>,

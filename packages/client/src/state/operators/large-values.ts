@@ -14,7 +14,10 @@ import type { StateFormat } from "./value-format.ts";
  */
 export const largeLengthMin = 256;
 
-/** Replaces the JSON of each value in an entry by what `resolve` returns for it. */
+/**
+ * Rewrites a stored state string by passing each aggregate value in it through `resolve`, which turns
+ * the placeholders of large values back into JSON.
+ */
 export type EntryResolver = (entry: Entry, resolve: (json: string) => string) => Entry;
 
 export function isReference(json: string): boolean {
@@ -28,13 +31,17 @@ export class LargeValues implements DeferredValues {
   readonly #resolveEntry: EntryResolver;
   /** The decoded values by reference, such as `#3`. `settle` adds each value's JSON. */
   readonly #values = new Map<string, { value: unknown; json?: string }>();
-  /** The keys of the state entries that hold a reference such as `#3` in place of JSON. */
+  /**
+   * The state keys whose large values are kept parsed, so that the state holds a placeholder such as
+   * `#3` instead of their JSON.
+   */
   readonly #keys = new Set<string>();
   /** The number of changes to large values in the open transaction. */
   #changes = 0;
   /**
-   * After a decoded value failed its check: how many changes must commit with a JSON round trip per
-   * record, before values may stay decoded again.
+   * How many more changes must be serialized to JSON after each record, before large values may again
+   * stay parsed between records. It is set when a parsed value proves invalid, or differs from its JSON
+   * round trip.
    */
   #slowChanges = 0;
 
@@ -44,7 +51,11 @@ export class LargeValues implements DeferredValues {
     this.#resolveEntry = resolveEntry;
   }
 
-  /** @returns a reference to the decoded value, or `json` itself if values must pass through JSON for now. */
+  /**
+   * Parses a large aggregate value, and keeps it parsed until the transaction ends.
+   * @returns a placeholder such as `#3` to store in its place, or `json` itself while this optimization
+   * is suspended.
+   */
   hold(key: string, json: string): string {
     this.#changes += 1;
     if (this.#slowChanges > 0 || isReference(json)) return json;
@@ -56,7 +67,8 @@ export class LargeValues implements DeferredValues {
   }
 
   /**
-   * Returns the decoded value behind a reference, and notes that the caller may change it in place.
+   * Returns the parsed aggregate value that a placeholder such as `#3` stands for, and notes that the
+   * caller may change it in place.
    */
   take(reference: string): unknown {
     this.isChanged = true;
@@ -67,7 +79,10 @@ export class LargeValues implements DeferredValues {
     this.#values.get(reference)!.value = value;
   }
 
-  /** Returns the JSON of a decoded value. Valid only after `settle` has encoded the values. */
+  /**
+   * Returns the JSON of the large value that a placeholder such as `#3` stands for. The JSON exists
+   * only once `settle` has serialized the values for the commit.
+   */
   jsonOf(reference: string): string {
     return this.#values.get(reference)!.json!;
   }

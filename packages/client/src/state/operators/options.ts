@@ -82,8 +82,8 @@ export function durationsOf({ graceMs, idleMs }: EventTimeOptions): Pick<EventTi
 }
 
 /**
- * The settings of an operator with windows.
- * @param emitsAtClose whether a window that stays open withholds a result.
+ * Validates the event-time options of a windowed aggregate or join, and fills in their defaults.
+ * @param emitsAtClose whether some results are emitted only when their window closes.
  * @throws {ClusterError} INVALID_CONFIG
  */
 export function eventTimeOf(
@@ -117,7 +117,10 @@ export function checkDuration(name: string, value: unknown, min: number, max: nu
   throw invalidConfig(`${name} is ${describeValue(value)}; it must be an integer from ${min} to ${max}`);
 }
 
-/** @throws {ClusterError} INVALID_CONFIG unless `options` is an object with only these names. */
+/**
+ * Checks the option names of a stateful call, such as `aggregate`.
+ * @throws {ClusterError} INVALID_CONFIG unless `options` is an object with only these names.
+ */
 export function checkStateOptions(call: string, options: unknown, names: readonly string[]): void {
   if (typeof options !== "object" || options === null)
     throw invalidConfig(`${call} takes an object of options, not ${describeValue(options)}`);
@@ -133,8 +136,8 @@ export const eventTimeNames: readonly string[] = ["graceMs", "idleMs", "lateTopi
 
 /**
  * Starts the pipeline of `aggregate` or a join.
- * @param ownNames the options that `create` reads.
- * @param create gives the parts of the operator that `StatefulOptions` do not.
+ * @param ownNames the option names that this call accepts besides the common ones.
+ * @param create builds the logic that aggregates or joins the records.
  */
 export function startOperator(
   varve: Varve,

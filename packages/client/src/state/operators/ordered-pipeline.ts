@@ -16,8 +16,10 @@ export interface OrderedPipelineOptions<T> extends Omit<StatefulOptions<RecordOf
 }
 
 /**
- * As `varve.pipeline`, for a stage whose output goes into windows. A plain pipeline reads a backlog one partition at
- * a time, which makes most of its output late. One instance does the work, and the others stand by. See docs/state.md.
+ * Starts a pipeline like `varve.pipeline`, but handles the records of all partitions in time order. Use
+ * it if the output feeds time windows: a plain pipeline reads a backlog one partition at a time, which
+ * makes most of its output late. One instance does the work, and the others stand by. See
+ * docs/state.md.
  * @throws {ClusterError} INVALID_CONFIG
  */
 export function orderedPipeline<const T extends TopicRefs>(

@@ -75,8 +75,9 @@ export function sessionWindows(
 }
 
 /**
- * Withdraws the session's pending update.
- * @returns the bounds with which the session's records were last emitted to the handler.
+ * Cancels the pending update of a session window that is about to grow or merge.
+ * @returns the bounds under which the handler last saw that session's records, for the new result's
+ * `replaces`.
  */
 function emittedBoundsOf(state: PartitionState, key: string, [startMs, endMs]: Session): readonly WindowBounds[] {
   const id = updateId(key, startMs, endMs);

@@ -47,12 +47,15 @@ export interface PipelineState<Value> extends KeyedState<Value> {
 export interface ViewSettings<Value> {
   readonly host: OperatorHost;
   readonly format: StateFormat<Value>;
-  /** The format of collections' items, which have no schema. */
+  /** The JSON codec for the items of lists and maps in the state. It applies no schema. */
   readonly itemFormat: StateFormat<unknown>;
   /** The default time to live. May be infinite. */
   readonly ttlMs: number;
   readonly allowsTimers: boolean;
-  /** Called when a key gets a time to live by the clock. */
+  /**
+   * Called when a key is set to expire by the wall clock, so that the pipeline can warn if `expireBy`
+   * was left to its default.
+   */
   onClockExpiry(): void;
 }
 
@@ -60,7 +63,10 @@ export interface ViewSettings<Value> {
 export interface CallTime {
   /** The event time from which the time to live of a key written in this call counts. */
   readonly nowMs: number;
-  /** Entries that are due up to this time have expired. */
+  /**
+   * The event time up to which keys count as expired during this handler call, even if they are still
+   * stored.
+   */
   readonly expiredMs: number;
 }
 

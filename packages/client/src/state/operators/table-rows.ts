@@ -18,7 +18,7 @@ export interface StoredRow extends RecordJson {
    * a repartitioned table, which is read only once.
    */
   readonly pass?: number | undefined;
-  /** When the row took effect, if that is not its timestamp. */
+  /** The event time from which this row of a join's table applies. Default: its record's timestamp. */
   readonly sinceMs?: number | undefined;
 }
 
@@ -26,7 +26,10 @@ export function sinceOf({ sinceMs, timestamp }: StoredRow): number {
   return sinceMs ?? timestamp;
 }
 
-/** The last record of the key that the task has stored. In a repartitioned table, it may be a tombstone. */
+/**
+ * Returns the latest stored record for a key of a join's table. In a repartitioned table, that may be a
+ * tombstone.
+ */
 export function lastRecordOf(state: PartitionState, key: string): StoredRow | undefined {
   return parseRow(state, state.get(`k${key}`));
 }
@@ -56,7 +59,10 @@ export function rowAt(arrival: Arrival, key: string, timeMs: number): StoredRow 
   return version === undefined ? latestRow(arrival, key) : parseRow(state, version);
 }
 
-/** Keeps the key's row, or its absence, as the version that ends at `endMs`. */
+/**
+ * Before a table row is replaced, saves it (or its absence) as the version that was valid until
+ * `endMs`. Stream records that arrive out of order are joined with such versions.
+ */
 export function keepVersion(arrival: Arrival, key: string, endMs: number): void {
   const { state, raw } = arrival;
   const row = latestRow(arrival, key);

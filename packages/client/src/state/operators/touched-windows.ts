@@ -16,7 +16,10 @@ interface TouchedWindow {
 /** The cached state of one key in one time window, for the open transaction. */
 export interface TouchedKey {
   readonly window: TouchedWindow;
-  /** The key of the entry in the state. */
+  /**
+   * The key under which the state store holds this aggregate: the window's prefix, followed by the
+   * record key.
+   */
   readonly id: string;
   /**
    * The state entry that was last written for this key and window. After a failed attempt, the

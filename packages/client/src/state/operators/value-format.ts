@@ -16,7 +16,10 @@ export class StateFormat<Value> {
   readonly #host: OperatorHost;
   readonly #schema: StandardSchema | undefined;
 
-  /** @throws {ClusterError} INVALID_CONFIG if `schema` is not a usable Standard Schema. */
+  /**
+   * Creates the JSON codec for a pipeline's state values, which validates them if there is a `schema`.
+   * @throws {ClusterError} INVALID_CONFIG if `schema` is not a usable Standard Schema.
+   */
   constructor(host: OperatorHost, schema: StandardSchema | undefined) {
     const problem = schema === undefined ? undefined : schemaProblem(schema);
     if (problem !== undefined) throw invalidConfig(`the schema of the state ${problem}`);

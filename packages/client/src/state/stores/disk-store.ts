@@ -6,7 +6,10 @@ import { StateError } from "../../base/errors/state-errors.ts";
 import { type Changes, dueOf, type Entry, never } from "./entry.ts";
 import type { Store, StoreCheckpoint, Stores } from "./store.ts";
 
-/** LevelDB maps its open tables into memory, so their number and size bound the resident set. */
+/**
+ * LevelDB's options for a state store. LevelDB maps its open files into memory, so limiting their
+ * number and size limits the process's memory.
+ */
 const levelOptions = { maxOpenFiles: 74, maxFileSize: 1_048_576, cacheSize: 8_388_608, writeBufferSize: 8_388_608 };
 const dueDigits = 16;
 const pageKeysMax = 256;

@@ -6,7 +6,7 @@
  * value closes or expires at some time.
  */
 export type Entry = string;
-/** New entries by key. `null` deletes the key. */
+/** Changes to a pipeline's state: the new stored value of each key, or `null` to delete it. */
 export type Changes = ReadonlyMap<string, Entry | null>;
 
 export const never: number = Number.POSITIVE_INFINITY;

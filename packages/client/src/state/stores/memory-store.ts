@@ -4,7 +4,10 @@ import { DueHeap } from "./due-heap.ts";
 import { type Changes, dueOf, type Entry, never } from "./entry.ts";
 import type { Store, StoreCheckpoint, Stores } from "./store.ts";
 
-/** How many outdated items the heap of due times may always hold without being rebuilt. */
+/**
+ * The heap of expiry times keeps items for overwritten keys until it is rebuilt. It may always hold
+ * this many, so that a small store is not rebuilt constantly.
+ */
 const staleItemsMin = 1_024;
 
 export const memoryStores: Stores = { open: async () => new MemoryStore(), close: async () => {} };
@@ -13,8 +16,9 @@ class MemoryStore implements Store {
   checkpoint: StoreCheckpoint | undefined;
   readonly #entries = new Map<string, Entry>();
   /**
-   * The entries' keys by due time. A heap item is stale once its entry is gone or has another due
-   * time. Invariant: the first item is never stale.
+   * The stored keys, ordered by when they close or expire. Deleting or rescheduling a key leaves a
+   * stale item behind. Stale items are removed from the top, so that the first item gives the next due
+   * time.
    */
   #due = new DueHeap();
 

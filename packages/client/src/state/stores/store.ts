@@ -21,22 +21,31 @@ export interface StoreCheckpoint {
 export interface Store {
   /** How far the store has applied its changelog. Undefined for an empty store. */
   readonly checkpoint: StoreCheckpoint | undefined;
-  /** The earliest time at which a stored entry may close or expire, or infinity if none will. */
+  /**
+   * The earliest time at which a stored window, timer or expiring key may be due, or infinity if there
+   * is none.
+   */
   readonly nextDueMs: number;
   get(key: string): Entry | undefined;
-  /** The keys of up to `countMax` entries that are due at `timeMs`, earliest first. */
+  /**
+   * Returns the keys of up to `countMax` windows, timers and expiring values that are due at `timeMs`,
+   * earliest first.
+   */
   dueKeys(timeMs: number, countMax: number): Promise<readonly string[]>;
   /**
    * Yields the keys with this prefix, in no particular order. A key that stays in the store
    * throughout the iteration is never missed.
    */
   keys(prefix: string): AsyncGenerator<string, void>;
-  /** Stores the changes and the checkpoint atomically, also across a power failure. */
+  /**
+   * Stores changed keys together with the changelog position that they reflect. The write is atomic,
+   * also across a power failure.
+   */
   apply(changes: Changes, checkpoint: StoreCheckpoint): Promise<void>;
   clear(): Promise<void>;
 }
 
-/** The stores of one instance of a pipeline. */
+/** The state stores of one pipeline instance, one for each partition. */
 export interface Stores {
   open(partition: number): Promise<Store>;
   close(): Promise<void>;

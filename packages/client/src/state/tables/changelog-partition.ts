@@ -3,7 +3,10 @@
 import { DueHeap } from "../stores/due-heap.ts";
 import { dueOf, type Entry, never } from "../stores/entry.ts";
 
-/** The fields of a changelog's header that a table needs. */
+/**
+ * The part of a pipeline's state metadata (`StateHeader`, the last changelog record of each
+ * transaction) that `stateTable` reads.
+ */
 export interface TableHeader {
   readonly version: number;
   readonly signature: string;
@@ -19,13 +22,13 @@ export class ChangelogPartition {
    */
   readonly pending: Map<string, Entry | null> = new Map();
   /**
-   * The entries' keys by expiry time. The heap also holds the times of replaced entries, until it
-   * is rebuilt.
+   * The state's keys, ordered by expiry time. Overwritten keys leave their old times in the heap until
+   * it is rebuilt.
    */
   #due = new DueHeap();
   #header: TableHeader | undefined;
 
-  /** The wall time at which an entry may next expire. */
+  /** The earliest wall time at which a key may expire. Infinity if keys expire by event time, or never. */
   get nextExpiryMs(): number {
     return this.#header?.expiresByEventTime ? never : this.#due.firstMs;
   }
@@ -46,7 +49,10 @@ export class ChangelogPartition {
     return changed;
   }
 
-  /** Removes the entries that are due. @returns their keys. */
+  /**
+   * Removes the expired keys from this partition's state.
+   * @returns the removed keys.
+   */
   expire(wallMs: number): string[] {
     const nowMs = this.#header?.expiresByEventTime ? this.#header.closedMs : wallMs;
     const expired: string[] = [];

@@ -29,7 +29,10 @@ export interface StateTableOptions<Value> extends CallOptions {
 
 const headerVersions = [1, 2];
 const keyedSignature = /^(keyed state|aggregate)\b/;
-/** The wall clock can jump, so the expiry timer checks it at least this often. */
+/**
+ * The longest sleep between checks for expired keys. The wall clock can jump, so one long timer could
+ * fire too late.
+ */
 const expiryCheckMs = 60_000;
 
 /**

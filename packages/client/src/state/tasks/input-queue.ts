@@ -11,8 +11,8 @@ import { type OffsetNote, parseNote } from "./offset-note.ts";
 import type { Original } from "./origin.ts";
 
 /**
- * The queued bytes above which a partition's fetches pause, so that it cannot starve another input
- * that its task waits for.
+ * The queued bytes above which a partition's fetches pause. Otherwise it could use up the fetch buffer
+ * while the pipeline waits for another input's earlier records.
  */
 const queuedBytesMax = 1_500_000;
 /**
@@ -31,8 +31,8 @@ export interface QueuedRecord {
    */
   timeMs: number | undefined;
   /**
-   * The time by which the record is merged and moves stream time: `timeMs`, or less if its
-   * producer's clock runs ahead.
+   * The time that orders this record among the inputs and advances stream time. It is the record's
+   * event time, or an earlier time if its producer's clock seems to run ahead.
    */
   placeMs: number | undefined;
   /**
@@ -53,7 +53,7 @@ export class InputQueue {
   readonly #member: Member;
   #batches: ConsumedBatch[] = [];
   #bytes = 0;
-  /** The unfinished records that were taken from the batches. */
+  /** The records that have been parsed from the fetched batches, but are not yet processed. */
   #taken: QueuedRecord[] = [];
   /** The number of batches at the front of `#batches` whose records have all been read. */
   #readBatchCount = 0;
@@ -98,13 +98,20 @@ export class InputQueue {
     return this.partition.position!.end !== undefined && this.isDrained;
   }
 
-  /** Whether readable records are on their way. */
+  /**
+   * Whether more records will arrive soon: the partition is not paused, and has readable records that
+   * are not fetched yet.
+   */
   get #isFetching(): boolean {
     const { readableEnd = 0, end = readableEnd, next, isPaused } = this.partition.position!;
     return !isPaused && Math.max(next, this.#receivedEnd) < Math.min(end, readableEnd);
   }
 
-  /** Makes the task wait for the next batch, if one is on its way. @returns whether one is. */
+  /**
+   * Holds back the processing of this input until its next batch arrives, if the partition has more
+   * records to fetch.
+   * @returns false if no batch is expected, so that nothing waits.
+   */
   awaitMore(): boolean {
     this.#needsMore = this.#isFetching;
     return this.#needsMore;
@@ -133,7 +140,7 @@ export class InputQueue {
     if (this.#bytes > queuedBytesMax && this.#batches.length > 1) this.#member.reader.pause(this.partition.position!);
   }
 
-  /** Drops what was fetched before a seek. */
+  /** Discards the queued records if the consumer has been moved to another offset since they were fetched. */
   dropIfMoved(): void {
     if (this.#seekCount === this.partition.seekCount) return;
     this.#seekCount = this.partition.seekCount;
@@ -147,7 +154,10 @@ export class InputQueue {
     this.#resume();
   }
 
-  /** The first unfinished record. Moves `progress` past the markers and gaps before it. */
+  /**
+   * Returns the first unprocessed record without removing it. The offset to commit moves past any
+   * transaction markers and gaps before that record.
+   */
   peek(): QueuedRecord | undefined {
     const first = this.peekAt(0);
     while (this.#batches[0] !== first?.batch) this.#finishBatch(this.#batches[0]!);
@@ -174,7 +184,7 @@ export class InputQueue {
     return taken[index];
   }
 
-  /** Finishes the record that `peek` returned. */
+  /** Removes the first record from the queue, once it has been processed. */
   shift(): void {
     const { record, batch } = this.#taken.shift()!;
     const progress = this.progress!;

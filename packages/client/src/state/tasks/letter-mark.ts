@@ -20,8 +20,8 @@ export interface Redriven {
 }
 
 /**
- * Adds the header by which this pipeline recognizes its dead letter after a redrive. A redriven
- * record that fails again keeps its first header.
+ * Adds a header to a failed record, by which this pipeline recognizes it if it is put back from the
+ * dead-letter topic. A record that already has the header is returned unchanged.
  */
 export function withLetterMark(record: ConsumerRecord, topics: StateTopics): ConsumerRecord {
   if (redrivenOf(record, topics) !== undefined) return record;

@@ -6,7 +6,10 @@ import type { OwnedPartition } from "../../log/group/owned-partition.ts";
 import type { Task } from "./task.ts";
 import type { StateTopics } from "./topics.ts";
 
-/** @returns every partition of the sources, with `undefined` for each that the member does not own. */
+/**
+ * Lists every partition of the topics that the pipeline merges by time, with `undefined` in place of
+ * each that this group member does not own.
+ */
 export function sourcePartitions(member: Member, topics: StateTopics): (OwnedPartition | undefined)[] {
   const { partitions, ownership } = member;
   return topics.sources.flatMap((topic, at) => {
@@ -17,9 +20,9 @@ export function sourcePartitions(member: Member, topics: StateTopics): (OwnedPar
 }
 
 /**
- * Whether this instance has read the merged inputs up to `until`, and then its partitions of the
- * repartition topic. If so, gives its tasks their final stream time. Another instance takes over
- * the inputs next, and ends in the same way.
+ * Whether a pipeline instance that merges its inputs by time has finished a run with `until`: it has
+ * read the inputs up to there, and its partitions of the repartition topic to their ends. If so, this
+ * also sets those partitions' final stream time.
  */
 export async function hasMergedAll(member: Member, topics: StateTopics, all: Iterable<Task>): Promise<boolean> {
   const tasks = [...all];

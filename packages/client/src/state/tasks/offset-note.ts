@@ -11,8 +11,9 @@ export interface OffsetNote extends EventClock {
    */
   readonly promotedEpoch?: number | undefined;
   /**
-   * Whether the `from` option chose this offset, because the group had none after a mirror's
-   * promotion. Unlike an operator's seek, such an offset is no permission to skip records.
+   * Whether this offset came from the `from` option, because the group had none after a failover to a
+   * mirror. The pipeline fails if such an offset would skip records, whereas a deliberate seek may skip
+   * them.
    */
   readonly isDefault?: boolean | undefined;
   /** For a join that repartitions its table: the table's topic id, and the wall time of the commit. */
@@ -41,8 +42,8 @@ export function formatNote(note: Partial<OffsetNote>): string {
 }
 
 /**
- * Whether this offset metadata was committed by a task that repartitions its input. Only such a
- * task stores its stream time there.
+ * Whether a committed offset's metadata belongs to an input that its pipeline repartitions. Only such
+ * inputs have a stream time in their metadata.
  */
 export function isSourceNote(metadata: string): boolean {
   return metadata.startsWith(prefix) && "timeMs" in (JSON.parse(metadata.slice(prefix.length)) as object);

@@ -10,7 +10,10 @@ import type { TypedPipelineTransaction } from "../../log/typed/transactions.ts";
 import type { Entry } from "../stores/entry.ts";
 import type { PartitionState, Result } from "./partition-state.ts";
 
-/** One input record on its way into an operator. */
+/**
+ * One input record with its context, such as its event time and its partition's state, as an aggregate,
+ * a join or keyed state receives it.
+ */
 export interface Arrival {
   readonly state: PartitionState;
   /** The input record, decoded if its topic is typed. */
@@ -50,7 +53,10 @@ export interface EventTimeSettings {
    * warning.
    */
   readonly closeAtEnd: boolean | undefined;
-  /** Whether the entries are windows, rather than keyed state or the rows of a table. */
+  /**
+   * Whether the pipeline's state consists of time windows, rather than keyed values or the rows of a
+   * table.
+   */
   readonly hasWindows?: boolean;
   /**
    * Whether a jump of more than `leapMsMax` in event time advances stream time at once, without a
@@ -74,15 +80,21 @@ export interface Operator extends StateInputOptions<ConsumerRecord> {
    */
   readonly table?: TopicRef | undefined;
   readonly directory: string | undefined;
-  /** How far in time the table is read ahead of the streams. May be infinite. */
+  /**
+   * In a stream-table join, how far in event time the table is read ahead of the stream, so that
+   * delayed rows arrive before the records that need them. May be infinite.
+   */
   readonly tableLeadMs?: number | undefined;
-  /** Records for which this returns false only move stream time. */
+  /** Selects the input records to process. The others are skipped, but still advance stream time. */
   readonly filter?: ((record: ConsumerRecord) => boolean) | undefined;
   /** Whether the handler chooses the keys of the state, so that they need not follow the records' keys. */
   readonly handlerChoosesKeys?: boolean | undefined;
-  /** The time to live for stored keys that have none. */
+  /** The state's default time to live. Keys that were stored without an expiry get this one afterwards. */
   readonly ttlMs?: number | undefined;
-  /** Whether due entries must close in the order of their times, each before the first record that is past it. */
+  /**
+   * Whether the pipeline has callbacks for timers or expiries. These must fire in time order, each
+   * before any record that is past its time, so that results do not depend on where transactions end.
+   */
   readonly hasTimers?: boolean | undefined;
   /**
    * The handler of a stateless pipeline that only merges its inputs by time. Called instead of
@@ -90,8 +102,8 @@ export interface Operator extends StateInputOptions<ConsumerRecord> {
    */
   readonly onMerged?: ((record: ConsumerRecord, tx: TypedPipelineTransaction) => unknown) | undefined;
   /**
-   * The settings for closing and expiring entries by stream time. If undefined, entries expire by
-   * the wall clock.
+   * The settings by which stream time closes windows and expires keys. If undefined, keys expire by the
+   * wall clock.
    */
   readonly eventTime?: EventTimeSettings | undefined;
   /**
@@ -100,15 +112,18 @@ export interface Operator extends StateInputOptions<ConsumerRecord> {
    */
   onRecord?(arrival: Arrival): unknown;
   /**
-   * Handles a state entry whose due time has come, such as a window to close. Must delete the
-   * entry, or make progress towards a later due time. By default the entry is deleted.
+   * Handles a stored value whose time has come, such as a window to close. It is called again while the
+   * value stays due, so it must eventually delete or postpone it. By default the value is deleted.
    */
   onDue?(state: PartitionState, key: string, entry: Entry): Result | undefined;
   /** Called after a transaction has committed, with the number of its late records. */
   onLate?(count: number): void;
 }
 
-/** What an operator gets from its pipeline. */
+/**
+ * The services that a pipeline offers to its stateful logic (an aggregate, a join or keyed state), such
+ * as its clock and warnings.
+ */
 export interface OperatorHost {
   readonly id: string;
   readonly clock: Clock;

@@ -23,7 +23,10 @@ export function keyOf({ key }: ConsumerRecord): string {
   );
 }
 
-/** @throws {ClusterError} INVALID_RECORD unless `key` is a string that UTF-8 can hold. */
+/**
+ * Checks a key for a pipeline's state. `what` and `advice` start and end the error message.
+ * @throws {ClusterError} INVALID_RECORD unless `key` is a string that UTF-8 can hold.
+ */
 export function checkKey(what: string, key: unknown, advice = ""): asserts key is string {
   if (typeof key === "string" && !/\p{Surrogate}/u.test(key)) return;
   const problem = typeof key === "string" ? "has a lone surrogate" : `is ${key === null ? "null" : typeof key}`;
@@ -56,7 +59,10 @@ export interface Original {
   readonly streamMs: number | undefined;
 }
 
-/** The inverse of `repartitionCopyOf`. @throws {ClusterError} INVALID_RECORD for a record of another writer. */
+/**
+ * Reconstructs a pipeline's input record from its copy in the repartition topic.
+ * @throws {ClusterError} INVALID_RECORD if the pipeline did not write that copy.
+ */
 export function originalOf(copy: ConsumerRecord): Original {
   // Tracing or a redrive may have added headers behind these two.
   const at = copy.headers.findLastIndex(({ key }) => key === originKeyHeader);

@@ -10,10 +10,10 @@ import type { OwnedPartition } from "../../log/group/owned-partition.ts";
 import { type Original, originalOf } from "./origin.ts";
 
 /**
- * Searches the rest of a repartition partition for an aborted record that a committed, later record
- * of the same input partition has overtaken. The state would skip the aborted record as a duplicate
- * when it is written again.
- * @param offsets `StateHeader.offsets`.
+ * Checks whether a failover has left a hole in a repartition topic: an aborted record, followed by a
+ * committed one from the same input partition. Duplicates are detected by input offset, so the aborted
+ * record would be skipped when it is written again.
+ * @param offsets by input partition, the offset below which the state includes its records.
  * @returns the input partition and offset of the first such record, as text.
  */
 export async function findOvertakenRecord(
@@ -58,8 +58,8 @@ export async function findOvertakenRecord(
 }
 
 /**
- * Like `originalOf`, but returns undefined for a record that the pipeline did not write. Normal
- * processing reports such a record later.
+ * Reconstructs an input record from its copy in the repartition topic. Undefined if the pipeline did
+ * not write that copy, which normal processing reports later.
  */
 function originalIfValid(record: ConsumerRecord): Original | undefined {
   try {

@@ -9,11 +9,14 @@ import { DueEntries } from "../time/due-entries.ts";
 import { copyClock, type EventClock, noTime, unsetClock } from "../time/event-clock.ts";
 
 /**
- * The maximum length of a state key plus its entry, in UTF-16 units. As UTF-8, that still fits into
- * one batch.
+ * The maximum length of a state key plus its stored value, in UTF-16 units. As UTF-8, that still fits
+ * into one changelog batch.
  */
 export const entryLengthMax = 2_000_000;
-/** UTF-16 units of changed state at which a transaction ends. */
+/**
+ * A pipeline commits its transaction early once the changed state keys and values reach this length, in
+ * UTF-16 units.
+ */
 export const changedLengthMax = 4_000_000;
 /**
  * The versions of the changelog format. A state moves to the second with its first timer,
@@ -29,7 +32,10 @@ export const headerKey = "h";
 export interface StateHeader extends EventClock {
   version: number;
   readonly signature: string;
-  /** Entries that are due up to this event time are closed, whether or not they are emitted yet. */
+  /**
+   * The event time up to which windows count as closed and keys as expired, even if their results are
+   * not emitted yet.
+   */
   closedMs: number;
   /** By `partitionKey` of an input: the offset below which the state includes its records. */
   readonly offsets: Record<string, number>;
@@ -49,21 +55,21 @@ export interface StateHeader extends EventClock {
   partitioners?: number | undefined;
   /** Whether every value of keyed state has a time to live. */
   hasTtl?: true | undefined;
-  /** Whether the state's entries close and expire by event time rather than by the wall clock. */
+  /** Whether windows close and keys expire by event time rather than by the wall clock. */
   expiresByEventTime?: true | undefined;
   /**
-   * The latest time for which a join has looked up a row, or keyed state has run a callback. An
-   * input that should have been handled before that time counts as late.
+   * The latest event time for which a join has looked up a row, or a timer or expiry callback has run.
+   * A record with an earlier time could have changed that result, so it counts as late.
    */
   usedMs?: number | undefined;
   lateRecords: number;
-  /** The number of entries in the partition's state. */
+  /** The number of key-value pairs in the partition's state store. */
   entries: number;
   /** The total length of the state's keys and values, in UTF-16 units. */
   size: number;
 }
 
-/** Values that an operator keeps decoded until the transaction ends. */
+/** State values that stay parsed until the transaction ends, to avoid serializing them after each record. */
 export interface DeferredValues {
   /**
    * Whether handling the current record may have changed a decoded value in place, which
@@ -71,8 +77,9 @@ export interface DeferredValues {
    */
   isChanged: boolean;
   /**
-   * Encodes the decoded values back into their state entries before the commit.
-   * @returns false if the transaction's records must be handled again.
+   * Serializes the values that were kept parsed, and writes them to the state before the commit.
+   * @returns false if a value is invalid or would be changed by JSON. The transaction's records must
+   * then be handled again.
    */
   settle(): boolean;
   end(isCommitted: boolean): void;
@@ -94,7 +101,10 @@ export interface TablePass {
    * reads found count as deleted.
    */
   readonly passEnd: number;
-  /** Rows that were stored with a `pass` number below this value are known to be deleted. */
+  /**
+   * Each table row carries the number of the full read of the table that stored it. Rows with a number
+   * below this one count as deleted, since a later read did not find them.
+   */
   readonly passMin: number;
 }
 
@@ -113,18 +123,24 @@ export interface Result {
 export class PartitionState {
   readonly store: Store;
   header: StateHeader;
-  /** The length of the keys and entries that the open transaction has changed, in UTF-16 units. */
+  /** The total length of the state keys and values that the open transaction has changed, in UTF-16 units. */
   changedLength = 0;
   /** The number of late records in the open transaction. */
   lateCount = 0;
-  /** Results that are emitted before the commit, by the key of their entry. */
+  /** The aggregate updates that the handler will get just before the commit, by state key. */
   readonly updates: Map<string, Result> = new Map();
   deferred: DeferredValues | undefined;
-  /** Whatever the operator caches until the transaction ends. */
+  /** Scratch space for the aggregate or join that owns this state. It is cleared when the transaction ends. */
   operatorCache: unknown;
-  /** The due entries of the open transaction, if the operator has timers. */
+  /**
+   * The partition's timers and expiries in time order, including uncommitted ones. Set only if the
+   * pipeline uses timers.
+   */
   due: DueEntries | undefined;
-  /** The stored keys that the sweep for a new `ttlMs` has yet to visit. An abort starts it again. */
+  /**
+   * After `ttlMs` is added to a pipeline, its existing keys get an expiry over several transactions.
+   * This iterates over the keys that are left. An aborted transaction restarts the iteration.
+   */
   sweeping: AsyncGenerator<string, void> | undefined;
   readonly #signature: string;
   /**
@@ -157,7 +173,7 @@ export class PartitionState {
     return this.store.get(headerKey) === undefined;
   }
 
-  /** The entries that the open transaction has changed. */
+  /** The state keys that the open transaction has changed, each with its new value, or null if deleted. */
   get changes(): Changes {
     return this.#changes;
   }
@@ -167,7 +183,7 @@ export class PartitionState {
     return changed === undefined ? this.#read(key) : (changed ?? undefined);
   }
 
-  /** The keys with this prefix, in no particular order. */
+  /** Lists the state's keys with this prefix, as the open transaction sees them, in no particular order. */
   async keys(prefix: string): Promise<string[]> {
     const keys: string[] = [];
     for await (const key of this.store.keys(prefix)) if (!this.#changes.has(key)) keys.push(key);
@@ -190,15 +206,15 @@ export class PartitionState {
   }
 
   /**
-   * Starts tracking the open transaction's entries by due time, as timers need. Must be called
-   * before the first change.
+   * Starts ordering the open transaction's changes by due time, so that a timer can fire in the
+   * transaction that set it. Call it before the first change, since earlier ones would be missed.
    */
   trackDue(): void {
     this.due ??= new DueEntries(this.store, (key) => this.get(key));
   }
 
   /**
-   * Changes an entry in the open transaction.
+   * Sets a state key's value in the open transaction.
    * @param entry `null` deletes the key.
    * @throws {ClusterError} MESSAGE_TOO_LARGE
    */
@@ -218,7 +234,7 @@ export class PartitionState {
     this.due?.add(key, entry);
   }
 
-  /** Notes that the state includes the records of a partition below `offset`. */
+  /** Notes that all records below `offset` in the input partition `source` have been applied to the state. */
   include(source: string, offset: number): void {
     const { offsets } = this.header;
     if (this.#savepoint !== undefined) this.#savepoint.offsets[source] ??= offsets[source] ?? 0;
@@ -226,8 +242,8 @@ export class PartitionState {
   }
 
   /**
-   * Records that a new full read of the join's table has begun. This survives an abort, as does the
-   * seek to the table's start.
+   * Records that a join has begun to read its table topic again from the start. Aborting the
+   * transaction does not undo this, because it does not undo the consumer's seek either.
    */
   setTable(table: TablePass): void {
     this.header.table = this.#table = table;
@@ -252,7 +268,10 @@ export class PartitionState {
     this.lateCount = lateCount;
   }
 
-  /** Adds one record per changed key to the transaction, and the header last. */
+  /**
+   * Writes the transaction's state changes to the changelog: one record per changed key, and last a
+   * record with the state's metadata.
+   */
   async write(tx: OpenTransaction, topic: string, partition: number): Promise<void> {
     for (const [key, value] of this.#changes) {
       if (!tx.hasSpace) await tx.ready();

@@ -39,7 +39,10 @@ export class Processor {
    * The state then needs savepoints.
    */
   readonly mayRetry: boolean;
-  /** Whether the records' times matter: for merging inputs, or for closing entries. */
+  /**
+   * Whether the pipeline needs its records' event times, either to merge several inputs in time order
+   * or to close windows and expire keys.
+   */
   readonly isTimed: boolean;
   readonly times: RecordTimes;
   readonly warnOnce: OperatorHost["warnOnce"];
@@ -97,7 +100,10 @@ export class Processor {
     this.#result = result;
   }
 
-  /** Whether `PartitionState.undo` takes back all that the last call of `handle` has done. */
+  /**
+   * Whether the state changes of the last handler call can be rolled back without aborting the
+   * transaction. False if the call may have modified a cached value in place.
+   */
   get canUndo(): boolean {
     return this.#task.state?.deferred?.isChanged !== true;
   }
@@ -129,7 +135,10 @@ export class Processor {
     return new ConsumerRecord(this.topics.changelogName, partition, offset, -1, keyBytes, value, []);
   }
 
-  /** Closes or expires a due entry. */
+  /**
+   * Closes a window, fires a timer or expires a key whose time has come.
+   * @returns the result to pass to the application, if any.
+   */
   close(state: PartitionState, key: string, entry: Entry): Result | undefined {
     const { eventTime, onDue } = this.operator;
     if (eventTime !== undefined) state.header.closedMs = Math.max(state.header.closedMs, dueOf(entry));
@@ -144,8 +153,8 @@ export class Processor {
   }
 
   /**
-   * Advances the task's stream time to a record's `placeMs`, and with it the time up to which
-   * windows count as closed.
+   * Advances a partition's stream time to `placeMs`, a record's event time corrected for clocks that
+   * run ahead. Windows whose grace period has passed by then count as closed.
    */
   advanceTime({ clock, state, keepsTime }: Task, placeMs: number, original: Original | undefined): void {
     const { eventTime } = this.operator;
@@ -196,7 +205,8 @@ export class Processor {
   }
 
   /**
-   * Makes the original of a repartition record the current record.
+   * Extracts the input record from its copy in the repartition topic, and makes it the record being
+   * processed.
    * @param isRedriven skips the check for duplicates, since a redriven dead letter is out of offset
    * order.
    * @returns false if the state already includes the record.

@@ -25,7 +25,10 @@ const checkedOffsets = 1_000;
 interface CheckedRange {
   readonly from: number;
   readonly below: number;
-  /** The number of mirror promotions since the state was written, not counting the latest. */
+  /**
+   * How many failovers to a mirror have happened since the pipeline's state was written, not counting
+   * the latest.
+   */
   readonly earlierPromotions: number;
 }
 
@@ -103,9 +106,9 @@ export async function checkPromotedSources(
 }
 
 /**
- * Checks an input's committed offset after a mirror's promotion.
- * @throws {StateError} if a topic that is repartitioned would resume past records that the state
- * may not include.
+ * After a failover to a mirror, checks the offset at which a pipeline resumes an input that it
+ * repartitions.
+ * @throws {StateError} if resuming there would skip records that the state may not include.
  */
 export async function checkSourceOffset(
   { context }: Member,
@@ -140,8 +143,8 @@ export function promotionError({ id }: StateTopics, problem: string): StateError
 }
 
 /**
- * Finds the offset within a range at which the mirrored records end. Records from there on were
- * written after the promotion, at the offsets of lost records.
+ * After a failover to a mirror, finds the offset within a range at which the copied records end. Later
+ * records were written in this cluster, and reuse the offsets of records that were never copied.
  */
 async function copiedEnd(
   context: ClientContext,

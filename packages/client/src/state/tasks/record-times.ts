@@ -18,7 +18,7 @@ import type { Operator } from "./operator.ts";
 import { originalOf } from "./origin.ts";
 import type { StateTopics } from "./topics.ts";
 
-/** The latest time of a `Date`. */
+/** The latest valid event time, in Unix milliseconds: the most that a `Date` can hold. */
 const eventTimeMsMax = 8_640_000_000_000_000;
 /**
  * When a record jumps ahead of the stream time, up to this many later records are read to judge
@@ -26,8 +26,8 @@ const eventTimeMsMax = 8_640_000_000_000_000;
  */
 const followersMax = 256;
 /**
- * A record that is at most this far ahead of the stream time is always trusted, so that a dense
- * stream needs no look-ahead.
+ * A record that is at most this far ahead of the stream time is never suspected of a wrong clock. That
+ * spares most records the comparison with the records after them.
  */
 const toleranceMsMin = 1_000;
 
@@ -61,8 +61,9 @@ export class RecordTimes {
   }
 
   /**
-   * Sets `placeMs`, the time by which the input's first record is merged. If that needs later
-   * records that are not fetched yet, leaves it unset and makes the task wait for the input.
+   * Sets `placeMs` of the input's first record: its event time, lowered if its producer's clock seems
+   * to run ahead. If that judgement needs later records that are not fetched yet, the field stays unset
+   * and processing waits for them.
    */
   place(input: InputQueue, first: QueuedRecord, clock: EventClock): MaybePromise<void> {
     const reading = first.timeMs === undefined ? this.#readTime(first) : undefined;

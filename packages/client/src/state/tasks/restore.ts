@@ -24,11 +24,11 @@ const fetchOptions = { partitionMaxBytes: 524_288, prefetchBytes: 1_048_576 };
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
- * Brings a store up to the end of its changelog partition.
+ * Replays a changelog partition into its state store.
  *
- * Call this after fetching the committed offsets of the partition's inputs. Every transaction of an
- * earlier owner that can still commit has then written its changes, though perhaps not its marker.
- * So the restore reads committed records up to the high watermark.
+ * Call this after fetching the inputs' committed offsets. By then, any transaction of the previous
+ * owner that can still commit has written its changes, though perhaps not its commit marker. So reading
+ * committed records up to the high watermark misses nothing.
  * @returns the leader epoch of the last change that it has read, or 0.
  */
 export async function restore(

@@ -79,7 +79,10 @@ export async function alignMergedTable(
   }
 }
 
-/** How long compaction keeps a tombstone. A user who may not read the topic's settings gets `unknownMs`. */
+/**
+ * Looks up a topic's `delete.retention.ms`. Returns Infinity if the topic is not compacted, and
+ * `unknownMs` if the user may not read its settings.
+ */
 export async function tombstoneMsOf(
   topics: StateTopics,
   topic: string,

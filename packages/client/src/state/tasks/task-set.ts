@@ -38,7 +38,10 @@ export class TaskSet {
   readonly #queues = new WeakMap<OwnedPartition, InputQueue>();
   /** The member's tasks, by their first input partition. */
   readonly #tasks = new Map<OwnedPartition, Task>();
-  /** By partition: the last restore, which must end before the next one opens the same store. */
+  /**
+   * By partition, the latest replay of the changelog into its state store. The next replay waits for
+   * it, since both use the same store.
+   */
   readonly #restores = new Map<number, Promise<void>>();
   readonly #permits = new Semaphore(restoresMax);
   /**
@@ -64,7 +67,10 @@ export class TaskSet {
     return queue;
   }
 
-  /** Drops the tasks that have lost an input, and starts those that have all of theirs. */
+  /**
+   * Matches the tasks to the member's current assignment. A task processes input partitions that belong
+   * together, so it starts once all of them are assigned, and is dropped when one is revoked.
+   */
   reconcile(): void {
     const { member, topics } = this.#options;
     const incomplete: OwnedPartition[] = [];
@@ -88,7 +94,10 @@ export class TaskSet {
     this.incomplete = incomplete;
   }
 
-  /** Suspends the task until its store has caught up. A failure ends the pipeline. */
+  /**
+   * Replays a partition's changelog into its state store, and suspends its processing meanwhile. A
+   * failure ends the pipeline.
+   */
   restore(task: Task, store: Store | undefined): void {
     const { member, onReady } = this.#options;
     const signal = AbortSignal.any([member.closing, ...task.inputs.map(({ partition }) => partition.signal)]);
@@ -187,7 +196,11 @@ export class TaskSet {
     return state;
   }
 
-  /** @throws {StateError} unless the state belongs to this pipeline. */
+  /**
+   * Checks that a partition's restored state fits this pipeline.
+   * @throws {StateError} if its format is unknown, the pipeline's definition has changed, or the
+   * changelog was lost.
+   */
   #verify(task: Task, { header, isNew }: PartitionState): void {
     const { topics, signature } = this.#options;
     const { id } = topics;
@@ -204,7 +217,11 @@ export class TaskSet {
     }
   }
 
-  /** @throws {StateError} if a stream resumes at records that the state includes. */
+  /**
+   * Compares the offset at which an input resumes with `included`, below which its records are already
+   * in the state. Warns if records would be skipped.
+   * @throws {StateError} if records would be counted twice.
+   */
   #checkOffset(partition: OwnedPartition, included: number, { isNew }: PartitionState): void {
     const { topics, warnOnce } = this.#options;
     const { id } = topics;

@@ -12,12 +12,15 @@ import type { PartitionState } from "./partition-state.ts";
 import type { StateTopics } from "./topics.ts";
 
 /**
- * Permission for a task to close windows and timers up to the event time `closedMs`, although its
- * own records have not advanced stream time that far, as on an idle input.
+ * Lets a partition close its windows and timers up to the event time `closedMs`, although its own
+ * records have not advanced stream time that far, as on an idle input.
  */
 export interface TimeGrant {
   readonly closedMs: number;
-  /** For each input of the task, the offset that must be committed before the grant applies. */
+  /**
+   * The offset that each input must have committed before stream time may advance to `closedMs`.
+   * Advancing sooner would make the unread records late.
+   */
   readonly ends: readonly number[];
 }
 
@@ -37,17 +40,26 @@ export class Task {
   state: PartitionState | undefined;
   grant: TimeGrant | undefined;
   /**
-   * Whether the task's own records advance its stream time. False if it reads a repartition topic,
-   * whose writers determine the time.
+   * Whether this partition's own records advance its stream time. False in a repartition topic, where
+   * records are out of time order, so that the time comes from the original inputs.
    */
   readonly keepsTime: boolean;
-  /** Whether the task commits its position once even without input, as after a promotion. */
+  /**
+   * Whether this partition needs a commit even without new records, to store changed metadata, as after
+   * a failover to a mirror.
+   */
   mustCommit = false;
   /** Whether this stateless task is suspended while its committed offsets are checked. */
   isChecking = false;
-  /** Whether a key has not fitted the partitioner of the others, or had state in two partitions, since the task started. */
+  /**
+   * Whether this partition has seen a sign of inconsistent partitioning: a key that was hashed
+   * differently from the others, or that also has state in another partition.
+   */
   hasMisplacedKeys = false;
-  /** The wall time until which the next record waits for rows of a table. */
+  /**
+   * In a stream-table join, the wall time until which the next stream record is held back, in case its
+   * table row is delayed.
+   */
   heldUntilMs = 0;
   /**
    * In a run with `until`: the stream time at which the repartitioned inputs ended. Set once this
@@ -73,7 +85,10 @@ export class Task {
     this.#clock = this.#committedClock();
   }
 
-  /** The final stream time of a run with `until`. Undefined while the task has more input. */
+  /**
+   * The stream time at which this partition's input ended, in a pipeline with an `until` option.
+   * Undefined while there is more input.
+   */
   get finalMs(): number | undefined {
     const isExhausted = this.keepsTime && this.inputs.every((input) => input.isExhausted);
     return isExhausted ? this.clock.timeMs : this.sourceFinalMs;
@@ -97,8 +112,9 @@ export class Task {
   }
 
   /**
-   * The event time up to which `grant` lets the task close entries, or `noTime` if no grant applies
-   * yet.
+   * The event time up to which this partition may close windows and timers without further records, as
+   * when its input is idle. `noTime` if there is no such time, or earlier records must be committed
+   * first.
    */
   get grantedMs(): number {
     const { grant } = this;
@@ -111,8 +127,8 @@ export class Task {
   }
 
   /**
-   * Adds every input to the transaction, also one without progress. The commit of their offsets is
-   * what fences an instance that has lost the task.
+   * Adds all of this task's input partitions to the transaction, even those without new records. If
+   * another instance has taken one over, committing its offset fails, which fences this instance.
    */
   join(transaction: PipelineInputs): void {
     for (const input of this.inputs) input.progress = transaction.add(input.partition);
@@ -171,8 +187,8 @@ export class Task {
   }
 
   /**
-   * Builds the task's statistics for monitoring. The totals can be off if an older SDK has changed
-   * entries without counting them.
+   * Builds a partition's state statistics for monitoring. The totals can be off if an older SDK, which
+   * kept none, has changed the state.
    */
   #statusOf({ header }: PartitionState): TaskStatus {
     return {

@@ -44,8 +44,9 @@ export interface Changelog {
   /** The topic's `mirror.promoted.epoch`, which rises with each promotion of a mirror. Undefined before the first. */
   readonly promotedEpoch: number | undefined;
   /**
-   * Earlier values of `promotedEpoch`, oldest first, since which every mirror has copied the
-   * pipeline's output before its state. State from these epochs is never ahead of its output.
+   * The leader epochs of earlier failovers to a mirror, oldest first, since which every mirror has
+   * copied the pipeline's output before its changelog. State from those epochs is safe to use, since
+   * its output cannot be missing.
    */
   readonly stagedEpochs: readonly number[];
 }
@@ -55,7 +56,10 @@ export class StateTopics {
   readonly admin: Admin;
   readonly changelogName: string;
   readonly table: string | undefined;
-  /** The topics that tasks without state read, usually to copy them to `repartition`. */
+  /**
+   * The input topics that the pipeline reads without touching state: it only merges them by time, or
+   * copies them to its repartition topic.
+   */
   readonly sources: readonly string[];
   readonly repartition: string | undefined;
   /**
@@ -66,8 +70,9 @@ export class StateTopics {
   /** The partition counts of merged sources, as last looked up. */
   sourceCounts: readonly number[] = [];
   /**
-   * The topics that stateful tasks read, one partition of each per task. A join's table comes
-   * first, so that its rows precede records of the same time.
+   * The topics whose records are applied to the state; their partitions with equal numbers are
+   * processed together. A join's table comes first, so that its rows precede stream records of the same
+   * time.
    */
   readonly inputs: readonly string[];
   /** The identity and settings of the changelog topic. Set by `prepare`. */
@@ -151,7 +156,10 @@ export class StateTopics {
     await this.check(signal);
   }
 
-  /** @throws {StateError} if keys no longer map to the partitions that hold their state. */
+  /**
+   * Checks that the changelog topic still exists, and that the inputs' partition counts still match it.
+   * @throws {StateError} if keys no longer map to the partitions that hold their state.
+   */
   async check(signal: AbortSignal): Promise<void> {
     const { changelog, changelogName, id, inputs } = this;
     const found = await this.#lookUp(changelogName, signal).catch((error: unknown) => {

@@ -6,29 +6,32 @@ import { dueOf, type Entry, never } from "../stores/entry.ts";
 import type { Store } from "../stores/store.ts";
 
 /**
- * Orders a partition's state entries by due time, including uncommitted entries. An instance serves
- * one transaction.
+ * Orders a partition's timers and expiring keys by due time, including uncommitted ones. An instance
+ * serves one transaction.
  */
 export class DueEntries {
   readonly #store: Store;
   readonly #current: (key: string) => Entry | undefined;
   /**
-   * The entries' keys by due time. A heap item is stale once its entry is gone or has another due
-   * time.
+   * The state keys, ordered by when their timer fires or their value expires. Deleting or rescheduling
+   * a key leaves a stale item, which is skipped later.
    */
   readonly #heap = new DueHeap();
-  /** Every stored entry that is due before this time has been added to the heap. */
+  /** The time before which all timers and expiries have been loaded from the store into the heap. */
   #loadedMs: number;
   #loadCount = 16;
 
-  /** @param current reads an entry as the transaction sees it. */
+  /**
+   * Starts ordering a store's timers and expiries for one transaction.
+   * @param current reads a key's value, including the transaction's uncommitted changes.
+   */
   constructor(store: Store, current: (key: string) => Entry | undefined) {
     this.#store = store;
     this.#current = current;
     this.#loadedMs = store.nextDueMs;
   }
 
-  /** A lower bound on the time at which the next entry closes or expires. */
+  /** A lower bound on the time at which the next timer fires or the next key expires. */
   get nextMs(): number {
     return Math.min(this.#heap.firstMs, this.#loadedMs);
   }
@@ -37,7 +40,10 @@ export class DueEntries {
     if (dueOf(entry) !== never) this.#heap.push(dueOf(entry), key);
   }
 
-  /** Yields the key of the earliest entry for as long as one is due. The caller must change that entry. */
+  /**
+   * Yields the state keys whose timers or expiries are due by `limitMs`, earliest first. The caller
+   * must delete or reschedule each key, or it is yielded again.
+   */
   async *keys(limitMs: number): AsyncGenerator<string> {
     const heap = this.#heap;
     while (this.nextMs <= limitMs) {

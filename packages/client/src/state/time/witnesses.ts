@@ -5,21 +5,21 @@ import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { leapMsMax } from "./event-clock.ts";
 
 /**
- * By how many the later records with earlier times must outnumber those that agree with a record,
- * before its clock counts as fast. `leap` applies to jumps over `leapMsMax`, and `step` to smaller
- * jumps.
+ * A record whose event time jumps ahead is compared with the records after it. Its producer's clock
+ * counts as wrong once those with earlier times outnumber the others by this much: `leap` for a jump of
+ * over a minute, and otherwise `step`.
  */
 const leadMin = { leap: 3, step: 8 };
 /**
- * The weight with which a later record of the same key confirms a suspect event time. It is low,
- * since both records may come from the same wrong clock.
+ * When a record's event time jumps ahead, later records vote on whether it is right. A vote in favour
+ * counts only this much if it has the same key, since both records may come from the same wrong clock.
  */
 const sameKeyWeight = 0.25;
 
 interface Times {
   /** The event time of the record whose producer's clock may run ahead. */
   readonly timeMs: number;
-  /** The stream time before the suspect record. */
+  /** The stream time just before the record whose event time has jumped ahead. */
   readonly streamMs: number;
   /** Two records whose event times differ by at most this much confirm each other's clocks. */
   readonly toleranceMs: number;
@@ -45,17 +45,17 @@ export class Witnesses {
   }
 
   /**
-   * Whether enough later records have been seen to conclude that the suspect record's clock runs
-   * ahead.
+   * Whether enough later records have contradicted a jump in event time to blame its producer's clock,
+   * so that no more need to be read.
    */
   get areEnough(): boolean {
     return this.#lead >= leadMin.step;
   }
 
   /**
-   * The time by which the suspect record advances stream time. If its clock runs ahead, that is the
-   * earliest time among the later records that contradict it, since the first of them may be ahead
-   * too.
+   * The time to use for a record whose event time has jumped ahead. If later records show that its
+   * producer's clock is wrong, this is the earliest time among those that contradict it. Otherwise it
+   * is the record's own time.
    */
   get placeMs(): number {
     return this.#isFast ? this.#earliestMs : this.#times.timeMs;
