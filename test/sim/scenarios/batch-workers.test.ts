@@ -172,6 +172,13 @@ test("results come from a Map in any order, and never from an array", () =>
     await expect(resultOf(2)).rejects.toThrow("did not return a Map");
   }));
 
+test("a fulfilled entry of allSettled stands for its value", () =>
+  inJobWorld({}, async (world) => {
+    const [receipt] = await send(world, ["a"], { keepResult: true });
+    await start(world, {}, ([job]) => new Map([[job, { status: "fulfilled", value: "done" }]]));
+    expect(await world.run(world.varve.job("g", receipt!).result())).toBe("done");
+  }));
+
 async function failIfB(job: Job): Promise<void> {
   if (job.text() === "b") throw new Error("bad");
 }

@@ -105,16 +105,16 @@ async function settleEntries(
   const settled = await Promise.allSettled([...returned.values()]);
   const byKey = new Map<unknown, PromiseSettledResult<unknown>>();
   for (const [at, entry] of settled.entries()) {
-    const outcome = entry.status === "fulfilled" && isRejectedEntry(entry.value) ? entry.value : entry;
+    const outcome = entry.status === "fulfilled" && isSettledEntry(entry.value) ? entry.value : entry;
     if (outcome.status === "rejected" && !jobs.includes(keys[at])) throw outcome.reason;
     byKey.set(keys[at], outcome);
   }
   return byKey;
 }
 
-/** Whether a value has the form in which `Promise.allSettled` reports a rejection. */
-function isRejectedEntry(value: unknown): value is PromiseRejectedResult {
-  return (
-    typeof value === "object" && value !== null && "reason" in value && "status" in value && value.status === "rejected"
-  );
+/** Whether a value has the form in which `Promise.allSettled` reports an outcome. */
+function isSettledEntry(value: unknown): value is PromiseSettledResult<unknown> {
+  if (typeof value !== "object" || value === null || !("status" in value)) return false;
+  if (value.status === "rejected") return "reason" in value;
+  return value.status === "fulfilled" && "value" in value && Object.keys(value).length === 2;
 }
