@@ -17,7 +17,7 @@ import { awaitStableJobs, type WantedRecords } from "./unstable-jobs.ts";
 
 /** How long one job lookup may spend turning unread records into jobs. */
 const readMsMax = 2_000;
-/** How long one job lookup may spend searching the records that remain unread. */
+/** How long one job lookup may spend searching the part of the log that the queue has not turned into jobs yet. */
 const searchMsMax = 5_000;
 const progress = new SearchProgress();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -59,7 +59,8 @@ export function inspectJobs(
 }
 
 /**
- * Turns records into jobs up to `offset`, or without one to the end of the log, within a time limit.
+ * Makes the queue read its log through `offset`, so that a lookup can report the state of the job there.
+ * If `offset` is undefined, reads to the end of the log. Gives up after `readMsMax`.
  * @returns the job's state, or the queue's read position if it did not get that far.
  */
 async function readUpTo(

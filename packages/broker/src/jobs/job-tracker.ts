@@ -40,12 +40,12 @@ const digitOne = 0x31;
 const unclaimedMax = 10_000;
 
 /**
- * Reports one partition's tracked jobs to the coordinator: jobs with an id, a kept result, a flow or a
- * deduplication id. Their outcomes and progress go out with the next state write.
+ * Tells the coordinator the outcomes and progress of one partition's jobs, so that clients can look them
+ * up. It covers jobs with an id, a kept result, a deduplication id, or a parent or children.
  *
  * A duplicate can be in another partition, so a record with an id becomes a job only after the
- * coordinator has granted it that id (a *claim*). While the coordinator is full, the tracker is *blocked*
- * and the queue reads nothing.
+ * coordinator has checked that id. While the coordinator has no memory for more ids, the queue reads no
+ * records.
  */
 export class JobTracker {
   readonly #context: QueueContext;

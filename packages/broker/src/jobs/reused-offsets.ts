@@ -62,9 +62,9 @@ export interface LedPartition {
 }
 
 /**
- * Whether the record at `offset` was written after a restore or a mirror's promotion that followed
- * `leaderEpoch`. If so, it is not the record that a client saw at that offset in that epoch. A deleted
- * record counts as such once the log holds no record from before that event.
+ * Whether `offset` was reused since a client saw it in `leaderEpoch`, because the topic was restored
+ * from a backup or failed over to a mirror. For an offset whose record is deleted, true once the log has
+ * no record from before the restore or failover.
  */
 export function isFromLaterPromotion(
   { partition, leadership }: LedPartition,

@@ -14,7 +14,10 @@ import type { LedPartition } from "./reused-offsets.ts";
 import { SearchProgress } from "./search-progress.ts";
 
 export interface WantedRecords {
-  /** A key for what is being searched. Calls with the same key continue each other's search. */
+  /**
+   * Identifies what a search of the log looks for, such as a job id. A retry with the same value
+   * continues where the previous search stopped.
+   */
   readonly subject: string;
   /** The lowest offset that a wanted record can have; 0 by default. */
   readonly start?: number;
@@ -24,15 +27,18 @@ export interface WantedRecords {
 }
 
 /**
- * How long a call waits for an open transaction that hides its job. This outlasts a typical short
- * transaction, and ends before the client sends a second copy of its request.
+ * How long a request to look up or change a job waits for an earlier, open transaction that keeps the
+ * queue from reading the job's record. This outlasts a typical short transaction, and ends before the
+ * client sends a second copy of its request.
  */
 const waitMsMax = 200;
 const searchMsMax = 2_000;
 const progress = new SearchProgress();
 
 /**
- * Resolves once each wanted record that was committed before the call is below the last stable offset.
+ * Waits until the committed records that match `wanted` are below the last stable offset, where a queue
+ * can read them. Otherwise a request to look up or cancel a job would miss it while an earlier
+ * transaction is open.
  * @throws {ClusterError} UNSTABLE_OFFSET_COMMIT, or another retriable error.
  */
 export async function awaitStableJobs(context: QueueContext, led: LedPartition, wanted: WantedRecords): Promise<void> {

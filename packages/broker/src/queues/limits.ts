@@ -30,5 +30,8 @@ export const queueLoadWaitMsMax = 5_000;
  * records.
  */
 export const queueTickMs = 5_000;
-/** A queue partition without requests, locks or dead jobs is unloaded after this long. */
+/**
+ * A queue partition without requests, locks or pending dead letters is dropped from the leader's memory
+ * after this long.
+ */
 export const queueIdleMsMax = 60_000;

@@ -25,7 +25,10 @@ import { ReservationHandover } from "./state/reservation-handover.ts";
 import { StateWriter } from "./state/state-writer.ts";
 
 export interface LoadedQueueOptions {
-  /** The fencing token that the coordinator gave this load. It rejects writes that carry an older one. */
+  /**
+   * The fencing token that the coordinator issued with the queue's stored state. Every write of that
+   * state must carry it.
+   */
   readonly stateEpoch: number;
   readonly config: QueueConfig;
   /**
@@ -40,14 +43,14 @@ export interface LoadedQueueOptions {
 /** The most log reads in one `readAhead` call, so that a long backlog does not hold back a response. */
 const readAheadStepsMax = 256;
 /**
- * How many records a scan may read before it forces a state write. A write encodes all new jobs in one
- * step, so without this limit it would block the event loop.
+ * How many records a queue may turn into jobs before it must store its state. A write encodes all new
+ * jobs in one step, so without this limit it would block the event loop.
  */
 const unstoredRecordsMax = 16_384;
 /**
- * How long the leader puts off writing a queue's state after it has delivered a job without storing the
- * lock, or after a record has arrived that may be delivered that way. A short job is acknowledged within
- * this time, so one write serves both its lock and its ack.
+ * How long the leader waits before it stores the locks of jobs that it has already delivered. A short
+ * job is acknowledged within this time, so one write serves both its lock and its ack. The wait can also
+ * start when the job's record arrives.
  */
 const reservedStoreMs = 25;
 
@@ -66,16 +69,19 @@ export class LoadedQueue {
   readonly source: QueueSource;
   /** Tracks a read of job records from the object store that requests have stopped waiting for. */
   readonly slowRead: SlowRead;
-  /** Tracks a read by the backlog scanner from the object store that requests have stopped waiting for. */
+  /**
+   * Tracks a slow object store read that searches unread records for priorities and expiry times. The
+   * read continues in the background once requests have stopped waiting for it.
+   */
   readonly slowBacklogScan: SlowRead;
   readonly filters: FilterViews;
   readonly tracker: JobTracker;
   readonly handover: ReservationHandover;
   readonly throttle: Throttle = new Throttle();
   /**
-   * By member id, how often the member has sent a list of the jobs that it has received. Each list makes
-   * the leader requeue the member's other locked jobs. An acquire request checks this count, so that it
-   * does not requeue the same jobs a second time.
+   * By member id, how often the leader has requeued the jobs that the member reported it never received,
+   * as after a reconnect. A pending acquire request compares this count to avoid requeuing the same jobs
+   * again.
    */
   readonly listings: LatestRequests = new LatestRequests();
   readonly #context: QueueContext;
@@ -94,7 +100,10 @@ export class LoadedQueue {
   readonly waiters: Map<() => void, Selection> = new Map();
   /** When a job was last locked, in monotonic time. */
   lastServedMs = 0;
-  /** The monotonic time at which a response was last cut short to isolate a job suspected of crashing workers. */
+  /**
+   * The monotonic time at which a worker was last given fewer jobs than it asked for, to isolate a job
+   * suspected of crashing workers.
+   */
   suspectMs: number = Number.NEGATIVE_INFINITY;
   #config: QueueConfig;
   /** The group's own settings, without cluster defaults, from which `#config` was last derived. */
@@ -238,7 +247,10 @@ export class LoadedQueue {
     }
   }
 
-  /** Whether an acquire request with this selection might get a job now, from memory or by reading the log. */
+  /**
+   * Whether an acquire request with these options, such as a filter, might get a job now, from memory or
+   * by reading the log.
+   */
   hasWork(selection?: Selection): boolean {
     if (this.isSuspended || this.slowRead.isPending) return false;
     // Dropping deleted jobs may free their keys and locks.
@@ -369,8 +381,9 @@ export class LoadedQueue {
   }
 
   /**
-   * Gives the rate-limit permits of returned jobs back to the coordinator. The next acquire request
-   * usually does that, but none has come, and unloading the queue would lose the permits.
+   * Tells the coordinator about deliveries that it counted against the rate limit, but whose jobs were
+   * handed back. Normally the next acquire request reports them; this method covers the case that no
+   * request comes.
    */
   async #handBackPermits(): Promise<void> {
     const { router, broker } = this.#context;

@@ -25,8 +25,8 @@ import { instant, type QueueContext, type QueuePlace } from "./queue-context.ts"
 import { unavailable } from "./queue-router.ts";
 
 /**
- * The conditions of the request that started loading a queue: where a new group starts, and the required
- * owner.
+ * The options of the request that started loading a queue: where a new group starts reading (`from`),
+ * and the value that the group's `share.owner` setting must have (`ifOwner`).
  */
 interface LoadConditions {
   readonly from: QueueStart | undefined;
@@ -88,7 +88,10 @@ export class QueueRegistry {
     });
   }
 
-  /** The wall time at which a loaded queue next changes without a request. */
+  /**
+   * The Unix time of the next timed event in any of this broker's queues, such as a lock expiring or a
+   * job becoming due; undefined if there is none.
+   */
   get nextDeadlineMs(): number | undefined {
     const now = instant(this.#context.broker.clock);
     let idleMs = Number.POSITIVE_INFINITY;
@@ -105,8 +108,9 @@ export class QueueRegistry {
   }
 
   /**
-   * Returns the group's queue in this partition if it is already loaded and matches `ifOwner`. Otherwise
-   * use `get`.
+   * Returns the group's queue in this partition if it is already in memory. Use `get` to load it.
+   * @param ifOwner if set, the result is undefined unless the queue's `share.owner` setting has this
+   *   value.
    */
   loaded(groupId: string, id: PartitionId, ifOwner?: string): LoadedQueue | undefined {
     const queue = this.#entries.get(`${partitionKey(id)} ${groupId}`)?.queue;
@@ -285,8 +289,8 @@ export class QueueRegistry {
   }
 
   /**
-   * Registers a new group's use of the topic in the catalog, so that a gateway does not delete the topic
-   * as unused.
+   * Records cluster-wide that a new group reads the topic, so that a protocol gateway does not delete
+   * the topic as unused.
    */
   async #join({ partition: { id, topicName }, signal }: QueuePlace): Promise<void> {
     const { image } = this.#context.broker.metadata;

@@ -28,7 +28,10 @@ const callTimeoutMs = 15_000;
 const firstBackoffMs = 5;
 const backoffMsMax = 200;
 
-/** Whether the coordinator responded that it is moving or loading. The request cannot arrive late, so retry it. */
+/**
+ * Whether the coordinator responded that it is moving or loading. A retry is then safe: unlike after a
+ * timeout, the first request is no longer in flight.
+ */
 export function isCoordinatorMoving({ code }: Failure): boolean {
   return code === "NOT_COORDINATOR" || code === "COORDINATOR_LOAD_IN_PROGRESS";
 }

@@ -19,8 +19,9 @@ import type { LoadedQueue } from "../loaded-queue.ts";
 const stepsMax = 256;
 const listStepJobs = 4_096;
 /**
- * The most unread records that a purge of both ready and delayed jobs reads. It skips a larger backlog
- * unread, and its count of purged jobs then includes transaction markers.
+ * The largest backlog of unread records that a purge of ready and delayed jobs reads in order to count
+ * the jobs exactly. A larger backlog is skipped without reading, and every offset counts as a job, even
+ * a transaction marker.
  */
 const purgeReadJobsMax = 100_000;
 
@@ -63,8 +64,8 @@ export async function listJobs(
 }
 
 /**
- * Cancels or promotes the jobs at the given offsets, and returns one result per offset. The caller
- * commits.
+ * Cancels the jobs at the given offsets, or makes delayed ones due now, and returns one result per
+ * offset. The caller must then store the queue's state.
  * @throws {ClusterError} INVALID_REQUEST for too many offsets, INVALID_RECORD_STATE if a restore or a
  *   mirror's promotion has reused them, or the errors of `LoadedQueue.readAhead`.
  */

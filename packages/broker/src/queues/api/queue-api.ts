@@ -71,7 +71,10 @@ export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, reg
       throw new ClusterError("GROUP_ID_NOT_FOUND", `queue group ${groupId} does not exist`);
   }
 
-  /** Rejects an `ifOwner` condition below its feature level, where an older coordinator would ignore it. */
+  /**
+   * Throws if a request is conditional on the queue's `share.owner` setting (`ifOwner`) while the
+   * cluster's feature level is too low for that. An older coordinator would ignore the condition.
+   */
   function checkCondition(ifOwner: string | undefined): void {
     if (ifOwner !== undefined)
       requireFeature("a condition on share.owner", featureLevels.protocolGateways, broker.metadata.image.featureLevel);

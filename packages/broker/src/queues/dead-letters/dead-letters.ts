@@ -62,7 +62,10 @@ export class DeadLetters {
     this.#commit = commit;
   }
 
-  /** Starts writing dead letters in the background, until no dead job is left or the queue is unloaded. */
+  /**
+   * Starts writing dead letters in the background, until every permanently failed job has one, or the
+   * queue is unloaded.
+   */
   start(): void {
     if (this.#isRunning || this.#jobs.counts.dead === 0) return;
     this.#isRunning = true;
@@ -104,9 +107,9 @@ export class DeadLetters {
   }
 
   /**
-   * Writes one batch of dead letters and finishes their jobs. After an earlier attempt, the call may
-   * instead only advance the search for letters that are already in the log. Without a dead-letter topic
-   * it drops the jobs.
+   * Writes one batch of dead letters and finishes their jobs. A retry first checks which letters were
+   * already written, and may return with jobs left for the next call. Without a dead-letter topic it
+   * drops the jobs.
    */
   async #write(dead: readonly DeadJob[]): Promise<void> {
     const { broker, router } = this.#context;
@@ -219,8 +222,8 @@ export class DeadLetters {
   }
 
   /**
-   * Reads a dead job's record. Undefined if the job has left the queue, or three reads did not find the
-   * record.
+   * Reads the record of a job that is to be dead-lettered. Undefined if the job has left the queue, or
+   * three reads did not find the record.
    */
   async #recordOf(offset: number): Promise<LogRecord | undefined> {
     for (let reads = 0; reads < 3 && this.#jobs.has(offset); reads += 1) {

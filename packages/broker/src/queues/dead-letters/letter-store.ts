@@ -12,7 +12,10 @@ import { produce } from "../../handlers/produce.ts";
 
 const produceTimeoutMs = 15_000;
 const searchStepBytes = 262_144;
-/** The log reads after which a search for existing dead letters responds with its position, for the next call. */
+/**
+ * The most log reads that one request spends checking whether its dead letters were already written. The
+ * response then tells the caller from which offset to continue.
+ */
 const searchStepsMax = 128;
 
 /**
@@ -23,8 +26,9 @@ const searchStepsMax = 128;
 export class LetterStore {
   readonly #broker: BrokerContext;
   /**
-   * The latest request per pair of queue partition and dead-letter partition, which the next awaits.
-   * Never rejects.
+   * For each pair of queue partition and dead-letter partition, a promise that resolves when the latest
+   * request to write dead letters has ended. A new request waits for it, so that two requests cannot
+   * write the same letter.
    */
   readonly #lastRequests = new Map<string, Promise<unknown>>();
 
@@ -40,9 +44,14 @@ export class LetterStore {
   }
 
   /**
-   * Appends a batch of dead letters, unless the log has any of them from `searchFrom` on. An empty batch
-   * only asks for the offset from which to search later.
-   * @returns the offsets of the jobs whose letters are committed, and where the next search should start.
+   * Writes a batch of dead letters without duplicating any that an earlier attempt wrote before a crash
+   * or timeout. It searches the log from `searchFrom`, and appends the batch only if none of the letters
+   * is there. If it finds some, or reaches its limit of reads, it appends nothing, and the caller must
+   * send the remaining letters again.
+   *
+   * An empty batch only asks for the offset to use as `searchFrom`.
+   * @returns the offsets of the jobs whose letters are known to be committed, and where the next search
+   *   should start.
    */
   async store({ id, batch: borrowed, searchFrom }: LetterBatch, signal: AbortSignal): Promise<StoredLetters> {
     if (borrowed.length === 0) return { jobOffsets: [], searchedTo: this.#writableEnd(id) };

@@ -35,9 +35,12 @@ export interface CreditSource {
    * unlock the member's jobs, which its replacement may have delivered.
    */
   readonly isSuperseded: () => boolean;
-  /** The id of the member whose locks this subscription keeps from expiring (a connection hold), if any. */
+  /** The id of the member whose locks this subscription keeps from expiring, if any. */
   holderId?: string | undefined;
-  /** Called just before the dispatch's response settles, which can happen inside the dispatch's constructor. */
+  /**
+   * Called just before an acquire request's response resolves or rejects, which can happen inside the
+   * `Dispatch` constructor.
+   */
   readonly ended?: (dispatch: Dispatch) => void;
 }
 
@@ -51,10 +54,10 @@ const nextMicrotask = Promise.resolve();
  * 1. `#start` loads the queue of each partition.
  * 2. `#choose` locks jobs. Without any, the request waits until `wake`, and chooses again.
  * 3. `#limitRate` returns the jobs that exceed the queue's rate limit.
- * 4. `#store` waits until the locks are durable, unless a reservation covers them. Otherwise the next
- *   leader could give the same jobs to a second worker.
- * 5. `#respond` settles `response`, or returns the jobs and starts over if they were chosen from outdated
- *   state.
+ * 4. `#store` waits until the locks are durable, unless the stored state already marks the jobs as
+ *   possibly delivered. Otherwise the next leader could give the same jobs to a second worker.
+ * 5. `#respond` settles `response`, or returns the jobs and starts over if they were chosen from
+ *   outdated state.
  */
 export class Dispatch {
   readonly response: Promise<readonly Outcome<AcquiredJobs>[]>;
@@ -84,7 +87,7 @@ export class Dispatch {
   #isWaiting = false;
   #isInterrupted = false;
   #timer: Timer | undefined;
-  /** The step that runs next, when the pending wait or promise calls `#resume`. */
+  /** The method that continues serving the acquire request once its current wait is over. */
   #step: (this: Dispatch) => void = this.#start;
 
   /**
@@ -353,10 +356,10 @@ function isOutdated({ queue, settings }: PartitionAcquire): boolean {
 /**
  * Whether all jobs of the response may be sent before their locks are stored (see `Reservation`).
  *
- * After a crash, reserved jobs that were never delivered wait for their locks to expire, and later jobs
- * overtake them. So only two kinds of consumer qualify. An SDK worker, recognized by its `concurrency`,
- * accepts that reordering. A member whose locks last as long as its connection (`holderId`) avoids the
- * reordering by telling the next leader which jobs it has.
+ * That saves latency, but after a crash the next leader also locks some undelivered jobs, and later jobs
+ * overtake them. So only two kinds of consumer qualify. An SDK worker tolerates the reordering. A member
+ * whose locks last as long as its connection (`holderId`) avoids it by telling the next leader which
+ * jobs it has.
  */
 function deliversUnstored(
   request: AcquireRequest,
@@ -377,8 +380,8 @@ function deliversUnstored(
 }
 
 /**
- * The queue's rate limit in jobs per interval, or -1 for none. While a change spreads, the highest value
- * counts.
+ * The queue's rate limit in jobs per interval, or -1 for none. If the partitions disagree because the
+ * setting has just changed, returns the highest value.
  */
 function rateLimitOf(acquires: readonly PartitionAcquire[]): number {
   let limit = -1;

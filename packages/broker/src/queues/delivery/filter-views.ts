@@ -9,8 +9,8 @@ import type { RecordCache } from "../reading/record-cache.ts";
 interface Entry {
   readonly view: ReadyView;
   /**
-   * The number of acquire requests that use this filter. Invariant: each `close` follows an `open`, or a
-   * view could be dropped while a request still waits on it, and that request would miss new jobs.
+   * The number of pending acquire requests that use this filter. The filter's list of candidate jobs may
+   * be evicted only at 0, or a waiting request would miss new jobs.
    */
   users: number;
   /** The monotonic time at which the last request with this filter ended. */
@@ -20,7 +20,10 @@ interface Entry {
 export class FilterViews {
   readonly #jobs: JobQueue;
   readonly #cache: RecordCache;
-  /** The views of the ready jobs by filter expression, least recently opened first. */
+  /**
+   * For each filter expression that workers have sent, the deliverable jobs that may match it. The
+   * filter that was least recently requested comes first, which is the order of eviction.
+   */
   readonly #entries = new Map<string, Entry>();
 
   constructor(jobs: JobQueue, cache: RecordCache) {
@@ -29,8 +32,8 @@ export class FilterViews {
   }
 
   /**
-   * Returns the view of the ready jobs that match a filter expression. Call `close` when the request
-   * ends.
+   * Returns the object that finds the deliverable jobs matching a worker's filter expression. Acquire
+   * requests with the same filter share it. Call `close` when the request ends.
    * @throws {ClusterError} INVALID_CONFIG for a malformed filter, or POLICY_VIOLATION if too many are in
    *   use.
    */

@@ -29,8 +29,9 @@ export interface Hold {
 }
 
 /**
- * How many fenced or replaced nodes a broker remembers. Each costs a scan of a queue's locks when the
- * queue loads. The locks of a forgotten node last one more lock duration.
+ * How many fenced or replaced nodes a broker remembers, so that it does not extend the job locks that
+ * their consumers had. Each costs a scan of a queue's locks when the queue loads. The locks of a
+ * forgotten node last one more lock duration.
  */
 const goneMembersMax = 32;
 
@@ -43,15 +44,15 @@ export class Holds {
   readonly #broker: BrokerContext;
   readonly #loadedQueues: () => readonly LoadedQueue[];
   /**
-   * The connection holds on each queue, by member id. A connection hold keeps a member's locks from
-   * expiring while its subscription to the leader stays open. Invariant: a member has at most one hold on
-   * a queue. Otherwise the end of an old subscription would let the locks of its new one expire.
+   * By queue and member id, the open subscription that keeps the member's locks from expiring.
+   * Invariant: a member has at most one per queue, or the end of an old subscription would let the locks
+   * of its new one expire.
    */
   readonly #byQueue = new Map<LoadedQueue, Map<string, Hold>>();
   /**
-   * By member id, the sequence number of the latest request that listed the member's jobs so that the
-   * leader requeues its other ones. An older list that arrives late is rejected, since it would requeue
-   * running jobs.
+   * By member id, the sequence number of the member's latest list of the jobs that it has received. The
+   * leader requeues the member's locked jobs that a list omits, so it must reject an older list that
+   * arrives late.
    */
   readonly #returns = new LatestRequests();
   /** By a node's member id, the monotonic time when this broker saw the node fenced or replaced. Oldest first. */
@@ -112,9 +113,9 @@ export class Holds {
   }
 
   /**
-   * Sets the deadlines of gateway nodes' locks in a newly loaded queue. A node that is not fenced may
-   * only be stalled, so its locks get an extra broker session timeout. A fenced node's locks get a fixed
-   * deadline.
+   * Sets the deadlines of the job locks that nodes hold for their protocol gateways' consumers, when
+   * this broker has just loaded a queue. A node that is not fenced may only be stalled, so its locks get
+   * an extra broker session timeout. A fenced node's locks get a fixed deadline.
    */
   loaded(queue: LoadedQueue): void {
     const { metadata, clock, settings } = this.#broker;

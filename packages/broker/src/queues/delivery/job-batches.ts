@@ -135,7 +135,7 @@ function withoutPinning(chunk: Uint8Array): Uint8Array {
 }
 
 /**
- * Appends a run's records to a batch.
+ * Appends consecutive records that share a timestamp to a batch.
  * @returns false, and adds nothing, if their timestamp is too far from the batch's to be encoded.
  */
 function appendRun(builder: BatchBuilder, run: RecordRun): boolean {
@@ -144,7 +144,10 @@ function appendRun(builder: BatchBuilder, run: RecordRun): boolean {
   return true;
 }
 
-/** Retains a batch and adds it to `chunks`. If it directly follows the last chunk in memory, extends that chunk instead. */
+/**
+ * Adds a batch to a response's `chunks`, and keeps its pooled buffer from being reused. If it directly
+ * follows the last chunk in memory, extends that chunk instead.
+ */
 function append(chunks: Uint8Array[], batch: Uint8Array): void {
   const last = chunks.at(-1);
   if (last?.buffer !== batch.buffer || last.byteOffset + last.length !== batch.byteOffset) {

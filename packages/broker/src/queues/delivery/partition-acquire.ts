@@ -74,10 +74,16 @@ export class PartitionAcquire {
   acquired: GrowingRange[] = [];
   /** Whether the response tells the worker to run fewer jobs at once, to isolate a job that may crash workers. */
   hasSuspects = false;
-  /** The queue settings that were in force when the jobs were chosen. */
+  /**
+   * The queue's settings when this request began to select jobs. If they change before the response is
+   * sent, the jobs are selected again.
+   */
   settings: QueueSettings | undefined;
   error: unknown;
-  /** The priority of the partition's next job, as of the last `lookAhead`; -Infinity after an error. */
+  /**
+   * The priority of the job that this partition would deliver next, by which the request chooses among
+   * its partitions. `lookAhead` updates it. -Infinity after an error.
+   */
   priority = 0;
   readonly selection: Selection;
   readonly #request: AcquireRequest;
@@ -85,9 +91,9 @@ export class PartitionAcquire {
   readonly #isSuperseded: () => boolean;
   readonly #remoteWait: RemoteWait;
   /**
-   * How often the member had sent a list of its received jobs (`LoadedQueue.listings`) when this request
-   * locked its first job. Each list makes the leader requeue the member's unlisted jobs. So if the count
-   * has risen since, this request's jobs are already requeued, and must not be requeued again.
+   * Detects that this request's jobs were already requeued, because the member reported that it never
+   * received them. It is the number of such reports (`LoadedQueue.listings`) at the time when the
+   * request locked its first job.
    */
   #listings = 0;
   #isClosed = false;
@@ -282,10 +288,11 @@ export class PartitionAcquire {
   }
 
   /**
-   * How many of a run's records, from `offset` on and at most `count`, the response should take.
+   * How many of the consecutive records in `run`, from `offset` on and at most `count`, the response
+   * should take.
    *
-   * A whole batch is sent as stored, whereas each part of a divided one needs a new checksum. So a large response that is
-   * nearly full takes nothing from a batch that would not fit.
+   * A whole batch is sent as stored, whereas each part of a divided one needs a new checksum. So a large
+   * response that is nearly full takes nothing from a batch that would not fit.
    */
   #fitting(run: RecordRun, offset: number, count: number, budget: AcquireBudget): number {
     const { bytes } = run.batch;
@@ -392,12 +399,12 @@ export function rangeOf({ firstOffset, lastOffset, deliveryCount }: LockedRange)
 }
 
 /**
- * Locks jobs from a request's partitions, highest priority first. Within one priority each partition gets
- * an equal share, beginning with the partition served longest ago. A second pass spends the rest of the
- * budget.
+ * Locks jobs from a request's partitions, highest priority first. Within one priority each partition
+ * gets an equal share, beginning with the partition served longest ago. A second pass spends the rest of
+ * the budget.
  *
- * Each partition in a response costs a state write, and another for its ack. So a large request takes long runs
- * from few partitions, and the next requests start with the others.
+ * Each partition in a response costs a state write, and another for its ack. So a large request takes
+ * many jobs from few partitions, and later requests start with the partitions that it left out.
  */
 export function* acquireFairly(acquires: readonly PartitionAcquire[], budget: AcquireBudget): Task<void> {
   const isBulk = budget.records >= bulkRecordsMin;

@@ -31,12 +31,12 @@ export interface SubscriptionHost {
 }
 
 /**
- * The broker's end of a consumer's long-lived link, over which it acquires and acknowledges jobs.
+ * The broker's end of a consumer's long-lived connection, over which it acquires and acknowledges jobs.
+ * After a call to `hold`, the consumer's locks do not expire while the subscription lasts.
  *
- * A subscription starts *open*. It may become *holding* once, after which its member's locks do not
- * expire. It is *ended* for good when it is closed or the broker stops keeping its locks alive, as when
- * its node is fenced. It then rejects all calls, so that a stale connection cannot lock jobs that the
- * member's next subscription knows nothing about.
+ * The subscription ends when it is closed, or when the broker stops keeping those locks alive, as when
+ * the consumer's node is fenced. It then rejects all calls, so that a stale connection cannot lock more
+ * jobs.
  */
 export class Subscription implements JobSubscription {
   readonly #host: SubscriptionHost;
@@ -46,13 +46,12 @@ export class Subscription implements JobSubscription {
   #ended: SubscriptionEnded | undefined;
   #hold: Hold | undefined;
   /**
-   * Tells this subscription's acquire requests when the subscription has ended. If it kept its member's
-   * locks from expiring, the requests then leave their undelivered jobs locked, and the member's next
-   * subscription requeues them. Requeuing them here could undo a lock that the next subscription has
-   * taken.
+   * Tells this subscription's pending acquire requests that the subscription has ended, and whether they
+   * must leave their undelivered jobs for the member's next subscription to requeue.
    */
   readonly #creditSource: CreditSource = {
     signal: this.#lifetime.signal,
+    // Requeuing jobs after a hold has ended could undo a lock that the next subscription has taken.
     isSuperseded: () => this.#hold !== undefined && this.#lifetime.signal.aborted,
     ended: (dispatch) => {
       const at = this.#dispatches.indexOf(dispatch);

@@ -6,8 +6,8 @@ import type { Clock } from "@varve/runtime";
 import { instant } from "../queue-context.ts";
 
 /**
- * The longest extra wait before a partition asks for rate-limit permits again, which shrinks with each
- * denial so that the partitions that got no permits ask first.
+ * The longest extra wait before a rate-limited partition asks the coordinator again for permission to
+ * deliver jobs. The wait shrinks with each denial, so that starved partitions ask first.
  */
 const staggerMsMax = 40;
 /**
@@ -38,9 +38,9 @@ export class Throttle {
    */
   #until: Instant | undefined;
   /**
-   * The monotonic time at which a refund or a change of settings last ended the wait for rate-limit
-   * permits (`endWait`). If permits that were requested before then are denied, the denial is outdated
-   * and starts no wait.
+   * The monotonic time at which the rate limit last may have gained capacity, through returned jobs or
+   * new settings. If the coordinator denies a request for deliveries that was sent before this time, the
+   * partition asks again without waiting.
    */
   #waitEndedMs = Number.NEGATIVE_INFINITY;
   /** How many requests for rate-limit permits in a row have been granted none. */
@@ -73,8 +73,9 @@ export class Throttle {
   }
 
   /**
-   * Records the coordinator's response to a request for rate-limit permits, and sets when to ask again. A
-   * partition that got none asks a little sooner than the others, so that it does not starve.
+   * Records the coordinator's response to a request for rate-limit permits, and sets when to ask again.
+   * A partition that got no permit asks a little sooner than partitions that got some, so that it does
+   * not starve.
    * @param ranges this partition's jobs that got a permit.
    * @param askedMs the monotonic time at which the permits were requested.
    */
@@ -97,8 +98,10 @@ export class Throttle {
   }
 
   /**
-   * Marks the rate-limit permits of returned jobs as unused. The next request for permits refunds them,
-   * without a wait.
+   * Notes that a worker has handed these jobs back, so that their deliveries need not count against the
+   * rate limit. The next request to the coordinator reports that.
+   * @param isUnstarted whether the worker says that the jobs never ran. Otherwise only jobs returned
+   *   within `refundMsMax` qualify.
    */
   returned(firstOffset: number, lastOffset: number, isUnstarted: boolean, nowMs: number): void {
     for (let offset = firstOffset; offset <= lastOffset && this.#grants.size > 0; offset += 1) {

@@ -42,8 +42,9 @@ export class BacklogScanner {
   }
 
   /**
-   * Whether records are left to scan. The scan stays within `trackedJobsMax` offsets of the queue's read
-   * position, and leaves out the records in which the leader saw no priority or expiry as it appended them.
+   * Whether any records are left to search for priorities and expiry times. The search stays within
+   * `trackedJobsMax` offsets of the queue's read position, and skips records that the leader already
+   * knows to have neither.
    */
   get hasUnread(): boolean {
     const readOffset = this.#readOffset();
@@ -58,18 +59,24 @@ export class BacklogScanner {
     return this.#expiries.firstMs <= nowMs ? this.#expiries.end : 0;
   }
 
-  /** The earliest expiry among the scanned records ahead of the queue, in Unix milliseconds; Infinity if none. */
+  /**
+   * The earliest expiry among the records that were scanned but have not become jobs yet, in Unix
+   * milliseconds; Infinity if none.
+   */
   get firstExpiryMs(): number {
     return this.#expiries.end > this.#readOffset() ? this.#expiries.firstMs : Number.POSITIVE_INFINITY;
   }
 
-  /** Scans again from the queue's read position. Call after a reset or a change of the group's filter. */
+  /**
+   * Restarts the search for priorities and expiry times from the queue's read position. Call after a
+   * reset or a change of the group's filter.
+   */
   restart(): void {
     this.#position = 0;
   }
 
   /**
-   * Scans the records of one more log read, or waits for the read in progress.
+   * Searches one more log read for priorities and expiry times, or waits for the read in progress.
    * @throws {ClusterError} if the object store is unavailable.
    */
   step(): Promise<void> {
@@ -100,7 +107,8 @@ export class BacklogScanner {
   }
 
   /**
-   * Scans only the records with the filter's header value, through the read that such groups share.
+   * Searches one log read for priorities and expiry times, for a group whose filter selects one header
+   * value (`tag`). Groups with such filters share their log reads.
    * @returns false if that read failed or made no progress.
    */
   async #stepByTag(from: number, tag: JobTag): Promise<boolean> {

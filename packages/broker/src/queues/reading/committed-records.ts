@@ -94,7 +94,10 @@ export function readCommittedRecords(
     : recordsOf(read, leadership, from, compression, clock);
 }
 
-/** As `readCommittedRecords`, but reads up to `below`, so the runs include the records of open transactions. */
+/**
+ * Reads a bounded amount of records from the offsets [from, below), leaving out aborted transactions.
+ * Unlike `readCommittedRecords`, it includes the records of open transactions.
+ */
 export async function readUnabortedRecords(
   partition: Partition,
   leadership: Leadership,
@@ -136,10 +139,13 @@ class RunScanner {
     bytes: number;
     chunks: readonly Uint8Array[];
   };
-  /** The value of `#result.bytes` at which the scan stops in the middle of the current batch. */
+  /**
+   * The memory use of the scanned records, in bytes, at which the scan stops in the middle of the
+   * current batch.
+   */
   #bytesMax = 0;
   #records: EncodedRecords | undefined;
-  /** How many records of `#records` have been scanned. */
+  /** How many records have been scanned in the current buffer of uncompressed records. */
   #recordCount = 0;
   /**
    * The group of consecutive, similar records that the next scanned record may join. Undefined if the

@@ -7,9 +7,9 @@ import type { QueueContext, QueuePlace } from "../queue-context.ts";
 import type { RecordRun } from "./record-run.ts";
 
 /**
- * The most groups that one log read looks up at their coordinators. A dead letter that was sent back for
- * another group is skipped. But if its header does not say for which topic, a lookup must first confirm
- * that the group reads this one. Beyond this limit, such records become ordinary jobs.
+ * The most coordinator lookups that one log read makes to decide whether resent dead letters are meant
+ * for another group, and so must be skipped. A lookup is needed if the record's header names a group but
+ * no topic. Beyond this limit, such records become ordinary jobs.
  */
 const lookUpsMax = 16;
 

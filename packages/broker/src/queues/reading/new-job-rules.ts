@@ -6,7 +6,10 @@ import { redriveMarkOf } from "@varve/record";
 import type { QueuePlace } from "../queue-context.ts";
 import type { RecordRun } from "./record-run.ts";
 
-/** The part of an origin header that names this partition. The offset of the job's first record follows it. */
+/**
+ * Builds the start of the header that tells where a dead letter's job was first added: the topic id and
+ * partition. The caller appends the job's offset.
+ */
 export function originPrefixOf({ topicId, partition }: PartitionId): string {
   return `${topicId} ${partition} `;
 }

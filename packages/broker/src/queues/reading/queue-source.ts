@@ -145,8 +145,8 @@ export class QueueSource {
 
   /**
    * Turns the next log read into jobs. If another read is in progress, only waits for that read.
-   * @param options.isAhead whether earlier jobs still wait. Then only records with a positive priority
-   *   are cached.
+   * @param options.isAhead whether the new jobs queue up behind undelivered ones. Then only records with
+   *   a positive priority are cached, since the rest are not needed soon.
    * @throws {ClusterError} if the log cannot be read.
    */
   scan({ isAhead = false }: { readonly isAhead?: boolean } = {}): Reading {
@@ -187,9 +187,11 @@ export class QueueSource {
   }
 
   /**
-   * Derives one new job from each run of records, and marks the jobs that the group's filter excludes.
+   * Derives one new job from each group of consecutive, similar records, and marks the jobs that the
+   * group's filter excludes.
    * @param runs each must be a single record if the group has a filter.
-   * @param areTagged whether `TaggedReads` has already selected the records by the filter's header value.
+   * @param areTagged whether `TaggedReads` has already selected the records by the filter's header
+   *   value.
    */
   #toJobs(runs: readonly RecordRun[], areTagged = false): NewJob[] {
     const { clock, metadata } = this.#context.broker;

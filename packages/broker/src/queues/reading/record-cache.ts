@@ -22,13 +22,14 @@ const droppedRunMin = 16;
  */
 const droppedShareMin = 0.25;
 /**
- * The most queue partitions that may have records in a busy cache for large log reads to stay allowed.
- * With more, the reads would evict each other's records before those are delivered.
+ * The most queue partitions that may share the record cache before large log reads are turned off, since
+ * such reads would evict each other's undelivered records. Applies once the cache is a quarter full.
  */
 const bulkReadersMax = 8;
 /**
- * The most log reads that a busy cache may hold for large reads to stay allowed. If it holds more, most
- * are small, so the queues have no backlog that large reads would speed up.
+ * The most log reads that the record cache may hold before large reads are turned off. So many reads
+ * must be mostly small, which means that no queue has a backlog. Applies once the cache is a quarter
+ * full.
  */
 const bulkPagesMax = 128;
 
@@ -36,8 +37,8 @@ const bulkPagesMax = 128;
 interface Page {
   readonly bytes: number;
   /**
-   * The page's records. Eviction empties this list, because V8 can keep an object that was deleted from a
-   * `Set` alive until a full garbage collection, and with it the records' buffer.
+   * The cached records of one log read. Eviction empties this list, because V8 can keep an object that
+   * was deleted from a `Set` alive until a full garbage collection, and with it the records' buffer.
    */
   runs: readonly RecordRun[];
   /** The buffers of the log read. The page holds one reference to each until it is evicted. */

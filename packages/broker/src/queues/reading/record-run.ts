@@ -53,9 +53,9 @@ const noBatch: StoredBatch = { bytes: new Uint8Array(0), recordsBytes: undefined
  * This is a class because V8 would allocate such an object literal in the old generation.
  */
 export class RecordRun implements JobSource {
-  /** The offset of the run's first record. */
+  /** The offset of the first of these consecutive records. */
   readonly offset: number;
-  /** The number of records in the run. It grows while the batch is being read. */
+  /** The number of consecutive records that this object covers. It grows while their batch is being read. */
   count = 1;
   readonly timestamp: number;
   readonly keyHash: number;
@@ -84,12 +84,15 @@ export class RecordRun implements JobSource {
     return this.offset + this.count;
   }
 
-  /** The estimated number of bytes that the run's records take in an uncompressed batch. */
+  /** The estimated number of bytes that these consecutive records take in an uncompressed batch. */
   get sizeBytes(): number {
     return this.#bytesOf(this.offset, this.count);
   }
 
-  /** How many of the run's records, from `offset` on, fit within `countMax` records and `bytesMax` bytes. */
+  /**
+   * How many of these consecutive records, from `offset` on, fit within `countMax` records and
+   * `bytesMax` bytes.
+   */
   countWithin(offset: number, countMax: number, bytesMax: number): number {
     const limit = Math.min(countMax, this.end - offset);
     if (this.#bytesOf(offset, limit) <= bytesMax) return limit;
@@ -112,7 +115,7 @@ export class RecordRun implements JobSource {
     return run;
   }
 
-  /** Splits the run into runs of one record each, which share its bytes. */
+  /** Splits these consecutive records into one `RecordRun` per record, without copying their bytes. */
   split(): RecordRun[] {
     const runs: RecordRun[] = [];
     for (let offset = this.offset; offset < this.end; offset += 1) runs.push(this.slice(offset, offset + 1));
@@ -120,8 +123,8 @@ export class RecordRun implements JobSource {
   }
 
   /**
-   * Copies the run's first record into a buffer of its own, so that it does not keep a whole log read in
-   * memory.
+   * Copies the first of these consecutive records into a buffer of its own, so that it does not keep a
+   * whole log read in memory.
    */
   copy(): RecordRun {
     const { offset, timestamp, keyHash } = this;
@@ -133,8 +136,9 @@ export class RecordRun implements JobSource {
   }
 
   /**
-   * The records from this run's first to the last of `last`, exactly as their batch encodes them.
-   * @param last this run, or a later one of the same uncompressed batch.
+   * The encoded bytes from this object's first record through the final record of `last`, without a
+   * copy.
+   * @param last this object, or later records of the same uncompressed batch.
    */
   encodedThrough(last: RecordRun): Uint8Array {
     return this.#records.bytes.subarray(this.#boundOf(this.offset), last.#boundOf(last.end));

@@ -76,8 +76,8 @@ export class TaggedReads {
    */
   readonly #partitions = new WeakMap<Leadership, PartitionPages>();
   /**
-   * All cached log reads, oldest first, each with its partition's list. Invariant: the read is in that
-   * list, or its eviction would remove another read.
+   * All cached log reads, oldest first, for eviction. Each maps to its partition's list of cached reads,
+   * from which eviction must remove it too. Invariant: that list contains the read.
    */
   readonly #pages = new Map<Page, Page[]>();
   #bytes = 0;

@@ -57,9 +57,9 @@ export class BacklogGuard {
   }
 
   /**
-   * The error for a write to a log that a queue's backlog has made too large, or undefined. Writes resume
-   * as soon as retention could delete a segment, before it has done so, because their next segment roll
-   * triggers retention.
+   * The error for a write to a log that a queue's unfinished jobs have made too large, or undefined if
+   * the write is allowed. Writes are allowed again once no queue needs the oldest segment, even before
+   * retention has deleted it.
    */
   rejectionOf(partition: Partition): Failure | undefined {
     if (!exceeds(partition, limitsMax)) return undefined;

@@ -9,15 +9,15 @@ import type { BrokerContext } from "../../context.ts";
 import type { LocalFinding } from "../../health/health-sources.ts";
 
 /**
- * The catalog table of topics whose retention is suspended. The key is a topic id, and only the expiry
- * matters.
+ * The table, in the cluster's internal key-value store, of topics whose retention is suspended for
+ * delayed jobs. The key is a topic id, and only the expiry matters.
  */
 const table: CatalogTable = { name: "retention-holds", shardBy: "table", entriesMax: 100_000, bytesMax: 16_777_216 };
 
 /**
- * Suspends the retention of a topic that has a delayed job but no queue yet, or the job's record could be
- * deleted before it is due. Such a *hold* is a catalog entry. It applies until it expires or a queue
- * reads the topic.
+ * Suspends the retention of a topic that has a delayed job but no queue yet, or the job's record could
+ * be deleted before it is due. The suspension is kept in the cluster's internal key-value store (the
+ * catalog). It applies until it expires or a queue reads the topic.
  */
 export class DelayHolds {
   readonly #broker: BrokerContext;

@@ -26,7 +26,10 @@ export interface RetentionHold {
 interface Check {
   /** The offset below which retention or compaction wanted to remove records. */
   readonly wanted: Offset;
-  /** The offset up to which the log had been compacted at the time of the check. */
+  /**
+   * The offset up to which the log had been compacted when the broker last asked which queues still need
+   * its records.
+   */
   readonly cleanedOffset: Offset;
   readonly behind: readonly QueueReader[];
   /**
@@ -36,7 +39,10 @@ interface Check {
   readonly reported: readonly QueueReader[];
 }
 
-/** How long retention checks keep all records without asking, after a queue coordinator has failed to respond. */
+/**
+ * How long retention and compaction remove nothing after a queue coordinator has failed to say which
+ * records its queues still need. The broker then asks again.
+ */
 const retryAfterMs = 10_000;
 
 /**

@@ -21,13 +21,13 @@ interface ReservingQueue {
 }
 
 /**
- * Passes a `Reservation` on when a queue partition is unloaded and loaded again, usually by a new leader.
- * A reservation is a stored range of offsets whose jobs the leader may deliver before it stores their
- * locks.
+ * Keeps jobs that were delivered before their locks were stored from going to a second worker, when a
+ * queue partition changes its leader or is reloaded. The stored state names a range of offsets that may
+ * have been delivered that way.
  *
- * The new load calls `lockReserved` before it serves any request, or a running job could go to a second
- * worker. The old load calls `end` or `release`. If it cannot, undelivered jobs only wait longer, until
- * their locks expire.
+ * The new leader locks that range (`lockReserved`) before it serves any request. The old leader frees
+ * the part that it never delivered (`end` or `release`). If it cannot, those jobs wait until their locks
+ * expire.
  */
 export class ReservationHandover {
   readonly #context: QueueContext;

@@ -11,8 +11,9 @@ import type { QueuePlace } from "../queue-context.ts";
 import type { LockedRange } from "../reading/record-run.ts";
 
 /**
- * How many offsets beyond the read position a state write reserves for delivery without a stored lock. It
- * also bounds how many undelivered jobs must wait for a lock to expire after a crash.
+ * How many unread offsets a leader marks in advance as possibly delivered, so that it can deliver their
+ * jobs without waiting for locks to be stored. After a crash, up to this many undelivered jobs wait for
+ * a lock to expire.
  */
 const reservedOffsets = 1_024;
 
@@ -36,8 +37,8 @@ interface UnstoredDeliveries {
    */
   first: number;
   /**
-   * How many times this leader has loaded any group's queue in the partition. If the count has risen
-   * since a queue was unloaded, a later load may have delivered more jobs.
+   * How many times this leader has loaded any group's queue state in the partition. The cleanup of an
+   * unloaded queue compares it to detect a reload, which may have delivered more jobs.
    */
   loads: number;
 }
@@ -45,9 +46,8 @@ interface UnstoredDeliveries {
 const unstoredByLeadership = new WeakMap<Leadership, UnstoredDeliveries>();
 
 /**
- * The reservation that one state write carries. `Reservation.prepare` returns it, and `stored` makes it
- * usable. A reservation is a stored range of offsets whose jobs the leader may deliver before it stores
- * their locks.
+ * Describes a write of queue state that marks a range of unread offsets as possibly delivered. Once the
+ * write is durable, the leader may deliver the jobs in that range before storing their locks.
  */
 export interface ReservingWrite {
   /**
@@ -65,7 +65,10 @@ export interface ReservingWrite {
    * any SDK worker.
    */
   readonly owner: number;
-  /** The queue's counters and its current range of reserved offsets, as this write stores them. */
+  /**
+   * The `JobQueue.history` object that this write stores: the queue's counters, and the range of offsets
+   * that may be delivered without stored locks.
+   */
   readonly history: JobQueue["history"];
   /**
    * The monotonic time at which the write was sent. The write lets the leader deliver jobs without stored
@@ -105,8 +108,8 @@ export class Reservation {
   /** The first offset of this leader's epoch. No earlier leader can have delivered a record at or above it. */
   readonly #epochStart: number;
   /**
-   * Who may receive jobs before their locks are stored: the hash of one member id, or `unknownOwner` for
-   * any SDK worker.
+   * The consumer that the last durable state write allows to receive jobs before their locks are stored:
+   * the hash of its member id, or `unknownOwner` for any SDK worker.
    */
   #owner: number = unknownOwner;
   /**
@@ -116,33 +119,34 @@ export class Reservation {
    */
   #usableFrom = 0;
   /**
-   * The offset after the last that may be delivered without a stored lock.
+   * The exclusive end of the offsets whose jobs may be delivered before their locks are stored.
    *
-   * Invariant: both the durable state and any write in flight reserve [#usableFrom, #usableEnd) for
-   * `#owner`, since a crash may leave either one. So the range shrinks when a write is sent, and grows
-   * only once it is durable.
+   * Invariant: both the durable state and any write in flight mark these offsets as possibly delivered,
+   * since a crash may leave either one. So the value falls when a write is sent, but rises only once a
+   * write is durable.
    */
   #usableEnd = 0;
   /**
-   * The monotonic time from which the reservation must not be used, since another leader may have taken
-   * over. A reservation is a stored range of offsets whose jobs the leader may deliver before it stores
-   * their locks.
+   * The monotonic time at which this leader must stop delivering jobs before their locks are stored,
+   * since another leader may have taken over. Each durable state write extends it.
    */
   #leaseEndMs = 0;
   /**
-   * The `JobQueue.history` object (the queue's counters and reserved offsets) as of the last durable
-   * write. Every finished job replaces that object, so if the queue has another one now, the end of some
-   * job may not be stored yet.
+   * The queue's counters (`JobQueue.history`) as of the last durable write, kept to detect jobs that
+   * have finished only in memory. Finishing a job replaces the queue's object, so comparing by identity
+   * is enough.
    */
   #storedHistory: JobQueue["history"] | undefined;
   /**
-   * The monotonic time until which state writes reserve offsets for delivery without stored locks. Each
-   * delivery that could use such a reservation extends the time.
+   * The monotonic time until which state writes keep marking unread offsets as possibly delivered, which
+   * lets new jobs go out before their locks are stored. Each delivery to an eligible consumer extends
+   * the time.
    */
   #wantedUntilMs = 0;
   /**
-   * For whom the next state write reserves offsets for delivery without stored locks: the `owner` of the
-   * latest delivery that could use such a reservation.
+   * The consumer that the next state write will allow to receive jobs before their locks are stored: the
+   * hash of its member id, or `unknownOwner` for any SDK worker. It is the eligible consumer that
+   * acquired jobs last.
    */
   #wantedOwner: number = unknownOwner;
   /**
@@ -174,17 +178,17 @@ export class Reservation {
   }
 
   /**
-   * The lowest end offset that a reservation can have and still cover every delivery whose lock may not
-   * be stored. A reservation is a stored range of offsets whose jobs the leader may deliver before it
-   * stores their locks.
+   * The offset after the last job that may have been delivered without a stored lock; 0 if there is
+   * none. The stored state must keep marking the offsets up to here as possibly delivered.
    */
   get neededEnd(): number {
     return Math.max(this.#inheritedEnd, this.#unstored.ends.get(this.#groupId) ?? 0);
   }
 
   /**
-   * How many times this leader has loaded any group's queue in the partition. If the count has risen
-   * since a queue was unloaded, a later load may have delivered more jobs.
+   * A counter that rises whenever this leader loads any group's queue state in the partition. Compare it
+   * across an await to detect that an unloaded queue may have been reloaded, and may have delivered more
+   * jobs.
    */
   get loads(): number {
     return this.#unstored.loads;
@@ -199,20 +203,19 @@ export class Reservation {
   }
 
   /**
-   * Takes over the range of offsets that the newly loaded state marks as possibly delivered. Only records
-   * from before this leader's epoch, and records that this leader delivered before a reload, can be with
-   * a consumer.
+   * Works out which unread jobs consumers may already be running, although no lock is stored for them.
+   * Call once after loading the queue's state.
    * @returns the offset below which unread jobs must be treated as locked.
    */
   inherit(): number {
+    // A consumer can have only records from before this epoch, or ones delivered here before a reload.
     this.#inheritedEnd = Math.min(this.#jobs.history.reservedEnd, Math.max(this.#epochStart, this.neededEnd));
     return this.#inheritedEnd;
   }
 
   /**
-   * Makes the reservation unusable after a reset of the queue, until a later state write is durable. A
-   * reservation is a stored range of offsets whose jobs the leader may deliver before it stores their
-   * locks.
+   * Stops delivering jobs before their locks are stored, until a later state write is durable. Call when
+   * the queue's position is reset.
    */
   reset(): void {
     this.#unstored.ends.delete(this.#groupId);
@@ -221,9 +224,8 @@ export class Reservation {
   }
 
   /**
-   * Call with newly read jobs. If one fails `isReservable`, as a delayed job does, it and all jobs before
-   * it must have their locks stored before delivery. After a crash, the next leader would not lock such a
-   * job, and could give it to a second worker.
+   * Checks newly read jobs for any that must have a stored lock before delivery, such as a delayed job
+   * (see `isReservable`). If there is one, all jobs at lower offsets need stored locks too.
    */
   exclude(jobs: readonly NewJob[]): void {
     this.#usableFrom = Math.max(this.#usableFrom, (jobs.findLast((job) => !isReservable(job))?.offset ?? -1) + 1);
@@ -244,9 +246,8 @@ export class Reservation {
    * This call changes state, so make it only for jobs that are about to be sent. If it returns true, it
    * has recorded the jobs as delivered. Whatever it returns, it asks the next state write to reserve
    * offsets for `owner`, unless the queue's settings rule that out.
-   * @param owner `unknownOwner` for an SDK worker, or the hash of the member id if the member has a
-   *   connection hold. A connection hold keeps a member's locks from expiring while its subscription to
-   *   the leader stays open.
+   * @param owner `unknownOwner` for an SDK worker, or the hash of the member id if the member keeps its
+   *   locks for as long as it stays connected.
    * @param nowMs monotonic time.
    */
   covers(ranges: readonly LockedRange[], owner: number, nowMs: number): boolean {
@@ -274,8 +275,8 @@ export class Reservation {
   }
 
   /**
-   * Keeps the next state write from reserving new offsets for delivery without stored locks, unless
-   * another delivery calls `covers` before it.
+   * Makes the next state write stop marking unread offsets as possibly delivered, so that the next
+   * leader does not lock their jobs needlessly. A further delivery before that write can undo this call.
    */
   withdraw(): void {
     this.#wantedUntilMs = 0;
@@ -312,10 +313,9 @@ export class Reservation {
   }
 
   /**
-   * Call once a state write is durable. The offsets that it has reserved may then be delivered without
-   * stored locks, until `reservationLeaseMs` after it was sent. Do not call this for a write without
-   * changes: that appends nothing to the coordinator's log, so a deposed coordinator could have confirmed
-   * it.
+   * Lets the leader deliver the jobs in a state write's range of offsets before storing their locks,
+   * until `reservationLeaseMs` after the write was sent. Call once the write is durable. Do not call it
+   * for a write without changes, which even a deposed coordinator can confirm.
    */
   stored({ readOffset, end, owner, history, sentMs }: ReservingWrite): void {
     this.#owner = owner;

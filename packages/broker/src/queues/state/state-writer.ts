@@ -33,7 +33,10 @@ export interface StateWriterOptions {
  * and the next request loads the stored state again.
  */
 export class StateWriter {
-  /** The fencing token that the coordinator gave this load. It rejects writes that carry an older one. */
+  /**
+   * The fencing token that this leader got when it loaded the queue's state. The coordinator rejects
+   * writes with an older token.
+   */
   readonly stateEpoch: number;
   /**
    * The monotonic time by which a background write of the queue's state must start; Infinity if none is

@@ -3,7 +3,10 @@
 export const queuesPerShardMax = 10_000;
 /** The most queue partitions that one coordinator shard stores state for, summed over its groups. */
 export const queuePartitionsPerShardMax = 50_000;
-/** The most queue state in one coordinator shard. Above it, only partitions within `guaranteedBlocks` may grow. */
+/**
+ * The most bytes of queue state in one coordinator shard. Above it, only queue partitions with little
+ * state (up to `guaranteedBlocks` blocks) may store more.
+ */
 export const queueShardBytesMax = 67_108_864;
 /**
  * How many state blocks a partition may have even when its coordinator is full, so that its queue keeps
@@ -19,8 +22,8 @@ export const queueHeartbeatIntervalMs = 3_000;
 export const queueSessionTimeoutMs = 15_000;
 
 /**
- * How long a leader may deliver jobs without storing their locks, counted from when it sent the state
- * write that reserved their offsets. It bounds how long a deposed leader can go on delivering.
+ * How long after sending a state write to the coordinator a leader may deliver new jobs without first
+ * storing their locks. It bounds how long a deposed leader can go on delivering.
  */
 export const reservationLeaseMs = 2_000;
 

@@ -50,7 +50,8 @@ export function requireOwner(state: ShardState, groupId: string, ifOwner: string
 }
 
 /**
- * Turns the pause of one key into a change of `share.paused.keys`, which also forgets the pauses that are over.
+ * Turns a request to pause or resume the jobs of one record key into a change of the `share.paused.keys`
+ * setting. Expired pauses are dropped from the setting. Any other request is returned unchanged.
  * @throws {ClusterError} GROUP_ID_NOT_FOUND, INVALID_REQUEST
  */
 export function withKeyPause(state: ShardState, change: QueueConfigChange, nowMs: number): QueueConfigChange {
@@ -116,8 +117,8 @@ function groupRecord(
 }
 
 /**
- * Returns one page of a queue partition's stored state to its leader. The first page begins a new state
- * epoch, which fences the writes of all earlier loads.
+ * Returns one page of a queue partition's stored state to its leader. The first page comes with a new
+ * fencing token (the state epoch), and writes with an earlier token are rejected from then on.
  * @param partitionCount the topic's current number of partitions.
  */
 export function loadState(
@@ -210,7 +211,8 @@ export function writeState(
 }
 
 /**
- * Returns a queue partition's stored state, if `stateEpoch` is that of its latest load.
+ * Returns a queue partition's stored state, if `stateEpoch` is the fencing token that was issued when a
+ * leader last loaded that state.
  * @throws {ClusterError} FENCED_STATE_EPOCH if the state was loaded again or deleted since.
  */
 export function requireEpoch(state: ShardState, groupId: string, id: PartitionId, stateEpoch: number): StoredPartition {

@@ -46,8 +46,9 @@ export function takePermits(
 }
 
 /**
- * Deducts `unused` refunded permits from the grants made since `sinceMs`. The earliest grants go first,
- * so that no real delivery leaves the rate limit's window too soon.
+ * Returns a rate limit's list of granted deliveries, minus `unused` deliveries that never took place.
+ * They are deducted from the earliest grants made since `sinceMs`, so that no real delivery stops
+ * counting too soon.
  */
 function without(grants: readonly PermitGrant[], unused: number, sinceMs: number): PermitGrant[] {
   let left = unused;

@@ -49,8 +49,8 @@ import { disagreement, reconciled } from "./worker-options.ts";
 
 export interface QueueShardOptions extends CoordinatorPorts, LedgerOptions {
   /**
-   * The cluster's metadata. It must be as recent as any earlier coordinator's, since missing topics lose
-   * their state.
+   * Returns the cluster's metadata. The coordinator deletes the queue state of any topic that is missing
+   * from it, so it must be at least as recent as the metadata that earlier coordinators saw.
    */
   image(): MetadataImage;
 }
@@ -234,7 +234,10 @@ export class QueueShard {
 
   /**
    * Deletes a group's state in the given topics, or the whole group if `topicIds` is undefined.
-   * @throws {ClusterError} GROUP_ID_NOT_FOUND, or NON_EMPTY_GROUP while the group has members.
+   * @param ifOwner if given, nothing is deleted unless the group's `share.owner` setting has this value.
+   *   A protocol gateway labels its queues with that setting, so that it deletes only its own.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND if the group is missing or does not match `ifOwner`, or
+   *   NON_EMPTY_GROUP while it has members.
    */
   async delete(groupId: string, topicIds: readonly TopicId[] | undefined, ifOwner?: string): Promise<void> {
     await this.#replicated.execute((state) => {
@@ -278,7 +281,10 @@ export class QueueShard {
     return this.#replicated.execute((state) => takePermits(state, groupId, wanted, unused, nowMs));
   }
 
-  /** Deletes the state of deleted topics, and retries until the log accepts that. */
+  /**
+   * Deletes the queue state of topics that no longer exist. Call when the metadata changes. If the
+   * coordinator's log rejects the deletion, it is retried in the background.
+   */
   topicsChanged(): void {
     const { topics } = this.#options.image();
     const { groups, readers } = this.#replicated.state;

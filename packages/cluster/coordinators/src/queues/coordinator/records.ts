@@ -57,7 +57,10 @@ const partitionFields = { groupId: keyString, topicId, partition: int32 };
 const noteKey = keyStruct({ ...partitionFields, offset: long });
 const note = struct<Note>({ format: string as schema.Schema<Note["format"]>, timeMs: long, bytes: blob });
 
-/** Encodes the queue state topic's records. Their types start at 1000, to differ from those in Kafka's topic. */
+/**
+ * Encodes the queue state topic's records. Their types start at 1000, to differ from those in Kafka's
+ * `__share_group_state`.
+ */
 export const queueCodec: RecordCodec<QueueRecord> = recordCodec<Layouts>("queue", {
   epoch: { type: 1000, key: keyStruct({}), value: struct({ stateEpoch: long }) },
   group: {

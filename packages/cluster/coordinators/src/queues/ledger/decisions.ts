@@ -92,8 +92,7 @@ function findOriginal(
 }
 
 /**
- * Creates the ledger entry of a newly read job with an id. A ledger entry is the coordinator's record of
- * one job's id and outcome.
+ * Creates what the coordinator keeps about a newly read job with an id, for deduplication and lookups.
  * @param original the earlier job with that id, if the new job is its duplicate.
  */
 function newEntry(claim: JobClaim, sentMs: number, original: Entry | undefined, nowMs: number): Entry {
@@ -118,8 +117,9 @@ function newEntry(claim: JobClaim, sentMs: number, original: Entry | undefined, 
 }
 
 /**
- * Turns the outcomes, results, progress and logs in a leader's state write into ledger records. It never
- * rejects a change, since a failed write would make a finished job run again.
+ * Turns the outcomes, results, progress and logs in a leader's state write into records for the
+ * coordinator's log. It never rejects a change, since a failed write would make a finished job run
+ * again.
  * @param hasCapacity whether there is memory for results, errors, progress and logs. If not, they are
  *   dropped.
  */

@@ -67,8 +67,8 @@ export class LedgerView {
   readonly #image: MetadataImage;
   readonly #hash: (jobId: Uint8Array) => JobIdHash;
   /**
-   * The partition of the last `readState` call. Its map key is reused, as most calls are for the same
-   * partition.
+   * The partition whose read position was last looked up. Most lookups are for the same partition, so
+   * remembering it saves building its map key again.
    */
   #lastId: JobPosition["id"] | undefined;
   #lastName = "";
@@ -174,8 +174,8 @@ export class LedgerView {
 
   /**
    * Finds the latest job that has this id and was not dropped as a duplicate.
-   * @param sent a record that was sent with this id. If given, only the job that the record duplicates is
-   *   considered, and that job's dead letters that were sent back to the queue.
+   * @param sent a record that was sent with this id. If given, the search is limited to the job that
+   *   this record duplicates, and to that job's resent dead letters.
    */
   owner(
     jobId: string,
@@ -239,9 +239,9 @@ export class LedgerView {
   }
 
   /**
-   * Whether the coordinator must still know the job that this duplicate repeats. That is so if the
-   * original was unfinished when the duplicate was dropped, and less time has passed since than any
-   * outcome is kept for.
+   * Given a job that was dropped as a duplicate, whether the coordinator is certain to still know the
+   * original job. True if the original was unfinished at the drop, and the drop is too recent for the
+   * original's outcome to have expired.
    */
   #mustHaveOriginal({ followsUnfinished, endedMs }: Entry): boolean {
     return followsUnfinished && this.#nowMs < endedMs + endingKeptMsMin;

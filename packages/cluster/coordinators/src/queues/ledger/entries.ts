@@ -60,8 +60,7 @@ export function holdsId({ ending, deliveryCount, isUndeliverable, isAnonymous }:
 }
 
 /**
- * Validates a stored block of ledger entries, and returns it. A ledger entry is the coordinator's record
- * of one job's id and outcome.
+ * Checks that `bytes` is a well-formed stored block of job ids and outcomes, and returns it.
  * @throws {ClusterError} INVALID_RECORD
  */
 export function checkBlock(bytes: Uint8Array): Uint8Array {
@@ -73,8 +72,9 @@ export function checkBlock(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * The byte position of a job's entry in a ledger block, or -1. `slot` is the job's offset within the
- * block. A ledger entry is the coordinator's record of one job's id and outcome.
+ * Finds a job in an encoded block of job ids and outcomes.
+ * @param slot the job's offset minus the block's first offset.
+ * @returns the byte position of the job's data, or -1.
  */
 export function findSlot(bytes: Uint8Array, slot: number): number {
   let [low, high] = [0, Math.min(slot, bytes.length / entryBytes - 1)];
@@ -122,8 +122,8 @@ export function readEntries(bytes: Uint8Array, blockIndex: number): Entry[] {
 }
 
 /**
- * Returns a copy of a ledger block with the changes applied. The copy may be empty. A ledger entry is the
- * coordinator's record of one job's id and outcome.
+ * Returns a copy of an encoded block of job ids and outcomes, with some jobs added, replaced or deleted.
+ * The copy may be empty.
  * @param changes the new entries by their offset within the block; undefined deletes an entry.
  */
 export function withChanges(bytes: Uint8Array, changes: ReadonlyMap<number, Entry | undefined>): Uint8Array {

@@ -5,8 +5,8 @@ import type { JobIdHash } from "@varve/api";
 
 interface Table {
   /**
-   * The hash table's slots, two numbers each: 32 bits of an id's hash, and a reference to its entry (0 if
-   * free).
+   * The hash table's slots, two numbers each: 32 bits of an id's hash, and a number that locates the job
+   * with that id (0 if the slot is free).
    */
   pairs: Int32Array;
   size: number;
@@ -15,9 +15,9 @@ interface Table {
 const capacityMin = 4;
 
 /**
- * Maps the hash of a job id to references to ledger entries, which are positive int32 values. It keeps
- * only 40 bits of each hash, so the caller must compare the whole hash of each entry found. A ledger
- * entry is the coordinator's record of one job's id and outcome.
+ * A compact multimap from the hash of a job id to positive int32 values (references) that locate the
+ * jobs with that id. It keeps only 40 bits of each hash, so the caller must compare the whole hash of
+ * each job found.
  */
 export class IdIndex {
   readonly #tables: Table[] = [];
@@ -32,9 +32,9 @@ export class IdIndex {
   }
 
   /**
-   * Adds a reference to a ledger entry. A ledger entry is the coordinator's record of one job's id and
-   * outcome.
-   * @returns how many references the index already had for the same partial hash.
+   * Indexes a job under the hash of its id.
+   * @param reference a positive int32 by which the caller can locate the job.
+   * @returns how many jobs were already indexed under the same 40 bits of hash.
    */
   add({ high, middle: tag }: JobIdHash, reference: number): number {
     this.#tables[high >>> 24] ??= { pairs: new Int32Array(2 * capacityMin), size: 0 };
@@ -45,8 +45,8 @@ export class IdIndex {
   }
 
   /**
-   * Removes one reference to a ledger entry from the index, if it is there. A ledger entry is the
-   * coordinator's record of one job's id and outcome.
+   * Removes one job from the index of job ids, if it is there.
+   * @param reference the number with which the job was added.
    */
   delete({ high, middle: tag }: JobIdHash, reference: number): void {
     const table = this.#tables[high >>> 24];

@@ -70,10 +70,10 @@ export class JobLedger {
   }
 
   /**
-   * Stores a leader's state write together with the job outcomes in it. Before it resolves, it also deals
-   * with the jobs that the write has dropped, as by a reset: they get the outcome "removed", or are
-   * forgotten if they will be read again. If that is interrupted, the next load completes it.
-   * @param store executes the write, with the given ledger records added.
+   * Stores a leader's changes to a queue's state together with the job outcomes that the leader reports.
+   * If the changes drop jobs, as a reset does, those jobs get the outcome "removed", or are forgotten if
+   * they will be read again. Resolves once all of that is committed.
+   * @param store writes the queue's state, together with the given records of job outcomes.
    */
   write<T>(write: QueueStateWrite, store: (records: readonly QueueRecord[]) => Promise<T>): Promise<T> {
     const isUsed = Boolean(write.changes?.length) || this.#replicated.state.ledger.groups.has(write.groupId);

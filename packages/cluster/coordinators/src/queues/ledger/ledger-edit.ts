@@ -16,8 +16,8 @@ export class LedgerEdit {
   readonly #key: PartitionKey;
   readonly #stored: LedgerPartition | undefined;
   /**
-   * The changed ledger entries, by block and by offset within the block. Undefined marks a deletion. A
-   * ledger entry is the coordinator's record of one job's id and outcome.
+   * The pending changes to jobs' stored ids and outcomes, by block of offsets and then by offset within
+   * the block. Undefined marks a deletion.
    */
   readonly #entries = new Map<number, Map<number, Entry | undefined>>();
   readonly #notes: LedgerRecord[] = [];
@@ -28,8 +28,8 @@ export class LedgerEdit {
   }
 
   /**
-   * The stored ledger entry of the job at `offset`, without this edit's changes. A ledger entry is the
-   * coordinator's record of one job's id and outcome.
+   * The id and outcome that the coordinator has stored for the job at `offset`, ignoring the changes
+   * collected in this object.
    */
   stored(offset: number): Entry | undefined {
     return entryAt(this.#stored, offset);
@@ -44,8 +44,8 @@ export class LedgerEdit {
   }
 
   /**
-   * Deletes a job's ledger entry, together with its result, progress and log. A ledger entry is the
-   * coordinator's record of one job's id and outcome.
+   * Deletes what the coordinator keeps for lookups of the job at `offset`: its id, outcome, result,
+   * progress and log.
    */
   delete(offset: number): void {
     this.#set(offset, undefined);

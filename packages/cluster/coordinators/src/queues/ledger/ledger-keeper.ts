@@ -47,16 +47,16 @@ const slowestPartitionShare = 1.125;
  */
 const noteBurstShare = 1.5;
 /**
- * How many records' send times are sampled when a request to register job ids is rejected for lack of
- * memory. The samples estimate the age of the oldest unread records, so only the request's first records
- * are of use.
+ * How many records' timestamps the coordinator samples from a request to register job ids that it
+ * rejects for lack of memory. It uses them to estimate how far behind the partition is.
  */
 const rejectedRecordsNoted = 3;
 
 /**
- * Bounds the memory of one shard's job ledger. While *below* its limits, it deletes only what has
- * expired. When *nearly full*, it deletes outcomes and results early. When *full*, it makes leaders wait
- * rather than forget an id that an unread record may duplicate, since that job would run twice.
+ * Bounds the memory that one coordinator shard uses for job ids, outcomes and results. While *below* its
+ * limits, it deletes only what has expired. When *nearly full*, it deletes outcomes and results early.
+ * When *full*, it makes leaders wait rather than forget an id that an unread record may duplicate, since
+ * that job would run twice.
  */
 export class LedgerKeeper {
   /** By group id, the Unix time at which job results or outcomes were last deleted early for lack of memory. */
@@ -112,7 +112,7 @@ export class LedgerKeeper {
   }
 
   /**
-   * Checks that the ledger has memory for a partition's new job ids.
+   * Checks that the coordinator has memory for a partition's new job ids.
    * @throws {ClusterError} POLICY_VIOLATION if it has not.
    */
   requireCapacity({ groupId, id, claims }: JobClaims, nowMs: number): void {

@@ -84,9 +84,9 @@ const overheadBytes = { entry: 16, block: 400, note: 300 };
 export const noEntries: Uint8Array = new Uint8Array(0);
 
 /**
- * One coordinator shard's ledger in memory: an *entry* with the id and outcome of each tracked job, and
- * *notes* with results, progress and logs. Only `replay` changes it, so the next coordinator rebuilds it
- * from the log.
+ * What one coordinator shard keeps in memory for deduplication and job lookups: jobs' ids and outcomes
+ * (*entries*), and their results, progress and logs (*notes*). Only `replay` changes it, so the next
+ * coordinator can rebuild it from the log.
  */
 export class LedgerState {
   readonly groups: Map<string, LedgerGroup> = new Map();
@@ -97,8 +97,8 @@ export class LedgerState {
    */
   noteBytes = 0;
   /**
-   * Finds ledger entries by the hash of their job id. It omits duplicates, and jobs without an id. A
-   * ledger entry is the coordinator's record of one job's id and outcome.
+   * Finds where a job's outcome is kept, by the hash of the job's id. It omits jobs that were dropped as
+   * duplicates, and jobs without an id.
    */
   readonly #index = new IdIndex();
   readonly #blocks: (LedgerBlock | undefined)[] = [undefined];
@@ -109,8 +109,8 @@ export class LedgerState {
   }
 
   /**
-   * The ledger entries of the group's jobs with this id, except duplicates. A ledger entry is the
-   * coordinator's record of one job's id and outcome.
+   * Finds the group's jobs with this id, each with its partition, offset and outcome. It omits jobs that
+   * were dropped as duplicates.
    */
   jobsWithId(groupId: string, id: JobIdHash): Located[] {
     const sameId: Located[] = [];

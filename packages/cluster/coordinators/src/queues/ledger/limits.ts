@@ -22,8 +22,8 @@ export const endingKeptMsMin = 120_000;
 /** The least time for which a job's outcome can be looked up when its coordinator is nearly full. */
 export const endingKeptMsWhenFull = 10_000;
 /**
- * How long the results of a flow's jobs are kept after its top parent was dead-lettered, since it may be
- * sent again.
+ * How long the results of child jobs are kept after their topmost parent job was dead-lettered. The
+ * parent needs them if it is sent back to the queue.
  */
 export const failedFlowKeptMs = 1_209_600_000;
 /** The most jobs with the same id that a new record is compared with, to decide whether it is a duplicate. */

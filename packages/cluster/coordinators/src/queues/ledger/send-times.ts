@@ -71,7 +71,10 @@ export class SendTimes {
     return isPlausible ? timestamp : latestMs;
   }
 
-  /** Records the send time of a record that the leader has just read, for `estimatedMs`. */
+  /**
+   * Records the send time of a record that the leader has just read, as a sample for estimating how old
+   * the unread records are.
+   */
   note(sentMs: number): void {
     this.#recent[this.#noted % recentMax] = sentMs;
     this.#noted += 1;

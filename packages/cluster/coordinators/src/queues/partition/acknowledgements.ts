@@ -12,7 +12,7 @@ import type { Job } from "./job-table.ts";
 import { newLock, unknownOwner } from "./locks.ts";
 import type { Timekeeper } from "./timekeeper.ts";
 
-/** The deliveries of a queue partition that have failed in a row, since a job was last accepted. */
+/** The deliveries of a queue partition that have failed in a row, since a job last succeeded. */
 export interface FailureStreak {
   readonly count: number;
   readonly lastCause: string;
@@ -53,9 +53,8 @@ export class Acknowledgements {
   failures: FailureStreak | undefined;
   readonly #options: AcknowledgementsOptions;
   /**
-   * The offsets of the latest jobs that ended without an accept, with the reason if they were cancelled
-   * or purged. A repeated accept of a finished job succeeds, but a late accept of one of these jobs must
-   * fail.
+   * The offsets of the latest jobs that left the queue without succeeding, with the reason if they were
+   * cancelled or purged. A worker that later acknowledges one of these jobs as done gets an error.
    */
   readonly #failed = new Map<number, Revocation | undefined>();
   /**
@@ -115,8 +114,8 @@ export class Acknowledgements {
   }
 
   /**
-   * Handles the jobs that were accepted ahead of an earlier job of their key. Finishes them if the
-   * earlier jobs are finished, and returns them to the queue if an earlier job must run again.
+   * Handles the jobs that workers have completed ahead of an earlier job of their key. Finishes them if
+   * the earlier jobs are finished, and returns them to the queue if an earlier job must run again.
    * @returns the number of jobs finished.
    */
   resolveEarlyAccepts(now: Instant): number {
@@ -133,7 +132,7 @@ export class Acknowledgements {
   }
 
   /**
-   * Ends the deliveries of locked jobs whose worker has vanished. Each job is retried or becomes dead.
+   * Ends the deliveries of locked jobs whose worker has vanished. Each job is retried or dead-lettered.
    * @param delayMs the wait before the retry, or undefined for the configured backoff.
    */
   expire(offsets: readonly number[], delayMs: number | undefined, cause: string, now: Instant): void {

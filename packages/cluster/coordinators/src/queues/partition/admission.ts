@@ -24,8 +24,8 @@ export interface AdmissionOptions {
 }
 
 /**
- * Whether the job expires at or before `timeMs`. A replacing job must not inherit a wait that long, or
- * neither it nor the job that it replaces would run.
+ * Whether the job expires at or before `timeMs`. Used to avoid delaying a job until a time at which it
+ * could no longer run.
  */
 function expiresBy({ expiresMs = 0 }: Pick<NewJob, "expiresMs">, timeMs: number): boolean {
   return expiresMs > 0 && expiresMs <= timeMs;
@@ -35,10 +35,13 @@ export class Admission {
   /** Decides which new jobs start out locked, because an earlier leader may have delivered them. */
   reserved: ReservedJobs | undefined;
   readonly #options: AdmissionOptions;
-  /** By offset, the flow parents that the current `addAll` call has skipped. Their children are skipped too. */
+  /**
+   * By offset, the parent jobs that the current `addAll` call has skipped as duplicates or by the
+   * group's filter. Their child jobs are skipped too.
+   */
   readonly #skippedParents = new Map<number, Skip>();
   /**
-   * The offsets of the flow parents that the current `addAll` call has added, to be checked for missing
+   * The offsets of the parent jobs that the current `addAll` call has added, to be checked for missing
    * children.
    */
   readonly #newParents: number[] = [];
@@ -49,7 +52,7 @@ export class Admission {
 
   /**
    * Adds newly read jobs to the queue, except duplicates and filtered records.
-   * @param jobs in offset order. They must not end inside a flow, or its parent would fail for a missing
+   * @param jobs in offset order. A parent job must come with all its children, or it fails for a missing
    *   child.
    */
   addAll(jobs: readonly NewJob[]): void {
@@ -79,9 +82,9 @@ export class Admission {
   }
 
   /**
-   * Delays a replacing job until `untilMs`, the end of the replaced job's postponement (0 for none).
-   * Otherwise each update would cancel a wait that the handler asked for, such as a remote service's
-   * Retry-After.
+   * Delays the job at `offset` until `untilMs` (0 for no delay), because it replaces a job with the same
+   * deduplication id that a handler had postponed until then. This preserves waits such as a remote
+   * service's Retry-After.
    */
   #postpone(offset: number, untilMs: number): void {
     if (untilMs === 0) return;
@@ -93,7 +96,10 @@ export class Admission {
     store.touch(offset);
   }
 
-  /** Why the job's parent in a flow was skipped, if it was. The children of a skipped parent are skipped too. */
+  /**
+   * Why the job's parent job was skipped (as a duplicate, or by the group's filter), or undefined if it
+   * was not. The children of a skipped parent are skipped too.
+   */
   #parentEnding({ offset, rules }: NewJob): Skip | undefined {
     const flow = rules?.flow;
     return flow?.parent === undefined ? undefined : this.#skippedParents.get(offset - flow.index + flow.parent);

@@ -23,12 +23,12 @@ const excusedMax = 4;
 const narrowing = 8;
 
 /**
- * How many jobs, this one included, its worker may run at once; Infinity for an ordinary job. A job whose
- * locks keep expiring may be crashing its workers, so the limit falls with each expiry until the job runs
- * alone.
+ * How many jobs in total a worker may run at once while it runs the given job; Infinity for an ordinary
+ * job. A job whose locks keep expiring may be crashing its workers, so the limit falls with each expiry
+ * until the job runs alone.
  * @param stopsOtherJobs whether the worker lowers its concurrency on request, as the SDK does. That is
- *   costly, so the limit then falls gradually, over `excusedMax` expiries. For other workers the job runs
- *   alone by the last delivery that the group allows.
+ *   costly, so the limit then falls gradually, over `excusedMax` expiries. For other workers the job
+ *   runs alone by the last delivery that the group allows.
  */
 export function concurrencyMaxOf({ excused }: Deliveries, settings: QueueSettings, stopsOtherJobs: boolean): number {
   if (excused === 0 || countsExpiries(settings)) return Number.POSITIVE_INFINITY;

@@ -21,8 +21,8 @@ export interface Head {
    */
   readonly readOffset: number;
   /**
-   * An upper bound on the leader epochs of the records below `readOffset`. A load uses it to detect
-   * truncation.
+   * An upper bound on the leader epochs of the records below `readOffset`. A new leader uses it to
+   * detect that the log was truncated below that offset.
    */
   readonly readEpoch: number;
 }
@@ -60,9 +60,9 @@ export interface History {
   readonly filtered: number;
   readonly failedDeliveries: number;
   /**
-   * The end of the reservation: jobs from the read position up to this offset may have been delivered
-   * without a stored lock, so a load treats them as locked. 0 means none. Any other value needs version 2
-   * of the head block.
+   * The exclusive end of the offsets, from the read position on, whose jobs may have been delivered
+   * without a stored lock. A new leader treats these jobs as locked. 0 means none; any other value needs
+   * format version 2.
    */
   readonly reservedEnd: number;
   /**
@@ -113,17 +113,17 @@ export interface StoredJob {
    * remains.
    */
   readonly revocation: Revocation | undefined;
-  /** Whether the worker has accepted the job, which stays locked until the earlier jobs of its key finish. */
+  /** Whether the worker has completed the job, which stays locked until the earlier jobs of its key finish. */
   readonly isAccepted: boolean;
-  /**
-   * Whether the lock's owner had a connection hold, which keeps locks from expiring while its
-   * subscription lasts.
-   */
+  /** Whether the job's lock was to last as long as its consumer stayed connected, rather than until a deadline. */
   readonly isHeld: boolean;
   readonly rules: JobRules | undefined;
 }
 
-/** Looks up what the encoder stores for a job beside the fields of `Job`: its lock, failure and rules. */
+/**
+ * Looks up what the encoder stores for a job beside the fields of `Job`: its lock, its error, and
+ * options such as its retry limit.
+ */
 export interface JobDetails {
   lockOf(offset: number): Lock;
   /**
@@ -141,9 +141,9 @@ export interface JobDetails {
 export const headIndex = 0;
 
 /**
- * The highest format versions of the head block and of job blocks. Version 1 needs `featureLevels.jobs`.
- * Version 2 needs `queueReservations` in a head block, and `jobRules` in a job block. Version 3 needs
- * `inheritedWaits`, and version 4 `storedRuns`.
+ * The highest format versions of a queue's stored position (the head block) and of its stored jobs (job
+ * blocks). Version 1 needs `featureLevels.jobs`. Version 2 needs `queueReservations` in a head block,
+ * and `jobRules` in a job block. Version 3 needs `inheritedWaits`, and version 4 `storedRuns`.
  */
 const versionMax = { head: 2, jobs: 4 };
 /**
@@ -251,7 +251,8 @@ export function decodeHead(block: QueueStateBlock): { readonly head: Head; reado
 /**
  * Encodes the unfinished jobs of one block of offsets, in the lowest format version that can hold them.
  * Without jobs the bytes are empty, which deletes the stored block.
- * @param runLengths if given, each of `jobs` stands for this many equal, consecutive jobs. None may have rules.
+ * @param runLengths if given, each of `jobs` stands for this many equal, consecutive jobs. None may have
+ *   `JobRules`, such as retry options.
  */
 export function encodeJobs(
   block: number,
@@ -294,7 +295,10 @@ export function encodeJobs(
   return { index: block + 1, bytes: writer.view() };
 }
 
-/** The stored code of a job's state. A blocked job is stored as ready, since a load finds out again what blocks it. */
+/**
+ * The stored code of a job's state. A blocked job is stored as ready, since the leader that loads it
+ * works out again what blocks it.
+ */
 function stateCodeOf(state: JobState): number {
   return state === "ready" || state === "blocked" ? 0 : state === "locked" ? 1 : states.indexOf(state);
 }

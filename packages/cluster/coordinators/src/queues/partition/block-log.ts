@@ -24,7 +24,7 @@ export class BlockLog {
    * between has its block in memory.
    */
   start = 0;
-  /** The number that the next appended entry gets. */
+  /** The sequence number that the next entry appended to this FIFO gets. */
   end = 0;
   readonly #firstIndex: number;
   readonly #entryBytes: number;

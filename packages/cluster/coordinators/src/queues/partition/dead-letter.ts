@@ -5,7 +5,10 @@ import type { HeaderField, LogRecord, RecordHeader } from "@varve/record";
 
 export interface DeadLetterOrigin {
   readonly topic: string;
-  /** The topic id and partition as text. With a job's offset appended, it is the dead letter's origin header. */
+  /**
+   * The topic id and partition as text. With a job's offset appended, it forms the header that tells
+   * where a dead letter's job was first added.
+   */
   readonly originPrefix?: string;
   readonly partition: number;
   readonly group: string;
@@ -22,7 +25,10 @@ export interface LetterTarget {
   /** The hash of the dead-letter topic's id. */
   readonly topicHash: number;
   readonly partition: number;
-  /** The offset in the dead-letter partition from which a retry searches for the letter. */
+  /**
+   * The offset in the dead-letter partition from which a retry checks whether an earlier attempt has
+   * already written the dead letter.
+   */
   readonly searchFrom: number;
 }
 
@@ -75,9 +81,10 @@ export function deadLetterHeaders(
 }
 
 /**
- * Builds the header with a failed job's original position, if the job is in a flow or keeps a result
- * without an id. When the dead letter is sent back to the queue, the header links the new job to the
- * waiting parent or sender. A job that fails again keeps its first origin.
+ * Builds the header with a failed job's original position, if the job has a parent or children, or has
+ * no id by which its sender could find its result. When the dead letter is sent back to the queue, the
+ * header links the new job to the waiting parent or sender. A job that fails again keeps its first
+ * origin.
  */
 function originHeader(headers: readonly RecordHeader[], prefix: string | undefined, offset: number): HeaderField[] {
   const header = (name: string) => headers.findLast(({ key }) => key === name)?.value;

@@ -28,13 +28,16 @@ export interface EarlyAcceptOutcomes {
  * after them.
  */
 export class EarlyAccepts {
-  /** By key hash, the offsets of accepted jobs that wait for earlier jobs. Some may have stopped waiting. */
+  /**
+   * By key hash, the offsets of jobs that workers have completed, but that wait for earlier jobs of
+   * their key. Offsets are removed lazily, so some may be obsolete.
+   */
   readonly #byKey = new Map<number, Set<number>>();
   readonly #changedKeys = new Set<number>();
 
   /**
-   * Whether `resolve` has work: since its last call, a job was unlocked or finished in a key whose later
-   * jobs are completed and wait for the earlier ones.
+   * Whether `resolve` should be called, because jobs that were completed ahead of an earlier job with
+   * the same key may now be ready to finish or requeue.
    */
   get hasChanges(): boolean {
     return this.#changedKeys.size > 0;

@@ -30,8 +30,8 @@ export class Flows {
   }
 
   /**
-   * Fails a new parent job if one of its children is missing, since it would wait forever. Call once its
-   * flow is read.
+   * Fails a new parent job if one of its children is missing, since it would wait forever. Call once the
+   * records of the parent and all its children have been read.
    */
   checkChildren(offset: number): void {
     for (const child of this.#store.index.rules.get(offset)?.children?.pending ?? [])

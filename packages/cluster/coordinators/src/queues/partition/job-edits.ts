@@ -22,7 +22,7 @@ export class JobEdits {
   }
 
   /**
-   * Cancels a job with its descendants in a flow, or makes a delayed job due now.
+   * Cancels a job together with its child jobs and their descendants, or makes a delayed job due now.
    * @param offset must be below the queue's read position.
    * @returns "changed", or the job's state if that prevented the change.
    */
@@ -76,7 +76,10 @@ export class JobEdits {
     return { purged, next };
   }
 
-  /** Counts jobs that a reset or a jump of the read position has dropped. */
+  /**
+   * Adds to the queue's counter of purged jobs. Use it for jobs that were dropped in bulk, by moving the
+   * read position past them.
+   */
   countPurged(jobs: number): void {
     this.#endings.count("purged", jobs);
   }

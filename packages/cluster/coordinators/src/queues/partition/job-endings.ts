@@ -36,13 +36,14 @@ export interface JobQueueObserver {
   /** Called when a job leaves the queue, for any reason except a reset or a purge of unread records. */
   finished(offset: number, ending: JobEnding, isTracked: boolean, last?: LastDelivery): void;
   /**
-   * Called on reading a job that has no id but whose outcome is kept for lookups. This precedes its
-   * `finished`.
+   * Called on reading a job that has no id but whose outcome is kept for lookups. The call comes before
+   * the `finished` call for the same job.
    */
   admitted(offset: number, entry: JobEntry): void;
   /**
-   * Called when the job at `nextOffset` runs in place of the job at `offset`. It is the original of a
-   * duplicate, a replacement, or a dead letter that was sent back to the queue.
+   * Called when the job at `nextOffset` runs in place of the job at `offset`. That happens when the job
+   * at `offset` is dropped as a duplicate, is replaced by a newer job, or has its dead letter sent back
+   * to the queue.
    */
   succeededBy(offset: number, nextOffset: number): void;
 }
@@ -62,8 +63,8 @@ export class JobEndings {
   }
 
   /**
-   * Removes `count` consecutive jobs, starting with this one, and tells the observer. The caller updates
-   * the counters.
+   * Removes `count` consecutive jobs, starting with the given job, and tells the observer. The caller
+   * updates the counters.
    */
   finish({ offset, isTracked, deliveryCount }: Job, ending: JobEnding, count = 1): void {
     const { index, finished, nowMs } = this.#store;
@@ -87,7 +88,10 @@ export class JobEndings {
     this.#skipped[ending] += 1;
   }
 
-  /** Adds the records passed to `skip` since the last call to the queue's counters and metrics, in one update. */
+  /**
+   * Adds the duplicate and filtered records that were skipped since the last call to the queue's
+   * counters and metrics.
+   */
   countSkipped(): void {
     if (this.#skipped.deduplicated + this.#skipped.filtered === 0) return;
     for (const ending of skippedEndings) {

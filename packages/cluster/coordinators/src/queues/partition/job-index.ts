@@ -51,8 +51,8 @@ export interface Selection {
   /** Whether a key's first job may be delivered again while later jobs of that key are still locked. */
   readonly ignoresLaterLocks?: boolean | undefined;
   /**
-   * Restricts the request to the next jobs of keys that the worker is running: the keys of its jobs at
-   * `offsets`.
+   * Restricts the request to jobs with the same record keys as jobs that the worker is already running.
+   * `offsets` are those running jobs, and `owner` is the hash of the worker's member id.
    */
   readonly follows?: { readonly owner: number; readonly offsets: readonly number[] } | undefined;
 }
@@ -72,8 +72,8 @@ export class JobIndex {
   readonly table: JobTable = new JobTable();
   readonly locks: Locks = new Locks();
   /**
-   * The jobs' retry options, deduplication ids and flow links. Add a job's rules before the job: they may
-   * block it.
+   * The jobs' retry options, deduplication ids and parent-child links. Register these before adding the
+   * job itself, since they decide whether it must wait for other jobs.
    */
   readonly rules: RuleIndex = new RuleIndex();
   readonly keys: KeyGate;
@@ -84,8 +84,8 @@ export class JobIndex {
   readonly revoked: RevokedJobs = new RevokedJobs();
   readonly earlyAccepts: EarlyAccepts = new EarlyAccepts();
   /**
-   * By offset, why each job that has failed for good did so, in the order in which the dead letters are
-   * to be written.
+   * The errors of the jobs that wait to be dead-lettered, by offset, in the order in which their dead
+   * letters are to be written.
    */
   readonly dead: Map<number, JobFailure> = new Map();
   /**
@@ -185,8 +185,10 @@ export class JobIndex {
   }
 
   /**
-   * Adds equal jobs at the `count` offsets after `job`, within its block.
-   * @param job the job that was just added: ready, never delivered, and without a priority, an expiry or rules.
+   * Adds `count` copies of a job at the offsets that follow it, which is faster than adding similar jobs
+   * one by one. All must lie in the same range of offsets (`blockOf`).
+   * @param job the job that was just added: ready, never delivered, and without a priority, an expiry or
+   *   other options.
    */
   addRepeats({ offset }: Job, count: number): void {
     this.table.repeat(offset, count);
@@ -213,8 +215,8 @@ export class JobIndex {
   }
 
   /**
-   * Yields up to `stepJobs` waiting jobs whose expiry time has passed. The caller must end each before
-   * the next.
+   * Yields up to `stepJobs` waiting jobs whose expiry time has passed. The caller must remove or
+   * dead-letter each job before it takes the next from the iterator.
    */
   *expired(nowMs: number): Iterable<Job> {
     for (let step = 0; step < stepJobs && this.nextExpiryMs <= nowMs; step += 1) {
@@ -278,8 +280,8 @@ export class JobIndex {
   }
 
   /**
-   * How many consecutive jobs, starting with this one, have the same worker and can finish in one step.
-   * At least 1.
+   * How many consecutive jobs, starting with the given job, are locked by the same worker and can be
+   * finished in one step. At least 1.
    */
   lockedRun({ offset }: Job, countMax: number): number {
     const owner = this.locks.ownerOf(offset);
@@ -334,12 +336,12 @@ export class JobIndex {
   }
 
   /**
-   * Stops counting a delivery whose worker has handed the job back after the lock had expired. This also
-   * ends the retry backoff that the expiry began: a job with no counted delivery does not block its key,
-   * so the key's later jobs would overtake it during the backoff.
-   * @param job a copy of the unlocked job, with its counts already lowered.
+   * Updates a job that its worker has handed back after the job's lock had expired. If the expiry began
+   * a retry backoff, the job becomes ready at once.
+   * @param job the job's new values, with delivery counts that exclude the returned delivery.
    */
   takeBack(job: Job, nowMs: number): void {
+    // A job with no counted delivery does not block its key, so later jobs would overtake it in a backoff.
     if (job.state === "delayed") this.makeDue(job, nowMs);
     else this.table.put(job);
     this.#changed(job, false);
@@ -361,7 +363,10 @@ export class JobIndex {
     return offsets;
   }
 
-  /** Removes `count` consecutive jobs from all indexes. `count` must not exceed the first job's `lockedRun`. */
+  /**
+   * Removes `count` consecutive jobs from all indexes. Several jobs can be removed together only if one
+   * worker has locked them all; `lockedRun` gives the limit.
+   */
   remove(offset: number, count: number): void {
     const job = this.table.get(offset);
     invariant(job !== undefined, "a job ended twice");
@@ -381,8 +386,8 @@ export class JobIndex {
   }
 
   /**
-   * Keeps the lock and key of a running job that is being cancelled or purged. Call this before `remove`,
-   * or the key's next job could start while the worker still runs this one.
+   * Keeps the lock and key of a running job that is being cancelled or purged. Call this before
+   * `remove`, or the key's next job could start while the worker still runs the cancelled job.
    */
   addRevoked(revoked: RevokedJob, lock: Lock): void {
     this.revoked.add(revoked, lock);

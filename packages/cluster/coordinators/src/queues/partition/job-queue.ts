@@ -128,8 +128,8 @@ export class JobQueue {
   }
 
   /**
-   * For each filter that workers use, the ready jobs that may match it (a view). A view must be in this
-   * set while an acquire request uses it, or it is not told of jobs that become ready.
+   * One list of candidate jobs for each filter expression that workers use. The queue adds jobs that
+   * become ready to these lists, so a list must be in this set while an acquire request uses it.
    */
   get views(): Set<ReadyView> {
     return this.#index.views;
@@ -140,7 +140,10 @@ export class JobQueue {
     return (view?.hasCandidates ?? this.#index.hasReady) || this.#index.nextDueMs <= now.wallMs;
   }
 
-  /** Milliseconds until `advance` has something to do; Infinity if nothing is pending. */
+  /**
+   * Milliseconds until the queue's next timed event, such as a lock expiring or a job becoming due;
+   * Infinity if there is none. Call `advance` then.
+   */
   idleMs(now: Instant): number {
     const { nextDueMs, nextExpiryMs, locks, revoked, earlyAccepts, keys } = this.#index;
     if (earlyAccepts.hasChanges) return 0;
@@ -217,8 +220,9 @@ export class JobQueue {
   }
 
   /**
-   * Records in the queue's state that unread jobs below `reservedEnd` may be delivered before their locks
-   * are stored. 0 removes this reservation.
+   * Records in the queue's state that unread jobs below `reservedEnd` may be delivered before their
+   * locks are stored. After a crash, the next leader treats those jobs as locked. Pass 0 to allow no
+   * such deliveries.
    * @param reservedOwner the hash of the member id that may receive the jobs, or 0 for any worker.
    */
   reserve(reservedEnd: number, reservedOwner: number): void {
@@ -262,7 +266,10 @@ export class JobQueue {
     this.#store.head = { floor: this.#store.head.floor, readOffset, readEpoch };
   }
 
-  /** Counts records that the group's filter has excluded, and that `append` was not given. */
+  /**
+   * Adds to the queue's counter of filtered records. Use it for records that the group's filter excluded
+   * during the log read; `append` counts the excluded records that are passed to it.
+   */
   countFiltered(records: number): void {
     this.#endings.count("filtered", records);
   }

@@ -25,7 +25,10 @@ export interface InheritedWaits {
 export interface JobRules extends RetryRules, InheritedWaits {
   /** The 96-bit hash of the job's deduplication id, as six UTF-16 code units. */
   readonly deduplicationKey?: string | undefined;
-  /** The offset of the job that this job has replaced, whose place in the delivery order it takes. */
+  /**
+   * The offset by which the job is sorted for delivery, if it has replaced an earlier job with the same
+   * deduplication id. The job inherits the earlier job's turn instead of going to the back of the queue.
+   */
   readonly place?: number | undefined;
   /**
    * The offset at which the job was first added. It is set only for a dead letter that was sent back to
@@ -51,9 +54,9 @@ const noOffsets: readonly number[] = [];
 const priorityFactor = 2 ** 43;
 
 /**
- * The `JobRules` of a partition's jobs, with lookups by deduplication id and by original offset. A
- * cancelled job keeps its rules while a worker may still run it, so that no job with the same
- * deduplication id runs beside it.
+ * Holds the optional settings of a partition's jobs: retry options, deduplication ids and parent-child
+ * links. It also finds jobs by deduplication id and by original offset. A cancelled job stays listed
+ * while a worker may still run it, so that no job with the same deduplication id runs beside it.
  */
 export class RuleIndex {
   /** The offsets of parent jobs that cannot run until a dead-lettered child is sent back to the queue. */
@@ -111,7 +114,10 @@ export class RuleIndex {
     return deduplicationKey !== undefined && this.lineOf(deduplicationKey)[0] !== offset;
   }
 
-  /** Registers a job's rules. Call in offset order, which decides which job of a deduplication id runs first. */
+  /**
+   * Registers a job's retry options, deduplication id and parent-child links. Call in offset order,
+   * which decides which job of a deduplication id runs first.
+   */
   add(offset: number, rules: JobRules): void {
     const { deduplicationKey, origin, children } = rules;
     this.#rules.set(offset, rules);
@@ -132,7 +138,7 @@ export class RuleIndex {
   }
 
   /**
-   * Forgets a job's rules.
+   * Forgets a job's retry options, deduplication id and parent-child links.
    * @returns the offset of the job that is now the first with the same deduplication id, if any.
    */
   delete(offset: number): number | undefined {
@@ -150,7 +156,7 @@ export class RuleIndex {
   }
 }
 
-/** The queue's settings, with a job's own retry options in their place. */
+/** Returns the queue's settings, with the delivery limit and backoff overridden by a job's own retry options. */
 export function withRetryRules(settings: QueueSettings, rules: RetryRules | undefined): QueueSettings {
   if (rules === undefined || (rules.attempts ?? rules.backoffMs ?? rules.backoffMsMax) === undefined) return settings;
   return {

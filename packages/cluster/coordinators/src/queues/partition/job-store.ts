@@ -26,11 +26,11 @@ const unstarted: Head = { floor: 0, readOffset: 0, readEpoch: -1 };
 const encodedJobs: Job[] = [];
 
 /**
- * A queue partition's storable state, and which of its blocks have changed since they were last encoded.
+ * Holds a queue partition's read position and unfinished jobs, and tracks what must be written to the
+ * coordinator. The state is stored in numbered blocks, and only changed blocks are written.
  *
- * One change can take several writes, with a crash in between. So `takeChanges` puts the read position
- * after the job blocks. If it were stored first, the jobs below it that no block lists yet would count as
- * finished.
+ * A crash can interrupt these writes, so the read position is written last. Otherwise jobs that were
+ * read but not yet stored would count as finished.
  */
 export class JobStore {
   /** The history of the latest finished jobs. It survives a reset of the queue. */
@@ -39,7 +39,7 @@ export class JobStore {
   readonly keyWindow: KeyWindow = new KeyWindow();
   /** The unfinished jobs. After changing a job's stored fields, call `touch`, or the change is never written. */
   index: JobIndex = new JobIndex(this.keyWindow);
-  /** The Unix time of the latest `JobQueue.advance`, which is recorded as the end time of finishing jobs. */
+  /** The current Unix time, as of the queue's latest clock update. Jobs that finish get it as their end time. */
   nowMs = 0;
   head: Head = unstarted;
   history: History = noHistory;
@@ -54,22 +54,25 @@ export class JobStore {
   storesRuns = false;
   /**
    * The hashes of the member ids whose locks have been tied to a connection instead of a deadline, under
-   * this leader or an earlier one. After a load, the locks of those members that are gone get a fixed
-   * deadline.
+   * this leader or an earlier one. A new leader checks which of these members are gone, and gives their
+   * locks a fixed deadline.
    */
   readonly knownHolders: Set<number> = new Set();
   readonly #dirtyBlocks = new Set<number>();
   /**
-   * The numbers of the state blocks in which a parent job has changed, which are written before their
-   * children's blocks. The value is true if that parent is a dead letter that was sent back to the queue;
-   * such blocks go first.
+   * The numbers of the blocks of queue state in which a parent job has changed. These blocks are written
+   * before the blocks of the child jobs. The value is true if the parent is a resent dead letter, whose
+   * block is written first of all.
    */
   readonly #parentBlocks = new Map<number, boolean>();
   /** The block that `touch` last marked as changed, or -1. It saves a set lookup for consecutive offsets. */
   #lastTouched = -1;
   #storedHead = unstarted;
   #storedHistory = noHistory;
-  /** The queue's position just after its last reset, until `takeChanges` has encoded it. */
+  /**
+   * The position to which the queue was reset, while that reset has not been put into a state write;
+   * otherwise undefined.
+   */
   #resetHead: Head | undefined;
   readonly #details: JobDetails = {
     lockOf: (offset) => this.index.locks.get(offset) ?? this.index.revoked.locks.get(offset)!,
@@ -152,10 +155,10 @@ export class JobStore {
   }
 
   /**
-   * Gives a stored deadline to the loaded locks that may have no worker, or each change of leader would
-   * extend them. These are the locks of nodes that are not live, of jobs that the previous leader may
-   * have delivered to an unknown worker, and of cancelled or purged jobs. A worker that does run such a
-   * job renews its lock in time, which removes the deadline.
+   * Fixes the deadlines of the locks taken over from the previous leader that may have no worker.
+   * Otherwise every change of leader would restart them. It covers the locks of dead nodes, of unknown
+   * workers, and of cancelled or purged jobs. A live worker can still renew its lock.
+   * @param liveOwners the hashes of the live nodes' member ids.
    */
   orphanRestoredLocks(liveOwners: readonly number[], now: Instant): void {
     const { locks, revoked } = this.index;
@@ -242,9 +245,10 @@ export class JobStore {
 }
 
 /**
- * Rebuilds a stored job's lock on a load. An ordinary lock gets its whole duration again, and an orphaned
- * lock keeps its stored deadline. A lock whose duration the worker chose keeps its deadline too, but gets
- * a grace period in which the worker can find the new leader and renew it.
+ * Rebuilds a job's lock when a leader loads the queue's stored state. An ordinary lock gets its whole
+ * duration again. A lock whose worker may be dead keeps its stored deadline. So does a lock whose
+ * duration the worker chose, except that the worker gets enough time to find the new leader and renew
+ * it.
  */
 function restoredLock(
   { owner, chosenLock, orphanedUntilMs, revocation }: StoredJob,

@@ -29,9 +29,9 @@ export interface Job {
    */
   readonly isTracked: boolean;
   /**
-   * Whether the job stays ahead of its key's other jobs even with a delivery count of 0. This is set when
-   * the job was delivered in a batch of its key, was postponed, or was next for its key but could not
-   * run.
+   * Whether the other jobs with the same key must wait for this job even while its delivery count is 0.
+   * Normally only a delivered job makes them wait. The flag keeps the order when a job is handed back,
+   * is postponed, or is next for its key but cannot run yet.
    */
   keepsKeyPlace: boolean;
 }
@@ -91,7 +91,10 @@ export class JobTable {
    */
   readonly #blocks = new Map<number, Block>();
   #lastUsed: Block | undefined;
-  /** The number of the block that was added last. */
+  /**
+   * Identifies the range of offsets (`blockOf`) for which the table last allocated an array; -1 before
+   * the first job.
+   */
   #newestBlock = -1;
   #size = 0;
 
@@ -166,7 +169,8 @@ export class JobTable {
   }
 
   /**
-   * Adds copies of the table's last job, which is at `offset`, at the next `count` offsets. They must lie in its block.
+   * Adds copies of the table's last job, which is at `offset`, at the next `count` offsets. All must lie
+   * in the same range of offsets (`blockOf`).
    */
   repeat(offset: number, count: number): void {
     const block = this.#block(blockOf(offset))!;
@@ -182,9 +186,10 @@ export class JobTable {
   }
 
   /**
-   * Counts the consecutive jobs of one block, from `offset` on, that have the same state and delivery
-   * counts. The result is at least 1. A job with a priority or a flag is never grouped with others.
-   * @param isKeyAlone whether a job with a key is not grouped either.
+   * Counts the consecutive jobs from `offset` on that have the same state and delivery counts, so that
+   * they can be locked or finished in one step. The count is at least 1. It stops at the end of the
+   * offset range (`blockOf`), and at a job with a priority or a flag.
+   * @param isKeyAlone whether it also stops at a job with a record key.
    */
   runLength(offset: number, countMax: number, isKeyAlone: boolean): number {
     const block = this.#block(blockOf(offset))!;
@@ -224,7 +229,7 @@ export class JobTable {
   }
 
   /**
-   * Copies of the unfinished jobs in one block, in offset order.
+   * Copies of the unfinished jobs in one range of offsets (numbered by `blockOf`), in offset order.
    * @param reused objects to overwrite instead of allocating new ones. The array grows as needed.
    */
   inBlock(block: number, reused: Job[] = []): Job[] {
@@ -299,7 +304,10 @@ export class JobTable {
     return oldestMs;
   }
 
-  /** The index of an unfinished job in its block, or -1. */
+  /**
+   * The index of an unfinished job in the packed array for its range of offsets, or -1 if there is no
+   * such job.
+   */
   #find(offset: number): number {
     const block = this.#block(blockOf(offset));
     const at = block === undefined ? -1 : find(block, offset);

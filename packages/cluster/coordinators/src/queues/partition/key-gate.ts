@@ -42,8 +42,8 @@ export class KeyGate {
 
   /**
    * Applies the settings for order, limits and pauses per key.
-   * @returns true if that discarded the state per key. The caller must then unblock and `adopt` every
-   *   job.
+   * @returns true if the change has cleared the bookkeeping per key. The caller must then rebuild it, by
+   *   unblocking every job and passing it to `adopt`.
    */
   configure(settings: QueueSettings): boolean {
     const isOrdered = settings["share.order"] === "key";

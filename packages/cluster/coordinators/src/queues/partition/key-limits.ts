@@ -36,7 +36,10 @@ export class KeyLimits {
    * repeated.
    */
   readonly #lines = new Map<number, number | OffsetHeap>();
-  /** By a locked job's offset, the number of its delivery in the rate limit's `KeyWindow`, for a refund. */
+  /**
+   * By a locked job's offset, the sequence number under which its delivery counts against its key's rate
+   * limit. The number is needed to undo that count if the job is handed back without having run.
+   */
   readonly #deliveries = new Map<number, number>();
 
   /** @param unblock makes a blocked job ready. */
@@ -67,8 +70,8 @@ export class KeyLimits {
   }
 
   /**
-   * Whether the job's key has capacity for it now. If not, the job is queued, and the caller must mark it
-   * as blocked.
+   * Whether the job may run now, given its key's pause, concurrency limit and rate limit. If not, the
+   * job joins the key's waiting list, and the caller must mark it as blocked.
    */
   admit(job: Job): boolean {
     if (this.hasCapacity(job.keyHash)) return true;
@@ -106,8 +109,9 @@ export class KeyLimits {
   }
 
   /**
-   * Unblocks the key's first blocked job, if the key has capacity. Call when the key may have gained
-   * capacity, or when a job that was unblocked will not run now.
+   * Makes the first waiting job of a record key ready, unless the key is paused or at its concurrency or
+   * rate limit. Call when the key may be able to run another job, or when a job that this method made
+   * ready will not run after all.
    */
   wake(keyHash: number): void {
     const line = this.#lines.get(keyHash);

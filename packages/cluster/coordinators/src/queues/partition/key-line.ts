@@ -50,8 +50,8 @@ export class KeyLine {
   }
 
   /**
-   * Call when an unfinished job of this key loses its lock. The search for the key's next job
-   * (`firstOther`) skips jobs that it has seen locked, and must now consider this job again.
+   * Makes a job of this key eligible for delivery again after it has lost its lock. Without this call,
+   * the search for the key's next job (`firstOther`) would keep skipping it as locked.
    */
   unlocked(offset: number, rank: number): void {
     if (this.#passed?.offsets.has(offset)) this.#rest.push(offset, rank);

@@ -5,7 +5,11 @@ import type { RuleIndex } from "./job-rules.ts";
 import type { Job, JobTable } from "./job-table.ts";
 import { KeyLine } from "./key-line.ts";
 
-/** Lets one acquire request lock several jobs of each ordered key. The object's identity tells requests apart. */
+/**
+ * Allows an acquire request to lock up to `jobsPerKey` jobs with the same record key, in a queue that
+ * otherwise runs a key's jobs one at a time. Each request needs its own object, since they are compared
+ * by identity.
+ */
 export interface KeyBatching {
   readonly jobsPerKey: number;
 }
@@ -18,8 +22,8 @@ interface OpenBatch {
   readonly keyBatching: KeyBatching;
   left: number;
   /**
-   * The rank (delivery order) of the key's first job that is still blocked. Only jobs before it may join
-   * the batch.
+   * The position in the delivery order at which the request must stop locking jobs of this key, because
+   * the job at that position is still waiting and must not be overtaken.
    */
   readonly endRank: number;
 }
@@ -45,8 +49,8 @@ export class KeyOrder {
   readonly #unblock: (job: Job) => void;
   readonly #holders = new Map<number, number>();
   /**
-   * The number of locked jobs per key hash. It exceeds 1 only for a batch, or for locks from before
-   * ordering began.
+   * The number of locked jobs per key hash. It exceeds 1 only if one worker has acquired several jobs of
+   * a key, or if the jobs were locked before ordering by key was enabled.
    */
   readonly #lockCounts = new Map<number, number>();
   /** By key hash, the number of cancelled or purged jobs that their workers may still be running. */
@@ -167,7 +171,10 @@ export class KeyOrder {
     addCount(this.#lockCounts, keyHash, 1);
   }
 
-  /** Blocks the key of a cancelled or purged job that may still be running, until `revocationEnded`. */
+  /**
+   * Makes the other jobs with the same key wait for a cancelled or purged job that its worker may still
+   * be running. `revocationEnded` ends the wait.
+   */
   revoked({ keyHash }: Job): void {
     if (keyHash !== 0) addCount(this.#revokedCounts, keyHash, 1);
   }

@@ -15,9 +15,15 @@ export interface Lock {
    * keeps it.
    */
   readonly wallDeadlineMs: number | undefined;
-  /** Set if the holder may be gone: the wall time at which the lock ends under any leader, unless it is renewed. */
+  /**
+   * The Unix time at which the lock expires unless it is renewed. It is set only if the worker may be
+   * dead, so that a change of leader does not restart the lock's duration.
+   */
   readonly orphanedUntilMs: number | undefined;
-  /** Whether the job runs alone in its worker, so that an expiry is the job's own fault. This is not stored. */
+  /**
+   * Whether the worker runs no other job beside the locked job. If the lock then expires, the job is
+   * blamed for crashing the worker. Kept only in memory.
+   */
   readonly isAlone: boolean;
   /**
    * Whether the last renewal said that the worker is shutting down, so that an expiry costs the job no
@@ -25,8 +31,8 @@ export interface Lock {
    */
   readonly isLeaving: boolean;
   /**
-   * Whether the job is accepted but waits for an earlier job of its key to finish. Such a lock does not
-   * expire.
+   * Whether the worker has completed the job, but the job waits for an earlier job of its key to finish.
+   * Such a lock does not expire.
    */
   readonly isAccepted: boolean;
 }
@@ -65,8 +71,8 @@ export const unknownOwner = 0;
 
 /**
  * Creates the lock for a job that the previous leader may have delivered without storing a lock. That
- * leader can go on delivering until its lease ends, so the lock lasts `reservationLeaseMs` longer than
- * usual.
+ * leader can go on delivering for `reservationLeaseMs` after it is deposed, so the lock lasts that much
+ * longer than usual.
  */
 export function reservedLock(groupMs: number, now: Instant, owner: number = unknownOwner): Lock {
   const lock = newLock(owner, groupMs, undefined, now);

@@ -97,9 +97,9 @@ export function toJob(source: JobSource, delayMsMax: number, nowMs: number, hasT
 }
 
 /**
- * Whether a job may be delivered before its lock is stored. The next leader must reach the same answer
- * from the record alone, or it would not lock the job. That excludes whatever depends on a clock or on
- * other jobs' ids. A priority is excluded too, since it changes the order of a key's jobs.
+ * Whether a job is simple enough to be delivered before its lock is stored. After a crash, the next
+ * leader must tell from the record alone that the job may be running. So the job must have no delivery
+ * time, expiry, priority, id or other option.
  */
 export function isReservable(job: NewJob): boolean {
   const { isDelayed, isTimed, expiresMs, isTracked, priority, cause, ending, rules } = job;

@@ -13,9 +13,9 @@ const fillJobs = 4_096;
 const candidatesMax = 4 * fillJobs;
 
 /**
- * The ready jobs that one worker filter has not rejected yet. A cursor moves through the job table. A job
- * that becomes ready behind the cursor must be passed to `offer`, or workers with this filter would never
- * get it.
+ * Finds the deliverable jobs that match one worker filter, without retesting the jobs that the filter
+ * has rejected. It scans the queue's jobs in offset order, so a job that becomes ready later must be
+ * passed to `offer`.
  */
 export class ReadyView {
   /** Tests a job against the worker's filter. Returns undefined if the job's record must be read first. */
@@ -48,9 +48,8 @@ export class ReadyView {
   }
 
   /**
-   * Reports that a job has become ready, so that it gets tested against the worker's filter. The job is
-   * added to `candidates` at once if the scan by offset has passed it, or if its `rank` (delivery order)
-   * puts it before the scan's position. Otherwise the scan will find it.
+   * Reports that a job has become ready, so that it gets tested against the worker's filter.
+   * @param rank the job's sort key for delivery, lowest first.
    */
   offer(offset: number, rank: number): void {
     if (offset >= this.#cursor) this.#end = Math.max(this.#end, offset + 1);

@@ -26,8 +26,8 @@ export interface RecordRules extends RetryRules {
 export interface RuleContext {
   readonly hash: (id: Uint8Array) => JobIdHash;
   /**
-   * Parses an origin header into an offset, if the record is a dead letter sent back to this queue and
-   * partition.
+   * Parses the header in which a resent dead letter names its job's original offset. Undefined unless
+   * the dead letter was sent back to the queue and partition that it came from.
    */
   readonly originOf: (text: string) => number | undefined;
 }
@@ -52,9 +52,10 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const noBytes = new Uint8Array(0);
 
 /**
- * Parses a record's retry, deduplication and flow headers.
- * @returns the rules, an error message for the dead letter if a header is malformed, or undefined without
- *   any.
+ * Parses the headers that give a job its retry options, its deduplication id, and its parent and child
+ * jobs.
+ * @returns the parsed values, an error message if a header is malformed, or undefined if the record has
+ *   none of these headers.
  */
 export function recordRulesOf(
   headers: readonly RecordHeader[],

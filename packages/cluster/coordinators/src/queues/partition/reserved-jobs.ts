@@ -5,16 +5,16 @@ import type { Lock } from "./locks.ts";
 import { isReservable, type NewJob } from "./new-job.ts";
 
 /**
- * Decides, after a load, which newly read jobs start out locked because an earlier leader may have
+ * Decides, on a new leader, which newly read jobs start out locked because an earlier leader may have
  * delivered them.
  */
 export class ReservedJobs {
   readonly #end: number;
   readonly #lock: Lock;
   /**
-   * The key hashes that have an earlier unfinished job, if the queue is ordered by key. A later job of
-   * such a key cannot have been delivered by the previous leader, and locking it as a precaution would
-   * let it overtake the earlier job.
+   * The hashes of the record keys whose newly read jobs wait behind an unfinished job. The previous
+   * leader cannot have delivered those jobs, so the new leader need not lock them. Undefined unless the
+   * queue is ordered by key.
    */
   readonly #busyKeys: Set<number> | undefined;
 

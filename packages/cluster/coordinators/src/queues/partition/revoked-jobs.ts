@@ -17,7 +17,10 @@ export interface RevokedJob {
  */
 export class RevokedJobs {
   readonly locks: Locks = new Locks();
-  /** The cancelled or purged jobs that still have a lock, by state block number and then by offset. */
+  /**
+   * The cancelled or purged jobs that still have a lock, by the number of their offset range (`blockOf`)
+   * and then by offset.
+   */
   readonly #blocks = new Map<number, Map<number, RevokedJob>>();
   /** The offsets of the cancelled or purged jobs whose workers have not been told yet. */
   readonly #unnotified = new Set<number>();
@@ -30,7 +33,10 @@ export class RevokedJobs {
     return this.#blocks.keys();
   }
 
-  /** The cancelled or purged jobs that still have a lock in one state block, in no particular order. */
+  /**
+   * The cancelled or purged jobs that still have a lock in one range of offsets (numbered by `blockOf`),
+   * in no particular order.
+   */
   inBlock(block: number): RevokedJob[] {
     return [...(this.#blocks.get(block)?.values() ?? [])];
   }
@@ -53,7 +59,11 @@ export class RevokedJobs {
     this.#unnotified.delete(offset);
   }
 
-  /** Whether a job locked by this owner was cancelled or purged since the last call for the owner. */
+  /**
+   * Whether a worker must be told that one of its running jobs was cancelled or purged. Each job is
+   * reported only once.
+   * @param owner the hash of the worker's member id.
+   */
   takeNotice(owner: number): boolean {
     const before = this.#unnotified.size;
     for (const offset of this.#unnotified) if (this.locks.ownerOf(offset) === owner) this.#unnotified.delete(offset);

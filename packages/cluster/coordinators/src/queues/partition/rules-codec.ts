@@ -41,7 +41,7 @@ export function writeRules(writer: ByteWriter, offset: number, rules: JobRules |
 }
 
 /**
- * Decodes a job's rules, as `writeRules` wrote them.
+ * Decodes a stored job's retry options, deduplication id and links to its parent and child jobs.
  * @param advance consumes bytes of `view`, and returns where they start.
  * @throws {RangeError} if the bytes are malformed.
  */

@@ -6,7 +6,10 @@ import { OffsetHeap } from "./offset-heap.ts";
 import { OffsetMap } from "./offset-map.ts";
 
 const stepEntries = 4_096;
-/** The fewest stale entries for which the heap is rebuilt. They must also outnumber the live entries. */
+/**
+ * The fewest obsolete offsets for which a lazily deleting heap is rebuilt. They must also outnumber the
+ * valid offsets.
+ */
 const staleEntriesMin = 1_024;
 /**
  * The most consecutive offsets that a `SweptHeap` keeps as a start and a length instead of as heap
@@ -79,8 +82,9 @@ export class SweptHeap {
   }
 
   /**
-   * Drops a bounded number of stale and repeated entries, if they are the majority.
-   * @param live an upper bound on the number of entries that are not stale.
+   * Frees memory by dropping a bounded number of obsolete and repeated offsets, if they make up most of
+   * the heap.
+   * @param live an upper bound on the number of offsets that are still valid.
    */
   trim(live: number): void {
     if (live === 0 && this.size > 0) this.clear();

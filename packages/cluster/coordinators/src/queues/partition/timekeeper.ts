@@ -24,8 +24,8 @@ export class Timekeeper {
   }
 
   /**
-   * Milliseconds since a worker last asked for jobs. If the previous leader stored no such time, since
-   * the load.
+   * Milliseconds since a worker last asked this partition for jobs. If no such request is known, counts
+   * from when this leader loaded the queue.
    */
   idleMs(now: Instant): number {
     return Math.max(0, now.wallMs - (this.#store.history.idleSinceMs || (this.#usedAt ?? now).wallMs));
