@@ -15,18 +15,18 @@ export interface Chunk {
   /** The CRC-32C of the object. */
   readonly checksum: number;
   /**
-   * The leader epoch of the chunk's last batch. A later backup compares it with the log before
-   * reusing the chunk.
+   * The leader epoch of the last record batch in this backup object. A later backup reuses the object
+   * only if the log still has that batch with the same epoch.
    */
   readonly lastEpoch: number;
   /**
-   * The CRC of the chunk's last batch. A later backup compares it with the log before reusing the
-   * chunk.
+   * The CRC of the last record batch in this backup object. A later backup compares it with the log's,
+   * to detect different records at the same offsets.
    */
   readonly lastCrc: number;
   /**
-   * The checksum of the partition's preceding chunk, or 0 for the first. Undefined in a compacted
-   * log, whose chunks are valid only together with the others of the same backup.
+   * The checksum of the backup object that holds the partition's preceding offsets, or 0 if there is
+   * none. Undefined for a compacted log, since its objects from different backups must not be chained.
    */
   readonly previous: number | undefined;
 }
@@ -37,8 +37,8 @@ export interface Chunk {
  */
 export const chunkBytes = 7_340_032;
 /**
- * Each backup of a quiet partition adds a small chunk. Once this many have accumulated, they are
- * copied again as a single chunk.
+ * Each backup of a quiet partition adds a small object to the store. Once this many have accumulated,
+ * their records are copied again into a single object.
  */
 export const smallChunksMax = 32;
 
@@ -73,7 +73,10 @@ export function bytesOf(chunks: Iterable<Chunk>): number {
   return sum;
 }
 
-/** Where each batch of a chunk's content starts. @throws {ClusterError} CORRUPT_MESSAGE */
+/**
+ * Yields the byte position of each record batch in `bytes`.
+ * @throws {ClusterError} CORRUPT_MESSAGE
+ */
 export function* batchPositions(bytes: Uint8Array): Generator<number> {
   for (let at = 0; at < bytes.length; ) {
     const size = at + batchHeaderBytes <= bytes.length ? batchSize(bytes, at) : 0;

@@ -12,13 +12,14 @@ import { rangeOf } from "./verify.ts";
 
 export class Copies {
   readonly #context: CopyContext;
-  /** The chunks that the store holds of each partition, by `partitionPrefix`. */
+  /** The record objects that the backup store already holds, by their partition's key prefix. */
   readonly #stored = new Map<string, StoredChunks>();
   readonly #copies = new Map<string, PartitionCopy>();
   readonly #completed = new Set<PartitionCopy>();
   readonly #previousId: string | undefined;
   /**
-   * The previous backup's chunks that the store lacked when this backup began, by `partitionKey`.
+   * By partition, the objects that the previous backup needs but the store has lost. The new backup
+   * uploads them again if the log still has their records.
    */
   #missing = new Map<string, PlacedChunk[]>();
 
@@ -27,7 +28,10 @@ export class Copies {
     this.#previousId = previousId;
   }
 
-  /** Lists the store's chunks, and compares them with those that the previous backup needs. */
+  /**
+   * Prepares a backup by listing the store, to learn which objects can be reused and which objects of
+   * the previous backup are missing.
+   */
   static async load(context: CopyContext, previous: Manifest | undefined): Promise<Copies> {
     const { repository, clusterId, signal } = context;
     const copies = new Copies(context, previous?.id);
@@ -48,9 +52,8 @@ export class Copies {
   }
 
   /**
-   * Copies every partition of the topics up to its measured end.
-   * @returns the name of a topic in which compaction had removed some of the records to copy, if
-   * any.
+   * Copies every partition of the topics to the backup store, up to the end offset given for it.
+   * @returns the name of a topic in which compaction had removed some of the records to copy, if any.
    */
   async copy(topics: readonly MeasuredTopic[]): Promise<string | undefined> {
     let compacted: string | undefined;

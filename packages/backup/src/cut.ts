@@ -15,14 +15,14 @@ import { withLateSchemas } from "./late-schemas.ts";
 import { isBeingRestored, isInternalTopic } from "./topic-kinds.ts";
 
 /**
- * The order in which a backup reads the internal topics' end offsets. The catalog topic logs each
- * planned change of a queue before the queue topic shows it. So it comes last, or a backup could hold a
- * change without its plan.
+ * The order in which a backup reads the internal topics' end offsets. The catalog topic is a
+ * write-ahead log for changes of queues. Reading its end last ensures that it covers every change in
+ * the backed-up queue topic.
  */
 const stateOrder = [offsetsTopicName, queueTopicName, catalogTopicName];
 /**
- * How often the backup's end offsets are chosen again, in search of a set that includes the schemas
- * of all its records.
+ * The most attempts to choose a backup's end offsets. An attempt fails if a schema that was registered
+ * meanwhile cannot be included.
  */
 const cutsMax = 10;
 

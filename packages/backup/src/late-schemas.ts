@@ -10,8 +10,8 @@ import type { ClusterView, MeasuredTopic } from "./cluster-view.ts";
 import { isInternalTopic } from "./topic-kinds.ts";
 
 /**
- * The catalog tables that hold schemas. Unlike schedules or sessions, schemas may safely be newer
- * than the backup's records.
+ * The tables of the internal catalog topic that hold schemas. Only these tables may be backed up at a
+ * later point in time than the user topics.
  */
 const schemaTables = ["schemas", "pulsar-schemas"];
 const entryType = 0;

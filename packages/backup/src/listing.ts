@@ -115,9 +115,10 @@ export async function findBackup(
 }
 
 /**
- * Finds the backup to restore: `id`, or by default the latest. A partial backup may lack what an
- * older backup holds. So if the latest is partial, restoring `topic` uses the latest backup that
- * selected it, and restoring a cluster needs an `id` unless all backups have the same pattern.
+ * Finds the backup to restore: `id`, or by default the latest. If the latest covers only some topics,
+ * the default for restoring `topic` is the latest backup whose pattern matches it.
+ * @throws {ClusterError} INVALID_REQUEST if neither `id` nor `topic` is given, the latest backup is
+ * partial, and other backups have a different topic pattern.
  */
 export async function findBackupToRestore(
   repository: Repository,

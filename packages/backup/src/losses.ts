@@ -26,7 +26,10 @@ export interface PartitionLoss {
    * order, each with the reason.
    */
   readonly chunks: ReadonlyMap<Chunk, string>;
-  /** Transactions that were open where a lost chunk begins. That chunk may hold their abort markers. */
+  /**
+   * The transactions that were open where a missing or corrupt part of the backup begins. The restore
+   * leaves them out, since that part may have held their abort markers.
+   */
   readonly transactions: readonly TransactionRange[];
 }
 
@@ -47,7 +50,7 @@ export interface Gap {
  */
 const indivisibleTopics = [queueTopicName, catalogTopicName];
 
-/** What it means to a restored cluster if an internal topic lacks records, by its name. */
+/** By internal topic, the warning to show if a restore leaves out some or all of its records. */
 export const stateConsequences: Readonly<Record<string, string>> = {
   [offsetsTopicName]:
     "some groups may have older offsets or none, and would repeat or skip records; check them with `varve group ls`",
@@ -58,8 +61,8 @@ export const stateConsequences: Readonly<Record<string, string>> = {
 };
 
 /**
- * Reads every chunk of a backup, to find what a restore must leave out. Intact chunks before a bad
- * chunk are read twice.
+ * Reads a whole backup, to find the records that a restore must leave out because stored objects are
+ * missing or corrupt.
  * @returns the losses in the backup's order.
  * @throws {ClusterError} if the store fails.
  */
@@ -91,8 +94,8 @@ export async function findLosses(
 }
 
 /**
- * Finds the transactions that are open where a lost chunk begins. If they were restored, their
- * producer's next marker would decide them, and could commit aborted records.
+ * Finds the transactions that are open where a missing or corrupt part of a backup begins. A restore
+ * must leave them out: if their abort marker is lost, the producer's next commit would commit them.
  */
 async function undecidedTransactions(
   chunks: readonly Chunk[],

@@ -32,8 +32,8 @@ export interface CopyContext {
   readonly repository: Repository;
   readonly transfer: Transfer;
   /**
-   * Tracks the progress of verifying reused chunks. Undefined if they are reused without
-   * verification.
+   * Counts the bytes that are read back to verify objects reused from earlier backups. Undefined if
+   * that verification is off.
    */
   readonly checks: Transfer | undefined;
   readonly clusterId: string;
@@ -48,18 +48,24 @@ const readBytes = 4_194_304;
 const joinCostBytes = 16_384;
 
 export class PartitionCopy {
-  /** The partition's chunks so far. Invariant: they are consecutive, and all are in the store. */
+  /**
+   * The objects that hold this partition's backed-up records so far. Invariant: their offset ranges
+   * are consecutive, and all are in the store.
+   */
   chunks: Chunk[] = [];
   /**
-   * The time from this copy's first read to the last read that found compacted records. Beyond
-   * `delete.retention.ms`, tombstones may have been missed.
+   * How long the backup of this partition has spanned, from its first read to its last read of
+   * compacted records. If that exceeds `delete.retention.ms`, it may have missed tombstones.
    */
   compactedSpanMs = 0;
   readonly #corrupt: Chunk[] = [];
   readonly #context: CopyContext;
   readonly #id: PartitionId;
   readonly #stored: StoredChunks;
-  /** The names of the chunks that this backup has written or read back. */
+  /**
+   * The names of the stored objects that need no verification, because this backup has already written
+   * or verified them.
+   */
   readonly #intact = new Set<string>();
   /**
    * Whether the log is compacted. Every backup reads such a log whole, since tombstones written
@@ -70,7 +76,7 @@ export class PartitionCopy {
    * Whether some of `chunks` were reused from an earlier backup instead of being read from the log.
    */
   #hasReusedChunks = false;
-  /** The leader epoch in which `chunks` were last known to match the log. */
+  /** The leader epoch in which the records backed up so far were last known to match the log. */
   #leaderEpoch: number | undefined;
   #firstReadMs: number | undefined;
 
@@ -90,8 +96,8 @@ export class PartitionCopy {
   }
 
   /**
-   * Uploads the batches of `extent` that `chunks` do not cover yet. After a failure, the next call
-   * continues from the finished chunks.
+   * Uploads the records in the offset range `extent` that are not backed up yet. After a failure, the
+   * next call continues after the last finished upload.
    * @returns false if compaction had removed any of the records that this call was to read.
    */
   async copy(extent: LogExtent): Promise<boolean> {
@@ -176,8 +182,9 @@ export class PartitionCopy {
   }
 
   /**
-   * Uploads each corrupt chunk of `chain` again from the log.
-   * @returns false if the log no longer has the bytes of such a chunk.
+   * Verifies stored objects that this backup wants to reuse, and uploads the corrupt ones again from
+   * the log.
+   * @returns false if the log no longer has the bytes of a corrupt object.
    */
   async #repair(chain: readonly Chunk[], extent: LogExtent): Promise<boolean> {
     for (const chunk of chain) if (!(await this.#isIntact(chunk)) && !(await this.rebuild(chunk, extent))) return false;
@@ -185,8 +192,8 @@ export class PartitionCopy {
   }
 
   /**
-   * Whether the store has an uncorrupted copy of the chunk. Reads the chunk back once, unless the
-   * store is trusted, and forgets it if it is corrupt.
+   * Whether the backup store holds this object without corruption. Reads it back once, unless
+   * verification is off. A corrupt object is excluded from reuse.
    */
   async #isIntact(chunk: Chunk): Promise<boolean> {
     const { repository, checks, clusterId, signal } = this.#context;
@@ -203,10 +210,10 @@ export class PartitionCopy {
   }
 
   /**
-   * Notes that the log has compacted records, whatever its `cleanup.policy` is now. Reused chunks
-   * could then hold deleted keys.
-   * @throws {ClusterError} with a retriable code if chunks were reused, so that the log is copied
-   * whole.
+   * Notes that compaction has removed records from this log. Its backup then cannot build on earlier
+   * backups, which may hold keys whose tombstones are gone.
+   * @throws {ClusterError} with a retriable code if it has already done so. The retry copies the whole
+   * log.
    */
   #markCompacted(): void {
     this.#isCompacted = true;
@@ -215,8 +222,9 @@ export class PartitionCopy {
   }
 
   /**
-   * Whether the chunk being built ends at offset `end`. In a compacted log the boundaries of stored
-   * chunks are kept, so that unchanged ranges need no upload.
+   * Whether the backup object being filled should end at offset `end`. Normally it ends when it is
+   * full. For a compacted log it may also end where a stored object does, so that unchanged ranges
+   * need no upload.
    */
   #endsChunk(base: number, end: number, bytes: number): boolean {
     if (bytes >= chunkBytes || !this.#isCompacted) return bytes >= chunkBytes;

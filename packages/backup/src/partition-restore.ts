@@ -37,8 +37,8 @@ export interface PartitionRestore extends BackedUpPartition {
   readonly to: PartitionId;
   readonly restoreId: string;
   /**
-   * The partition's lost chunks and undecided transactions, which are restored as gaps. Undefined
-   * if nothing is lost.
+   * The records that cannot be restored because parts of the backup are missing or corrupt. Their
+   * offsets stay empty. Undefined if nothing is lost.
    */
   readonly loss: PartitionLoss | undefined;
 }

@@ -11,9 +11,9 @@ export interface Removal {
 }
 
 /**
- * Returns the ids of the backups of `latest`'s cluster that are older than the newest `keep`. Only
- * backups with the same topic pattern count towards `keep`. Whole backups also supersede older
- * partial backups. Backups of other installations never expire, even with the same cluster id.
+ * Returns the ids of the backups to delete so that the newest `keep` remain, among those with the same
+ * cluster installation and topic pattern as `latest`. If `latest` covers all topics, partial backups
+ * that precede every kept backup are returned too.
  */
 export async function expiredBackups(
   repository: Repository,

@@ -14,9 +14,9 @@ import type { BackedUpTopic, Manifest } from "./manifest.ts";
 import { isInternalTopic, listedNames, settingOf } from "./topic-kinds.ts";
 
 /**
- * A restore raises the leader epochs by one for each such interval of the backup's age. Elections
- * are rarer than that, so a second restore of the same backup starts above the epochs of the first,
- * and consumers can tell their records apart.
+ * A restore raises the leader epochs by one per this many milliseconds of the backup's age. Elections
+ * are rarer than that. So restoring the same backup again later reuses no epoch, and consumers can
+ * detect that the log has changed.
  */
 const msPerEpoch = 10_000;
 

@@ -68,10 +68,10 @@ export class Restore {
   }
 
   /**
-   * Plans and validates a restore without changing anything. Reads the chunks only with
-   * `allowGaps`.
-   * @throws {ClusterError} if the cluster would reject the backup, or without `allowGaps` if a
-   * chunk is missing.
+   * Plans and validates a restore without changing anything. With `allowGaps` it reads the backed-up
+   * records to find corruption; otherwise it only checks that their objects exist.
+   * @throws {ClusterError} if the cluster would reject the backup, or without `allowGaps` if a chunk
+   * is missing.
    */
   static async prepare(cluster: Cluster, repository: Repository, options: RestoreOptions): Promise<Restore> {
     const view = new ClusterView(cluster, repository.ports, options);
@@ -101,8 +101,8 @@ export class Restore {
   }
 
   /**
-   * Creates the topics, fills them, and opens them to clients. A new restore first verifies all its
-   * chunks, unless `prepare` has.
+   * Runs the restore: creates the topics, writes their records, and then lets clients use them. It
+   * first verifies the backup's checksums, unless `prepare` or an interrupted run has done so.
    * @throws {ClusterError}; the signal's reason.
    */
   async run(): Promise<void> {
@@ -159,8 +159,8 @@ export class Restore {
   }
 
   /**
-   * Restores users, ACLs, quotas and group settings. This follows the records, so that the backup's
-   * ACLs and quotas do not apply to the restore itself.
+   * Restores users, ACLs, quotas and group settings. This runs after the topics are filled, so that
+   * the backup's ACLs and quotas do not apply to the restore itself.
    */
   async #addRecords(validateOnly: boolean): Promise<void> {
     if (!this.#isWhole) return;

@@ -39,12 +39,13 @@ export class Selection {
   }
 
   /**
-   * Returns the manifest's `partial` field, or undefined if the topic pattern selects every name. Any
-   * other pattern counts as partial even if it omits nothing today, so that this backup never
-   * supersedes an older one that holds a since deleted topic.
+   * Describes a partial backup for its manifest: the topic pattern, and the topics that it omits,
+   * which may be none. Undefined if the pattern is `*`, which matches every possible name.
    */
   describe(topics: readonly ExportedTopic[]): Manifest["partial"] {
     if (this.#parts.every((part) => /^\.?\*$/.test(part))) return undefined;
+    // Any other pattern is partial even if it omits nothing today. Otherwise this backup could
+    // supersede an older one that holds a since deleted topic.
     return {
       pattern: this.#pattern,
       omittedTopics: topics.filter((topic) => !this.has(topic)).map(({ name }) => name),

@@ -3,7 +3,10 @@
 import type { LogExtent } from "@varve/api";
 import { bytesOf, type Chunk, chunkBytes, nameOf, smallChunksMax } from "./chunk.ts";
 
-/** The most candidate sequences of stored chunks that a backup tries to reuse for one partition. */
+/**
+ * How many sequences of objects from earlier backups are tried for reuse, before a partition is copied
+ * from its start.
+ */
 const candidatesMax = 3;
 
 export class StoredChunks {
@@ -33,8 +36,8 @@ export class StoredChunks {
   }
 
   /**
-   * Yields sequences of stored chunks that cover the log from `startOffset`, the longest first. A
-   * sequence can be reused if the log still has its last batch.
+   * Yields candidates for an incremental backup to build on, the longest first. Each is a sequence of
+   * already stored objects that covers the log from `startOffset` without a gap.
    */
   *chains({ startOffset, endOffset }: LogExtent): Generator<Chunk[]> {
     const ends = [...this.#byEnd.keys()].filter((end) => end > startOffset && end <= endOffset).sort((a, b) => b - a);
@@ -58,7 +61,10 @@ export class StoredChunks {
     return chain.reverse();
   }
 
-  /** The stored chunks that end at offset `end` and record their predecessor, the longest first. */
+  /**
+   * The stored backup objects that end at offset `end`, the longest first. Objects of compacted logs
+   * are left out, since an incremental backup cannot build on them.
+   */
   #linked(end: number): Chunk[] {
     return this.endingAt(end)
       .filter(({ previous }) => previous !== undefined)

@@ -44,9 +44,8 @@ const activeCodes: readonly ErrorCode[] = [
 /**
  * Sends the source's group offsets to their coordinators in this cluster.
  * @param nextSequence numbers the requests, so that a coordinator can reject a late request.
- * @param kind "provisional" stores only offsets that the group lacks, and "deletion" removes
- * offsets.
- * @returns the ids of the groups that have members here.
+ * @param kind "provisional" stores only offsets that the group lacks, and "deletion" removes offsets.
+ * @returns the ids of the groups that turned out to have members in this cluster.
  * @throws {ClusterError}
  */
 export async function sendOffsets(
@@ -120,13 +119,14 @@ export class OffsetReceiver {
   readonly #host: MirrorHost;
   readonly #clock: Clock;
   /**
-   * By mirror name: the highest request number received, and the incarnation of the supervising
-   * broker that sent it.
+   * By mirror name: the sequence number of the latest request to store group offsets, and the
+   * incarnation of the broker that sent it. Used to reject requests that arrive out of order.
    */
   readonly #latest = new Map<string, { readonly incarnation: string; readonly sequence: number }>();
   /**
-   * The groups whose members were already restarted at the source's offsets, under the standby's
-   * current definition. A cluster has at most one standby mirror.
+   * The consumer groups that have been forced to rejoin at the source's offsets since this cluster
+   * became a standby, so that each is forced only once. `definition` is the mirror's id and revision;
+   * a change of either empties the set.
    */
   #reset = { definition: "", groupIds: new Set<string>() };
 
@@ -204,8 +204,8 @@ export class OffsetReceiver {
   }
 
   /**
-   * Rejects a request that is out of order, or from a deposed supervisor, since its old offsets
-   * would rewind a group.
+   * Rejects a request to store mirrored offsets if it is out of order, or its sender no longer
+   * coordinates the mirror. Its old offsets would rewind a group.
    */
   #requireCurrent({ name, supervisor, sequence }: MirroredOffsets): void {
     const { image } = this.#host.metadata;

@@ -21,7 +21,10 @@ import { openSource } from "./sources/open-source.ts";
 import { importsSchemas, SchemaImport } from "./supervising/schemas.ts";
 import { Supervisor } from "./supervising/supervisor.ts";
 
-/** A copier or supervisor of one version of a mirror, with its own connections to the source. */
+/**
+ * A background job of a mirror on this broker, which either copies partitions or coordinates the
+ * mirror. It has its own connections to the source, and is replaced when the mirror's settings change.
+ */
 interface Running<Part> {
   readonly mirror: MirrorConfig;
   readonly part: Part;

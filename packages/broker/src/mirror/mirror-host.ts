@@ -35,8 +35,8 @@ import { rewindGroups } from "./rewind-groups.ts";
 export interface HostedGroup {
   offsets(): Promise<readonly CommittedOffset[]>;
   /**
-   * Commits offsets for a group without members. The coordinator decides before this call returns its
-   * promise, so the group cannot change between a caller's check and the commit.
+   * Commits offsets for a group without members. The coordinator accepts or rejects them
+   * synchronously, so a check that the caller has just made still holds.
    * @throws {ClusterError} UNKNOWN_MEMBER_ID or ILLEGAL_GENERATION if the group has members.
    */
   commit(offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]>;
@@ -45,13 +45,12 @@ export interface HostedGroup {
   /** Removes the group's members, which join again and continue at these offsets. */
   reset(offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]>;
   /**
-   * Deletes the group's offsets in these partitions. The group cannot change between the call and the
-   * coordinator's decision. A topic that a member reads fails with GROUP_SUBSCRIBED_TO_TOPIC.
+   * Deletes the group's offsets in these partitions. The coordinator accepts or rejects this
+   * synchronously. A topic that a member reads fails with GROUP_SUBSCRIBED_TO_TOPIC.
    */
   deleteOffsets(partitions: readonly NamedPartition[]): Promise<readonly Outcome<void>[]>;
   /**
-   * Deletes the consumer group. The group cannot change between the call and the coordinator's
-   * decision.
+   * Deletes the consumer group. The coordinator accepts or rejects this synchronously.
    * @throws {ClusterError} NON_EMPTY_GROUP
    */
   delete(): Promise<void>;

@@ -22,9 +22,9 @@ export function readOnlyFailure(image: MetadataImage, { config, topicName }: Par
 }
 
 /**
- * Rechecks the rejection of a write to a mirrored partition. A broker that is cut off from the
- * controllers may have missed a promotion, and a permanent error would then end a healthy client.
- * So the error is retriable unless current metadata confirms it.
+ * Returns the error for a write that was rejected because its partition is a read-only mirror. The
+ * error is permanent only if current metadata confirms that. Otherwise it is retriable, since this
+ * broker may have missed a failover that made the partition writable.
  */
 export async function confirmReadOnly(context: BrokerContext, id: PartitionId): Promise<Failure> {
   const doubt = await awaitCurrentMetadata(context, new AbortController().signal);
@@ -36,8 +36,8 @@ export async function confirmReadOnly(context: BrokerContext, id: PartitionId): 
 }
 
 /**
- * Whether the topic is a mirrored changelog or repartition topic. A pipeline learns of a promotion
- * from such a topic's settings, so they must be described from current metadata.
+ * Whether the topic is a mirrored changelog or repartition topic. Its settings must never be served
+ * from stale metadata, since a stream pipeline reads them to detect a failover.
  */
 export function isPipelineCopy(image: MetadataImage, topicName: string): boolean {
   return /\.(changelog|repartition)$/.test(topicName) && Boolean(topicByName(image, topicName)?.config["mirror.name"]);

@@ -12,8 +12,8 @@ import { headerKey } from "./tasks/partition-state.ts";
 import { changelogOf, repartitionOf } from "./tasks/topics.ts";
 
 /**
- * How many records at the end of a changelog partition are searched for the latest `StateHeader`.
- * That is enough unless a large transaction was interrupted.
+ * How many records at the end of a changelog partition are searched for the metadata record that ends
+ * each transaction. That is enough unless a large transaction was interrupted.
  */
 const tailRecords = 100;
 
@@ -66,8 +66,8 @@ export async function rebuildState(varve: Varve, id: string, options: RebuildOpt
 }
 
 /**
- * Finds a pipeline's input topics from the last `StateHeader` records of its changelog. Needed when
- * its group was deleted.
+ * Finds a pipeline's input topics from the metadata in its changelog, for when its consumer group has
+ * no offsets that would name them.
  */
 async function inputsOfState(varve: Varve, id: string, signal: AbortSignal | undefined): Promise<string[]> {
   const topic = changelogOf(id);

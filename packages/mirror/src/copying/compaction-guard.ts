@@ -19,15 +19,16 @@ import type { SourceLog } from "./source-log.ts";
 const probesPerRetention = 8;
 const probeIntervalMsMin = 500;
 /**
- * How far ahead a changelog record's timestamp is assumed to be at most. The topic accepts any
- * timestamp, but its pipeline writes only the time of its own clock.
+ * How far a changelog record's timestamp is assumed to be ahead of the real time, at most. A mirror
+ * subtracts this when it estimates how long ago its last copied record was written.
  */
 const clockSkewMsMax = 3_600_000;
 
 interface Freshness {
   /**
-   * A wall time at which the copy was known to be current. The source keeps every tombstone that
-   * the copy needs for at least `delete.retention.ms` after it.
+   * The latest wall time up to which a mirrored partition is known to have all the source's
+   * tombstones. Later tombstones stay in the source until at least `delete.retention.ms` after this
+   * time.
    */
   currentAtMs: number;
   /**
@@ -44,8 +45,8 @@ interface Freshness {
 const freshness = new WeakMap<Partition, Freshness>();
 
 /**
- * The state of a background comparison of a copy's keys with the source's, until `checkTombstones`
- * consumes the result.
+ * The progress of a background check for missed tombstones, which compares a mirrored partition's keys
+ * with the source's.
  */
 type Comparison =
   | { readonly kind: "running" }
@@ -53,8 +54,8 @@ type Comparison =
   | { readonly kind: "done"; readonly currentAtMs: number };
 
 /**
- * Each mirror's latest `compareKeys` on this broker. Comparisons run one at a time, since each
- * holds a partition's keys in memory.
+ * For each mirror, the last queued comparison of a partition's keys with the source's. The next
+ * comparison waits for it, since each holds a partition's keys in memory.
  */
 const lastComparisons = new WeakMap<MirrorContext, Promise<void>>();
 
@@ -81,8 +82,8 @@ export class CompactionGuard {
   }
 
   /**
-   * The offsets that were copied after the source had compacted them, if any. While the log ends
-   * inside this range, it lacks values whose replacements have not arrived.
+   * The range of offsets that the source compacted before the mirror could copy them, if any. Until
+   * the mirror reaches the range's end, some keys may have neither their old nor their new value.
    */
   get tornRange(): TornRange | undefined {
     return tornRangeOf(this.#context.host.metadata.image, this.#copy.partition.id);
@@ -134,11 +135,11 @@ export class CompactionGuard {
   }
 
   /**
-   * Marks a mirrored topic as stale if the source may have removed a tombstone before it was copied.
-   * Call it before appending compacted batches. A stale topic keeps its records, since they are needed
-   * if the source is lost.
-   * @throws {ClusterError} also while the keys of both logs are being compared; the caller then fetches
-   * again later.
+   * Checks whether the source may have compacted away a tombstone before it was mirrored. If so, flags
+   * the topic for the mirror's status and health checks, but keeps its records. Call it before
+   * appending compacted batches.
+   * @throws {ClusterError} also while the keys of both logs are being compared; the caller then
+   * fetches again later.
    */
   async checkTombstones(sourceStart: Offset, source: SourceLog): Promise<void> {
     const { host, mirror, ports } = this.#context;
@@ -190,8 +191,9 @@ export class CompactionGuard {
   }
 
   /**
-   * Returns the result of `compareKeys`, or starts it in the background so that other partitions
-   * keep copying.
+   * Polls a background comparison of this partition's keys with the source's, and starts one if there
+   * is no result.
+   * @returns a wall time up to which the mirror has missed no tombstone, or 0 if that cannot be shown.
    * @throws {ClusterError} until there is a result.
    */
   #takeComparison(source: SourceLog): number {

@@ -29,8 +29,8 @@ interface KeyVersion {
 
 const readBytes = 1_048_576;
 /**
- * The memory limit for a partition's live keys during a comparison. The keys of undecided
- * transactions may use as much again.
+ * The memory limit for a mirrored partition's keys while they are compared with the source's. The keys
+ * of open transactions have a separate limit of the same size.
  */
 const heldBytesMax = 67_108_864;
 const bytesPerVersion = 96;

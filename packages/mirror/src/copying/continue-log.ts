@@ -39,8 +39,8 @@ export interface CopyLimits {
 const magicBytes = 17;
 const gapOffsetsMax = 2 ** 31;
 /**
- * The largest hole in the source's offsets that a mirror fills. Every 2^31 missing offsets cost a
- * gap batch and a segment.
+ * The longest run of missing offsets that a mirror accepts in its source's log. It is limited because
+ * the mirror writes an empty batch and a segment for every 2^31 missing offsets.
  */
 const holeOffsetsMax = 2 ** 45;
 const batchBytesMax = topicConfigTable["max.message.bytes"].max;

@@ -44,7 +44,7 @@ export class Copier {
    * that no second read starts.
    */
   #describedMs = Number.NEGATIVE_INFINITY;
-  /** Why the source could not be described. */
+  /** The error of the last attempt to read the source cluster's metadata, if it failed. */
   #failure: ClusterError | undefined;
   /** Resolves when partitions are next assigned to fetch loops. Idle loops wait for it. */
   #planned: PromiseWithResolvers<void> = Promise.withResolvers();
@@ -90,8 +90,9 @@ export class Copier {
   }
 
   /**
-   * Whether this broker leads the partition for the current version of this mirror. Roles change
-   * before the metadata image is published, so the leader epoch must match the image's too.
+   * Whether this broker should copy the partition for this mirror: it is the leader in the epoch that
+   * the metadata shows, and the mirror has not been replaced or begun a failover since this copier
+   * started.
    */
   #leadsForMirror(partition: Partition): boolean {
     const { host, mirror } = this.#context;
@@ -100,6 +101,7 @@ export class Copier {
     const current = mirrorOf(image, mirror.name);
     const state = image.topics.get(partition.id.topicId)?.partitions.get(partition.id.partition);
     const isCurrent = current?.id === mirror.id && current.promoting === mirror.promoting;
+    // Roles change before the image is published, so the leader epoch must match the image's too.
     return isCurrent && state !== undefined && partition.led(state.leaderEpoch).kind === "leader";
   }
 
@@ -193,7 +195,7 @@ export class Copier {
 }
 
 /**
- * Limits how many partitions of internal topics are read in one round, since each needs a request
+ * Limits how many partitions of internal topics a mirror fetches at once, since each needs a request
  * of its own.
  */
 function boundInternalReads(targets: readonly FetchTarget[]): readonly FetchTarget[] {

@@ -190,8 +190,9 @@ export class PartitionCopy {
   }
 
   /**
-   * Prepares the log for promotion: discards an inconsistent tail, and aborts open transactions.
-   * Repeat the call until `isSealed`.
+   * Prepares a mirrored log to become writable in a failover. It aborts open transactions, and
+   * truncates a partly copied range that the source had compacted. Repeat the call until `isSealed` is
+   * true.
    * @throws {ClusterError}
    */
   async seal(): Promise<void> {
@@ -237,17 +238,16 @@ export class PartitionCopy {
     return this.#context.ports.clock.monotonicMs();
   }
 
-  /**
-   * Whether the followers have applied the leader's truncation. A follower reports to a new leader
-   * only once its log matches.
-   */
+  /** Whether this partition's followers have truncated their logs to match the leader's. */
   get #haveFollowersTruncated(): boolean {
+    // A follower reports to a new leader only once its log matches.
     return this.log.leadership.durableEnd !== undefined;
   }
 
   /**
-   * Whether copying this repartition topic must wait for its pipeline's changelog. That is so if the
-   * source has deleted records which were never copied, and whose effects the copied state lacks too.
+   * Whether mirroring this repartition topic must wait until more of its pipeline's changelog is
+   * copied. That happens if the source has deleted records before they were copied, so that only the
+   * changelog has their effects.
    */
   get #awaitsState(): boolean {
     const { startOffset = this.#sourceStart } = this.limit ?? {};
@@ -260,8 +260,8 @@ export class PartitionCopy {
   }
 
   /**
-   * Whether the log's last batch predates the source's promotion, as when a former primary returns
-   * as a standby.
+   * Whether this log's records date from before a failover to the cluster that it now mirrors. That is
+   * the case when a former primary returns as a standby, and its log may then have diverged.
    */
   get #isReturning(): boolean {
     return (this.lastEpoch ?? 0) < this.partition.config["mirror.promoted.epoch"];

@@ -63,8 +63,8 @@ export class VarveSource implements MirrorSource {
 
   /**
    * Creates the client by which a mirror reads another Varve cluster.
-   * @param localDefaults returns this cluster's topic defaults. A default that both clusters share is
-   * not copied as an override, since queues treat overrides differently.
+   * @param localDefaults returns this cluster's topic defaults. A default of the source is copied as a
+   * topic override only if it differs from them.
    */
   constructor(ports: MirrorPorts, access: SourceAccess, localDefaults: () => TopicConfig) {
     this.#brokers = new VarveBrokers(ports, access);
@@ -85,6 +85,7 @@ export class VarveSource implements MirrorSource {
     return names.map((name) => {
       const topic = this.#snapshot?.exported.get(name);
       if (topic === undefined) return failed(new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `${name} was deleted`));
+      // A shared default must not become an override, since queues treat overrides differently.
       const differing = [...topic.inherited].filter(
         ([key, text]) => printValue(defaults[key as TopicConfigKey]) !== text,
       );
@@ -130,8 +131,7 @@ export class VarveSource implements MirrorSource {
   }
 
   /**
-   * Waits until the source's transaction commits in progress have written their markers, at the
-   * coordinators that the last `describe` found.
+   * Waits until the transactions that are committing in the source cluster have written their markers.
    * @returns false if the source is too old to support this.
    */
   async awaitCommits(signal: AbortSignal): Promise<boolean> {

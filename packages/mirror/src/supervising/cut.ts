@@ -36,14 +36,14 @@ export interface Cut {
    */
   stages: readonly (readonly End[])[];
   /**
-   * How many of the groups of partitions in `stages`, which a mirror copies in order, have reached this
-   * snapshot's end offsets.
+   * The index in `stages` of the group of partitions that the mirror is copying now. All earlier
+   * groups are copied up to their listed end offsets.
    */
   reached: number;
   readonly groups: readonly SourceGroup[];
   /**
-   * The topics with a partition that is deferred to a later snapshot, because the source removed
-   * records before they were copied.
+   * The topics that the mirror has given up copying to this snapshot's end offsets, because the source
+   * removed some of their records first. They catch up with a later snapshot of the source's offsets.
    */
   readonly withheld: Set<string>;
   /**

@@ -25,8 +25,8 @@ interface Shard {
 }
 
 /**
- * The time per supervisor round for reading the source's offsets topic. A new supervisor must read
- * the whole topic, which may take many rounds.
+ * How long a mirror reads the source's offsets topic before it turns to its other work. Reading the
+ * whole topic, as after a restart, may take many such turns.
  */
 const readMsMax = 1_000;
 const fetchLimits = { maxWaitMs: 0, maxBytes: 262_144, partitionBytesMax: 262_144 };

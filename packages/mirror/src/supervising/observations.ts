@@ -146,7 +146,10 @@ export class Observations {
     return this.#unfollowed.has(topicName);
   }
 
-  /** For how long the mirror has been behind, or has run without catching up. */
+  /**
+   * The mirror's lag in time: the age of the newest state of the source that is fully copied. Until
+   * there is one, the time since this broker began to coordinate the mirror.
+   */
   get behindMs(): number {
     return this.#nowMs - (this.#applied?.takenMs ?? this.#startMs);
   }

@@ -78,9 +78,9 @@ export class GroupOffsets {
   }
 
   /**
-   * After a forced promotion, a group without an offset would start at the end of the log, and skip
-   * records. So while its real offsets wait for their records to be copied, each group gets the
-   * start of the logs in which it has no offset yet.
+   * Commits the log's start offset as a placeholder, wherever a source's group has no offset in this
+   * cluster yet. Its real offsets are stored only once their records are mirrored. After a forced
+   * failover, a group without any offset would start at the end, and skip records.
    */
   async storeProvisional(all: readonly SourceGroup[], ends: readonly End[]): Promise<void> {
     const groups = this.#select(all, ends, (one, { startOffset }, groupId) =>
@@ -121,10 +121,10 @@ export class GroupOffsets {
 }
 
 /**
- * Prepares the placeholder offsets that a group gets at the start of its logs while a mirror is behind.
- * Their metadata is dropped, with one exception. A pipeline whose early input has expired cannot
- * rebuild its state, so it keeps its changelog's id, which makes it stop if that changelog is empty.
- * See docs/formats/changelog.md.
+ * Strips the metadata from the placeholder offsets that a group gets while a mirror is behind. A
+ * stateful pipeline whose oldest input has expired keeps its changelog's id there. That id makes it
+ * fail if the changelog was not copied, rather than rebuild partial state. See
+ * docs/formats/changelog.md.
  */
 function toProvisional({ groupId, offsets }: SourceGroup): SourceGroup {
   // The copy of a repartition topic may end before the source's start.

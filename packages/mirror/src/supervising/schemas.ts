@@ -142,9 +142,8 @@ export class SchemaImport {
   }
 
   /**
-   * Whether a schema version came from this mirror's source. Older imports do not record their source.
-   * Those count if they were seen in the source, or belong to a mirrored topic and have an id that the
-   * source has issued but no longer lists.
+   * Whether a schema version was imported from this mirror's source. Older releases did not record the
+   * origin, so for their imports it is inferred from the subject's topic and the source's schema ids.
    */
   #isImported(one: ImportedVersion, sourceIds: ReadonlySet<number>, sourceHighestId: number): boolean {
     if (one.source !== undefined) return one.source === this.#sourceId;
@@ -175,8 +174,9 @@ export class SchemaImport {
   }
 
   /**
-   * Separates the schema versions that the source has deleted from those that it has lost or hides.
-   * Higher ids come first, so that a schema is removed before the schemas that it references.
+   * Sorts the imported schema versions that the source no longer lists into `deleted`, if it confirms
+   * their deletion, and otherwise `lost`. Higher ids come first, so that a schema is removed before
+   * those that it references.
    */
   async #classify(
     gone: readonly ImportedVersion[],

@@ -42,7 +42,10 @@ const stateAgeMsMax = 30_000;
 const provisionalAfterMs = 3_000;
 const namedSchedulesMax = 5;
 
-/** A caller's wait for a promotion without force. */
+/**
+ * A pending request for a planned failover, which makes the mirrored topics writable once the source
+ * has stopped changing. It expires at `untilMs` unless the caller repeats it.
+ */
 interface PromotionRequest {
   readonly sinceMs: number;
   untilMs: number;
@@ -52,8 +55,8 @@ interface PromotionRequest {
    */
   cut?: Cut;
   /**
-   * Advice to pause the source's schedules whose topics are still growing, and so delay the
-   * promotion.
+   * A message that names the source's schedules (recurring sends) that still write records. The
+   * failover cannot begin until an administrator pauses them.
    */
   scheduleAdvice?: string | undefined;
 }
@@ -66,8 +69,9 @@ export class Supervisor {
   #cut: Cut | undefined;
   #hasDroppedCut = false;
   /**
-   * Counts the consecutive rounds of copying after which no pipeline changelog was ahead of the other
-   * mirrored topics. Two such rounds show that a failover can trust the copied state.
+   * How many consecutive checks have found no mirrored changelog copied further than its pipeline's
+   * input and output. After two, the mirror records that pipeline state is safe to use after a
+   * failover.
    */
   #stagedCuts = 0;
   #slowAtMs = Number.NEGATIVE_INFINITY;
@@ -113,9 +117,9 @@ export class Supervisor {
   }
 
   /**
-   * Requests the mirror's promotion. The caller repeats the call until the mirror is gone;
-   * otherwise a request without force expires.
-   * @returns what the promotion is waiting for.
+   * Requests a failover, which ends the mirror and makes its topics writable. The caller must repeat
+   * the call until the mirror is gone, since a request without force expires.
+   * @returns a description of what the failover is waiting for.
    */
   async promote(isForced: boolean): Promise<string> {
     if (this.#context.mirror.promoting) return this.#waitsFor;
@@ -141,8 +145,8 @@ export class Supervisor {
   }
 
   /**
-   * Follows the source's metadata, and takes a new snapshot of its offsets (a `Cut`) unless the
-   * previous one is still being copied.
+   * Copies the source cluster's metadata changes, and reads its end offsets and group offsets. These
+   * become the mirror's next target, unless it is still copying up to an earlier one.
    */
   async #readSource(): Promise<void> {
     const context = this.#context;
@@ -180,9 +184,9 @@ export class Supervisor {
   }
 
   /**
-   * Waits for the source's transaction commits in progress.
-   * @returns false if the source does not support that. Undefined on failure: this round then
-   * copies metadata, but takes no snapshot of offsets.
+   * Waits until the transactions that are committing in the source have written their markers.
+   * @returns true once they have, false if the source does not support the wait, or undefined if it
+   * failed.
    */
   async #awaitCommits(): Promise<boolean | undefined> {
     const { source, signal } = this.#context;
@@ -295,9 +299,9 @@ export class Supervisor {
   }
 
   /**
-   * Records in the cluster's metadata that no mirrored changelog is ahead of its pipeline's other
-   * topics, which older brokers did not ensure. Two rounds of copying in a row must show this, since a
-   * fetch from before the upgrade may have been in flight during the first.
+   * Records in the cluster's metadata that mirrored pipeline state is safe to use after a failover,
+   * once two checks in a row find no changelog ahead of its pipeline's other topics. Older brokers did
+   * not keep that order, and one of their fetches may be in flight during the first check.
    */
   async #noteIfStaged(cut: Cut, reports: ReadonlyMap<string, CopyReport>): Promise<void> {
     const { host, mirror } = this.#context;
@@ -372,8 +376,9 @@ export class Supervisor {
   }
 
   /**
-   * Sends the copy limits to all live brokers, and collects their partitions' progress by
-   * `partitionKey`. The partitions of a broker that does not respond are missing.
+   * Tells all live brokers up to which offsets they may mirror queue and pipeline state, and returns
+   * the progress of each partition that they lead. The partitions of a broker that does not respond
+   * are missing.
    */
   async #poll(limits: MirrorPoll["limits"]): Promise<ReadonlyMap<string, CopyReport>> {
     const { host, mirror, signal } = this.#context;

@@ -35,8 +35,9 @@ const topicWeight = 20;
 const requestDeletionsMax = 1_000;
 
 /**
- * Returns the source's topics that the mirror copies. A topic that has a copy stays selected when
- * the pattern changes. A topic that was promoted separately is left out while it exists here.
+ * Returns the source's topics that the mirror copies. A topic that is already mirrored stays selected
+ * when the pattern changes. A topic that was detached from the mirror and made writable is left out,
+ * until it is deleted in this cluster.
  */
 export function selectedTopics({ host, mirror }: MirrorContext, { topics }: SourceCluster): SourceTopic[] {
   const matches = topicMatcher(mirror.topics);

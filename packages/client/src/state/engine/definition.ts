@@ -25,7 +25,10 @@ import { StateFeed } from "./feed.ts";
 import { warnOfInputs } from "./start-warnings.ts";
 
 type GivenOptions = PipelineOptions & StateInputOptions<ConsumerRecord>;
-/** Creates a pipeline's operator from the pipeline's options and the application's handler. */
+/**
+ * Creates a pipeline's stateful logic, such as an aggregate or a join, from its options and the
+ * application's handler.
+ */
 type OperatorFactory = (host: OperatorHost, options: GivenOptions, handler: never) => Operator;
 
 export function defineState<State>(create: OperatorFactory): StateDefinition<State> {
@@ -36,7 +39,8 @@ export function defineState<State>(create: OperatorFactory): StateDefinition<Sta
 }
 
 /**
- * Builds the options, handler and extension with which a plain pipeline runs a stateful operator.
+ * Adds state to a consume-transform-produce pipeline: returns the options, handler and hooks with
+ * which it runs an aggregate, a join or keyed state.
  * @throws {ClusterError} INVALID_CONFIG
  */
 function attach(
@@ -96,8 +100,9 @@ function attach(
 }
 
 /**
- * Adds `groupBy` and `repartition` to the operator's signature, since they decide which partition
- * holds a key's state.
+ * Adds the use of `groupBy` and `repartition` to the pipeline description that is stored with the
+ * state. Turning either on or off moves keys between partitions, so the old state must then be
+ * rejected.
  */
 function withFullSignature(operator: Operator): Operator {
   const { signature, groupBy, repartition } = operator;
@@ -121,8 +126,9 @@ function checkOperator(operator: Operator, refs: readonly unknown[]): void {
 }
 
 /**
- * Chooses the group's assignor. Joins and merges need "range": only that assignor gives partition N
- * of every input to one member, and keeps the merging task on the same member.
+ * Chooses the assignor of a pipeline's consumer group. With several inputs it must be "range", which
+ * gives partition N of every input to the same member. Reading all partitions in time order also needs
+ * "range", to keep that work on one member.
  */
 function assignorOf({ assignor }: PipelineOptions, { inputs, lockTopic }: StateTopics): PipelineOptions["assignor"] {
   if (inputs.length === 1 && lockTopic === undefined) return assignor;

@@ -282,9 +282,8 @@ export class StateFeed implements Feed {
   }
 
   /**
-   * Closes one partition's due windows, fires its due timers and removes its expired keys. Uncommitted
-   * ones can wait for the next transaction, unless the pipeline uses timers, which must fire in time
-   * order.
+   * Closes one partition's due windows, fires its due timers and removes its expired keys. Only
+   * committed state is searched, unless the pipeline has timer or expiry callbacks.
    * @returns false if the transaction must end.
    */
   async #closeDue(task: Task, tx: OpenTransaction, inputs: PipelineInputs): Promise<boolean> {
@@ -361,9 +360,9 @@ export class StateFeed implements Feed {
   }
 
   /**
-   * Decides whether the transaction may handle one more record, window or timer: "go" for yes, a
-   * promise for yes after a wait, or "end". The first one is exempt from the time and size limits, so
-   * that every transaction makes progress.
+   * Decides whether the transaction may handle one more record, window or timer. A transaction that
+   * has handled nothing yet ignores its time and size limits, so that it always makes progress.
+   * @returns "go" to proceed, a promise to await before proceeding, or "end" to end the transaction.
    */
   #nextStep(task: Task, tx: OpenTransaction, inputs: PipelineInputs): "go" | "end" | Promise<void> {
     const member = this.#member;

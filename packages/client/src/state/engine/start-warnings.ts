@@ -6,8 +6,8 @@ import { tombstoneMsOf } from "../tasks/table-input.ts";
 import type { StateTopics } from "../tasks/topics.ts";
 
 /**
- * Warns of compacted inputs, and of state whose group has lost its offsets. Must be called before
- * the member joins the group, since joining commits offsets.
+ * Warns at a pipeline's start if it may miss records: an input topic is compacted, or the pipeline has
+ * state but no committed offsets. Call it before joining the group, since joining commits offsets.
  */
 export async function warnOfInputs(
   topics: StateTopics,

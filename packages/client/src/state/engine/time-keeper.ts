@@ -13,8 +13,8 @@ import type { StateTopics } from "../tasks/topics.ts";
 import { type EventClock, latestOf, noTime } from "../time/event-clock.ts";
 
 /**
- * A lookup of the inputs' end offsets that takes longer than this suggests an outage. Producers
- * were then blocked too, so the silence must not count as idleness.
+ * If looking up the inputs' end offsets takes longer than this, the cluster is assumed to have had an
+ * outage. The lack of records during an outage must not close windows, as an idle input would.
  */
 const healthyProbeMsMax = 2_000;
 
@@ -74,9 +74,9 @@ export class TimeKeeper {
   }
 
   /**
-   * Advances stream time in the partitions of the repartition topic, to that of the slowest pipeline
-   * input with a backlog. The new time applies only after a partition is read to its current end, or
-   * records still on their way would become late.
+   * Advances stream time in the repartition topic's partitions, to the time of the input partition
+   * that is furthest behind. Each partition must first be read to its current end, or its unread
+   * records would become late.
    */
   async #grantFromSources(tasks: readonly Task[], checkHealth: () => void): Promise<void> {
     const { context, closing } = this.#member;

@@ -14,14 +14,17 @@ import { TimeKeeper } from "./time-keeper.ts";
 const probeIntervalMs = 500;
 const checkIntervalMs = 10_000;
 /**
- * For how many periodic checks processed repartition records are kept. A standby cluster's copy of
- * the state is some seconds old, and needs those records to catch up.
+ * How long processed records stay in the repartition topic, in multiples of `checkIntervalMs`. A
+ * standby cluster's copy of the state is some seconds old, and needs those records to catch up.
  */
 const keptChecks = 3;
 
-/** The trimming progress of one partition of the repartition topic. */
+/** Tracks the deletion of processed records from one partition of the repartition topic. */
 interface Trimming {
-  /** The partition's committed offsets at the last checks, oldest first. */
+  /**
+   * Recent samples of a repartition partition's committed offset, oldest first. Records are deleted
+   * only below the oldest sample, which delays their deletion.
+   */
   readonly positions: Offset[];
   /** The offset below which this partition of the repartition topic has already been deleted. */
   start: number;
@@ -39,8 +42,9 @@ export interface UpkeepOptions {
 }
 
 /**
- * Starts the pipeline's periodic time probes, topic checks and trimming. They run until the member
- * closes, and a permanent error ends the pipeline.
+ * Starts a stateful pipeline's background work: advancing stream time on idle inputs, checking
+ * partition counts, and deleting processed repartition records. It runs until the pipeline closes, and
+ * a permanent error ends the pipeline.
  */
 export function startUpkeep(options: UpkeepOptions): void {
   const { member, topics, tasks, eventTime, wake, warnOnce } = options;

@@ -18,7 +18,7 @@ export interface Sighting {
 }
 
 export interface Diagnosis {
-  /** Names a key that is in two partitions. */
+  /** Text for an error or warning, which names a record key that was found in two partitions. */
   readonly example: string;
   /**
    * Text that names the partitioners and partition counts which put equal keys into different
@@ -42,7 +42,10 @@ const placementsMax = 4;
  * them by chance is below this value.
  */
 const chanceMax = 1e-9;
-/** The most sampled keys against which each candidate partitioner and partition count is scored. */
+/**
+ * The most sampled record keys that are tested when guessing which partitioners and partition counts
+ * their producers used. This bounds the CPU time.
+ */
 const searchedMax = 500;
 
 /**

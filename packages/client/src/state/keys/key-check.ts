@@ -13,13 +13,16 @@ import { labelOf, sampleKeys } from "./sample.ts";
 
 const sampleMsMax = 10_000;
 /**
- * After an inconclusive sample of keys, the count of misplaced records must grow by this factor
- * before the next sample is taken.
+ * A record whose key is in an unexpected partition makes the pipeline sample its inputs for the cause.
+ * It samples again only when the number of such records has grown by this factor.
  */
 const sampleBackoff = 20;
 
 export class KeyCheck {
-  /** Whether processing is paused while the inputs' keys are sampled. */
+  /**
+   * Whether processing is paused while the inputs are sampled, to find out why a key was in an
+   * unexpected partition.
+   */
   isSampling = false;
   readonly #member: Member;
   readonly #processor: Processor;
@@ -40,8 +43,9 @@ export class KeyCheck {
   }
 
   /**
-   * Checks that the record's key was partitioned like the earlier keys.
-   * @returns false if the record must wait while the inputs' keys are sampled.
+   * Checks that one partitioner explains the partitions of this record's key and of all earlier keys.
+   * If not, equal keys may have separate state, so it may start sampling the inputs for the cause.
+   * @returns false if the record must wait for that sample.
    */
   admits(task: Task, record: ConsumerRecord): boolean {
     const { topics, operator } = this.#processor;
@@ -68,8 +72,9 @@ export class KeyCheck {
   }
 
   /**
-   * Samples the inputs after a misplaced key, and warns unless the sample proves a fault.
-   * @throws {StateError} if the results would be wrong.
+   * Samples the input topics to find out why this record's key is in an unexpected partition. If the
+   * sample proves nothing, it warns and resumes processing.
+   * @throws {StateError} if different partitioners or partition counts have separated equal keys.
    */
   async #investigate({ key, topic, partition }: ConsumerRecord): Promise<void> {
     const { topics, warnOnce } = this.#processor;

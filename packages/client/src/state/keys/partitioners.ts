@@ -23,9 +23,9 @@ export const ownPartitioner = 1;
 export const allPartitioners: number = 2 ** partitioners.length - 1;
 
 /**
- * Returns those of the candidate partitioners that would send `key` to `partition`, out of `count`
- * partitions. Both sets have one bit per index in `partitioners`.
- * @returns the subset of `candidates` that would send the key to this partition.
+ * Finds out which known Kafka partitioners would send `key` to `partition`, out of `count` partitions.
+ * @param candidates the partitioners to test, with one bit per index in `partitioners`.
+ * @returns the bits of those that would.
  */
 export function fittingPartitioners(candidates: number, key: Uint8Array, partition: number, count: number): number {
   let fitting = 0;

@@ -12,7 +12,8 @@ const labelBytesMax = 60;
 const utf8 = new TextDecoder();
 
 /**
- * Reads the keys around the group's committed offset in every input partition.
+ * Samples record keys around the group's committed offset in every input partition, for the check that
+ * equal keys share a partition.
  * @param sample is filled as keys are read, so that a timeout leaves a usable part.
  */
 export async function sampleKeys(

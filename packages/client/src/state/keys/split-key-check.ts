@@ -17,7 +17,10 @@ import { labelOf } from "./sample.ts";
 const lookupsMax = { commit: 200, sample: 10_000 };
 const sampleMsMax = 5_000;
 const sampleBackoffMs = { min: 10_000, max: 600_000 };
-/** Matches the state entry ids of a key's value (`k`), collection (`c`) and timer (`t`). */
+/**
+ * Matches the state store keys that consist of a type letter and an application's key: `k` for a
+ * value, `c` for a collection, and `t` for a timer.
+ */
 const keyEntry = /^[kct]/;
 const utf8 = new TextEncoder();
 
@@ -27,9 +30,8 @@ export class SplitKeyCheck {
   readonly #tasks: Iterable<Task>;
   #hasWarned = false;
   /**
-   * Whether this instance has stored state for a key that hashes to another partition. Only then does
-   * it search the changelog for keys with state in two partitions, since each such key is misplaced in
-   * at least one.
+   * Whether this pipeline instance has stored state for a key that hashes to another partition. Only
+   * then does it search the changelog for keys that have state in two partitions.
    */
   #hasForeignKey = false;
   /**

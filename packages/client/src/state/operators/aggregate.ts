@@ -36,7 +36,10 @@ export interface AggregateOptions<T, Value> extends Omit<StatefulOptions<RecordO
    * and return `value`.
    */
   readonly add: (value: NoInfer<Value>, record: RecordOf<T>) => NoInfer<Value>;
-  /** Only records for which this returns true are added. The others need no key, and still move stream time. */
+  /**
+   * Selects the records to aggregate. A record for which it returns false needs no key, and still
+   * advances stream time.
+   */
   readonly filter?: ((record: RecordOf<T>) => boolean) | undefined;
   /**
    * A synchronous Standard Schema validator for the aggregate's value, applied on writes and reads.
@@ -60,7 +63,7 @@ export interface WindowOptions<T, Value>
    * whenever its value has changed ("update").
    */
   readonly emit?: "close" | "update" | undefined;
-  /** Combines two sessions that a record has bridged, the earlier one first. */
+  /** Combines the values of two session windows, when a new record fills the gap between them. */
   readonly merge?: ((earlier: NoInfer<Value>, later: NoInfer<Value>) => NoInfer<Value>) | undefined;
 }
 

@@ -26,7 +26,10 @@ export interface WindowBounds {
 }
 
 export interface WindowAggregate<Value> extends Aggregate<Value>, WindowBounds {
-  /** For an update of a session: the sessions emitted earlier that have grown or merged into this one. */
+  /**
+   * For session windows with `emit: "update"`: the time ranges of earlier results that this result
+   * supersedes, because their sessions have since grown or merged.
+   */
   readonly replaces?: readonly WindowBounds[];
 }
 
@@ -49,9 +52,8 @@ export interface AggregatorOptions {
 }
 
 /**
- * Applies an aggregate's `add` and `merge` functions, and passes results to its handler. Values are
- * JSON text; a large one stays parsed in `LargeValues`, and a placeholder such as `#3` stands for it.
- * An `id` is a value's key in the state store.
+ * Applies an aggregate's `add` and `merge` functions to its stored values, and passes the results to
+ * the application's handler.
  */
 export class Aggregator {
   readonly emitsUpdates: boolean;
@@ -88,8 +90,9 @@ export class Aggregator {
   }
 
   /**
-   * Keeps a large value decoded until the transaction ends, to avoid parsing it for each record.
-   * @returns a reference into `LargeValues`, or `json` if the value is not kept.
+   * Keeps a large aggregate value parsed until the transaction ends, to avoid parsing it for each
+   * record.
+   * @returns a placeholder to store instead of the JSON, or `json` itself if the value is not kept.
    */
   hold(state: PartitionState, id: string, json: string): string {
     if (json.length < largeLengthMin && !isReference(json)) return json;
@@ -111,8 +114,9 @@ export class Aggregator {
   }
 
   /**
-   * Passes an aggregate's update to the handler now, or collects it until the commit.
-   * @param earlier the handler's result for the record's previous window, which is awaited first.
+   * Passes a changed aggregate to the application's handler, either now or just before the commit.
+   * @param earlier what the previous handler call returned, if one record updates several windows. It
+   * is awaited first, to keep the calls in order.
    */
   update({ state, tx }: Arrival, id: string, result: Result, earlier?: unknown): unknown {
     if (this.isCoalescing) return void state.updates.set(id, result);
@@ -124,13 +128,13 @@ export class AggregateResult implements Result {
   readonly key: string;
   readonly window: ResultWindow | undefined;
   /**
-   * The aggregate's value, as JSON or as a reference into `LargeValues`. A later record may replace
-   * it while the update waits for the commit.
+   * The aggregate's value as JSON, or a placeholder for a large value that is not serialized yet.
+   * Later records of the same transaction may replace it before it is emitted.
    */
   stored: string;
   /**
-   * For a session's pending update: the bounds of the already emitted sessions that this session
-   * continues.
+   * For a session window's result that is not emitted yet: the time ranges of the results that the
+   * handler has already received for the same records.
    */
   emittedBounds: readonly WindowBounds[] | undefined;
   readonly #options: AggregatorOptions;

@@ -21,7 +21,10 @@ export interface StateList<Item> extends Iterable<Item> {
   clear(): void;
 }
 
-/** A set of strings in keyed state. A deletion moves the last member to the deleted one's place. */
+/**
+ * A set of strings in keyed state. It iterates in insertion order, except that deleting a member moves
+ * the last member into its position.
+ */
 export interface StateSet extends Iterable<string> {
   readonly size: number;
   has(member: string): boolean;
@@ -34,7 +37,10 @@ export interface StateSet extends Iterable<string> {
   clear(): void;
 }
 
-/** A map from strings in keyed state. Values are JSON, and reads return copies. Its order is that of a `StateSet`. */
+/**
+ * A map with string keys in keyed state. Values are JSON, and reads return copies. It iterates in
+ * insertion order, except that deleting an item moves the last item into its position.
+ */
 export interface StateMap<Item> extends Iterable<[name: string, item: Item]> {
   readonly size: number;
   has(name: string): boolean;
@@ -76,7 +82,10 @@ const headOf = (entry: Entry) => JSON.parse(jsonOf(entry)) as Head;
 const memberId = (key: string, index: number) => `e${index} ${key}`;
 const nameId = (key: string, name: string) => `m${key.length} ${key}${name}`;
 
-/** Deletes up to `countMax` members from the end of a collection, and the collection with its last one. */
+/**
+ * Deletes up to `countMax` members from the end of a key's stored list, set or map. A collection that
+ * becomes empty is deleted too.
+ */
 export function deleteMembers(state: PartitionState, key: string, countMax: number): void {
   const entry = state.get(`c${key}`);
   if (entry === undefined) return;
@@ -157,7 +166,7 @@ export class Collection {
     deleteMembers(this.#host.state(), this.#key, Number.POSITIVE_INFINITY);
   }
 
-  /** Reads every member first, so that the loop may change the collection. */
+  /** Iterates over a snapshot of the members, so that the loop may change the collection. */
   [Symbol.iterator](): Iterator<unknown> {
     const members = Array.from({ length: this.size }, (_, index) => this.#member(index)!);
     return members.map((member) => ({ list: member[1], set: member[0], map: member })[this.#kind]).values();

@@ -156,8 +156,8 @@ class StreamJoin {
   }
 
   /**
-   * Stores a record for later matches. The record is kept until the window of its latest possible
-   * match has closed too.
+   * Stores a record of a stream-stream join, so that later records of the other topic can match it. It
+   * expires once every record that could match it would be late.
    */
   #put(state: PartitionState, id: string, stored: Stored): void {
     const dueMs = stored.timeMs + (stored.isWaiting ? this.#withinMs + 1 : this.#bucketMs);

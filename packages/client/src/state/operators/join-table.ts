@@ -141,8 +141,8 @@ class TableLookup {
   }
 
   /**
-   * Whether the state has a newer table record for this key. That can happen while the table is
-   * read again, or if the key is in two of the table's partitions.
+   * Whether a record of a join's table must be ignored, because a newer row is already stored for its
+   * key. That can happen while the table's topic is reread, or if the key is in two of its partitions.
    */
   #hasNewerRecord({ state, raw }: Arrival, key: string, sinceMs: number): boolean {
     const { table } = state.header;

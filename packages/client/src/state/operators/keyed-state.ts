@@ -176,7 +176,10 @@ function closeEntry<Value>(
   return host.fail(new StateError(host.id, "definition", problem));
 }
 
-/** Calls a handler, and closes its view of the state when the call has ended. */
+/**
+ * Calls an application's handler with `view` as its `tx.state`. Once the handler has finished, any
+ * further use of that `tx.state` throws.
+ */
 function call<Event, Value>(
   handler: Handler<Event, Value>,
   event: Event,

@@ -15,8 +15,8 @@ import type { StateFormat } from "./value-format.ts";
 export const largeLengthMin = 256;
 
 /**
- * Rewrites a stored state string by passing each aggregate value in it through `resolve`, which turns
- * the placeholders of large values back into JSON.
+ * Replaces each aggregate value within a stored string by `resolve(value)`. Before a commit, this puts
+ * the JSON of large values where placeholders have stood for them.
  */
 export type EntryResolver = (entry: Entry, resolve: (json: string) => string) => Entry;
 
@@ -29,7 +29,10 @@ export class LargeValues implements DeferredValues {
   readonly #state: PartitionState;
   readonly #format: StateFormat<unknown>;
   readonly #resolveEntry: EntryResolver;
-  /** The decoded values by reference, such as `#3`. `settle` adds each value's JSON. */
+  /**
+   * The large aggregate values that are kept parsed, by the placeholder that stands for each in the
+   * state. `json` is filled in just before the commit.
+   */
   readonly #values = new Map<string, { value: unknown; json?: string }>();
   /**
    * The state keys whose large values are kept parsed, so that the state holds a placeholder such as
@@ -39,9 +42,8 @@ export class LargeValues implements DeferredValues {
   /** The number of changes to large values in the open transaction. */
   #changes = 0;
   /**
-   * How many more changes must be serialized to JSON after each record, before large values may again
-   * stay parsed between records. It is set when a parsed value proves invalid, or differs from its JSON
-   * round trip.
+   * The number of updates for which the cache of parsed values stays off. It is turned off when a
+   * cached value fails validation, or differs from its JSON round trip.
    */
   #slowChanges = 0;
 
@@ -116,8 +118,8 @@ export class LargeValues implements DeferredValues {
 }
 
 /**
- * Whether `value` equals `copy`, its JSON round trip. Also false if the value shares an object with
- * itself or another value, since a later change would then show in both places.
+ * Whether serializing `value` to JSON loses nothing: it deeply equals `copy`, its round trip, and has
+ * no shared object references, which JSON would duplicate.
  * @param objects the objects in all values compared so far.
  */
 function isCopyOf(copy: unknown, value: unknown, objects: Set<object>): boolean {

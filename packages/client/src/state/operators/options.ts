@@ -36,7 +36,10 @@ export interface EventTimeOptions {
   readonly idleMs?: number | undefined;
   /** The topic for records that arrive after their window has closed. Created if it is missing. */
   readonly lateTopic?: TopicRef | undefined;
-  /** With `until`: whether the run's end closes every window. Otherwise open windows wait for the next run. */
+  /**
+   * Whether a pipeline that reaches its `until` position closes all open windows. Otherwise they stay
+   * open for the next run.
+   */
   readonly closeAtEnd?: boolean | undefined;
 }
 

@@ -75,7 +75,9 @@ export function sessionWindows(
 }
 
 /**
- * Cancels the pending update of a session window that is about to grow or merge.
+ * Returns the time ranges of the results already emitted for a session window that is about to grow or
+ * merge, so that its new result can list them as replaced. Also cancels the session's pending result,
+ * if any.
  * @returns the bounds under which the handler last saw that session's records, for the new result's
  * `replaces`.
  */

@@ -14,8 +14,9 @@ const deletionMs = 86_400_000;
 
 export interface StoredRow extends RecordJson {
   /**
-   * The number of the full read of the table (`TablePass.pass`) that stored this row. Undefined for
-   * a repartitioned table, which is read only once.
+   * Which scan of the table's topic stored this row, counting from 1. A join rescans the topic if it
+   * may have missed a tombstone, and then ignores rows of earlier scans. Undefined for a repartitioned
+   * table, which is scanned only once.
    */
   readonly pass?: number | undefined;
   /** The event time from which this row of a join's table applies. Default: its record's timestamp. */
@@ -41,8 +42,8 @@ export function latestRow({ state, firstInputOffset }: Arrival, key: string): St
 }
 
 /**
- * Returns the oldest known version of the key's row that had not been replaced by `timeMs`. That
- * version may have taken effect after `timeMs`.
+ * Returns the version of a table row that was valid at the event time `timeMs`, for a join. If no
+ * version that old is stored, returns the oldest one that is.
  */
 export function rowAt(arrival: Arrival, key: string, timeMs: number): StoredRow | undefined {
   const { state } = arrival;

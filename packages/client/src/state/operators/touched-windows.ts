@@ -22,11 +22,11 @@ export interface TouchedKey {
    */
   readonly id: string;
   /**
-   * The state entry that was last written for this key and window. After a failed attempt, the
-   * state may hold an older entry.
+   * The string last written to the state for this key and window. While the state still holds it, the
+   * cached `json` is valid and need not be extracted again.
    */
   entry: Entry | undefined;
-  /** The aggregate's value within `entry`, without the prefix of its due time. */
+  /** The JSON of the aggregate value that was last written for this key and window. */
   json: string | undefined;
   /** The result for this key and window that will be emitted just before the commit. */
   update: AggregateResult | undefined;

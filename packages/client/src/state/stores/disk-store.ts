@@ -147,7 +147,7 @@ class DiskStore implements Store {
   }
 
   /**
-   * Sets `nextDueMs` from the index of due times.
+   * Looks up when the next stored window, timer or expiry is due, and sets `nextDueMs` to that time.
    * @param fromMs where the scan starts, so that it skips LevelDB's tombstones of earlier entries.
    */
   async #findNextDue(fromMs: number): Promise<void> {

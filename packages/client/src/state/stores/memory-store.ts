@@ -5,8 +5,8 @@ import { type Changes, dueOf, type Entry, never } from "./entry.ts";
 import type { Store, StoreCheckpoint, Stores } from "./store.ts";
 
 /**
- * The heap of expiry times keeps items for overwritten keys until it is rebuilt. It may always hold
- * this many, so that a small store is not rebuilt constantly.
+ * How many outdated items the heap of expiry times may always hold before it is rebuilt. This keeps a
+ * small store from rebuilding it constantly.
  */
 const staleItemsMin = 1_024;
 

@@ -33,7 +33,10 @@ export class ChangelogPartition {
     return this.#header?.expiresByEventTime ? never : this.#due.firstMs;
   }
 
-  /** Applies the pending changes. @returns the keys that have changed or expired. */
+  /**
+   * Applies the buffered changes of a transaction, once its last changelog record has been read.
+   * @returns the keys that have changed or expired.
+   */
   commit(header: TableHeader, wallMs: number): Iterable<string> {
     this.#header = header;
     for (const [key, entry] of this.pending) {

@@ -149,8 +149,8 @@ class ChangelogSource implements RowSource {
   }
 
   /**
-   * Returns the table's row for a key. A key with state in several partitions gives a `FailedRow`,
-   * since none of its values replaces the others.
+   * Returns a key's decoded state, or undefined if it has none. Returns an error value (`FailedRow`)
+   * if the state fails its schema, or if several partitions have state for the key.
    */
   #rowOf(key: string): unknown {
     const holders = [...this.#partitions].filter(([, { entries }]) => entries.has(key));
@@ -177,7 +177,10 @@ class ChangelogSource implements RowSource {
     throw new StateError(this.#id, "schema", "the schema of stateTable is asynchronous; use a synchronous one");
   }
 
-  /** Warns once, since an application that only watches would not notice a failed row. */
+  /**
+   * Warns once if some key's state cannot be read, as when it fails the schema. An application that
+   * only watches for changes would not notice otherwise.
+   */
   #warnOfFailedRow(): void {
     const failure = this.#warnsOfFailedRow ? this.#host.rows.firstFailure : undefined;
     if (failure === undefined) return;

@@ -16,8 +16,8 @@ import type { Original } from "./origin.ts";
  */
 const queuedBytesMax = 1_500_000;
 /**
- * How long past `maxWaitMs` a fetch response may take. After that the leader counts as stalled, and
- * its last high watermark no longer shows that the input is drained.
+ * How long past `maxWaitMs` a fetch response may take. After that, the last known high watermark is
+ * too old to show that the partition has no unread records.
  */
 const responseMsMax = 1_000;
 
@@ -26,8 +26,8 @@ export interface QueuedRecord {
   readonly record: ConsumerRecord;
   readonly batch: ConsumedBatch;
   /**
-   * The record's event time, or `noTime` if the record is a redriven dead letter or has no usable
-   * time. Undefined until it has been read.
+   * The record's event time, or undefined until it has been extracted. It is `noTime` if the record
+   * has no valid time, or was put back from a dead-letter topic.
    */
   timeMs: number | undefined;
   /**
@@ -59,7 +59,10 @@ export class InputQueue {
   #readBatchCount = 0;
   /** The iterator over the first batch that still has unread records. */
   #records: Iterator<ConsumerRecord> | undefined;
-  /** Whether the next batch is needed to judge if the first record's event time is plausible. */
+  /**
+   * Whether processing waits for another fetch. That happens when the next record's event time jumps
+   * ahead, and later records must show whether its producer's clock is wrong.
+   */
   #needsMore = false;
   #receivedEnd = 0;
   #seekCount: number;
@@ -81,19 +84,19 @@ export class InputQueue {
   }
 
   /**
-   * Whether merging by time must wait for this input, because its log may have a needed record that
-   * is not fetched yet.
+   * Whether the pipeline must wait for a fetch from this partition, before it can tell which of its
+   * inputs has the earliest next record.
    */
   get isAwaited(): boolean {
     return this.isEmpty ? this.#isLagging : this.#needsMore && this.#isFetching;
   }
 
-  /** Whether every record that the leader has reported is finished. */
+  /** Whether every record that the partition is known to have has been processed. */
   get isDrained(): boolean {
     return this.isEmpty && !this.#isLagging;
   }
 
-  /** Whether every record before the `until` position is finished. */
+  /** Whether the pipeline has an `until` option, and has processed this partition up to there. */
   get isExhausted(): boolean {
     return this.partition.position!.end !== undefined && this.isDrained;
   }

@@ -8,13 +8,13 @@ const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 
 export interface Redriven {
   /**
-   * The redriven dead letter with its original timestamp, and without the `varve-state-letter`
-   * header.
+   * A record that was put back from the dead-letter topic, with its original timestamp restored and
+   * the pipeline's marker header removed.
    */
   readonly record: ConsumerRecord;
   /**
-   * Whether the record failed before a `rebuildState`, whose replay has already attempted the
-   * original again.
+   * Whether the record was dead-lettered before the pipeline's state was rebuilt. It is then skipped,
+   * since replaying the input may already have counted it.
    */
   readonly isOutdated: boolean;
 }
@@ -30,7 +30,8 @@ export function withLetterMark(record: ConsumerRecord, topics: StateTopics): Con
 }
 
 /**
- * Recognizes a redriven dead letter of this pipeline by its header.
+ * Recognizes a record that this pipeline once dead-lettered and that has been put back into its input,
+ * and restores its original timestamp.
  * @returns undefined for any other record.
  */
 export function redrivenOf(record: ConsumerRecord, { id, changelog }: StateTopics): Redriven | undefined {

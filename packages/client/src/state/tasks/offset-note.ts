@@ -6,8 +6,8 @@ export interface OffsetNote extends EventClock {
   /** The id of the changelog topic that holds the state for this offset. */
   readonly changelog?: string | undefined;
   /**
-   * For a repartitioned input: the changelog's `mirror.promoted.epoch` at the commit, by which a
-   * later start detects a failover.
+   * The leader epoch of the last failover to a mirror cluster, as of this offset commit. A higher
+   * epoch at the next start reveals a new failover. Set only for repartitioned inputs.
    */
   readonly promotedEpoch?: number | undefined;
   /**
@@ -16,13 +16,16 @@ export interface OffsetNote extends EventClock {
    * them.
    */
   readonly isDefault?: boolean | undefined;
-  /** For a join that repartitions its table: the table's topic id, and the wall time of the commit. */
+  /**
+   * For a join that repartitions its table: the table's topic id, and the wall time of this offset
+   * commit. The next start uses them to detect a recreated topic or missed tombstones.
+   */
   readonly table?: { readonly topicId: string; readonly writtenMs: number } | undefined;
   /** The time from which `rebuildState` was told to replay. */
   readonly fromMs?: number | undefined;
   /**
-   * The task's statistics for monitoring tools. Committed only with the first input of a task that
-   * has state.
+   * Statistics of the partition's state, for monitoring tools. With several input topics, only the
+   * first topic's offset metadata carries them.
    */
   readonly status?: TaskStatus | undefined;
 }

@@ -29,7 +29,10 @@ export interface Arrival {
    * if its producer's clock runs ahead.
    */
   readonly placeMs: number;
-  /** How far the task has read its first input, which in a join is the table. */
+  /**
+   * The next offset to process in this partition of the pipeline's first input topic. In a
+   * stream-table join, that topic is the table.
+   */
   readonly firstInputOffset: number;
   readonly tx: TypedPipelineTransaction;
   /** Counts the record as late, and sends it to the topic for late records. */
@@ -44,8 +47,8 @@ export interface EventTimeSettings {
   readonly idleMs: number;
   readonly lateTopic?: string | undefined;
   /**
-   * Extra time that windows stay open, on top of `graceMs`. On an input without a backlog, the
-   * margin also ends when the wall clock has passed it.
+   * Extra event time for which windows stay open, on top of `graceMs`. Once the input is caught up,
+   * the wall clock measures this delay, so that it needs no further records to end.
    */
   readonly marginMs: number;
   /**
@@ -89,7 +92,10 @@ export interface Operator extends StateInputOptions<ConsumerRecord> {
   readonly filter?: ((record: ConsumerRecord) => boolean) | undefined;
   /** Whether the handler chooses the keys of the state, so that they need not follow the records' keys. */
   readonly handlerChoosesKeys?: boolean | undefined;
-  /** The state's default time to live. Keys that were stored without an expiry get this one afterwards. */
+  /**
+   * The default time to live of a state key, in milliseconds. When it is added to an existing
+   * pipeline, the stored keys that have no expiry are also given this time to live.
+   */
   readonly ttlMs?: number | undefined;
   /**
    * Whether the pipeline has callbacks for timers or expiries. These must fire in time order, each
@@ -97,8 +103,8 @@ export interface Operator extends StateInputOptions<ConsumerRecord> {
    */
   readonly hasTimers?: boolean | undefined;
   /**
-   * The handler of a stateless pipeline that only merges its inputs by time. Called instead of
-   * `onRecord`.
+   * The application's handler in an `orderedPipeline`, which keeps no state. It gets the records of
+   * all input partitions in time order, and replaces `onRecord`.
    */
   readonly onMerged?: ((record: ConsumerRecord, tx: TypedPipelineTransaction) => unknown) | undefined;
   /**

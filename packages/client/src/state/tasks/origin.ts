@@ -53,8 +53,8 @@ export interface Original {
    */
   readonly placeMs: number | undefined;
   /**
-   * The stream time after this record. Set only if a single task has merged all input partitions by
-   * time.
+   * The pipeline's stream time just after it read this record from its input. Set only if one instance
+   * reads all input partitions in time order.
    */
   readonly streamMs: number | undefined;
 }

@@ -19,8 +19,8 @@ export const entryLengthMax = 2_000_000;
  */
 export const changedLengthMax = 4_000_000;
 /**
- * The versions of the changelog format. A state moves to the second with its first timer,
- * collection or expiry by event time, which SDKs up to 0.3.0 would corrupt.
+ * The versions of the changelog format. A partition uses version 2 once it has a timer, a collection
+ * or expiry by event time. That locks out SDKs up to 0.3.0, which would corrupt these.
  */
 export const formatVersions = { first: 1, second: 2 } as const;
 export const headerKey = "h";
@@ -39,13 +39,19 @@ export interface StateHeader extends EventClock {
   closedMs: number;
   /** By `partitionKey` of an input: the offset below which the state includes its records. */
   readonly offsets: Record<string, number>;
-  /** For a join with a table: the current full read of the table's topic. */
+  /**
+   * For a stream-table join: identifies the latest scan of the table's topic from its start. The topic
+   * is scanned again if the join may have missed a tombstone.
+   */
   table?: TablePass | undefined;
-  /** For a join with a table: the wall time at which this header was written. */
+  /**
+   * For a stream-table join: the wall time of the last commit. If that is long ago at the next start,
+   * the table is read again, since compaction may have removed unread tombstones.
+   */
   writtenMs?: number | undefined;
   /**
-   * The changelog's `mirror.promoted.epoch` when this header was written, by which a later start
-   * detects a failover.
+   * The leader epoch of the last failover to a mirror cluster, as of this state's last commit. If the
+   * changelog topic reports a higher one, the state was copied from another cluster.
    */
   promotedEpoch?: number | undefined;
   /**
@@ -92,18 +98,18 @@ export interface DeferredValues {
 export interface TablePass {
   readonly topicId: string;
   /**
-   * The sequence number of this read of the table. Each row is stored with the number of the read
-   * that found it.
+   * Counts how often a join has started to read its table topic from the beginning. Rows are stored
+   * with this number, so that rows which a later read no longer finds can be ignored.
    */
   readonly pass: number;
   /**
-   * The table's end offset when this read began. Once the read gets there, rows that only earlier
-   * reads found count as deleted.
+   * The table topic's end offset when a join began to reread it from the start. Once the join reaches
+   * this offset, stored rows that it has not seen again count as deleted.
    */
   readonly passEnd: number;
   /**
-   * Each table row carries the number of the full read of the table that stored it. Rows with a number
-   * below this one count as deleted, since a later read did not find them.
+   * The oldest scan of a join's table topic whose rows are still valid. Scans are numbered, and a row
+   * last seen by an older scan counts as deleted.
    */
   readonly passMin: number;
 }
@@ -144,7 +150,8 @@ export class PartitionState {
   sweeping: AsyncGenerator<string, void> | undefined;
   readonly #signature: string;
   /**
-   * The entry count and size that `measure` has found, for state whose stored header lacks them.
+   * The number and total size of the stored keys and values, counted at startup if the state's
+   * metadata lacks these totals.
    */
   readonly #measured = { entries: 0, size: 0 };
   /**

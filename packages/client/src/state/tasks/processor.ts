@@ -32,7 +32,10 @@ const utf8 = new TextEncoder();
 export class Processor {
   readonly topics: StateTopics;
   readonly operator: Operator;
-  /** The options for the underlying untyped pipeline. */
+  /**
+   * The options of the consume-transform-produce loop that feeds this processor with undecoded
+   * records.
+   */
   readonly options: PipelineOptions;
   /**
    * Whether the transaction can continue after the handler fails, as with `retry` or `deadLetter`.
@@ -50,7 +53,7 @@ export class Processor {
   readonly #applyDecoded: PipelineHandler;
   readonly #decodeAndApply: PipelineHandler;
   readonly #emit: PipelineHandler;
-  /** The task that the current call of `handle` works on. */
+  /** The input partitions and state to which the record or result being handled belongs. */
   #task!: Task;
   #input!: OwnedPartition;
   #result: Result | undefined;
@@ -83,7 +86,7 @@ export class Processor {
     this.#emit = typedPipelineHandler(context, (_, tx) => this.#result!.emit(tx));
   }
 
-  /** Prepares the next call of `handle` for a record of `input`. */
+  /** Sets the record that the next call of `handle` processes, with its input partition and state. */
   selectRecord(task: Task, input: OwnedPartition, queued: QueuedRecord): void {
     this.#task = task;
     this.#input = input;
@@ -263,10 +266,9 @@ export class Processor {
   }
 
   /**
-   * Whether the current record is skipped because it predates the `from` time of `rebuildState`. A
-   * seek to a time also reads stragglers from just before it, which would emit the previous window
-   * again with a fraction of its value. Records whose event times are far behind their timestamps
-   * are kept.
+   * Whether to skip the current record, because a windowed pipeline is being rebuilt from a later
+   * time. Such stragglers would emit an earlier window again with only part of its value. Backfilled
+   * records, written after that time with much older event times, are not skipped.
    */
   #isBeforeRebuild(timeMs: number): boolean {
     const { fromMs = 0 } = this.#task.inputs[0]!.note;

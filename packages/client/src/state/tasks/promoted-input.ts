@@ -17,8 +17,9 @@ import type { StateHeader } from "./partition-state.ts";
 import type { StateTopics } from "./topics.ts";
 
 /**
- * How many offsets before the state's position are read to check that a mirror has copied an input.
- * One is too few: the last offsets may be transaction markers, which a consumer does not see.
+ * After a failover to a mirror, a pipeline checks that the last input records which it had processed
+ * were copied. It reads this many offsets, since the very last ones may be transaction markers, which
+ * a consumer does not see.
  */
 const checkedOffsets = 1_000;
 
@@ -71,10 +72,9 @@ export async function alignPromotedInput(
 }
 
 /**
- * After a mirror's promotion, checks that the repartitioned inputs have every record that the state
- * includes. Otherwise new records would reuse the offsets of lost records, and be skipped as
- * duplicates.
- * @param offsets `StateHeader.offsets`.
+ * After a failover to a mirror, checks that the input topics have every record that is already counted
+ * in the state. Otherwise new records would reuse those offsets, and be skipped as duplicates.
+ * @param offsets by input partition, the offset below which records are counted in the state.
  * @throws {StateError} if the mirror has not copied such a record.
  */
 export async function checkPromotedSources(

@@ -36,8 +36,8 @@ export class RecordTimes {
   readonly #reader: TopicReader | undefined;
   readonly #time: Operator["time"];
   /**
-   * How far a record may be ahead of the stream time without a check of its clock: the grace
-   * period, but at least a second.
+   * How far a record's event time may be ahead of the stream time before its producer's clock is
+   * suspected to be wrong: the grace period, but at least a second.
    */
   readonly toleranceMs: number;
 
@@ -61,9 +61,9 @@ export class RecordTimes {
   }
 
   /**
-   * Sets `placeMs` of the input's first record: its event time, lowered if its producer's clock seems
-   * to run ahead. If that judgement needs later records that are not fetched yet, the field stays unset
-   * and processing waits for them.
+   * Computes the time by which an input's next record is ordered, and stores it in `first.placeMs`.
+   * That is its event time, lowered if its producer's clock seems to run ahead. The field stays unset
+   * if more records must be fetched to decide.
    */
   place(input: InputQueue, first: QueuedRecord, clock: EventClock): MaybePromise<void> {
     const reading = first.timeMs === undefined ? this.#readTime(first) : undefined;

@@ -47,9 +47,10 @@ export async function alignTable(
 }
 
 /**
- * Positions a join's table topic for the task that repartitions it. The rows are stored by other
- * tasks, which cannot be told to read the table again.
- * @throws {StateError} if those tasks may hold a row that the table has deleted.
+ * Prepares the table topic of a join with `repartition`: seeks to its start on the first run, and
+ * otherwise checks that resuming cannot miss a deletion.
+ * @throws {StateError} if the topic was recreated, or its unread tombstones may have been compacted
+ * away.
  */
 export async function alignMergedTable(
   member: Member,

@@ -18,8 +18,8 @@ import type { StateTopics } from "./topics.ts";
 export interface TimeGrant {
   readonly closedMs: number;
   /**
-   * The offset that each input must have committed before stream time may advance to `closedMs`.
-   * Advancing sooner would make the unread records late.
+   * For each input partition, the offset up to which records must be processed and committed before
+   * windows may close up to `closedMs`. Closing them sooner would make those records late.
    */
   readonly ends: readonly number[];
 }
@@ -49,7 +49,10 @@ export class Task {
    * a failover to a mirror.
    */
   mustCommit = false;
-  /** Whether this stateless task is suspended while its committed offsets are checked. */
+  /**
+   * Whether processing is on hold at startup, while a check runs that the committed offsets are safe
+   * to resume from. Only tasks without state use this flag.
+   */
   isChecking = false;
   /**
    * Whether this partition has seen a sign of inconsistent partitioning: a key that was hashed
@@ -71,8 +74,8 @@ export class Task {
    */
   tombstoneMs: number = never;
   /**
-   * The stream time of a stateless task in the open transaction. Other tasks keep theirs in the
-   * state's header.
+   * The stream time of a task that has no state to store it in, including the open transaction's
+   * records.
    */
   #clock: EventClock;
 
@@ -112,9 +115,9 @@ export class Task {
   }
 
   /**
-   * The event time up to which this partition may close windows and timers without further records, as
-   * when its input is idle. `noTime` if there is no such time, or earlier records must be committed
-   * first.
+   * The event time up to which this partition may close windows and fire timers without getting more
+   * records, as when its input is idle. It is `noTime` until such a time is set and the records before
+   * it are committed.
    */
   get grantedMs(): number {
     const { grant } = this;
@@ -135,8 +138,9 @@ export class Task {
   }
 
   /**
-   * Prepares a commit: writes the input offsets into the state's header, and the changelog's topic
-   * id into the offsets' metadata. A later start uses both to detect a mismatch.
+   * Prepares a commit by recording the input offsets in the state, and the changelog's topic id in the
+   * offsets' metadata. The next start can then detect that state and offsets no longer belong
+   * together.
    */
   prepareCommit(topics: StateTopics, operator: Operator, wallMs: number): void {
     const { topicId: changelog, promotedEpoch } = topics.changelog;

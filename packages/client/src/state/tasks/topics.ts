@@ -44,9 +44,9 @@ export interface Changelog {
   /** The topic's `mirror.promoted.epoch`, which rises with each promotion of a mirror. Undefined before the first. */
   readonly promotedEpoch: number | undefined;
   /**
-   * The leader epochs of earlier failovers to a mirror, oldest first, since which every mirror has
-   * copied the pipeline's output before its changelog. State from those epochs is safe to use, since
-   * its output cannot be missing.
+   * The leader epochs of earlier failovers to a mirror cluster, oldest first. A failover is listed if
+   * all mirroring since then has copied output before changelogs. State written after it is therefore
+   * safe to resume from: its output cannot be missing.
    */
   readonly stagedEpochs: readonly number[];
 }
@@ -63,11 +63,14 @@ export class StateTopics {
   readonly sources: readonly string[];
   readonly repartition: string | undefined;
   /**
-   * The pipeline's own topic that elects the merging instance: the owner of its partition 0 reads
-   * all input partitions, in time order. Undefined if the inputs are not merged by one task.
+   * The topic whose partition 0 serves as a lock: the pipeline instance that is assigned it reads all
+   * input partitions, in time order. Undefined if the instances share the input partitions as usual.
    */
   readonly lockTopic: string | undefined;
-  /** The partition counts of merged sources, as last looked up. */
+  /**
+   * The last known partition count of each topic in `sources`. Set only if one instance reads all
+   * their partitions in time order.
+   */
   sourceCounts: readonly number[] = [];
   /**
    * The topics whose records are applied to the state; their partitions with equal numbers are
@@ -81,7 +84,8 @@ export class StateTopics {
   readonly #lateTopic: string | undefined;
 
   /**
-   * Derives the role of each topic from the operator.
+   * Works out which topics a stateful pipeline reads, and the names of its changelog and repartition
+   * topics.
    * @throws {ClusterError} INVALID_CONFIG, INVALID_TOPIC_EXCEPTION
    */
   constructor(
@@ -175,8 +179,9 @@ export class StateTopics {
   }
 
   /**
-   * Looks up the current partition counts of the merged input topics, into `sourceCounts`.
-   * @returns their sum.
+   * Refreshes the partition counts of the input topics that are read in time order, so that added
+   * partitions are noticed.
+   * @returns the total number of partitions.
    */
   async countSourcePartitions(signal: AbortSignal): Promise<number> {
     const lookUp = (name: string) => this.retry(signal, () => this.#context.metadata.resolveAtOnce(name, signal));

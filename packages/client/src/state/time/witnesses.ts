@@ -5,9 +5,9 @@ import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { leapMsMax } from "./event-clock.ts";
 
 /**
- * A record whose event time jumps ahead is compared with the records after it. Its producer's clock
- * counts as wrong once those with earlier times outnumber the others by this much: `leap` for a jump of
- * over a minute, and otherwise `step`.
+ * When a record's event time jumps ahead, the records after it vote on whether its producer's clock is
+ * wrong. This is the margin of votes needed to decide that it is: `leap` for a jump of over a minute,
+ * and `step` for a smaller one.
  */
 const leadMin = { leap: 3, step: 8 };
 /**
@@ -26,8 +26,8 @@ interface Times {
 }
 
 /**
- * Judges whether a record's timestamp comes from a clock that runs ahead. A witness is a later
- * record in the log that continues at the earlier time.
+ * Decides whether a record's event time comes from a clock that runs ahead, by counting how many of
+ * the following records in the log have earlier times.
  */
 export class Witnesses {
   readonly #record: ConsumerRecord;
