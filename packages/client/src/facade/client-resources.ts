@@ -51,7 +51,7 @@ export class ClientResources {
     this.queues = new Queues(context, send);
   }
 
-  /** The job lookups that all of this client's job handles share. */
+  /** The service through which all of this client's `JobHandle`s fetch job statuses and await results. */
   get lookups(): JobLookups {
     this.#jobs ??= new JobLookups(this.#context);
     return this.#jobs;
@@ -65,7 +65,10 @@ export class ClientResources {
     if (this.#closing !== undefined) throw closedError();
   }
 
-  /** Returns a new queue object for a name, or this client's one object for a definition. */
+  /**
+   * Implements `varve.queue`. A name gives a new `Queue` on each call, and a `QueueDefinition` always
+   * gives the same instance.
+   */
   queue(name: string | QueueDefinition, options: QueueOptions | undefined): Queue {
     this.#queueHost ??= {
       context: this.#context,

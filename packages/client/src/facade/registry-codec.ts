@@ -13,9 +13,9 @@ import type { Varve } from "./varve.ts";
 
 export interface RegistryCodecOptions {
   /**
-   * The schema with which this application writes, and into whose shape it reads every other
-   * version. By default, writes use the version that was the subject's latest at the first write,
-   * and reads have their writer's shape.
+   * The schema with which this application writes. Records of other versions are converted to it on
+   * reading. Without it, writes use the subject's latest version as of the first write, and each record
+   * is read with the schema that wrote it.
    */
   readonly schema?: string | object | undefined;
   /** The format of `schema`. Default "AVRO". */
@@ -87,7 +87,10 @@ export function registryCodec(client: Varve | (() => Varve), options: RegistryCo
   };
 }
 
-/** Keeps results, and shares a load in progress. A failed load is tried again. */
+/**
+ * Caches the results of async loads by key. Concurrent callers share one load, and a failed load is not
+ * cached.
+ */
 class Memo<Result> {
   readonly #results = new Map<string, Result | Promise<Result>>();
 

@@ -11,8 +11,9 @@ import type { PeekedJob } from "../listing/peek.ts";
 /** A job's status together with its record, as `admin.queues.describeJob` returns it. */
 export interface JobDetails extends JobStatus {
   /**
-   * The job's record, or its dead letter if that is neither redriven nor discarded. Undefined for other
-   * finished jobs, and if the caller may not read the record.
+   * The job's record. For a dead-lettered job, its record in the dead-letter topic, until that is
+   * requeued or discarded. Undefined for other finished jobs, and if the caller may not read the
+   * record.
    */
   readonly job: PeekedJob | undefined;
 }

@@ -10,7 +10,10 @@ import { describeQueue, partitionsIn, type QueuePartition, type QueueScope } fro
 import { callQueueLeader } from "../queue-state/leader-call.ts";
 
 export interface PurgeOptions extends QueueScope {
-  /** Purges only the jobs in these states. "ready" includes "blocked". Default: all unfinished jobs. */
+  /**
+   * Purges only the jobs in these states. "ready" also selects "blocked" jobs, which wait for another
+   * job. Default: all unfinished jobs.
+   */
   readonly states?: readonly JobState[] | undefined;
 }
 

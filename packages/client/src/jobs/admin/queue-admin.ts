@@ -113,8 +113,8 @@ export class QueueAdmin {
   }
 
   /**
-   * Returns a queue's settings, workers and job counts. `topics` and `partitions` narrow the counts,
-   * except that of dead letters.
+   * Returns a queue's settings, workers and job counts. `topics` and `partitions` narrow the job
+   * counts, but the dead-letter count always covers the whole queue.
    */
   async describe(groupId: string, options: WithTopicRefs<QueueScope> = {}): Promise<QueueDetails> {
     const queue = await describeQueue(this.#context, groupId, options.signal);
@@ -271,8 +271,8 @@ export class QueueAdmin {
   }
 
   /**
-   * Groups the dead letters that are neither redriven nor discarded by their error. Reads at most 1,000,
-   * or 16 MiB.
+   * Groups a queue's dead letters by error message, leaving out those already requeued or discarded.
+   * Reads at most 1,000 records, or 16 MiB.
    * @param groupId a queue, or the consumer group of `run` or a pipeline.
    */
   async deadLetterErrors(groupId: string, options: DeadLetterOptions = {}): Promise<DeadLetterErrors> {
@@ -291,9 +291,9 @@ export class QueueAdmin {
   }
 
   /**
-   * Copies dead letters back to their topics as new jobs: those in `letters`, or all that exist now. One
-   * caller runs at a time, and the consumer group `<groupId>.redrive` holds the progress. So no dead
-   * letter is put back twice, unless a caller fails between the copy and the commit.
+   * Copies dead letters back to their topics as new jobs: those in `letters`, or all that exist now.
+   * Concurrent calls take turns, and the consumer group `<groupId>.redrive` records what was copied. A
+   * dead letter is copied twice only if a caller fails before it has recorded the copy.
    * @param groupId a queue, or the consumer group of `run` or a pipeline.
    */
   async redrive(groupId: string, options: RedriveOptions = {}): Promise<RedriveResult> {
@@ -344,8 +344,10 @@ export class QueueAdmin {
   }
 
   /**
-   * Drops all jobs and dead letters, and deletes the jobs' records, so that nothing can run them again. The settings stay.
-   * @throws {ClusterError} INVALID_REQUEST if no queue object has created the queue, unless `force` is set.
+   * Drops all jobs and dead letters, and deletes the jobs' records, so that nothing can run them again.
+   * The settings stay.
+   * @throws {ClusterError} INVALID_REQUEST if the topics were not created by `varve.queue`, and so may
+   *   have other readers. `force` skips this check.
    */
   async empty(groupId: string, options: EmptyOptions = {}): Promise<void> {
     rejectUnknown("empty", options, ["force"]);
@@ -375,7 +377,10 @@ export class QueueAdmin {
     );
   }
 
-  /** The protocol gateway that serves the queue to its clients, and would create it again after `delete`. */
+  /**
+   * Returns the protocol, such as SQS or AMQP, whose clients use this queue; undefined for an ordinary
+   * queue. That protocol's gateway would recreate the queue if it were deleted.
+   */
   async gateway(groupId: string, options: CallOptions = {}): Promise<QueueGateway | undefined> {
     rejectUnknown("gateway", options, []);
     const queue = await describeQueue(this.#context, groupId, options.signal);
@@ -394,8 +399,9 @@ export class QueueAdmin {
   }
 
   /**
-   * The consumer groups with offsets in the queue's topics, as far as the caller may see them. Their
-   * members get redriven jobs as new records if they use a Kafka client, or an SDK before 0.3.
+   * Lists the consumer groups that also read the queue's topics, as far as the caller may see them.
+   * Check this before requeuing dead letters: a group that uses a Kafka client, or an SDK before 0.3,
+   * would receive those records a second time.
    */
   async groupsBeside(groupId: string, { signal }: CallOptions = {}): Promise<readonly string[]> {
     const topics = new Set((await describeQueue(this.#context, groupId, signal)).partitions.map(({ topic }) => topic));

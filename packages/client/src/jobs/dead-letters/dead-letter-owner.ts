@@ -10,9 +10,9 @@ import { gatewayOf } from "../queue-state/gateway-queues.ts";
 
 export interface DeadLetterOptions extends CallOptions {
   /**
-   * The topic that holds the dead letters. Default: the queue's setting. For the consumer group of `run`
-   * or a pipeline, pass its `deadLetter` option, unless that is `dlq.<group>` or an earlier redrive or
-   * discard has named it.
+   * The topic that holds the dead letters. For a queue, the default is its configured topic. For the
+   * consumer group of `run` or a pipeline, the default is the topic of its earlier `redrive` or
+   * `discard` calls, or else `dlq.<group>`.
    */
   readonly deadLetterTopic?: string | undefined;
 }

@@ -15,8 +15,8 @@ export const sessionTimeoutMs = 20_000;
 const leaveMs = 2_000;
 
 /**
- * By client and group, a promise for the end of the latest redrive or discard. A client's own calls
- * queue on it instead of polling the coordinator for the lock.
+ * The end of each client's latest call to requeue or discard a group's dead letters. Only one such call
+ * may run per group, so the client's next call awaits this promise.
  */
 const latestCalls = new WeakMap<ClientContext, Map<string, Promise<unknown>>>();
 
@@ -27,12 +27,15 @@ const latestCalls = new WeakMap<ClientContext, Map<string, Promise<unknown>>>();
 export type CommitProgress = (signal: AbortSignal, transaction?: TransactionalProducer) => Promise<void>;
 
 export interface RedriveLock {
-  /** Aborts when another caller may have the lock. */
+  /**
+   * Aborts when this caller may have lost its exclusive right to requeue or discard the group's dead
+   * letters.
+   */
   readonly signal: AbortSignal;
   /**
-   * Checks that the lock is held and that the partition's progress can be stored. Call this before
-   * writing copies of dead letters, or they could be left unrecorded.
-   * @returns a function that commits the partition's `settled` offsets as they are now.
+   * Prepares the offset commit that records which of a partition's dead letters are requeued or
+   * discarded. Call it before requeuing them, so that a commit that cannot succeed is noticed first.
+   * @returns a function that commits the partition's progress as of this call.
    * @throws {ClusterError} if the lock is lost, or the progress is too large to store.
    */
   prepare(partition: LetterPartition): CommitProgress;

@@ -25,13 +25,13 @@ export interface Copy {
  */
 const compression = "gzip";
 /**
- * The timeout of a redrive's transaction. It equals that of the redrive lock, so both end together if
- * the caller dies.
+ * The timeout of the transaction that requeues dead letters. It equals the session timeout that keeps
+ * other callers out, so both expire together if the caller dies.
  */
 const timeoutMs = sessionTimeoutMs;
 /**
- * The errors after which a redrive goes on without a transaction. Earlier releases used none, so their
- * users may lack the permission.
+ * The errors after which dead letters are requeued without a transaction. Earlier releases needed no
+ * transaction for this, so existing users may lack the permission.
  */
 const deniedCodes: readonly ErrorCode[] = ["TRANSACTIONAL_ID_AUTHORIZATION_FAILED", "INVALID_TRANSACTION_TIMEOUT"];
 
@@ -53,7 +53,8 @@ export class RedriveWriter {
 
   /**
    * Writes copies of dead letters to their original topics, and then commits the progress.
-   * @param source the batch that held the dead letters, which shows whether a pipeline wrote them.
+   * @param source the batch that held the dead letters. If an exactly-once pipeline wrote it, the
+   *   copies and the commit share a transaction where the cluster allows that.
    */
   async store(
     copies: readonly Copy[],

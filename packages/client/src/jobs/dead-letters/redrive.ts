@@ -51,8 +51,8 @@ export interface RedriveResult {
   /** How many dead letters `skipOrphans` skipped, because the queue no longer reads their original topic. */
   readonly orphans: number;
   /**
-   * How many redriven jobs had a deduplication id, and so may run after a newer job with that id. Absent
-   * if none had.
+   * How many requeued jobs may carry outdated data. These are the jobs with a deduplication id, since a
+   * newer job with the same id may already have run. Absent if there are none.
    */
   readonly maybeOutdated?: number;
   /** Whether dead letters remain because the redrive stopped at its `limit`. */
@@ -108,9 +108,9 @@ interface Tally {
 }
 
 /**
- * One redrive's or discard's pass over a dead-letter topic. Two callers with the same progress would
- * copy the same dead letters. So a pass that changes anything takes the lock, reads the progress again,
- * and then copies and commits batch by batch.
+ * Carries out one call to requeue (`redrive`) or discard a group's dead letters, and commits its
+ * progress after each batch. Except in a dry run it holds a cluster-wide lock, so that two callers do
+ * not requeue the same records.
  */
 class DeadLetterPass {
   readonly #context: ClientContext;

@@ -6,8 +6,9 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import { isTopicGone } from "./job-status.ts";
 
 /**
- * A job lookup that finds its topic deleted is repeated in a recreated topic only if it ended within
- * this time. A slower lookup may have been waiting for a job of the old topic.
+ * The time limit for retrying a job lookup after its topic was deleted and recreated. A lookup that
+ * fails this quickly just used a stale topic id. A slower one may have been waiting for a job of the
+ * old topic, and is not retried.
  */
 const rejectionMsMax = 1_000;
 

@@ -18,15 +18,18 @@ import { isTopicGone } from "./job-status.ts";
 
 /**
  * The job that a cancel, retry or discard acts on. A position may carry the leader epoch in which a
- * lookup found the job. An id matches only dead letters: the one that came from `origin`, or else the
- * newest.
+ * lookup found the job. A job id is searched for only among dead letters; if several have that id,
+ * `origin` (the failed job's position) selects one, or else the newest is used.
  */
 export type JobTarget =
   | (JobPosition & { readonly foundInEpoch?: number | undefined })
   | { readonly jobId: string; readonly origin?: JobPosition | undefined };
 
 export interface CancelOptions extends DeadLetterOptions {
-  /** Also cancels a running job. Its `job.signal` aborts, and its key stays held until its handler has stopped. */
+  /**
+   * Also cancels a running job, whose `job.signal` then aborts. Jobs that wait behind it for the same
+   * key start only once its handler has stopped.
+   */
   readonly force?: boolean | undefined;
 }
 
@@ -72,7 +75,7 @@ export async function findLetter(
   return found && peekedLetter(found.newest);
 }
 
-/** Ends an unfinished job without a dead letter. */
+/** Cancels an unfinished job. The job is not written to the dead-letter topic. */
 export async function cancelJob(
   context: ClientContext,
   groupId: string,
@@ -169,7 +172,7 @@ async function change(
 interface FoundLetters {
   readonly owner: DeadLetterOwner;
   readonly newest: ConsumerRecord;
-  /** Other dead letters of the same record, which a failover may have written. */
+  /** Duplicates of the job's dead letter, which a leader failover may have written. */
   readonly copies: readonly ConsumerRecord[];
 }
 

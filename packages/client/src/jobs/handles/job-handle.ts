@@ -75,9 +75,9 @@ export interface JobHandleOptions {
   /** The schema and codec of the job's result. Without them the result is parsed JSON, or bytes. */
   readonly format?: ValueFormat | undefined;
   /**
-   * Whether the queue follows this job even without an id, as it does for jobs from `queue.add`. A
-   * redrive or a duplicate may have moved the job to another offset, so `cancel`, `retry` and `discard`
-   * then look it up first.
+   * Whether `cancel`, `retry` and `discard` first look up the job's current offset, even if the job has
+   * no id. Set for jobs of `varve.queue`, which the broker can trace to a requeued copy or to the job
+   * that replaced them.
    */
   readonly isTracked?: boolean;
 }
@@ -295,7 +295,8 @@ export class JobHandle<Result = unknown> {
   }
 
   /**
-   * Waits until the job has ended, and follows it to the job that replaced it or to its redriven copy.
+   * Waits until the job has ended. If it was replaced by a duplicate or requeued from the dead-letter
+   * topic, this waits for that successor instead.
    * @returns undefined if the queue has been deleted.
    */
   async #awaitEnd(onProgress: ResultOptions["onProgress"], signal: AbortSignal): Promise<JobDescription | undefined> {

@@ -13,9 +13,8 @@ import { JobWatcher } from "./job-watcher.ts";
 const lookupsMax = 32;
 
 /**
- * Looks up single jobs for all handles of one client, a limited number at a time. A lookup that waits
- * for an open transaction does not count against the limit, since that transaction may need a lookup of
- * its own and would deadlock.
+ * Fetches job statuses for all `JobHandle`s of one client, with a limit on concurrent requests. A
+ * lookup that waits for an open transaction does not count against the limit, which avoids a deadlock.
  */
 export class JobLookups {
   readonly context: ClientContext;
@@ -70,9 +69,10 @@ export class JobLookups {
   }
 
   /**
-   * Waits until all these jobs of one topic have ended, and follows any that are redriven.
-   * @param leaderEpoch an epoch in which the log held the jobs. Jobs that the log has lost since are
-   * "unknown".
+   * Waits until all these jobs of one topic have ended. For a job that was requeued from the
+   * dead-letter topic, it waits for the new copy.
+   * @param leaderEpoch an epoch in which the log held the jobs. Jobs truncated since then are
+   *   "unknown".
    * @returns each job's final state, or undefined for each if the queue is deleted.
    */
   async endingsOf(

@@ -29,9 +29,8 @@ interface Poll {
 }
 
 /**
- * The client awaits job results through long polls, each for many jobs. Once this many polls are less
- * than half full, the smallest is merged into the next new one, which keeps the number of open requests
- * low.
+ * How many long polls for job results may be less than half full. At this limit the client merges the
+ * smallest into its next poll, to keep the number of open requests low.
  */
 const partialPollsMax = 4;
 /**
@@ -52,7 +51,7 @@ export class JobWatcher {
   readonly #groupId: string;
   readonly #backoff: Backoff;
   readonly #wait: Wait;
-  /** The waits that are not part of any long poll yet. */
+  /** The awaited jobs that no long poll covers yet. */
   readonly #pending = new Set<Watch>();
   readonly #polls = new Set<Poll>();
   #coordinatorId: NodeId | undefined;
@@ -89,8 +88,9 @@ export class JobWatcher {
   }
 
   /**
-   * Sends one long poll for these jobs alone, and retries it through outages.
-   * @param untilRead responds once the queue has read a job, without waiting for the job to end.
+   * Sends a separate long poll for the status of these jobs, and retries it through outages.
+   * @param untilRead makes the broker respond as soon as it has read a job from the log, instead of
+   *   when the job ends.
    * @throws {ClusterError} that a retry cannot fix; the signal's reason.
    */
   poll(jobs: readonly AwaitedJob[], untilRead: boolean, signal: AbortSignal): Promise<AwaitJobsResponse> {

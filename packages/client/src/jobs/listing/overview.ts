@@ -52,8 +52,8 @@ export interface QueueOverview {
  */
 const countMsMax = 1_500;
 /**
- * The time limit for counting each queue's dead letters in a list of queues. Lists are not polled, so
- * they can wait longer for a busy node.
+ * The time limit for counting each queue's dead letters in `admin.queues.list`. After it, that count is
+ * left undefined.
  */
 const listedCountMsMax = 5_000;
 /** The total time that a list of queues may spend on job counts, however many queues it has. */
@@ -73,7 +73,10 @@ export class Overviews {
     this.letters = new DeadLetterCounts(context);
   }
 
-  /** Adds the overview of each queue that the caller may see, and that responds in time. */
+  /**
+   * Adds job counts, pause state and rate limit to each row of a list of queues. A row stays unchanged
+   * if the caller may not describe its queue, or the lookup fails or times out.
+   */
   addTo<Row extends { readonly groupId: string }>(
     rows: readonly Row[],
     signal: AbortSignal | undefined,

@@ -44,11 +44,11 @@ const policyKeys = (Object.keys(queueConfigTable) as QueueConfigKey[]).filter((k
 const newQueue: Settings = { ...newWorkGroup, "share.history.jobs": "1000" };
 
 /**
- * Creates a queue object's topic and group on first use, and stores its policy.
+ * Creates the topic and share group behind `varve.queue` on first use, and stores the queue's limits
+ * and retry rules. Concurrent callers share one attempt.
  *
- * The queue is unchecked, being declared, or declared; a failure or a suspected deletion makes it
- * unchecked again. Concurrent callers share one attempt. A declared policy is replaced only by `update`,
- * or two versions of an application would overwrite each other's at every start.
+ * Rules that an application has stored this way are replaced only by `update`. Otherwise two versions
+ * of the application would overwrite each other's rules at every start.
  */
 export class Declaration {
   /** Whether the queue is known to exist, so that an add need not wait for `ensure`. */
@@ -57,17 +57,17 @@ export class Declaration {
   readonly #name: string;
   readonly #policy: ReadonlyMap<QueueConfigKey, string>;
   #isUpdating = false;
-  /** The cluster's feature level when the queue was last declared. */
+  /** The cluster's feature level when this client last checked that the queue exists. */
   #featureLevel = 0;
   /**
-   * The id of the topic that this client has created for the queue, kept until the queue's settings
-   * record it as their own.
+   * The id of the topic that this client has just created for the queue. Cleared once it is saved in
+   * the queue's settings, where it allows `queue.delete` to delete the topic.
    */
   #createdTopicId: TopicId | undefined;
   #declaring: Promise<void> | undefined;
 
   /**
-   * Checks the queue's policy, without contacting the cluster.
+   * Validates the queue's limits and retry rules, without contacting the cluster.
    * @throws {ClusterError} INVALID_CONFIG
    */
   constructor(context: ClientContext, name: string, policy: QueuePolicy) {
@@ -78,8 +78,8 @@ export class Declaration {
   }
 
   /**
-   * Creates the queue and stores its policy, unless that is done. Concurrent callers share one attempt,
-   * and after a failure the next call tries again.
+   * Creates the queue and stores its limits and retry rules, unless that is done. Concurrent callers
+   * share one attempt, and after a failure the next call tries again.
    */
   ensure(): Promise<void> {
     const { brokers, ports, requestTimeoutMs } = this.#context;
@@ -131,7 +131,10 @@ export class Declaration {
     if (this.isDone) this.forget();
   }
 
-  /** Replaces the queue's stored policy with the one that this queue object was created with. */
+  /**
+   * Replaces the queue's stored limits and retry rules with those that this client passed to
+   * `varve.queue`.
+   */
   async update(admin: QueueAdmin, signal: AbortSignal | undefined): Promise<void> {
     const set = {
       ...newQueue,
@@ -203,7 +206,7 @@ export class Declaration {
 }
 
 /**
- * Translates the options that a queue's policy sets into queue settings.
+ * Translates a queue's limits and retry rules into share group settings.
  * @throws {ClusterError} INVALID_CONFIG
  */
 export function policySettings(policy: QueuePolicy): Map<QueueConfigKey, string> {

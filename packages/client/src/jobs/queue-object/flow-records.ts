@@ -44,8 +44,8 @@ export function flatten(kinds: JobKinds, flow: Flow<AnyJobs>): FlatJob[] {
 }
 
 /**
- * Encodes each job of a flow as a record whose headers link it to its parent and children. A child
- * without a priority inherits its parent's.
+ * Encodes each job of a parent-child tree as a record whose headers link it to its parent and children.
+ * A child without a priority inherits its parent's.
  * @throws {ClusterError} INVALID_CONFIG; {InvalidValueError} for invalid data.
  */
 export function flowRecordsOf(kinds: JobKinds, jobs: readonly FlatJob[]): MaybePromise<JobRecord>[] {

@@ -23,7 +23,7 @@ const sequenceMax = 2 ** 30;
 interface WaitingFlow extends PromiseWithResolvers<StoredFlow>, WholeBatch {}
 
 export interface StoredFlow {
-  /** The offset of the flow's root job. Its other jobs follow at consecutive offsets. */
+  /** The offset of the root of a stored tree of jobs. Its descendants follow at consecutive offsets. */
   readonly offset: Offset;
   readonly timestamp: number;
 }
@@ -51,7 +51,10 @@ export class FlowSender {
     this.#topic = topic;
   }
 
-  /** Checks the fields and the size of a flow. @throws {ClusterError} INVALID_RECORD, MESSAGE_TOO_LARGE */
+  /**
+   * Checks that the records of a tree of jobs are valid and fit into one batch.
+   * @throws {ClusterError} INVALID_RECORD, MESSAGE_TOO_LARGE
+   */
   check(flow: readonly ProducerRecord[]): WholeBatch {
     let { records, bytes } = wholeBatchOf(flow);
     // The bound counts three bytes per character.
@@ -64,9 +67,9 @@ export class FlowSender {
   }
 
   /**
-   * Stores a flow's records at consecutive offsets, all or none.
+   * Stores the records of a tree of jobs at consecutive offsets, all or none.
    * @throws {ClusterError} INVALID_RECORD or MESSAGE_TOO_LARGE; or the error of the write, after which
-   * the flow may be stored.
+   *   the records may be stored.
    */
   send(flow: readonly ProducerRecord[]): Promise<StoredFlow> {
     const waiting = { ...Promise.withResolvers<StoredFlow>(), ...this.check(flow) };
@@ -89,8 +92,8 @@ export class FlowSender {
   }
 
   /**
-   * Writes these flows as one batch, or one by one if that is too large, and settles each flow's
-   * promise. Never rejects.
+   * Writes several trees of jobs as one batch, or as one batch per tree if that is too large. Settles
+   * each tree's promise, and never rejects.
    */
   async #store(flows: readonly WaitingFlow[]): Promise<void> {
     const timestamp = this.#context.ports.clock.wallMs();

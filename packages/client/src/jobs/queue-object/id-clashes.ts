@@ -9,8 +9,8 @@ import type { AddedJob } from "./queue-options.ts";
 
 const rememberedIdsMax = 10_000;
 /**
- * The shortest time, per job name, between two searches for the job that a duplicate collided with. Each
- * search takes several requests, and only serves a warning.
+ * The shortest time, per job name, between two checks of whether a duplicate job shares its id with a
+ * job of another name. A check takes several requests, and only serves a warning.
  */
 const lookupIntervalMs = 10_000;
 /** How many of the latest finished jobs are searched for the job that a new one has replaced. */
@@ -25,7 +25,10 @@ export class IdClashes {
   readonly #queue: string;
   /** For each job id and deduplication id, the name of the latest job that this queue object added with it. */
   readonly #names = { id: new Map<string, string>(), "deduplication id": new Map<string, string>() };
-  /** By job name, when the next search for a colliding job may start, on the monotonic clock. */
+  /**
+   * By job name, when the client may next ask the broker which job a duplicate shared its id with, on
+   * the monotonic clock.
+   */
   readonly #lookupsMs = new Map<string, number>();
   /** Whether new jobs are still checked for shared ids. False once the single warning has been emitted. */
   #isChecking = true;
@@ -36,8 +39,8 @@ export class IdClashes {
   }
 
   /**
-   * Warns if a new job's id or deduplication id collides with that of a job with another name.
-   * @param added undefined in a transaction, where the job has no outcome yet.
+   * Warns if a new job's id or deduplication id is also used by a job with another name.
+   * @param added undefined in a transaction, where it is not yet known whether the job is a duplicate.
    */
   check({ kind: { name }, options }: NewJob, added: AddedJob | undefined): void {
     const id = options.id ?? options.deduplication?.id;

@@ -27,11 +27,9 @@ import type { AddedFlow, AddedJob } from "./queue-options.ts";
 const unknownOffset = Number.MAX_SAFE_INTEGER as Offset;
 
 /**
- * Adds the jobs and flows of one queue object outside transactions.
- *
- * An add waits for its encoding and for the queue to exist, is sent, and then learns whether it was a
- * duplicate. Adds leave the first step in call order, or an older job could replace a newer one with the
- * same deduplication id.
+ * Implements a queue's `add`, `addBulk` and `addFlow` outside transactions. Jobs are sent in call order
+ * even if their validation is async, so that an older job cannot replace a newer one with the same
+ * deduplication id.
  */
 export class JobAdder {
   readonly #host: QueueHost;

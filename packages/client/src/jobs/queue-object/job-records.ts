@@ -32,7 +32,7 @@ export function hasMaxWait({ options }: NewJob): boolean {
 }
 
 /**
- * The partition to which a queue object adds all jobs. With one partition, a single leader can enforce
+ * The partition to which `queue.add` writes all jobs. With one partition, a single leader can enforce
  * every limit of the queue.
  */
 export const jobPartition = 0;
@@ -98,8 +98,8 @@ export function markHandled(record: MaybePromise<JobRecord>): MaybePromise<JobRe
 
 /**
  * Picks the options of `add` that the producer turns into headers, or undefined if there are none. A
- * deduplicated job always gets an object: records without one skip a check in the producer, and could
- * overtake the job that they should replace.
+ * job with a deduplication id always gets an object, so that all such jobs take the same path through
+ * the producer and stay in order.
  */
 function jobOptionsOf(options: AddOptions): JobOptions | undefined {
   const { id: jobId, priority, delayMs, deliverAt, expiresInMs, expiresAt, deduplication } = options;

@@ -22,17 +22,16 @@ interface NamedHandler {
   readonly kind: JobKind;
   readonly handler: (given: QueueJob | JobBatch<QueueJob>) => unknown;
   /**
-   * Whether to validate the children's results before calling this handler. Set once the handler has
-   * failed on an invalid result: each redelivery of the parent would otherwise repeat the handler's
-   * first steps and use up the rate limit.
+   * Whether to validate the results of a job's child jobs before calling this handler. Set once the
+   * handler has failed on an invalid child result, so that redeliveries do not start it in vain.
    */
   checksChildren?: boolean;
 }
 
 /**
- * Decodes each job of a queue object, and calls the handler for the job's name. Data that passed the
- * sender's schema but fails this worker's is postponed for another worker, so that a rolling deploy does
- * not dead-letter it.
+ * Decodes each job of a `queue.work` worker, and calls the handler for the job's name. A job that
+ * passed the sender's schema but fails this worker's is postponed for another worker, so that a rolling
+ * deploy does not dead-letter it.
  */
 export class NamedHandlers {
   readonly selection: JobSelectionOptions;
@@ -87,7 +86,10 @@ export class NamedHandlers {
     return { handler, decode: this.handle, isByName: true };
   }
 
-  /** Decodes a job, and passes it to the handler of its name, or in a batch worker to `join`. */
+  /**
+   * Decodes a job, and calls the handler for its name.
+   * @param join given by a batch worker, and called instead of the handler to add the job to a batch.
+   */
   readonly handle = (job: Job, join?: JoinBatch): unknown => {
     const named = this.#handlers.get(nameOf(job) ?? "");
     if (named === undefined) return reject(job, new Error(`the record has no header ${workerHeaders.name}`));

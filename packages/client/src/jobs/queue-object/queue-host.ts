@@ -11,7 +11,7 @@ import type { JobLookups } from "../handles/job-lookups.ts";
 import type { ScheduleAdmin } from "../schedules/schedule-admin.ts";
 import type { PendingAdds } from "./pending-adds.ts";
 
-/** The parts of a client that all of its queue objects share. */
+/** The parts of a client that all of its `Queue` instances share. */
 export interface QueueHost {
   readonly context: ClientContext;
   readonly admin: TopicAdmin & {

@@ -103,15 +103,19 @@ export class QueueJob<Jobs = AnyJobs, Name extends JobName<Jobs> = JobName<Jobs>
     return this.#calls.children(this.raw) as Promise<ChildJob<Jobs>[]>;
   }
 
-  /** Runs the job again after `delayMs`, at no cost in attempts. Return its promise from the handler. */
+  /**
+   * Runs the job again after `delayMs`, without using up an attempt. Return this call's promise from
+   * the handler.
+   */
   async postpone(options: PostponeOptions): Promise<JobEnded> {
     await this.raw.postpone(options);
     return jobEnded;
   }
 
   /**
-   * Pauses all jobs with this one's key for `delayMs`, in all workers, as after a 429. This job waits with them, at no
-   * cost in attempts. Return its promise from the handler. Needs feature level 7.
+   * Stops the delivery of all jobs that have this job's key for `delayMs`, as after an HTTP 429. This
+   * job is requeued without using up an attempt. Return this call's promise from the handler. Needs
+   * feature level 7.
    */
   async pauseKey(options: PostponeOptions): Promise<JobEnded> {
     checkNames("pauseKey", options, ["delayMs"]);

@@ -95,15 +95,15 @@ export interface Deduplication {
   /**
    * What happens to a new job while another with the same deduplication id is unfinished:
    * - "drop" skips the new job. This is the default.
-   * - "replace" gives a waiting job's place and due time to the new job. Behind a running job, the new
-   * job keeps its own.
+   * - "replace" drops a waiting job, and gives its place and due time to the new job. If the other job
+   *   is already running, the new job waits for it and keeps its own due time.
    * - "keepLast" also replaces a waiting job, but keeps the new job's own due time.
    * - "debounce" is "keepLast" with a `delayMs`, so each job restarts the delay.
    */
   readonly mode?: "drop" | "replace" | "debounce" | "keepLast" | undefined;
   /**
-   * The longest wait of a "debounce": the latest job is due this long after the first of its burst, even if the
-   * updates never stop. At least `delayMs`. Needs feature level 7.
+   * Limits how long the mode "debounce" can keep delaying a job. The latest job of a burst is due at
+   * most this long after the burst's first job was added. At least `delayMs`. Needs feature level 7.
    */
   readonly maxWaitMs?: number | undefined;
 }
@@ -139,7 +139,10 @@ export interface JobTransaction {
 }
 
 export interface InTransaction {
-  /** The jobs exist only if this transaction commits. It must belong to the queue's client. */
+  /**
+   * The transaction in which to add the jobs, which exist only if it commits. It must belong to the
+   * same client as the queue.
+   */
   readonly tx: JobTransaction;
 }
 
@@ -159,7 +162,7 @@ export type ListedData<Jobs> =
     }[JobName<Jobs>]
   | { readonly data?: undefined; readonly dataError: string };
 
-/** A page of a queue object's unfinished jobs or dead letters, each with its `ListedData`. */
+/** A page of a queue's unfinished jobs or dead letters, each with its name and decoded data. */
 export interface QueueJobList<Data> extends JobList {
   readonly jobs: readonly (PeekedJob & Data)[];
 }
@@ -242,7 +245,10 @@ export type QueueSchedule<Jobs> = Named<Jobs, "job"> &
 export interface JobCounts extends QueueCounts {
   /** How many unfinished jobs are neither running nor delayed. This includes the `blocked` jobs. */
   readonly waiting: number;
-  /** How many jobs are known to wait for their key, their children, or a job with the same deduplication id. */
+  /**
+   * How many jobs are known to wait for other jobs: those with the same key or deduplication id, or
+   * their own child jobs.
+   */
   readonly blocked: number;
 }
 

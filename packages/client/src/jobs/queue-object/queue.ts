@@ -75,8 +75,8 @@ const workOptionNames = ["concurrency", "timeoutMs", "prefetch", "closeTimeoutMs
 export class Queue<Jobs extends JobDefinitions = AnyJobs> {
   readonly name: string;
   /**
-   * The queue's definition, for `fakeJob`. Its type omits `Jobs`, or a typed queue would not be
-   * assignable to `Queue`.
+   * The queue's name, job schemas and options, which the test helper `fakeJob` reads. Its type omits
+   * `Jobs`, or a typed queue would not be assignable to `Queue`.
    * @internal
    */
   readonly definition: QueueDefinition<JobDefinitions>;
@@ -297,12 +297,12 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
     return this.#manage(options, (admin) => admin.pauseKey(this.name, key, options));
   }
 
-  /** Ends the pause of a key, also one that a handler has asked for. */
+  /** Lets the jobs with this key be delivered again, after `queue.pauseKey` or a handler's `job.pauseKey`. */
   resumeKey(key: string, options: CallOptions = {}): Promise<void> {
     return this.#manage(options, (admin) => admin.resumeKey(this.name, key, options));
   }
 
-  /** The keys that are paused now. */
+  /** Lists the record keys whose jobs are held back by `pauseKey`, with the end of each pause. */
   async pausedKeys(options: CallOptions = {}): Promise<PausedKey[]> {
     const config = await this.#manage(options, (admin) => admin.config(this.name, options));
     return pausedKeysOf(config, this.#host.context.ports.clock.wallMs());
@@ -313,7 +313,7 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
     await this.#manage(options, (admin) => admin.purge(this.name, options));
   }
 
-  /** Drops all jobs and dead letters for good. The policy, the workers and the schedules stay. */
+  /** Drops all jobs and dead letters for good. The queue's settings, workers and schedules stay. */
   empty(options: EmptyOptions = {}): Promise<void> {
     return this.#manage(options, (admin) => admin.empty(this.name, options));
   }
@@ -333,7 +333,8 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
   }
 
   /**
-   * Adds a job at each tick. It replaces the queue's schedule of this name, so a service may call it at each start.
+   * Adds a job repeatedly, on a cron expression or an interval.
+   * It replaces the queue's schedule of this name, so a service may call it at each start.
    *
    * ```ts
    * await mail.schedule("digest", { cron: "0 7 * * *", job: "digest", overlap: "skip" });

@@ -16,8 +16,8 @@ const delayMsMax = 30_000;
 export class SchemaMismatches {
   readonly #context: ClientContext;
   /**
-   * When the current series of schema mismatches began, on the monotonic clock. Postponements get longer
-   * as the series ages.
+   * Since when this worker has kept receiving jobs that fail its schemas, on the monotonic clock. The
+   * longer that lasts, the longer it postpones such jobs.
    */
   #firstSeenMs = 0;
   #lastSeenMs = Number.NEGATIVE_INFINITY;

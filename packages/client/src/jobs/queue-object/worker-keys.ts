@@ -20,18 +20,22 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true, fatal: true });
 export class WorkerKeys {
   readonly #host: QueueHost;
   /**
-   * By key, the pauses that this worker has just requested. `requested` resolves when the request ends,
-   * and the entry applies until `untilMs` on the monotonic clock.
+   * The record keys whose delivery this worker has just asked the broker to pause. Until `untilMs`
+   * (monotonic), it requeues their prefetched jobs instead of running them. `requested` resolves when
+   * the request ends.
    */
   readonly #pausing = new Map<string | undefined, { readonly requested: Promise<unknown>; untilMs: number }>();
-  /** The lookup of the queue's settings that is in flight, which the jobs of a stuck batch share. */
+  /** The request for the queue's settings that is in flight. Concurrent `blocksOtherJobs` calls share it. */
   #config: ReturnType<QueueHost["admin"]["queues"]["config"]> | undefined;
 
   constructor(host: QueueHost) {
     this.#host = host;
   }
 
-  /** Pauses a running job's key, and returns the job to the queue at no cost in attempts. */
+  /**
+   * Stops the delivery of all jobs with this key for `delayMs`, and requeues the running `job` without
+   * using up an attempt.
+   */
   async pause(job: Job, key: string, delayMs: number): Promise<void> {
     const { admin, context } = this.#host;
     const request = admin.queues.pauseKey(job.topic, key, { delayMs });
@@ -50,7 +54,10 @@ export class WorkerKeys {
     await job.postpone({ delayMs: 0 });
   }
 
-  /** Gives back a job that was delivered before this worker paused its key. Undefined if the job may run. */
+  /**
+   * Requeues a prefetched job if this worker has just paused the delivery of its key. Returns undefined
+   * if the job may run.
+   */
   giveBackIfPaused(job: Job): Promise<void> | undefined {
     if (this.#pausing.size === 0) return undefined;
     const nowMs = this.#host.context.ports.clock.monotonicMs();

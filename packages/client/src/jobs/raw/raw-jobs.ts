@@ -45,8 +45,8 @@ export interface RawQueueOptions extends CallOptions {
   readonly overridesSettings?: boolean | undefined;
   readonly from: QueueStart;
   /**
-   * Whether the queue reads only this topic. With `from: "latest"`, it then reads a recreated topic from
-   * its start, whatever a later call asks for.
+   * Whether the queue reads only this topic. If so, `from: "latest"` applies only at the queue's
+   * creation: should the topic be deleted and recreated, the queue reads the new topic from its start.
    */
   readonly isSoleTopic?: boolean | undefined;
 }
@@ -88,16 +88,20 @@ export class RawJobs {
     await new GroupSettings(this.#context, [topic], groupId, new Map(), newWorkGroup).store(signal);
   }
 
-  /** Whether the queue already has a dead-letter setting, so that `prepare` would change nothing. */
+  /**
+   * Whether the queue already has its initial settings, so that `prepare` can be skipped. The test is
+   * whether a dead-letter setting is stored.
+   */
   async isPrepared(groupId: string, topic: string, signal: AbortSignal): Promise<boolean> {
     await this.#context.metadata.resolveFresh(topic, signal);
     return (await this.#settingsOf(groupId, signal)).has(deadLetterKey);
   }
 
   /**
-   * Creates a queue with exactly these settings, and stores its start offsets in the topic. Idempotent.
-   * @returns the queue's `share.owner` setting, to pass as `ifOwner`. With `overridesSettings`, that of
-   * the given settings.
+   * Creates a queue with the given settings instead of the SDK's defaults, and stores its start offsets
+   * in the topic. Idempotent.
+   * @returns the id of the gateway queue that owns the share group (`share.owner`), or "". With
+   *   `overridesSettings`, it is taken from the given settings.
    */
   async create(groupId: string, topic: string, options: RawQueueOptions): Promise<string> {
     const { settings, overridesSettings, from, isSoleTopic, signal } = options;
@@ -131,7 +135,8 @@ export class RawJobs {
   }
 
   /**
-   * Deletes a queue if its `share.owner` setting equals `owner`.
+   * Deletes a queue, unless it has been replaced by another queue of the same name.
+   * @param owner the id that the gateway stored in the queue's `share.owner` setting at its creation.
    * @param topicIds deletes only the queue's state in these topics.
    * @throws {ClusterError} GROUP_ID_NOT_FOUND, also if the owner differs; NON_EMPTY_GROUP
    */
@@ -144,8 +149,9 @@ export class RawJobs {
   }
 
   /**
-   * Changes a queue's settings if its `share.owner` setting equals `owner`.
-   * @param owner undefined skips the check, and creates the queue if needed.
+   * Changes a queue's settings, unless it has been replaced by another queue of the same name.
+   * @param owner the id expected in the queue's `share.owner` setting. Undefined skips the check, and
+   *   creates the queue if needed.
    * @param reset keys that return to their defaults, unless they are in `set`.
    * @throws {ClusterError} GROUP_ID_NOT_FOUND, also if the owner differs.
    */
@@ -242,7 +248,8 @@ export class RawJobs {
   /**
    * Drops the queue's state in a partition, and continues at `offset`. It goes by topic id, so a
    * recreated topic is never affected.
-   * @param ifOwner fails the call unless the queue's `share.owner` setting has this value.
+   * @param ifOwner guards against a recreated queue: the call fails unless the queue's `share.owner`
+   *   setting holds this id.
    */
   async reset(
     groupId: string,

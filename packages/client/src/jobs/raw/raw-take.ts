@@ -29,7 +29,10 @@ export interface TakeOptions extends CallOptions {
   readonly from: QueueStart;
   /** Skips storing default settings for the queue, because `prepare` or `create` has already run. */
   readonly isPrepared?: boolean | undefined;
-  /** The take fails with GROUP_ID_NOT_FOUND unless the group exists with this `share.owner`. Implies `isPrepared`. */
+  /**
+   * Guards against reading a queue that was deleted and created again. The call fails with
+   * GROUP_ID_NOT_FOUND unless the queue's `share.owner` setting holds this id. Implies `isPrepared`.
+   */
   readonly ifOwner?: string | undefined;
   /** A `JobFilter`, as JSON, that selects the jobs to acquire. Other jobs stay in the queue for other workers. */
   readonly filter?: string | undefined;
@@ -57,9 +60,9 @@ export interface TakeOptions extends CallOptions {
    */
   readonly pollMs?: number | undefined;
   /**
-   * Remembers failed requests between calls. Such a request may have locked jobs, which later jobs would
-   * overtake. To prevent that, pass the same map, at first empty, to `take` calls that do not overlap.
-   * With a `limit` of 0, a call only returns those locked jobs to the queue.
+   * A map in which `take` records requests that got no response. The next call retries them, so that
+   * the leader requeues any jobs that they locked and order is kept. Pass the same map, at first empty,
+   * to calls that do not overlap. With a `limit` of 0, a call does only those retries.
    */
   readonly failed?: FailedAcquires | undefined;
 }
@@ -82,7 +85,10 @@ export interface TakenJob {
 /** The leader and the partitions that one acquire request addresses. */
 interface AcquireTarget {
   readonly leader: NodeId | undefined;
-  /** The failed acquire that this request retries, so that the leader frees any jobs which that one locked. */
+  /**
+   * The earlier acquire request, left without a response, that this request retries. The retry makes
+   * the leader requeue any jobs from the lost response.
+   */
   readonly repeats: FailedAcquire | undefined;
   readonly partitions: readonly {
     readonly item: TopicPartition;
@@ -113,9 +119,9 @@ export function takeJobs(
 }
 
 /**
- * One `take` call. It asks the leaders in rounds, until it has jobs or its wait ends. Nothing renews or
- * tracks these locks, so surplus and late jobs must go back to the queue, by an ack or a retried
- * request. They would otherwise block their keys until the locks expire.
+ * Carries out one `RawJobs.take` call: asks the partition leaders repeatedly, until it has jobs or its
+ * wait ends. Jobs that arrive too late or exceed the limit are requeued, so that they do not stay
+ * locked without a consumer.
  */
 class TakeCall {
   readonly #context: ClientContext;

@@ -31,9 +31,8 @@ export class RemoteError extends Error {
 }
 
 /**
- * Sends a client's requests and matches them with their replies, until `close`. A fast reply could be
- * written before the client reads the reply topic, so a request is sent only once that consumer has its
- * start offset.
+ * Sends a client's requests and matches them with their replies, until `close`. A request is sent only
+ * once the client is reading the reply topic, so that a fast reply is not missed.
  */
 export class Requester {
   readonly #context: ClientContext;

@@ -12,28 +12,34 @@ import { serveGroupOf } from "./request-protocol.ts";
  */
 export const probeLeadMs = 1_000;
 /**
- * How long to wait before checking for servers again after the check was denied, since each denial adds
- * to the audit log.
+ * How long to wait after an ACL has denied the check for a running `serve` worker, before checking
+ * again. Each denial adds to the audit log.
  */
 const deniedRetryMs = 600_000;
 /**
- * The most active queues that are searched for a server which uses its own group id. With more, the
- * timeout error gives only general advice.
+ * The most active queues that are searched for a `serve` worker with a custom group id, to explain a
+ * request's timeout. With more queues, the error gives only general advice.
  */
 const queuesMax = 32;
 const unknown = "check that a server is running";
 
 /**
- * Checks whether a topic has a server, to explain a request's timeout. Many requests time out together,
- * so only one check runs at a time, and its result is reused for a second.
+ * Checks whether any `serve` worker handles a topic's requests, to explain a timeout. Many requests
+ * time out together, so only one check runs at a time, and its result is reused for a second.
  */
 export class ServerProbe {
-  /** What the latest check found out about the topic's servers, worded as the end of a timeout error. */
+  /**
+   * The hint to append to a request's timeout error. It says whether the latest check found a `serve`
+   * worker for the topic.
+   */
   finding: string = unknown;
   readonly #context: ClientContext;
   readonly #topic: string;
   readonly #signal: AbortSignal;
-  /** When the next check for servers may start, on the monotonic clock. Infinity while a check runs. */
+  /**
+   * When the client may next check whether a `serve` worker is running, on the monotonic clock.
+   * Infinity during a check.
+   */
   #nextMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: ClientContext, topic: string, signal: AbortSignal) {
@@ -42,7 +48,10 @@ export class ServerProbe {
     this.#signal = signal;
   }
 
-  /** Checks for servers and updates `finding`, unless a check is running or recent. Never rejects. */
+  /**
+   * Checks whether a `serve` worker is running, and updates the hint for timeout errors (`finding`).
+   * Does nothing if a check is running or recent. Never rejects.
+   */
   async refresh(): Promise<void> {
     const { clock } = this.#context.ports;
     const startMs = clock.monotonicMs();

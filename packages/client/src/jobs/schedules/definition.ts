@@ -41,7 +41,7 @@ export interface ScheduleRules {
    * ("allow", the default), "skip" it, or keep only the latest waiting ("keepLast").
    */
   readonly overlap?: ScheduleOverlap | undefined;
-  /** The schedule finishes once it has written this many ticks. */
+  /** How many times the schedule fires and writes its record before it finishes. */
   readonly limit?: number | undefined;
   /**
    * Which of the ticks that a schedule missed in an outage are still written: none, the latest (the

@@ -60,7 +60,8 @@ export class ScheduleAdmin {
 
   /**
    * Creates the schedule, or replaces its definition. Every replica of a service may call it at each
-   * start: it keeps the counters, a pause and, unless the timing changes, the ticks.
+   * start: the counters are kept, a paused schedule stays paused, and the upcoming run times change
+   * only if the timing options do.
    *
    * ```ts
    * await varve.admin.schedules.upsert("nightly", { cron: "0 3 * * *", topic: "reports", record: { value: "all" } });

@@ -26,13 +26,13 @@ export const newWorkGroup: Settings = { "share.retry.backoff.ms": "1000" };
 /** The options of `GroupSettings.store`, which say on whose behalf a queue's settings are written. */
 export interface StoreOptions {
   /**
-   * The member id of the worker that wants the settings, or "" for a queue object's declaration. If it
-   * is set, a policy that a queue object has declared is not overwritten.
+   * The member id of the worker that wants the settings, or "" when `varve.queue` sets the queue up.
+   * With either value, limits and retry rules that `varve.queue` stored earlier are not overwritten.
    */
   readonly workerId?: string | undefined;
   /**
-   * Whether a running worker stores its settings again, because a disagreement with other workers'
-   * options has begun or ended.
+   * Whether the worker has stored these settings before. It stores them again when the coordinator
+   * starts or stops reporting that the queue's workers have conflicting options.
    */
   readonly isRepeat?: boolean;
   readonly wait?: Wait | undefined;
@@ -49,7 +49,10 @@ const operatorKeys: readonly QueueConfigKey[] = ["share.rate.limit.jobs", "share
  * stored settings and write the differences.
  */
 export class GroupSettings {
-  /** After `store`: whether the group has neither a backoff nor a delivery limit, and the options did not ask for that. */
+  /**
+   * Whether the queue retries a failed job at once and without limit, although this worker did not ask
+   * for that. Set by `store`, and used for a warning.
+   */
   retriesAtOnce = false;
   /** After `store`: whether the group had no settings, and so is new. */
   isNew = false;
@@ -138,8 +141,8 @@ export class GroupSettings {
   }
 
   /**
-   * Warns of each wanted setting that has no effect, because the queue keeps the policy that a queue
-   * object declared first.
+   * Warns of each option that has no effect, because an earlier `varve.queue` call has stored a
+   * different value for the queue.
    */
   warnOfDifferences(stored: ReadonlyMap<string, string>): void {
     const differences = this.#differences(stored).map(([key, text]) => describeDifference(key, stored.get(key), text));

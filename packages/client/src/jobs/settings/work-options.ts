@@ -112,8 +112,13 @@ export interface WorkOptions {
   /** Names the worker in `varve queue desc`. */
   readonly clientId?: string | undefined;
   /**
-   * A job's signal aborts when it has run this long. `closeTimeoutMs` later its attempt fails, and a worker
-   * whose handlers all hang fails too. Default 300,000.
+   * How long a job may run before its `job.signal` aborts. Default 300,000. After that:
+   * - A handler that throws fails the attempt.
+   * - A `work` handler that returns still completes its job.
+   * - A `workBatches` handler that returns completes its jobs only if it never read `job.signal`.
+   *   Otherwise its unacknowledged jobs are released for a retry at once.
+   * - If the handler is still running `closeTimeoutMs` later, the attempt fails. Once all of a worker's
+   *   handlers hang like this, the worker fails too.
    */
   readonly processingTimeoutMs?: number | undefined;
   /** How long closing waits for jobs in progress. Default 30,000. */
@@ -121,9 +126,11 @@ export interface WorkOptions {
 }
 
 /**
- * Processes one job. Returning accepts the job and throwing has it retried, unless the handler has
- * acknowledged it itself. If the handler has read `job.signal`, and returns after a shutdown or a lost
- * lock aborted that signal, the job is not accepted.
+ * Processes one job. Returning completes the job and throwing has it retried, unless the handler has
+ * acknowledged the job itself.
+ *
+ * If a shutdown or a lost lock aborts `job.signal`, a handler that has read the signal may have stopped
+ * early. Its job is therefore delivered again even if it returns.
  */
 export type JobHandler = (job: Job) => unknown;
 

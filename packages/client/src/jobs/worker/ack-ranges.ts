@@ -6,11 +6,12 @@ import { accept } from "../../log/job-records/job.ts";
 import type { AckCallback, Lease } from "./lease.ts";
 
 /**
- * An ack or lock renewal that is waiting to be sent, or is in flight. It is a class because V8 would
- * allocate a long-lived object literal in the old generation, which keeps its job in memory longer.
+ * An ack or lock renewal that is waiting to be sent, or is in flight. Jobs at consecutive offsets that
+ * are accepted without a result share one instance. Call `split` before handling a failure, which can
+ * differ by job.
  *
- * Plain accepts of consecutive jobs share one instance, so that a backlog is sorted, merged and checked
- * per run of jobs. Failures differ by job, so a shared ack is `split` before any failure is handled.
+ * This is a class because V8 would allocate such an object literal in the old generation, which keeps
+ * its job in memory longer.
  */
 export class PendingAck {
   readonly lease: Lease;
@@ -27,7 +28,10 @@ export class PendingAck {
    * range, so the acks of a rejected range are resent separately.
    */
   isAlone = false;
-  /** The jobs after `lease` that share this ack, in offset order, and the callback of each. */
+  /**
+   * The further jobs that this ack covers besides its first job (`lease`), in offset order, with the
+   * callback of each.
+   */
   followers: { readonly leases: Lease[]; readonly callbacks: AckCallback[] } | undefined;
 
   constructor(lease: Lease, action: JobAction, done: AckCallback, deadlineMs: number, isRepeatable: boolean) {

@@ -53,13 +53,13 @@ export class Acknowledger {
   #drained: PromiseWithResolvers<void> | undefined;
   #isScheduled = false;
   /**
-   * Whether a broker has confirmed a "postpone" ack. An older broker rejects any request that holds one,
-   * so each postponement gets a request of its own until this is true.
+   * Whether a broker has shown that it supports the ack type "postpone". Until then each such ack is
+   * sent alone, because an older broker would reject the whole request.
    */
   #canPostpone = false;
   /**
-   * Whether the last ack request began with a "postpone". Until a broker is known to support those,
-   * each needs its own request, and they take turns with other acks so that neither kind starves.
+   * Whether the last ack request began with a "postpone" ack. While such acks must be sent alone (for
+   * older brokers), this flag makes them alternate with other acks, so that neither kind starves.
    */
   #wasPostponement = false;
   #isDisposed = false;

@@ -54,7 +54,10 @@ export interface AcquirerOptions extends LostJobsOptions {
   /** Called at each partition's first successful acquire, which fixes where the queue starts there. */
   readonly onPositioned: () => void;
   readonly onJobs: (partition: QueuePartition) => void;
-  /** Called when the worker starts to isolate a partition's jobs that are suspected of crashing workers. */
+  /**
+   * Called when a partition has jobs that are suspected of crashing workers, and this worker starts to
+   * run them apart from other jobs.
+   */
   readonly onSuspects: (partition: QueuePartition) => void;
   readonly onFailure: (error: unknown) => void;
 }
@@ -83,20 +86,18 @@ interface LeaderState {
 interface Isolation {
   readonly partition: QueuePartition;
   /**
-   * Jobs that may have crashed earlier workers should run apart from others. This is until when the
-   * worker waits for its other jobs to finish first, on the monotonic clock. Unset until that wait
-   * begins.
+   * Until when the worker waits for its ordinary jobs to finish, before it runs jobs that are suspected
+   * of crashing workers. On the monotonic clock; unset until the wait begins.
    */
   drainUntilMs?: number;
 }
 
 /**
- * Acquires as many jobs from the partitions' leaders as a worker's prefetch buffer wants.
+ * Acquires as many jobs from the partitions' leaders as a worker's prefetch buffer wants, with at most
+ * one request in flight per leader.
  *
- * It is acquiring normally, isolating one partition, or stopped. A crash is blamed on every job that the
- * process holds, so while isolating it lets other jobs finish before it acquires the suspected ones.
- * Each leader has at most one acquire in flight: otherwise `LostJobs` could return jobs that are still
- * on their way to this worker.
+ * If a leader reports jobs that are suspected of crashing workers, other jobs are allowed to finish
+ * before the suspected jobs are acquired. A new crash is then not blamed on healthy jobs.
  */
 export class Acquirer implements SuspectRunner {
   readonly lost: LostJobs;

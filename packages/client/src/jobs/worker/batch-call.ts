@@ -10,11 +10,11 @@ export type JoinBatch = (decoded: unknown) => Promise<unknown>;
 export interface BatchWork {
   /** The application's handler. It gets the jobs, or what `decode` has made of them. */
   readonly handler: (jobs: never) => unknown;
-  /** Whether only jobs with the same name may share a batch. */
+  /** Whether only jobs with the same name, as given to `queue.add`, may share a batch. */
   readonly isByName?: boolean;
   /**
-   * Decodes one job and encodes its result as for a single-job handler, but calls `join` in that
-   * handler's place. A job for which it never calls `join`, such as an invalid one, is left out.
+   * Decodes one job, passes it to `join` to add it to the batch, and encodes the result that `join`
+   * resolves with. It leaves a job out of the batch, such as an invalid job, by not calling `join`.
    */
   readonly decode?: ((job: Job, join: JoinBatch) => unknown) | undefined;
 }

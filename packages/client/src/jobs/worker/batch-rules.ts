@@ -2,7 +2,10 @@
 
 import type { Lease } from "./lease.ts";
 
-/** The factor by which a job's largest possible batch shrinks with each redelivery. */
+/**
+ * The factor by which the batch size shrinks with each retry of a job, so that a bad job fails fewer
+ * and fewer others with it.
+ */
 const narrowing = 4;
 
 /**
@@ -21,9 +24,10 @@ export function batchSizeMaxOf(lease: Lease, batchSize: number): number {
 }
 
 /**
- * Whether two jobs may be in one call of a batch handler. A call has one timeout, and a job that keeps
- * failing must not use up the attempts of newer jobs.
- * @param isByName whether each job name has its own handler.
+ * Whether two jobs may be in one call of a batch handler. They need the same timeout and the same
+ * delivery count, so that a job that keeps failing does not use up the attempts of newer jobs. Retried
+ * jobs also need the same attempt limit.
+ * @param isByName whether the jobs must also have the same name.
  */
 export function canShareBatch(first: Lease, other: Lease, isByName: boolean): boolean {
   return (

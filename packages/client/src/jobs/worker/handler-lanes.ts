@@ -24,9 +24,8 @@ interface Lane {
   /** Whether the handler has ignored its timeout, so that the attempt fails whatever the handler does later. */
   isStuck: boolean;
   /**
-   * Ends the hold on the jobs of a handler that keeps running after its timeout: fails their attempts
-   * and frees their locks. Set only during such a hold, which keeps the jobs counted against the
-   * queue's limits.
+   * Fails and unlocks the jobs of a handler that has kept running after its timeout. Set only while the
+   * worker keeps such jobs locked, so that they still count against the queue's concurrency limits.
    */
   release?: (() => void) | undefined;
 }
@@ -58,7 +57,10 @@ class HandlerLanes {
   readonly #handler: JobHandler | BatchWork;
   /** The handler loops that are not stuck in a handler which ignores its timeout. */
   readonly #lanes = new Set<Lane>();
-  /** The callback that all automatic acks share if the worker has no `onError`. */
+  /**
+   * Warns when an ack that the worker sent on a handler's behalf has failed. Used if the application
+   * gave no `onError`.
+   */
   readonly #warnOfFailedAck = this.#ackReporter(undefined);
   readonly #ended = Promise.withResolvers<void>();
 
@@ -232,9 +234,10 @@ function releaseFor(error: unknown): JobAction {
 }
 
 /**
- * Chooses the ack for a handler that has returned, normally "accept". A handler that has read
- * `job.signal` may have returned early because of an abort, so its job is then released. The exception
- * is a timeout in `varve.work`, which only warns.
+ * Chooses the ack for a handler that has returned, normally "accept". If the handler has read
+ * `job.signal` and the signal has aborted, it may have stopped early, so the job is released for a
+ * retry. The exception is a timeout of a single-job `varve.work` handler: that job is accepted, with a
+ * warning.
  */
 function actionOnReturn(worker: QueueWorker, lease: Lease): JobAction {
   if (!(lease.batch ?? lease).wasSignalRead || !lease.signal.aborted || lease.state !== "running") return accept;

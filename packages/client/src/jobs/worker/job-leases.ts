@@ -27,8 +27,8 @@ interface LateAccept {
 }
 
 /**
- * How long a worker remembers a job that it accepted after the lock may have expired. This outlasts the
- * acquire requests that were in flight then, and could redeliver the job.
+ * How long a worker remembers a job that it completed after the lock may have expired. If the job is
+ * redelivered within this time, the worker acknowledges it without running it again.
  */
 const lateAcceptKeptMs = 60_000;
 
@@ -116,8 +116,9 @@ export class JobLeases implements LeaseOwner {
 
   /**
    * Marks a prefetched job as running, and starts its processing timeout.
-   * @returns false if the job must not run, because it or its lock may have expired or this worker has
-   * just completed it. The job is then returned or accepted here.
+   * @returns false if the job must not run. This method has then dealt with it: it is returned to the
+   *   queue if it was aborted or it or its lock may have expired, and accepted if this worker has just
+   *   completed an earlier delivery.
    */
   start(lease: Lease, nowMs: number): boolean {
     const acceptance = this.#lateAccepts.size > 0 ? this.#earlierAcceptance(lease, nowMs) : undefined;
@@ -143,9 +144,8 @@ export class JobLeases implements LeaseOwner {
   }
 
   /**
-   * Ends this worker's delivery of a job, and queues its ack. If a shutdown or outage has aborted the
-   * job, its failure is not its own fault, so an ordinary "release" is sent as a "return", which costs
-   * no attempt.
+   * Ends this worker's delivery of a job, and queues its ack. A job that failed after a shutdown or
+   * outage aborted it is requeued without using up an attempt, unless the ack sets its own delay.
    */
   finish(lease: Lease, given: JobAction, done: AckCallback, nowMs: number = this.#options.clock.monotonicMs()): void {
     const action: JobAction =
@@ -293,8 +293,9 @@ export class JobLeases implements LeaseOwner {
   }
 
   /**
-   * Marks a job as running again after the leader has rejected the delay in its ack. The worker still
-   * holds the lock, so the application can acknowledge the job another way.
+   * Marks a job as running again after the leader has rejected the `delayMs` of its release or
+   * postponement. The worker still holds the lock, so the application can acknowledge the job another
+   * way.
    */
   #reopen(lease: Lease): void {
     if (lease.isApplicationDone || this.#isDisposed) return;

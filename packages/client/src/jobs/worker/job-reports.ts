@@ -15,7 +15,10 @@ export type Renew = (lease: Lease, report: JobReport, done: AckCallback) => void
 interface Unconfirmed {
   progress: Uint8Array | undefined;
   log: string;
-  /** Whether the job's next report must wait, because the last is in flight or `reportIntervalMs` has not passed. */
+  /**
+   * Whether the job's next progress or log update must wait, because the previous update is in flight
+   * or ended less than `reportIntervalMs` ago.
+   */
   isBusy: boolean;
   timer: Timer | undefined;
 }
@@ -81,8 +84,8 @@ export class JobReports {
   }
 
   /**
-   * Returns the job's pending report for the caller to fill in, and schedules its sending. Undefined if
-   * the job is not running or its lock is lost.
+   * Returns the buffer for a job's unsent progress and log lines, and schedules its sending. Undefined
+   * if the job is not running or its lock is lost.
    */
   #reportOf(lease: Lease, renew: Renew): Unconfirmed | undefined {
     if (lease.state !== "running" || lease.isLost) return undefined;

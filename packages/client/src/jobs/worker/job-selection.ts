@@ -19,9 +19,8 @@ export interface JobSelectionOptions {
 }
 
 /**
- * Selects the jobs that one worker can handle. Filtering costs the leader a look at every record, so it
- * is off until an unwanted job arrives or is expected. It then stays on, or the worker would acquire and
- * return that job without end.
+ * Selects the jobs that one worker can handle. Filtering at the leader is costly, so the worker asks
+ * for it only once an unwanted job has arrived or is expected, and from then on always.
  */
 export class JobSelection {
   /**

@@ -29,14 +29,14 @@ interface Pending {
 }
 
 /**
- * How long an acquire request may wait for jobs before it is replaced. A lock's start is computed from
- * the send time and the broker's waiting time, so a longer wait would add clock drift.
+ * How long an acquire request may wait for jobs before the worker sends a new one. The limit bounds the
+ * clock drift in the worker's estimate of when its locks began.
  */
 const waitMsMax = 60_000;
 const overdueCheckMs = 100;
 /**
- * The outage duration that an idle worker claims when it refreshes metadata. Refreshes get rarer as an
- * outage lasts, so this large value selects the slowest rate.
+ * Makes an idle worker refresh its metadata at the slowest rate. It is passed to `metadata.refresh` as
+ * the time already waited, and refreshes get rarer as that time grows.
  */
 const idleWaitedMs = 60_000;
 

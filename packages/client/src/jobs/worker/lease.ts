@@ -43,8 +43,8 @@ export interface Grant {
   readonly lockedAtMs: number;
   readonly receivedAtMs: number;
   /**
-   * The broker's Unix time in milliseconds at or after `lockedAtMs`, from which job expiry is computed.
-   * Undefined if the broker does not enforce expiry.
+   * The broker's Unix time in milliseconds when it delivered these jobs. The worker checks job expiry
+   * against it instead of its own wall clock. Undefined if the broker does not enforce expiry.
    */
   readonly brokerTimeMs: number | undefined;
   /** The average uncompressed size of this response's jobs. 0 until all are decoded. */
@@ -63,9 +63,9 @@ export interface Batch {
 }
 
 /**
- * A worker's view of its lock on one delivery of a job. `JobLeases` moves it from "prefetched" through
- * "running" to "finished". `lockedAtMs` must never be later than the leader's own start of the lock, or
- * the worker would rely on a lock that has expired.
+ * Tracks a worker's lock on one delivery of a job: its state, its deadlines and the job's abort signal.
+ * Invariant: `lockedAtMs` is never later than the lock's start at the leader, or the worker could rely
+ * on an expired lock.
  */
 export class Lease implements JobLock {
   readonly offset: Offset;
@@ -91,7 +91,10 @@ export class Lease implements JobLock {
   state: "prefetched" | "running" | "finished" = "prefetched";
   /** The earliest time at which the leader can have granted or last renewed the lock, on the monotonic clock. */
   lockedAtMs: number;
-  /** When the job's processing timeout ends, or after that its grace period, on the monotonic clock. */
+  /**
+   * When the job's processing times out, on the monotonic clock. Once it has, this is when the worker
+   * stops waiting for the handler.
+   */
   timeoutAtMs: number = Number.POSITIVE_INFINITY;
   hasTimedOut = false;
   isRenewing = false;
@@ -167,8 +170,8 @@ export class Lease implements JobLock {
   }
 
   /**
-   * The job's name, as given to `queue.add`. It comes from the job's record, so read it before
-   * `handOver` drops that record.
+   * The job's name, as given to `queue.add`. Read it before `handOver` passes the job to the
+   * application, since this object then no longer has the record.
    */
   get jobName(): string | undefined {
     this.#jobName ??= nameOf(this.#job!);
@@ -176,8 +179,8 @@ export class Lease implements JobLock {
   }
 
   /**
-   * How many attempts the job has in total, by its own option or else the queue's; Infinity for no limit,
-   * undefined if unknown. It reads the job's record, so it is unavailable once `handOver` has dropped that.
+   * How many attempts the job is allowed, by its own option or else the queue's; Infinity for no limit,
+   * undefined if unknown. Available only until `handOver` passes the job to the application.
    */
   get attempts(): number | undefined {
     const limit = attemptsOf(this.#job!) ?? this.grant.deliveryLimit;

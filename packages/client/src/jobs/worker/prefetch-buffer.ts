@@ -48,8 +48,8 @@ export class PrefetchBuffer {
   #bytes = 0;
   #meanMs: number | undefined;
   /**
-   * How many jobs the next handler call is expected to take. It is below `batchSize` while retried jobs
-   * fill their smaller batches, or a slow worker would lock a full batch each time and return most of it.
+   * How many jobs the next handler call is expected to take, which decides how many to acquire.
+   * Normally `batchSize`, but less while the worker runs retried jobs, which go in smaller batches.
    */
   #nextBatchSize: number;
   #isClosed = false;

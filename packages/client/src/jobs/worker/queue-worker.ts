@@ -38,7 +38,7 @@ const firstHeartbeatMsMax = 1_000;
  */
 const interruptMs = 1_000;
 /**
- * How long a queue object's handler may keep running after its timeout, before the worker stops waiting
+ * How long a `queue.work` handler may keep running after its timeout, before the worker stops waiting
  * and fails the attempt.
  */
 const timeoutGraceMs = 1_000;
@@ -59,7 +59,7 @@ export interface QueueWorkerOptions {
    * of crashing the process.
    */
   readonly suspectLock: SuspectLock;
-  /** Whether one loop takes the jobs, instead of `concurrency` handlers. */
+  /** Whether the application iterates over the jobs with `for await`, instead of passing a handler. */
   readonly isLoop: boolean;
   /** The most jobs in one handler call. Default 1. */
   readonly batchSize?: number;
@@ -107,14 +107,14 @@ export class QueueWorker {
    */
   handlers: Promise<unknown> = Promise.resolve();
   /**
-   * True for `queue.work`: a timeout always fails the attempt, and a handler that keeps running no
-   * longer counts against the worker's `concurrency`. With `varve.work`, a late handler may still
-   * succeed.
+   * Whether the worker gives up on a handler soon after its timeout, and starts another in its place. A
+   * handler that has read `job.signal` then fails its attempt even if it returns. True for `queue.work`
+   * and `queue.workBatches`.
    */
   readonly isStrictOnTimeouts: boolean;
   /**
-   * Tells whether a running job keeps others waiting under the queue's limits. Set only for the worker
-   * of a queue object.
+   * Tells whether a running job keeps other jobs waiting under the queue's limits. Set only for
+   * `queue.work` and `queue.workBatches`.
    */
   readonly blocksOtherJobs: QueueObjectWorker["blocksOtherJobs"] | undefined;
   /** Called when a job is still unacknowledged after its timeout and grace period. By default the worker fails. */
@@ -338,8 +338,8 @@ export class QueueWorker {
   }
 
   /**
-   * Waits for the worker's first heartbeat to end, but at most a second. A longer wait would be silent,
-   * whereas the next step of the start warns the application of an outage.
+   * Waits for the worker's first heartbeat to succeed or fail, but at most a second. In an outage,
+   * startup thus moves on to a step that warns the application.
    */
   async #awaitFirstHeartbeat(): Promise<void> {
     const timer = this.context.ports.clock.setTimer(firstHeartbeatMsMax, this.#firstHeartbeat.resolve);
@@ -421,8 +421,8 @@ export class QueueWorker {
 }
 
 /**
- * Makes a worker apply its own `filter` option to the jobs that it gets. The queue's stored filter is
- * not enough, because it is widened while workers have different filters.
+ * Makes a worker apply its own `filter` option to the jobs that it gets. While a queue's workers have
+ * different filters, the broker delivers the jobs that match any of them.
  */
 function selectionByFilter(filter: string | undefined): JobSelectionOptions | undefined {
   if (!filter) return undefined;

@@ -6,9 +6,9 @@
  */
 export interface SuspectRunner {
   /**
-   * Whether this worker has a request for jobs or an ack in flight, or holds a job that may have
-   * crashed earlier workers. The client starts no further such job meanwhile, so that a crash is blamed
-   * on the right one.
+   * Whether this worker has an acquire request or an ack pending, or holds a suspected poison job. The
+   * client waits for this to clear before it acquires more suspected jobs, so that a crash is blamed on
+   * the right job.
    */
   readonly isUnsettled: boolean;
   /** Whether this worker has running or prefetched jobs. */
@@ -19,9 +19,8 @@ export interface SuspectRunner {
 }
 
 /**
- * The right to run jobs that are suspected of crashing workers. A crash ends every worker in the
- * process, so it would be blamed on their jobs too. The lock is therefore free or held by one worker of
- * a client, and the others acquire no jobs while it is held.
+ * Lets one worker of a client run jobs that are suspected of crashing the process. While it holds this
+ * lock, the client's other workers acquire no jobs, so that a crash is not blamed on theirs.
  */
 export class SuspectLock {
   readonly runners: Set<SuspectRunner> = new Set();

@@ -11,17 +11,19 @@ import type { BusCaller, RecordPosition } from "../bus/contract.ts";
 import type { Published, PublishFailure } from "../publishing/contract.ts";
 
 /**
- * Opens a protocol's catalog tables and registries of named queues. Get it from `gateway.named(catalog)`, and
- * open each table once, in the protocol's `start`. Neither method waits or does I/O.
+ * Gives a gateway its cluster-wide storage: tables of JSON values, and registries of the queues and
+ * topics that its clients create. Get it from `gateway.named(catalog)`, and open each table once, in
+ * the protocol's `start`. Neither method waits or does I/O.
  */
 export interface NamedResources {
   /** Opens a table of JSON values that need no topic or group, such as snapshots and schemas. */
   table<Value>(table: CatalogTable): JsonTable<Value>;
   /**
-   * Opens a registry of named queues or topics.
-   * @param table sharded by "table". Only the registry may write to it. An entry takes up to three keys.
-   * @param wantedNames lets the registry deny calls on missing entries. Omit it only if the protocol
-   *   authorizes each call before it looks an entry up.
+   * Returns the registry of one kind of resource that clients create by name, such as SQS queues.
+   * @param table where the registry is stored, with up to three keys per resource. It must be sharded
+   *   by "table", and have no other writer.
+   * @param wantedNames gives the topic and group whose ACLs apply to a name that does not exist. Omit
+   *   it only if the protocol authorizes each call before the lookup.
    */
   registry<Attributes>(
     protocol: NamingProtocol,
@@ -108,9 +110,9 @@ export interface Named<Attributes> extends TopicRef {
 
 export interface NewTopic {
   /**
-   * The wanted topic name, which may be any text. A legal name is kept, and an existing topic of that name is
-   * adopted. A name that is illegal, reserved, a compacted topic's, or used by another entry of the registry
-   * is sanitized and gets a hash.
+   * The preferred topic name, which may be any text. A legal name is kept, and an existing topic of
+   * that name is reused. The name is sanitized and gets a hash suffix if it is illegal or reserved, or
+   * if its topic is compacted or belongs to another resource of the registry.
    */
   readonly name: string;
   /** The new topic's number of partitions; 1 by default. */
@@ -210,22 +212,24 @@ export interface NamedRegistry<Attributes> extends NamedPulls, NamedWrites {
   /** Whether the caller has this access to the named queue or topic. A denial is not audited. */
   allows(caller: BusCaller, access: NamedAccess, entry: Named<Attributes>): boolean;
   /**
-   * The value of the `share.owner` setting that marks a share group as belonging to this named queue. A
-   * protocol that acquires jobs itself passes it as `ifOwner`, so that it cannot reach a later queue of
-   * the same name.
+   * Returns the id that marks a share group as this queue's, as stored in the group's `share.owner`
+   * setting. Send it with acquire requests, so that they fail if the queue was deleted and created
+   * again.
    */
   ownerOf(entry: Named<Attributes>): string;
   /** Whether the topic behind a named queue or topic still exists, according to this node's metadata. */
   hasTopic(entry: TopicRef): boolean;
   /**
-   * Creates a named queue or topic. An existing entry is returned unchanged if the caller may describe it, or
-   * replaced if its own topic was deleted.
+   * Creates a named queue or topic. If it exists and the caller may describe it, it is returned
+   * unchanged, or recreated if its underlying topic was deleted. If the call fails halfway, a repeat
+   * completes it.
    *
-   * A topic needs the ACL operation `create`, as in `claimTopic`, and an adopted one also `describe`. A group
-   * needs `read` on it and on the topic, and `write` on its dead-letter topic. If the call fails halfway, a
-   * repeat completes it.
-   * @throws {ClusterError} INVALID_CONFIG; INVALID_REQUEST for a bad name; POLICY_VIOLATION if the table is
-   *   full, or if an application's own group has the id; UNKNOWN_TOPIC_OR_PARTITION for a deleted `TopicRef`.
+   * The caller needs the ACL operation `create` for the topic, and also `describe` if that topic
+   * exists. A share group needs `read` on the group and the topic, and `write` on its dead-letter
+   * topic.
+   * @throws {ClusterError} INVALID_CONFIG; INVALID_REQUEST for a bad name; POLICY_VIOLATION if the
+   *   table is full, or if an application's own group has the id; UNKNOWN_TOPIC_OR_PARTITION for a
+   *   deleted `TopicRef`.
    */
   create(
     caller: BusCaller,

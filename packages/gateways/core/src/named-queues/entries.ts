@@ -243,8 +243,9 @@ export class Entries<Attributes> {
   }
 
   /**
-   * Checks that a new queue may take over an existing share group with its group id. Throws if the group seems
-   * to be a Kafka application's, or if the caller may not copy its topics to the dead-letter topic.
+   * Checks that a new queue may take over an existing share group with its group id. Throws if the
+   * group seems to be a Kafka application's. With a dead-letter topic, the caller must also be allowed
+   * to write that topic and to read the group's topics.
    */
   async #checkTakeover(caller: BusCaller, { id, settings }: StoredGroup, signal: AbortSignal): Promise<void> {
     const { hasSettings, topics } = await this.#useOf(id, signal);

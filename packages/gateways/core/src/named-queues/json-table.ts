@@ -68,7 +68,7 @@ export class CatalogJsonTable<Value> implements JsonTable<Value> {
 
   /**
    * Writes a row, or returns undefined if `ifVersion` does not match.
-   * @param also changes of other keys, which are applied atomically with this one.
+   * @param also changes of other keys, which are applied atomically with the write.
    */
   async put(
     key: string,

@@ -21,21 +21,23 @@ interface OpenQueue {
 }
 
 /**
- * The shortest lock with which jobs are acquired. A lock that expired during the request could put a job into
- * one response twice, so shorter locks are set afterwards.
+ * The shortest lock with which jobs are acquired. A lock that expired during the request could put a
+ * job into one response twice. If a client wants less, a second request shortens the lock.
  */
 const acquireLockMsMin = 1_000;
 const releaseCause = "the consumer released the message";
 
 /**
- * Receives and acknowledges the jobs of named queues. A queue is opened by its first poll, and closed when it
- * is deleted or the node stops. Polls and receipts are matched by queue id, so they never reach a new queue of
- * the same name.
+ * Receives and acknowledges jobs for clients that poll, such as those of SQS and Pub/Sub. Polls and
+ * acks are matched by queue id, so they never reach a new queue of the same name.
  */
 export class Pulls {
   readonly #host: NamedHost;
   readonly #entries: Entries<unknown>;
-  /** The queues that this node has opened for polling, by name. */
+  /**
+   * The polling state of each queue that a client has polled on this node, by queue name. An entry is
+   * removed when its queue is deleted.
+   */
   readonly #queues = new Map<string, OpenQueue>();
   #watch: Disposable | undefined;
 

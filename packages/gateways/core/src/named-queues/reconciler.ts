@@ -157,9 +157,9 @@ export class Reconciler<Attributes> {
   }
 
   /**
-   * Creates, adopts or checks the topic behind a new named queue or topic.
-   * @returns its catalog entry, with the topic's id and whether the topic was created or adopted;
-   *   undefined if the topic to adopt was deleted.
+   * Creates the topic behind a new named queue or topic, or registers the use of an existing topic.
+   * @returns `entry` with the topic's id and origin filled in; undefined if the existing topic was
+   *   deleted.
    */
   async #joinTopic(entry: StoredEntry<Attributes>, signal: AbortSignal) {
     const { topics } = this.#host;

@@ -23,8 +23,8 @@ export interface AckSenderOptions {
  */
 export class AckSender {
   /**
-   * The jobs whose release or return is not stored yet. Their leaders are asked for no new jobs, which would
-   * overtake them.
+   * The jobs that this node is putting back into the queue, until the leader confirms it. Meanwhile the
+   * node asks that leader for no new jobs, which would be delivered out of order.
    */
   readonly requeueing: Set<HeldJob> = new Set();
   readonly #options: AckSenderOptions;
@@ -44,8 +44,8 @@ export class AckSender {
   #barriers: { jobs: HeldJob[]; readonly resolve: () => void }[] = [];
   #isFlushDue = false;
   /**
-   * When an ack was last stored, or the current wait began, in monotonic milliseconds. The timeout counts from
-   * here.
+   * The monotonic time from which the timeout for pending acks counts. Reset when an ack is stored,
+   * when the first ack becomes pending, and after a timeout.
    */
   #progressMs = 0;
   #stall: Timer | undefined;

@@ -35,8 +35,8 @@ export class Consumer implements QueueConsumer, LoopConsumer, IsolatedConsumer {
   readonly #isolation: Isolation;
   readonly #unregister: ((keepMs: number | undefined) => Promise<void>) | undefined;
   /**
-   * The delivered, unacknowledged jobs by tag, or undefined while there are none. Invariant: a job is removed
-   * when it is acknowledged, so a client that repeats an ack cannot have it counted twice.
+   * The delivered, unacknowledged jobs by delivery tag, or undefined while there are none. An ack
+   * removes its job, so a repeated ack has no effect.
    */
   #jobs: Map<number, HeldJob> | undefined;
   #lastTag = 0;
@@ -119,9 +119,10 @@ export class Consumer implements QueueConsumer, LoopConsumer, IsolatedConsumer {
   }
 
   /**
-   * Passes a job to the subscriber, or sets it aside if it is suspected of crashing consumers.
-   * @returns false if the job stays with the loop: it must wait, or the client may no longer read it, which
-   *   also closes this consumer.
+   * Passes a job to the client's connection. A job that is suspected of crashing consumers may instead
+   * be withheld and requeued later.
+   * @returns false if the caller must keep the job: either it cannot be delivered yet, or the client
+   *   may not read its key. A denial also closes this consumer.
    * @internal
    */
   deliver(job: ReceivedJob): boolean {

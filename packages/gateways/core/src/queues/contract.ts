@@ -91,10 +91,12 @@ export interface QueueConsumer {
    */
   settle(tag: number, ackType: AcknowledgeType, stored?: (failure: ClusterError | undefined) => void): void;
   /**
-   * Closes the consumer and releases its unacknowledged jobs. Idempotent. Any of these jobs may have crashed
-   * the client, so a job normally uses up its last allowed delivery only if the connection held no other job.
-   * @param keepMs replaces `QueueKeeper.keepMs`. Pass 0 when the client unsubscribes.
-   * @returns a promise that resolves once the releases are stored or have failed. It never rejects.
+   * Closes the consumer and requeues its unacknowledged jobs. Idempotent. A job at its delivery limit
+   * normally gets another try if the connection had other jobs too, since one of those may have crashed
+   * the client.
+   * @param keepMs how much longer to keep a temporary queue, in place of `QueueKeeper.keepMs`. Pass 0
+   *   when the client unsubscribes.
+   * @returns a promise that resolves once the jobs are requeued or that has failed. It never rejects.
    */
   close(keepMs?: number): Promise<void>;
 }
@@ -106,8 +108,8 @@ export interface ConsumeOptions {
 
 export interface GatewayQueues {
   /**
-   * Supplies the catalog in which temporary queues are registered. A protocol that has such queues calls this
-   * in its `start`. Idempotent.
+   * Supplies the cluster's key-value store (the catalog), in which temporary queues are registered. A
+   * protocol that has such queues calls this in its `start`. Idempotent.
    */
   attach(catalog: Catalog): void;
   /**

@@ -4,20 +4,20 @@ import type { TakenJob } from "@varve/client";
 import { subjectOfBytes } from "@varve/model";
 
 export interface Distribution {
-  /** The jobs for each waiting caller, in the order of the callers' limits. */
+  /** The jobs assigned to each waiting long poll, oldest poll first. */
   readonly shares: readonly TakenJob[][];
   /**
-   * The jobs that fit no caller and go back to the queue. To keep key order, they include all later jobs of
-   * their keys.
+   * The jobs that exceed the waiting polls' limits, and go back to the queue. To keep key order, they
+   * include all later jobs of their keys.
    */
   readonly rest: readonly TakenJob[];
 }
 
 /**
- * Distributes jobs among waiting callers, the earliest caller first.
- * @param limits the most jobs that each caller accepts.
- * @param hasRuns whether several jobs may share a key. Such jobs must run in order, so only one caller gets
- *   any.
+ * Splits the jobs of one response among the waiting long polls, the oldest poll first.
+ * @param limits the most jobs that each poll accepts.
+ * @param hasRuns whether the response may have several jobs of one key that must run in order. If so,
+ *   the jobs of a key are never split between two polls.
  */
 export function distribute(jobs: readonly TakenJob[], limits: readonly number[], hasRuns: boolean): Distribution {
   if (!hasRuns) {

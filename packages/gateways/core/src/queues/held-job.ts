@@ -42,9 +42,8 @@ export class HeldJob {
    */
   stored: Stored | undefined = undefined;
   /**
-   * Whether the job's ack keeps its type even if storing it times out. If false, the client is told of
-   * the timeout and expects the job again, so a pending accept or reject is changed into a release, which
-   * requeues the job.
+   * Whether to keep retrying the job's ack unchanged after a timeout. If false, a timed-out accept or
+   * reject requeues the job instead, because the client gets an error and expects a redelivery.
    */
   isFinal = true;
   /** The previous job in the `HeldList`. Invariant: set exactly when `next` is. */

@@ -67,11 +67,11 @@ const linkPartitionsMax = 1_000;
 const renewal: JobAction = { kind: "renew", mayRelock: true };
 
 /**
- * All jobs that this node has locked in one queue, and the subscriptions that keep them locked.
+ * Tracks the jobs that this node has locked in one queue, and keeps them locked by staying subscribed
+ * at the partition leaders. It closes after `lingerMs` without a reader, a job or a `retain`.
  *
- * The object is in use while it is retained or has readers or jobs. Otherwise it lingers for `lingerMs`, and
- * then closes. When the node subscribes, the leader requeues every job that the node does not list. So a node
- * must have only one open instance per queue, or each would give away the other's jobs.
+ * A node must have only one open instance per queue. On subscribing, an instance lists its jobs, and
+ * the leader requeues all other jobs of the node.
  */
 export class HeldJobs {
   readonly groupId: string;
@@ -79,19 +79,22 @@ export class HeldJobs {
   readonly topic: string;
   readonly decoding: RawJobs["decoding"];
   /**
-   * The value that the share group's `share.owner` setting must have for this node's requests to succeed.
-   * It keeps them from reaching a queue that was deleted and created again. Each `JobReader` sets it when
-   * it starts.
+   * The id of the gateway queue that this node expects the share group to belong to. Leaders reject a
+   * request if the group's `share.owner` setting differs, as after the queue was deleted and created
+   * again.
    */
   ifOwner = "";
   /**
-   * The subscriptions at the queue's leaders, usually one per leader, which open on demand. Invariant: no
-   * partition is in two links, because the later subscription would end the earlier one.
+   * This node's subscriptions at the queue's partition leaders, usually one per leader. Invariant: no
+   * two cover the same partition, because the later subscription would end the earlier one.
    */
   links: readonly LeaderLink[] = [];
   /** The group's `share.delivery.count.limit`, from the latest response with jobs. -1 means no limit. */
   deliveryLimit = -1;
-  /** How many jobs this node's consumers have accepted so far. Read-ahead derives their speed from it. */
+  /**
+   * How many jobs this node's consumers have acknowledged as done. Its growth decides how many jobs to
+   * prefetch.
+   */
   accepted = 0;
   /**
    * How many jobs this node has put back into the queue so far. If the count rises while an acquire
@@ -122,7 +125,10 @@ export class HeldJobs {
   #renewal: Timer | undefined;
   #linger: Timer | undefined;
 
-  /** @param onClosed called at shutdown, or once this object has had no user and no job for `lingerMs`. */
+  /**
+   * Creates the tracker of this node's locked jobs in one queue.
+   * @param onClosed called at shutdown, or once the tracker has had no user and no job for `lingerMs`.
+   */
   constructor(node: HoldingNode, groupId: string, topic: string, onClosed: () => void) {
     this.#node = node;
     this.#clock = node.ports.clock;
@@ -169,8 +175,8 @@ export class HeldJobs {
   }
 
   /**
-   * Whether a release or return is pending at this link's leader. Jobs acquired there now could overtake the
-   * requeued job.
+   * Whether this node is still putting a job back into the queue at the given leader. New jobs from
+   * that leader would then be delivered out of order.
    */
   isRequeueingAt(link: LeaderLink): boolean {
     if (this.isRequeueing) for (const { id } of this.#acks.requeueing) if (link.serves(id)) return true;

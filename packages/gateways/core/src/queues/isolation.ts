@@ -31,15 +31,13 @@ export interface IsolatedConsumer {
    */
   readonly suspectFrom: number;
   /**
-   * Whether the consumer relies on the queue's order. The search for a job that crashes consumers can
-   * reorder jobs. For such a consumer, it does so only after a suspected job has run alone, or waited to,
-   * for at least `rotationMs` without a result.
+   * Whether the consumer needs its jobs in queue order. If so, the node spends longer (`rotationMs`)
+   * testing a suspected poison job alone before it resorts to a test that reorders jobs.
    */
   readonly keepsOrder?: boolean;
   /**
-   * Whether the consumer receives several jobs of one key at once. If so, the search for a job that
-   * crashes consumers does not withhold a keyed job to put it into another batch, since that would break
-   * the key's order.
+   * Whether the consumer may have several unacknowledged jobs of one key. If so, keyed jobs are not
+   * moved between batches to find a poison job, since that would break the key's order.
    */
   readonly followsKeys?: boolean;
   wake(): void;
@@ -71,20 +69,20 @@ export class Isolation {
   readonly #clock: Clock;
   readonly #suspects: Suspects;
   /**
-   * The number of delivered, unacknowledged jobs. Invariant: each admitted job is subtracted exactly once.
-   * With too low a count, a healthy job would seem to have run alone and be blamed for a crash.
+   * The number of jobs that the client has received and not acknowledged. If it is 1 when the client
+   * crashes, that job is blamed for the crash.
    */
   #unsettled = 0;
   #period: IsolationPeriod | undefined;
   /**
-   * Jobs that are suspected of crashing consumers, but have already run alone without a crash. The node
-   * keeps them locked and undelivered, so that it can acquire and test the jobs behind them. Invariant:
-   * empty while `#period` is unset, since only the end of that period requeues them.
+   * Suspected poison jobs that have already run alone without crashing the consumer. The node keeps
+   * them locked and undelivered while it tests the jobs behind them, and requeues them when `#period`
+   * ends.
    */
   readonly #setAside = new Map<HeldJob, Suspect>();
   /**
-   * The consumers whose deliveries are paused so that a job suspected of crashing consumers can run
-   * alone. They must be woken afterwards.
+   * The consumers whose deliveries are paused so that a suspected poison job can run alone. They are
+   * woken when the pause ends.
    */
   readonly #withheld = new Set<IsolatedConsumer>();
   /**
@@ -93,15 +91,14 @@ export class Isolation {
    */
   #limitedToOneJob: IsolatedConsumer | undefined;
   /**
-   * Whether this client no longer gets jobs that are suspected of crashing it one at a time. It is set
-   * for good once the client has failed to acknowledge within the time limit of such a test. The client
-   * then runs long jobs or acknowledges in batches, and further tests would only stall it.
+   * Whether the node has given up delivering suspected poison jobs to this client one at a time. Set
+   * for good once such a test times out without an ack, since more tests would only stall the client.
    */
   #isDisabled = false;
   /**
-   * The last job that was suspected of crashing consumers and then ran alone for at least `rotationMs`,
-   * with neither an ack nor a crash. Other jobs were delivered again from `atMs` (monotonic). A crash
-   * within `forMs` of that suggests that the consumer starts work only once it has a full batch.
+   * The last suspected poison job that ran alone for at least `rotationMs` with neither an ack nor a
+   * crash. Normal deliveries resumed at `atMs` (monotonic). A crash in the following `forMs` still
+   * counts against the job, since the consumer may have been waiting for a full batch.
    */
   #lastTimeout: { readonly suspect: Suspect; readonly atMs: number; readonly forMs: number } | undefined;
   /**
@@ -111,9 +108,9 @@ export class Isolation {
    */
   #separation: Separation | undefined;
   /**
-   * The consumer crash whose unacknowledged jobs are being released one by one. Whether the consumer had
-   * only one job (`wasAlone`), and which job to blame, is decided before the first release. Otherwise the
-   * last job would always seem to have run alone, and be blamed.
+   * The facts about the consumer crash that is being handled: whether the consumer had only one job,
+   * and which job is blamed. They are recorded up front, because requeuing its jobs one by one changes
+   * the counts.
    */
   #currentCrash:
     | { readonly crash: Crash; readonly wasAlone: boolean; readonly blamed: Suspect | undefined }
@@ -138,10 +135,12 @@ export class Isolation {
   }
 
   /**
-   * Decides whether a job may be delivered now, given that a job suspected of crashing consumers must run
-   * alone. Call it only if `limit` has left the consumer credit.
-   * @returns "deliver", after which `settle` must follow; "decline" if the caller keeps the job; or
-   *   "set-aside" if this object keeps the job and requeues it later.
+   * Decides whether a job may be delivered now. A job suspected of crashing consumers must run alone,
+   * so it may have to wait. Call this only if `limit()` has returned more than 0 for the consumer.
+   * @returns one of:
+   * - "deliver": deliver the job, and call `settle` when it is acknowledged or its consumer closes;
+   * - "decline": the job cannot be delivered yet, and the caller keeps it;
+   * - "set-aside": this object has taken the job, and requeues it later.
    */
   admit(consumer: IsolatedConsumer, job: ReceivedJob): "deliver" | "decline" | "set-aside" {
     if (this.#separation !== undefined && job.location.deliveryCount > 1) {
@@ -176,7 +175,8 @@ export class Isolation {
   }
 
   /**
-   * Records the end of a delivery. Call it exactly once per delivered job.
+   * Records that a job was acknowledged, or that its consumer closed without an ack. Call it exactly
+   * once per delivered job.
    * @returns the ack type to send to the leader.
    */
   settle(consumer: IsolatedConsumer, location: HeldJob, end: DeliveryEnd): NodeAckType {

@@ -16,8 +16,8 @@ import type { QueueSpec } from "./contract.ts";
 /** The record keys that a subject filter can match, written with the topic's own level separator. */
 interface Keys {
   /**
-   * The key that equals the filter's literal levels, such as `a` for `a/#`. Undefined for `#` and for filters
-   * with `+`.
+   * The one key that the MQTT filter spells out in full, such as `a/b` for `a/b` or `a/b/#`. Undefined
+   * for `#` and for filters with `+`.
    */
   readonly exact: Subject | undefined;
   /** The prefix of every matching key other than `exact`. Undefined if only `exact` matches. */
@@ -27,7 +27,8 @@ interface Keys {
 }
 
 /**
- * Translates a queue's subject filter into its group's `share.filter`, or "" if it has none.
+ * Translates a queue's MQTT topic filter into the JSON of the share group's `share.filter` setting.
+ * Returns "" if the queue has no filter.
  * @throws {ClusterError} INVALID_CONFIG
  */
 export function groupFilterOf(queue: QueueSpec): string {
@@ -51,10 +52,10 @@ export function groupFilterOf(queue: QueueSpec): string {
 }
 
 /**
- * Checks that the caller may read every key of the queue. Otherwise its node would lock jobs that it cannot
- * deliver, and keep them from other consumers. Two common gaps in an ACL are filtered out instead: the key `a`
- * under the filter `a/#`, and records without a key.
- * @returns the job filter, as JSON, that excludes those gaps; undefined if there are none.
+ * Checks that the caller's ACLs let it read every record key that the queue can deliver. Otherwise the
+ * node would lock jobs that it cannot deliver. Two common denials are tolerated by skipping the
+ * records: the key `a` under the MQTT filter `a/#`, and records without a key.
+ * @returns the job filter, as JSON, that skips those records; undefined if none is needed.
  * @throws {ClusterError} TOPIC_AUTHORIZATION_FAILED, which is audited.
  */
 export function scopeOf({ session, clientId }: BusCaller, queue: QueueSpec): string | undefined {

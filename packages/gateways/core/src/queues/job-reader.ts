@@ -94,7 +94,8 @@ export class JobReader implements AttachedReader {
 
   /**
    * Starts to acquire jobs.
-   * @param ifOwner the `share.owner` that the group must have.
+   * @param ifOwner the id of the gateway queue. Requests fail if the share group's `share.owner`
+   *   setting names another queue.
    */
   start(ifOwner: string): void {
     this.#held.ifOwner = ifOwner;

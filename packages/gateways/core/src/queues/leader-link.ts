@@ -21,11 +21,11 @@ export interface LinkOwner {
    * @throws {ClusterError}
    */
   renew(subscription: JobSubscription, partitions: readonly PartitionId[], hasHold: boolean): Promise<void>;
-  /** Reports that a link has become ready, or that its backoff is over and it may be opened again. */
+  /** Reports that a subscription at a leader has become usable, or that a failed one may now be retried. */
   changed(): void;
   /**
-   * Creates a separate subscription to the same leader (a link) for partitions that failed on `link`, so
-   * that their retries do not disturb the others.
+   * Moves failing partitions to a new subscription at the same leader, so that their retries do not
+   * disturb the healthy partitions of `link`.
    */
   split(link: LeaderLink, partitions: readonly PartitionId[]): LeaderLink;
   /**
@@ -37,9 +37,8 @@ export interface LinkOwner {
 
 const backoffMsMin = 50;
 /**
- * The shortest wait before subscribing again at a broker that runs an older release. A long poll of the
- * failed subscription may still be pending there. The wait outlasts that poll, which could otherwise lock
- * the jobs that the new subscription requeues.
+ * The shortest wait before subscribing again at a broker that runs an older release. It lets a long
+ * poll of the failed subscription expire, which could otherwise lock jobs that no consumer receives.
  */
 const releasedBackoffMsMin = 600;
 const backoffMsMax = 1_000;
@@ -57,9 +56,9 @@ export class LeaderLink {
   /** The partitions that this link covers. Partitions that fail while others work move to a new link. */
   partitions: readonly PartitionId[];
   /**
-   * The partitions for which requests may be sent to this leader: all of `partitions`, or none. It stays
-   * empty until the node has told the leader which jobs it has, so that the leader has requeued the jobs
-   * of any lost response. Otherwise new jobs could overtake those.
+   * The partitions for which requests may be sent to this leader: all of `partitions`, or none. Empty
+   * until the node has subscribed, and the leader has requeued any jobs that were sent but never
+   * arrived.
    */
   ready: readonly PartitionId[] = [];
   subscription: JobSubscription | undefined;

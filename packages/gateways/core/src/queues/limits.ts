@@ -21,25 +21,28 @@ export const bytesPerTakeMax = 1_048_576;
  */
 export const lateAcquireMs = 60_000;
 
-/** The jobs per second that AMQP and STOMP consumers must accept before their node locks jobs beyond their credit. */
+/** The rate, in finished jobs per second, from which a node prefetches jobs for AMQP and STOMP consumers. */
 export const readAheadRateMin = 800;
 /**
- * The jobs per second that consumers must accept before their node locks jobs beyond their credit, if the
- * queue has a backlog.
+ * The rate, in finished jobs per second, from which a node prefetches jobs from a queue that has a
+ * backlog.
  */
 export const backlogReadAheadRateMin = 16;
-/** The most jobs that a node locks beyond its consumers' credit, per queue and selector. */
+/** The most jobs that a node prefetches beyond what its consumers ask for, per queue and message selector. */
 export const readAheadJobsMax = 4_000;
 /**
- * The most bytes that a node locks beyond its consumers' credit, per queue and selector. The last response may
- * exceed it.
+ * The most bytes that a node prefetches beyond what its consumers ask for, per queue and message
+ * selector. The last response may exceed it.
  */
 export const readAheadBytesMax = 4_194_304;
 /** How long a prefetched job waits for a consumer with credit before it goes back to the queue. */
 export const readAheadMsMax = 500;
 /** How long a locked job waits for its consumer's full socket to drain before it goes back to the queue. */
 export const socketWaitMsMax = 5_000;
-/** The memory of a node's locked, undelivered jobs above which jobs no longer wait for a full socket to drain. */
+/**
+ * The memory limit, per node, for jobs that wait for a consumer's full socket to drain. Once the node's
+ * undelivered jobs exceed it, such jobs get no extra time before they are requeued.
+ */
 export const socketWaitBytesMax = 67_108_864;
 
 /**
@@ -57,9 +60,9 @@ export const isolationMsMin = 1_000;
 export const rotationMs = 8_000;
 export const isolationMsMax = 3_600_000;
 /**
- * How often a consumer may survive having a job alone, and then crash once it gets further jobs, before
- * the queue's delivery limit applies to that job. Until then the job is spared, since another job of the
- * batch may be the cause. Between two such crashes those other jobs run alone, which would expose it.
+ * How many inconclusive consumer crashes a suspected poison job is forgiven at its delivery limit; the
+ * last of them ends the job. A crash is inconclusive if the consumer survived having the job alone, and
+ * crashed soon after it got more jobs.
  */
 export const batchCrashesMax = 3;
 /**

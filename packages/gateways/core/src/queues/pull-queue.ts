@@ -22,8 +22,8 @@ export interface PullQueueOptions {
   readonly jobs: RawJobs;
   readonly groupId: string;
   /**
-   * The value that the group's `share.owner` setting must have, so that polls cannot reach a later queue
-   * of the same name. With any other value they fail with GROUP_ID_NOT_FOUND.
+   * The id of the gateway queue to poll. Polls fail with GROUP_ID_NOT_FOUND if the share group's
+   * `share.owner` setting differs, as after the queue was deleted and created again.
    */
   readonly ifOwner?: string;
   readonly from: "earliest" | "latest";
@@ -89,8 +89,9 @@ export class PullQueue {
    */
   #current: { readonly parameters: AcquireParameters; readonly stop: AbortController; waiters: number } | undefined;
   /**
-   * Failed acquire requests that may have locked jobs, and must be retried to free them. A retry removes its
-   * entry while it runs, since two retries of one request would cancel each other.
+   * Failed acquire requests whose lost responses may have held jobs. Retrying such a request makes the
+   * leader requeue those jobs. An entry is removed while its retry runs, so that it is not retried
+   * twice at once.
    */
   readonly #failed: FailedAcquires[] = [];
   #isRecovering = false;

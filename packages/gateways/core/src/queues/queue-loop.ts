@@ -43,8 +43,10 @@ export interface QueueLoopOptions {
   /** Makes sure that the queue's topic exists. Called at the loop's start, and after retriable failures. */
   ensureTopic(): Promise<unknown>;
   /**
-   * Makes sure that the group exists and reads the topic. Called first, and after a leader has not found the group.
-   * @returns its `share.owner`. @throws if the queue was deleted.
+   * Makes sure that the share group exists and reads the topic. Called before the first request for
+   * jobs, and whenever a leader reports the group missing.
+   * @returns the group's `share.owner` setting: the id of the gateway queue that it belongs to.
+   * @throws if the queue was deleted.
    */
   open(): Promise<string>;
   /** Called when the last consumer has left, which stops the loop. */
@@ -175,8 +177,9 @@ export class QueueLoop {
   }
 
   /**
-   * Makes sure that the topic and the group exist. It retries during an outage, until every consumer has left.
-   * @returns the group's `share.owner`.
+   * Makes sure that the topic and the share group exist. It retries during an outage, until every
+   * consumer has left.
+   * @returns the id of the gateway queue that owns the group (its `share.owner` setting).
    */
   async #open(): Promise<string> {
     const { node, ensureTopic, open } = this.#options;

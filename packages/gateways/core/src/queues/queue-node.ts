@@ -36,9 +36,8 @@ export class QueueNode implements HoldingNode {
   }
 
   /**
-   * Returns the tracker of this node's locked jobs in a queue. Call its `retain` at once. A queue has
-   * only one tracker per node. When a tracker subscribes, it lists its jobs and the leader requeues the
-   * node's other jobs, so two trackers would give away each other's.
+   * Returns this node's one tracker of locked jobs for a queue, and creates it if needed. Call its
+   * `retain` at once, since an unused tracker closes itself.
    */
   heldJobsOf(groupId: string, topic: string): HeldJobs {
     const key = `${topic} ${groupId}`;
@@ -50,7 +49,7 @@ export class QueueNode implements HoldingNode {
   }
 
   /**
-   * Locks jobs for one long poll of a plain share group, without checking its `share.owner`. The node's
+   * Locks jobs for one long poll of a share group that the client names by its group id. The node's
    * internal client must be connected.
    */
   async poll(groupId: string, topic: string, from: QueueStart, poll: Poll): Promise<readonly TakenJob[]> {

@@ -50,8 +50,8 @@ export class Queues implements GatewayQueues {
   readonly #loops = new Map<string, RunningQueue>();
   readonly #suspects = new Suspects();
   /**
-   * For each connection, the search for jobs that crash its client. It spans the connection's consumers
-   * of all queues, since they crash together.
+   * For each connection, the detector of jobs that crash its client (poison jobs). All consumers of a
+   * connection share one, since they crash together.
    */
   readonly #isolations = new WeakMap<BusCaller, Isolation>();
   #registry: QueueRegistry | undefined;

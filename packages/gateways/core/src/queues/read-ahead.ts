@@ -52,9 +52,9 @@ interface BufferedResponse {
 }
 
 /**
- * A first-in, first-out buffer of jobs that are locked and not yet delivered. It is prefetching while
- * `#target` is above 0, and otherwise keeps only jobs that wait for a socket. No other node can get a buffered
- * job, so the buffer is returned to the queue when its oldest job has waited too long.
+ * A first-in, first-out buffer of jobs that are locked and not yet delivered: prefetched jobs, and jobs
+ * that wait for a full socket to drain. No other node can get them, so all are requeued when the oldest
+ * has waited too long.
  */
 export class ReadAhead {
   /**

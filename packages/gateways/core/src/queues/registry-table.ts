@@ -10,8 +10,8 @@ export const registryKeys = {
   /** The key of a temporary queue's own entry, whose value is a `QueueEntry`. */
   queue: (identity: string): string => `queue\0${identity}`,
   /**
-   * The key by which one consumer or session keeps a temporary queue from being deleted. Its value is the
-   * `keepMs`.
+   * The key by which one consumer or session keeps a temporary queue from being deleted. Its value says
+   * for how many milliseconds the queue is kept after that consumer has gone.
    */
   claim: (identity: string, claimId: string): string => `claim\0${identity}\0${claimId}`,
   /** The key that counts a temporary queue against the limit of the user who created it. */
@@ -25,9 +25,9 @@ export interface QueueEntry {
   readonly groupId: string;
   readonly holder: string;
   /**
-   * Set from the temporary queue's creation until its share group has stored its start offsets. It tells
-   * a group that does not exist yet from one that was deleted, which must restart at the earliest record
-   * to skip no job.
+   * Set from the temporary queue's creation until its share group has stored its start offsets. If the
+   * group is missing and this flag is unset, the group was deleted, and is recreated at the earliest
+   * record.
    */
   readonly isStarting?: true | undefined;
 }

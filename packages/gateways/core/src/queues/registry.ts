@@ -55,7 +55,10 @@ export class QueueRegistry {
     this.#closing = closing;
   }
 
-  /** The epoch under which this node owns catalog entries. Undefined while this node is fenced. */
+  /**
+   * This node's current epoch, with which it registers consumers of temporary queues. Undefined while
+   * the node is fenced.
+   */
   get epoch(): number | undefined {
     return this.#catalog.owner?.epoch;
   }
@@ -102,10 +105,10 @@ export class QueueRegistry {
   }
 
   /**
-   * Opens a temporary queue's share group. If the queue is deleted meanwhile, the group is marked for
-   * deletion. A group that has lost its position restarts at the topic's first record, so that it skips no
-   * job.
-   * @returns the group's `share.owner`, or undefined if the queue was deleted.
+   * Creates a temporary queue's share group through `openGroup`, unless the group exists. A group that
+   * was lost restarts at the topic's first record, so that it skips no job. If the queue is deleted
+   * during the call, the group is marked for deletion.
+   * @returns the group's `share.owner` setting, or undefined if the queue was deleted.
    */
   async open(
     protocol: string,

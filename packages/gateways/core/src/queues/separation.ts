@@ -19,15 +19,14 @@ import type { Crash, Suspect } from "./suspects.ts";
  */
 export class Separation {
   /**
-   * The monotonic time at which `#jobsPerCrashMax` last doubled. That limit keeps the jobs from one
-   * consumer crash in different batches, to find the job at fault. It doubles when the consumer has
-   * waited too long for more jobs.
+   * When the node last doubled the number of suspected poison jobs that a consumer may get together, in
+   * monotonic milliseconds. It does so when the consumer seems to be waiting for a fuller batch.
    */
   widenedMs: number = Number.NEGATIVE_INFINITY;
   readonly #clock: Clock;
   /**
-   * The queues whose consumer can take no more jobs at the moment. Withholding jobs that are suspected of
-   * crashing it does not stall such a consumer, so there is no need to deliver more of them together.
+   * The queues whose consumer can take no more jobs at the moment, and so is not stalled by the jobs
+   * that this object withholds from it.
    */
   readonly #withoutCredit = new WeakSet<HeldJobs>();
   readonly #waitMs: number;
@@ -62,9 +61,8 @@ export class Separation {
   }
 
   /**
-   * Records whether a queue's consumer can take more jobs (`credit` above 0). To find the job that
-   * crashes a consumer, this class withholds suspected jobs and delivers them in different batches. A
-   * consumer that can take more may be stalled by that, so it gradually gets more of them at once.
+   * Records whether a queue's consumer can take more jobs (`credit` above 0). If it can, it may be
+   * waiting for a full batch, so this object gradually withholds fewer suspected poison jobs from it.
    */
   noteCredit(queue: HeldJobs, credit: number): void {
     if (credit > 0) this.#withoutCredit.delete(queue);

@@ -26,8 +26,8 @@ export class Suspect {
   /** The latest consumer crashes during which this job was unacknowledged, newest first. */
   crashes: readonly Crash[] = [];
   /**
-   * The latest consumer crash that this job was in although it had been kept apart from the other jobs of
-   * its previous crash. A second such crash identifies this job as the cause.
+   * The latest consumer crash that happened while this job was being tested apart from the other
+   * suspects of an earlier crash. A second such crash identifies this job as the cause.
    */
   separatedCrash: Crash | undefined;
   /**
@@ -36,15 +36,13 @@ export class Suspect {
    */
   isolationMs: number = isolationMsMin;
   /**
-   * Whether this job has been its consumer's only job for at least `rotationMs` without a crash. Each job
-   * that a crashed consumer left unacknowledged may have caused the crash, and is tested alone like this.
-   * Once this is set, the other such jobs are tested before this one runs again.
+   * Whether this suspected poison job has been its consumer's only job for at least `rotationMs`
+   * without a crash. If so, the other suspected jobs are tested before it runs again.
    */
   hasRunAlone = false;
   /**
-   * How often a consumer survived running this job alone, and then closed soon after it got other jobs.
-   * That pattern suggests a consumer that starts work only on a full batch, and that this job may be
-   * crashing.
+   * How often a consumer survived having this job alone, and then crashed soon after it got more jobs.
+   * The job may still be the cause, if the consumer starts work only on a full batch.
    */
   batchCrashes = 0;
 

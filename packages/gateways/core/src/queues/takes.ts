@@ -21,7 +21,11 @@ export interface Take extends Disposable {
   giveBack(from: number): Promise<unknown>;
 }
 
-/** Locks jobs, and creates the queue if the caller may. @throws {ClusterError} only if no job was taken. */
+/**
+ * Locks jobs for a client that polls without a lasting connection. Creates a missing queue if the
+ * caller's ACLs allow it.
+ * @throws {ClusterError} only if no job was locked.
+ */
 export async function takeJobs(
   gateway: Gateway,
   caller: Worker,

@@ -30,8 +30,8 @@ export interface GroupSpec {
   readonly groupId: string;
   readonly topic: string;
   /**
-   * The id that the group's topic must have. Opening the group waits until the node's internal client
-   * sees this id, so that the group does not start on a deleted topic of the same name.
+   * The id that the group's topic must have. The group's start offsets are stored only once the node's
+   * metadata shows this id, so that they do not refer to a deleted topic of the same name.
    */
   readonly pin?: TopicPin | undefined;
   readonly from: "earliest" | "latest";
@@ -48,9 +48,9 @@ export interface GroupSpec {
 }
 
 /**
- * What to do when a queue is opened, and a share group with its group id exists but does not belong to it
- * yet. "join" and "merge" do not check the group's `share.owner`, so a delayed call can also change the
- * group of a later queue with the same name.
+ * What to do when a gateway queue needs a share group whose id is already taken. "join" and "merge" do
+ * not check which queue owns the group, so a delayed call can also change the group of a later queue
+ * with the same name.
  */
 export type Takeover =
   /** The queue uses the existing share group, and gives it the queue's settings only if it has none. */
@@ -92,8 +92,10 @@ export class QueueGroups {
   }
 
   /**
-   * Creates or takes over a queue's share group, and stores its start offsets unless it has some.
-   * @returns the group's `share.owner`; undefined if the queue was deleted.
+   * Creates a gateway queue's share group, or treats an existing group as `takeover` says. Then stores
+   * the group's start offsets unless it has some.
+   * @returns the id of the queue that owns the group (its `share.owner` setting); undefined if the
+   *   queue was deleted.
    * @throws {ClusterError} GROUP_ID_NOT_FOUND if the owner has changed since `found` was read.
    */
   async open(
@@ -144,14 +146,18 @@ export class QueueGroups {
     await jobs.configureIfOwner(groupId, owner, set, signal, unset);
   }
 
-  /** Keeps the group of a deleted queue from holding back retention, if its `share.owner` is still `owner`. */
+  /**
+   * Lets retention delete records that a deleted queue's share group has not finished. Does nothing if
+   * the group no longer belongs to the queue that `owner` identifies.
+   */
   async retire(groupId: string, owner: string, signal: AbortSignal, more: Record<string, string> = {}): Promise<void> {
     const set = new Map(Object.entries({ ...more, "share.retention.strict": "true" }));
     await (await this.#client(signal)).raw.jobs.configureIfOwner(groupId, owner, set, signal).catch(ignoreAbsent);
   }
 
   /**
-   * Deletes the group, or only its state in some topics, if its `share.owner` is still `owner`.
+   * Deletes a share group, or only its state in `topicIds`. Does nothing if the group no longer belongs
+   * to the queue that `owner` identifies.
    * @throws {ClusterError} NON_EMPTY_GROUP
    */
   async delete(groupId: string, owner: string, signal: AbortSignal, topicIds?: readonly TopicId[]): Promise<void> {
@@ -159,8 +165,9 @@ export class QueueGroups {
   }
 
   /**
-   * Deletes the share group that a deleted queue has left, whatever its `share.owner` is now.
-   * @param isForeign returns true for a group that belongs to something else and must stay.
+   * Deletes the share group that a deleted queue has left behind.
+   * @param isForeign returns true for a group that now belongs to something else and must stay. Without
+   *   it, any group with this id is deleted.
    */
   async deleteLeftover(
     groupId: string,

@@ -78,7 +78,10 @@ export class QueueTopics {
     return known;
   }
 
-  /** Whether a queue can adopt the topic, or create it. Two topics cannot differ in `.` and `_` only. */
+  /**
+   * Whether a new queue can store its messages under this topic name. An existing topic must not be
+   * compacted, and a new name must not collide with a topic that differs only in `.` and `_`.
+   */
   isUsable(topic: string): boolean {
     const known = this.#options.topicOf(topic);
     return known === undefined ? !this.#options.cluster.collides(topic) : isAdoptable(known);

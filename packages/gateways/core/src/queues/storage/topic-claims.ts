@@ -35,16 +35,17 @@ export interface TopicClaimsOptions extends Pick<GatewayOptions, "ports" | "clus
 }
 
 /**
- * The catalog tables whose queues create or adopt topics. A table has a `topicClaimKey` for each topic that it
- * uses.
+ * The tables in which the AMQP, SQS, SNS and Pub/Sub gateways record the topics that they use. They are
+ * checked before a topic is deleted with its queue.
  */
 const registryTables = [exchangesTable.name, "sqs.queues", "sns.topics", "pubsub.topics"];
 /** How long a deleted topic stays marked as "deleting", so that nodes with stale metadata do not adopt it. */
 const deletedClaimMs = 600_000;
 
 /**
- * Lists the catalog tables, other than `table`, with a named queue or topic that uses the topic. Listing
- * share groups would miss those without a group, such as a Pub/Sub topic.
+ * Finds out whether other gateways still use a topic, and returns the names of their tables, leaving
+ * out `table`. Listing the topic's share groups would miss users without a group, such as a Pub/Sub
+ * topic.
  */
 export async function otherRegistriesOn(
   { catalog }: GatewayOptions["cluster"],
