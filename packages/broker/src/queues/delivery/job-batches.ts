@@ -69,7 +69,8 @@ export class JobBatches {
       pending = end;
     }
     if (pending < runs.length) this.#encode(runs.slice(pending), leaderEpoch, chunks);
-    return chunks.map(withoutPinning);
+    for (let at = 0; at < chunks.length; at += 1) chunks[at] = withoutPinning(chunks[at]!);
+    return chunks;
   }
 
   /**
