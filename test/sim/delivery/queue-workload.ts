@@ -26,6 +26,7 @@ interface Queue {
 
 const mainGroup = "workers";
 const leaderKillsMax = 3;
+const rejectedLettersMs = 3_000;
 /** A job that starts this soon after its send has probably had no write of its own. */
 const freshJobMs = 200;
 
@@ -41,6 +42,9 @@ export class QueueWorkload {
   readonly #toForward: ConsumerRecord[] = [];
   #redriven = 0;
   #leaderKills = 0;
+  /** Until when the dead-letter topic rejects every letter. Undefined if it never has. */
+  #rejectsLettersUntilMs: number | undefined;
+  #takesLettersAgain = false;
 
   constructor(sim: WorkloadHost, plan: DeliveryPlan) {
     this.#sim = sim;
@@ -60,6 +64,7 @@ export class QueueWorkload {
     if (this.#plan.retention !== "none" && !this.#queues.every(({ isReady }) => isReady)) throw new Rollback();
     await sendJobs(context, varve, this.#plan, this.#sent);
     const { random, shared } = context;
+    if (!shared.isOver()) await this.#rejectLettersOnce(context, varve);
     if (shared.isOver() || !random.chance(0.05)) return;
     const partition = random.below(this.#sim.observer.topic(jobsTopic)?.partitions.size ?? 1);
     this.#killLeaderOf({ topic: jobsTopic, partition });
@@ -121,6 +126,8 @@ export class QueueWorkload {
   }
 
   async whyNotDrained(varve: Varve): Promise<string | undefined> {
+    // A change that timed out may have been applied after its reversal.
+    if (this.#rejectsLettersUntilMs !== undefined) await takeLetters(varve);
     for (const { group } of this.#queues) {
       const status = (await statusesOf(varve, group)).find(({ depth }) => depth !== 0);
       if (status !== undefined)
@@ -143,6 +150,18 @@ export class QueueWorkload {
     if (this.#plan.retention === "age" && starts.some(({ offset }) => offset! > 0))
       this.#count("finished jobs deleted by age");
     for (const audit of audits) audit();
+  }
+
+  /** Makes dead-letter writes fail for some seconds. Faults alone rarely do that, since the writes are retried. */
+  async #rejectLettersOnce({ random, shared: { world } }: ClientContext, varve: Varve): Promise<void> {
+    if (this.#rejectsLettersUntilMs === undefined) {
+      if (!random.chance(0.02)) return;
+      this.#rejectsLettersUntilMs = world.nowMs + rejectedLettersMs;
+      await varve.admin.alterConfigs(deadLetterTopic, { set: { "max.message.bytes": 100 } });
+    } else if (world.nowMs >= this.#rejectsLettersUntilMs && !this.#takesLettersAgain) {
+      await takeLetters(varve);
+      this.#takesLettersAgain = true;
+    }
   }
 
   #run(
@@ -259,6 +278,10 @@ function read(varve: Varve, topic: string): Promise<ConsumerRecord[]> {
 
 function originOf(letter: ConsumerRecord, field: string): string {
   return headerOf(letter, deadLetterHeaderPrefix + field) ?? "";
+}
+
+function takeLetters(varve: Varve): Promise<unknown> {
+  return varve.admin.alterConfigs(deadLetterTopic, { unset: ["max.message.bytes"] });
 }
 
 function deadLetterOf(letter: ConsumerRecord): DeadLetter {
