@@ -65,8 +65,11 @@ public class Delivery {
     }
     var left = new AtomicInteger(count);
     AtomicLong start = new AtomicLong(), end = new AtomicLong();
+    // Otherwise a broker that delivers at once would be timed while the other consumers are still being built.
+    var built = new CyclicBarrier(WORKERS);
     Callable<Void> worker = () -> {
       try (var consumer = new KafkaShareConsumer<>(config("group.id", topic), new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
+        built.await();
         consumer.subscribe(List.of(topic));
         while (left.get() > 0) {
           int polled = consumer.poll(Duration.ofMillis(100)).count();
