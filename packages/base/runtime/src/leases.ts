@@ -45,5 +45,5 @@ export function retainAll(chunks: readonly Uint8Array[]): void {
 }
 
 export function releaseAll(chunks: readonly Uint8Array[]): void {
-  for (let at = 0; at < chunks.length; at += 1) release(chunks[at]!);
+  for (const chunk of chunks) release(chunk);
 }

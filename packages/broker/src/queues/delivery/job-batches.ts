@@ -69,8 +69,7 @@ export class JobBatches {
       pending = end;
     }
     if (pending < runs.length) this.#encode(runs.slice(pending), leaderEpoch, chunks);
-    for (let at = 0; at < chunks.length; at += 1) chunks[at] = withoutPinning(chunks[at]!);
-    return chunks;
+    return chunks.map(withoutPinning);
   }
 
   /**

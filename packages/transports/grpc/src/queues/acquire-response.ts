@@ -40,10 +40,7 @@ export function encodeAcquireResponse(
 
 /** Gives the batches of an acquire's result back to the pool. Call once the response has been written to its stream. */
 export function releaseAcquired(outcomes: readonly Outcome<AcquiredJobs>[]): void {
-  for (let at = 0; at < outcomes.length; at += 1) {
-    const outcome = outcomes[at]!;
-    if (outcome.kind === "ok") releaseAll(outcome.value.chunks);
-  }
+  for (const outcome of outcomes) if (outcome.kind === "ok") releaseAll(outcome.value.chunks);
 }
 
 function addAttached(sum: number, { length }: Uint8Array): number {

@@ -230,7 +230,7 @@ export class JobStore {
 
   #encode(block: number): QueueStateBlock {
     const { table, rules, revoked } = this.index;
-    if (!this.storesRuns || table.size <= 1 || rules.size + revoked.locks.size > 0)
+    if (!this.storesRuns || rules.size + revoked.locks.size > 0)
       return encodeJobs(block, this.#jobsIn(block), this.#details);
     const { firsts, lengths } = table.runsInBlock(block, this.#details.lockOf, encodedJobs);
     return encodeJobs(block, firsts, this.#details, lengths);
