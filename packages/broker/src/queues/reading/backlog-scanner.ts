@@ -107,8 +107,8 @@ export class BacklogScanner {
   }
 
   /**
-   * Searches one log read for priorities and expiry times, for a group whose filter selects one header
-   * value (`tag`). Groups with such filters share their log reads.
+   * Reads the next records that have the header value `tag`, which the group's filter selects. Remembers how far the
+   * queue must read to reach those with a priority or an expiry time.
    * @returns false if that read failed or made no progress.
    */
   async #stepByTag(from: number, tag: JobTag): Promise<boolean> {

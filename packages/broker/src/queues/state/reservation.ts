@@ -84,8 +84,8 @@ export interface ReservingWrite {
  * job to a second worker. Storing each lock first prevents that, but adds a replicated write to each
  * job's latency. So while consumers keep the queue empty, every state write also announces in advance:
  * "the jobs from the read position up to `reservedEnd` may have been delivered". The next load of the
- * state treats these jobs as locked (`ReservationHandover`). The real locks follow in the next write, a
- * few milliseconds later. The price is that after a crash, a reserved job that no consumer received waits
+ * state treats these jobs as locked (`ReservationHandover`). The real locks follow in the next write, at
+ * most 25 ms later. The price is that after a crash, a reserved job that no consumer received waits
  * until its lock expires.
  *
  * A reservation goes through these states:

@@ -6,9 +6,8 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import { isTopicGone } from "./job-status.ts";
 
 /**
- * The time limit for retrying a job lookup after its topic was deleted and recreated. A lookup that
- * fails this quickly just used a stale topic id. A slower one may have been waiting for a job of the
- * old topic, and is not retried.
+ * A job lookup that finds its topic deleted is repeated only if it took at most this long. Such a lookup just used the
+ * cached id of a topic that was since recreated. A slower one may have been waiting for a job of the old topic.
  */
 const rejectionMsMax = 1_000;
 

@@ -49,8 +49,8 @@ export class EarlyAccepts {
   }
 
   /**
-   * Call when a job was unlocked or finished. If later jobs of its key are completed and wait for it, the
-   * next `resolve` checks them again.
+   * Notes that a job was unlocked or finished. To keep a key's order, the acks of its later jobs are deferred until
+   * this job ends, so the next `resolve` call must decide on those acks.
    */
   changed({ keyHash }: Job): void {
     if (this.#byKey.has(keyHash)) this.#changedKeys.add(keyHash);
