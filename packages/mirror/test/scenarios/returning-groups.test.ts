@@ -64,3 +64,25 @@ test("a pipeline that is busy throughout the return commits no output for discar
   await m.world.runFor(1_000);
   expect((await m.old.read("out")).map(({ value }) => value)).toEqual(["new0", "new1", "new2"]);
 });
+
+test("dead letters are outstanding again if a discard removes the jobs of their first redrive", async () => {
+  using sites = twoSiteWorld();
+  const { run, world } = sites;
+  const [old, promoted] = [await sites.site("a"), await sites.site("b")];
+  const [early, late] = ["early", "late"].map((name) => old.varve.queue(name));
+  for (const queue of [early, late]) {
+    await run(queue.add("job", 1));
+    const worker = queue.work({ job: (job) => job.reject("a planned failure") });
+    await world.runFor(3_000);
+    worker.close();
+    await run(Promise.resolve(worker));
+  }
+  expect(await run(early.redrive())).toMatchObject({ redriven: 1 });
+  await run(promoted.mirrors.create({ name: "dr", from: old.url }));
+  await run(promoted.mirrors.promote("dr"));
+  expect(await run(late.redrive())).toMatchObject({ redriven: 1 });
+  await run(old.mirrors.create({ name: "back", from: promoted.url, discard: true }));
+  await run(old.mirrors.promote("back"));
+  expect(await run(early.redrive())).toMatchObject({ redriven: 0 });
+  expect(await run(late.redrive())).toMatchObject({ redriven: 1 });
+});

@@ -26,7 +26,7 @@ import type {
   SyncGroupResponse,
   TopicPartitions,
 } from "@varve/api";
-import { ClusterError, failureOf, type Offset } from "@varve/model";
+import { ClusterError, failureOf, type Offset, offsetZero, redriveProgressSuffix } from "@varve/model";
 import { sleep, TimeSlicer } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, type Decision, ReplicatedState } from "../shard/index.ts";
 import { ClassicMembership, type ClassicMembershipOptions } from "./classic/classic-membership.ts";
@@ -227,12 +227,19 @@ export class GroupShard {
     return this.#commit(groupId, undefined, () => commitUnfenced(groupId, offsets, this.#context()));
   }
 
-  /** As `resetOffsets`, for each group whose offset in the partition is past `end`. */
+  /**
+   * Moves each group's offset in the partition back to `end` if it is past it, and removes those groups' members.
+   *
+   * The progress of a redrive goes back to the start, since the jobs that it wrote to other partitions may be discarded
+   * too. Its dead letters would otherwise never run. The mirror then stores the source's progress, if there is any.
+   */
   async rewindOffsets(place: NamedPartition, end: Offset): Promise<readonly Outcome<void>[]> {
     const key = offsetKey(place.topicName, place.partition);
     const resets = [...this.#store.state].flatMap(([groupId, { offsets }]) => {
       const { offset = end, metadata = "" } = offsets.get(key) ?? {};
       const rewound = { ...place, offset: end, leaderEpoch: undefined, metadata };
+      if (groupId.endsWith(redriveProgressSuffix) && offsets.has(key))
+        return [this.resetOffsets(groupId, [{ ...rewound, offset: offsetZero, metadata: "" }])];
       return offset > end ? [this.resetOffsets(groupId, [rewound])] : [];
     });
     const outcomes = await Promise.all(resets);
