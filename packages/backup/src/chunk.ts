@@ -26,14 +26,16 @@ export interface Chunk {
   readonly lastCrc: number;
   /**
    * The checksum of the backup object that holds the partition's preceding offsets, or 0 if there is
-   * none. Undefined for a compacted log, since its objects from different backups must not be chained.
+   * none. An incremental backup follows these links to find objects to build on. Undefined for a
+   * compacted log, which every backup must read in full.
    */
   readonly previous: number | undefined;
 }
 
 /**
- * The target size of a chunk: one object in the backup store, which holds consecutive record batches.
- * The last batch may exceed the target, so it leaves 1 MiB free in the largest pooled buffer.
+ * The target size of one object of record batches in the backup store. An object's last batch may take
+ * it past the target. So the target is 1 MiB less than the largest pooled buffer, into which the
+ * object should still fit.
  */
 export const chunkBytes = 7_340_032;
 /**

@@ -22,9 +22,15 @@ export interface CreateOptions extends TransferOptions {
    * Default: all topics.
    */
   readonly topics?: string | undefined;
-  /** Whether to upload everything again, instead of reusing the chunks of earlier backups. */
+  /**
+   * Whether to upload all records again, instead of reusing the objects that earlier backups have
+   * stored.
+   */
   readonly isFull?: boolean | undefined;
-  /** Whether to reuse stored chunks without reading them back to verify their checksums. */
+  /**
+   * Whether to reuse the objects that earlier backups have stored without first downloading them to
+   * verify their checksums.
+   */
   readonly trustsStore?: boolean | undefined;
 }
 

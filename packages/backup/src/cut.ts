@@ -15,14 +15,16 @@ import { withLateSchemas } from "./late-schemas.ts";
 import { isBeingRestored, isInternalTopic } from "./topic-kinds.ts";
 
 /**
- * The order in which a backup reads the internal topics' end offsets. The catalog topic is a
- * write-ahead log for changes of queues. Reading its end last ensures that it covers every change in
- * the backed-up queue topic.
+ * The order in which a backup reads the end offsets of the internal topics. A change to a queue is
+ * first recorded in the cluster's key-value store (the catalog topic), and then applied to the topic
+ * of queue state. The catalog comes last, so that a backup never has the second write without the
+ * first.
  */
 const stateOrder = [offsetsTopicName, queueTopicName, catalogTopicName];
 /**
- * The most attempts to choose a backup's end offsets. An attempt fails if a schema that was registered
- * meanwhile cannot be included.
+ * How often a backup tries to choose the offsets at which its logs end. It starts over if a schema was
+ * registered during an attempt, and cannot be added without also adding other data that is newer than
+ * those offsets.
  */
 const cutsMax = 10;
 

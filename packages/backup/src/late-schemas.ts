@@ -10,8 +10,9 @@ import type { ClusterView, MeasuredTopic } from "./cluster-view.ts";
 import { isInternalTopic } from "./topic-kinds.ts";
 
 /**
- * The tables of the internal catalog topic that hold schemas. Only these tables may be backed up at a
- * later point in time than the user topics.
+ * The tables of the cluster's key-value store that hold schemas. A backup may include rows of these
+ * tables, and of no others, that were written while it chose its end offsets, since backed-up records
+ * may need those schemas.
  */
 const schemaTables = ["schemas", "pulsar-schemas"];
 const entryType = 0;

@@ -17,7 +17,10 @@ export type BackupSummary = { readonly id: string } & (
       readonly timeMs: number;
       /** The number of topics in the backup, without the internal topics. */
       readonly topicCount: number;
-      /** The total size of the backup's chunks, including those shared with other backups. */
+      /**
+       * The total size of the stored objects that hold the backup's records, including objects shared
+       * with other backups.
+       */
       readonly bytes: number;
       readonly partial: Manifest["partial"];
       readonly problem?: undefined;

@@ -13,8 +13,8 @@ const keyPattern = /^locks\/(use|remove|released)-[\w-]{22}$/;
 const pollMs = 2_000;
 const renewalMs = 60_000;
 /**
- * How long a lock lasts without renewal, by the object store's clock. Its holder relies on it for
- * only half as long.
+ * How long a lock on the backup store lasts without renewal, by the object store's clock. As a safety
+ * margin, its holder considers it lost after half that time.
  */
 export const lockLapseMs = 600_000;
 const content = new TextEncoder().encode("A lock of a varve backup command. It lapses after ten minutes.\n");

@@ -8,8 +8,8 @@ import { type Chunk, nameOf, parseChunk } from "./chunk.ts";
 
 export interface BackedUpPartition extends LogExtent {
   /**
-   * The chunks that cover the partition's offsets, in order. The first may start below
-   * `startOffset`.
+   * The objects in the backup store that hold the partition's records, in offset order. The first may
+   * start below `startOffset`.
    */
   readonly chunks: readonly Chunk[];
 }

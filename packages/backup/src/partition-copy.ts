@@ -37,7 +37,10 @@ export interface CopyContext {
    */
   readonly checks: Transfer | undefined;
   readonly clusterId: string;
-  /** Whether to upload everything again, instead of reusing the chunks of earlier backups. */
+  /**
+   * Whether to upload all records again, instead of reusing the objects that earlier backups have
+   * stored.
+   */
   readonly isFull: boolean;
   readonly signal: AbortSignal;
   uploadedBytes: number;
@@ -132,7 +135,8 @@ export class PartitionCopy {
   }
 
   /**
-   * Uploads a missing or corrupt chunk with the same bytes from the log, which repairs every backup that shares it.
+   * Replaces a missing or corrupt object in the backup store, by reading the same record batches from
+   * the log again. That repairs every backup that shares the object.
    * @returns false if the log no longer has those bytes.
    */
   async rebuild(chunk: Chunk, extent: LogExtent): Promise<boolean> {
@@ -211,9 +215,9 @@ export class PartitionCopy {
 
   /**
    * Notes that compaction has removed records from this log. Its backup then cannot build on earlier
-   * backups, which may hold keys whose tombstones are gone.
-   * @throws {ClusterError} with a retriable code if it has already done so. The retry copies the whole
-   * log.
+   * backups: they may hold a key that was deleted since, and whose tombstone is already gone.
+   * @throws {ClusterError} with a retriable code if this backup has already reused objects of an
+   *   earlier one. The retry copies the whole log.
    */
   #markCompacted(): void {
     this.#isCompacted = true;
@@ -266,7 +270,10 @@ export class PartitionCopy {
     return this.#context.view.onLeader(this.#id, "reading records", (api, signal) => api.readBatches(query, signal));
   }
 
-  /** Stores the batches as the partition's next chunk, and releases their buffers. */
+  /**
+   * Uploads record batches as the partition's next object in the backup store, and releases their
+   * buffers.
+   */
   async #upload(batches: readonly Uint8Array[]): Promise<void> {
     const { repository, isFull } = this.#context;
     const bytes = joinAndRelease(batches);

@@ -31,10 +31,10 @@ export async function expiredBackups(
 }
 
 /**
- * Deletes the backups, and every chunk that no other backup uses, including leftovers of
- * interrupted runs.
- * @throws {ClusterError} before it deletes anything, while a backup or restore is running, or
- * another manifest is corrupt.
+ * Deletes the given backups, and every stored object of records that no remaining backup uses,
+ * including those left by interrupted backups.
+ * @throws {ClusterError} before it deletes anything, if a backup or restore is running, or a remaining
+ *   backup's manifest is corrupt.
  */
 export async function removeBackups(
   repository: Repository,

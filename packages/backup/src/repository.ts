@@ -11,8 +11,9 @@ const idPattern = /^\d{8}T\d{9}Z-[\da-f]{4}$/;
 const chunkPrefix = "chunks/";
 
 /**
- * The backups' manifests and chunks in an object store. Methods throw CORRUPT_MESSAGE for a missing
- * or corrupt object, KAFKA_STORAGE_ERROR, or the signal's reason.
+ * Reads and writes backups in an object store. A backup consists of objects that hold record batches
+ * (chunks), and a manifest that lists them. Methods throw CORRUPT_MESSAGE for a missing or corrupt
+ * object, KAFKA_STORAGE_ERROR, or the signal's reason.
  */
 export class Repository {
   readonly ports: ArchivePorts;
@@ -59,8 +60,8 @@ export class Repository {
   }
 
   /**
-   * Lists the stored chunks of one cluster, or of all if `clusterId` is undefined. Ignores objects
-   * of other programs.
+   * Lists the objects that hold one cluster's backed-up records, or every cluster's if `clusterId` is
+   * undefined. Ignores objects that other programs have put in the store.
    */
   async *listChunks(
     clusterId: string | undefined,
@@ -73,16 +74,16 @@ export class Repository {
   }
 
   /**
-   * Reads a chunk, and verifies its checksum. The result may be a pooled buffer, which the caller
-   * releases.
+   * Downloads one object of backed-up record batches, and verifies its checksum. The result may be a
+   * pooled buffer, which the caller releases.
    */
   getChunk(clusterId: string, id: PartitionId, chunk: Chunk, signal: AbortSignal): Promise<Uint8Array> {
     return this.store.getBlock(chunkKey(clusterId, id, chunk), { position: 0, ...chunk }, signal);
   }
 
   /**
-   * Reads a whole chunk to verify it.
-   * @returns a description of the problem if the chunk is missing or corrupt.
+   * Downloads one object of backed-up record batches, only to verify it.
+   * @returns a description of the problem if the object is missing or corrupt.
    */
   async checkChunk(clusterId: string, id: PartitionId, chunk: Chunk, signal: AbortSignal): Promise<string | undefined> {
     try {

@@ -14,9 +14,9 @@ import type { BackedUpTopic, Manifest } from "./manifest.ts";
 import { isInternalTopic, listedNames, settingOf } from "./topic-kinds.ts";
 
 /**
- * A restore raises the leader epochs by one per this many milliseconds of the backup's age. Elections
- * are rarer than that. So restoring the same backup again later reuses no epoch, and consumers can
- * detect that the log has changed.
+ * A restore raises each leader epoch by the backup's age divided by this many milliseconds. Elections
+ * raise epochs more slowly than that. So a second restore of the same backup starts above every epoch
+ * used since the first, and consumers can detect that the log has changed.
  */
 const msPerEpoch = 10_000;
 

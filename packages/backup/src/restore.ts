@@ -30,8 +30,8 @@ export interface RestoreOptions extends PlanOptions, TransferOptions {
    */
   readonly id?: string | undefined;
   /**
-   * Whether to restore the intact part of a backup with missing or corrupt chunks.
-   * `RestorePlan.gaps` lists what is left out.
+   * Whether to restore the intact part of a backup if some of its stored objects are missing or
+   * corrupt. `RestorePlan.gaps` lists the offsets that are left out.
    */
   readonly allowGaps?: boolean | undefined;
   readonly onWarning?: ((warning: string) => void) | undefined;
@@ -48,7 +48,10 @@ export class Restore {
   readonly #view: ClusterView;
   readonly #repository: Repository;
   readonly #options: RestoreOptions;
-  /** What each partition loses to missing or corrupt chunks, by `partitionKey`. */
+  /**
+   * For each partition, the records that cannot be restored because objects of the backup are missing
+   * or corrupt. Keyed by `partitionKey`.
+   */
   readonly #losses: ReadonlyMap<string, PartitionLoss>;
 
   private constructor(

@@ -31,8 +31,9 @@ export class Selection {
   }
 
   /**
-   * Whether the backup selects the topic. An internal topic holds state for all other topics, so
-   * only its exact name excludes it.
+   * Whether the backup's topic pattern selects this topic. Internal topics hold state for all other
+   * topics, so wildcards do not apply to them: they are selected unless the pattern has `!` with their
+   * exact name.
    */
   has(topic: ExportedTopic): boolean {
     return isInternalTopic(topic) ? !this.#parts.includes(`!${topic.name}`) : this.#matches(topic.name);

@@ -13,8 +13,9 @@ export interface BadChunk extends PlacedChunk {
 }
 
 /**
- * Checks a backup's chunks against the store's listing, without reading them.
- * @returns a line for each chunk that is missing or too short.
+ * Checks that the store has every object that holds a backup's records. It compares only names and
+ * sizes, and downloads nothing.
+ * @returns a message for each object that is missing or too short.
  */
 export async function missingChunks(repository: Repository, backup: Backup, signal: AbortSignal): Promise<string[]> {
   const missing = new Map(
@@ -25,7 +26,11 @@ export async function missingChunks(repository: Repository, backup: Backup, sign
   return Array.from(missing, ([key, placed]) => `${rangeOf(placed)}: object ${key} is missing or incomplete`);
 }
 
-/** Reads every chunk. @returns a line for each that is missing or corrupt. @throws {ClusterError} if the store fails. */
+/**
+ * Downloads all objects that hold a backup's records, and verifies their checksums.
+ * @returns a message for each object that is missing or corrupt.
+ * @throws {ClusterError} if the store fails.
+ */
 export async function verifyBackup(
   repository: Repository,
   backup: Backup,
@@ -34,7 +39,11 @@ export async function verifyBackup(
   return (await badChunks(repository, backup, options)).map((bad) => `${rangeOf(bad)}: ${bad.problem}`).sort();
 }
 
-/** Reads every chunk. @returns those that are missing or corrupt, in any order. @throws {ClusterError} if the store fails. */
+/**
+ * Downloads all objects that hold a backup's records, to find those that are missing or corrupt.
+ * @returns the bad objects, in any order.
+ * @throws {ClusterError} if the store fails.
+ */
 export async function badChunks(repository: Repository, backup: Backup, options: TransferOptions): Promise<BadChunk[]> {
   const chunks = [...chunksOf(backup.topics)];
   const transfer = new Transfer(

@@ -16,8 +16,8 @@ export interface MirrorPorts
 }
 
 /**
- * What the parts of one running mirror share. A context is replaced when the mirror's definition
- * changes, or its promotion begins.
+ * The settings, source connection and broker services that the parts of one running mirror share. A
+ * new context is created when the mirror's settings change, or a failover to this cluster begins.
  */
 export interface MirrorContext {
   readonly host: MirrorHost;

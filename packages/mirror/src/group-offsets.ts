@@ -124,9 +124,9 @@ export class OffsetReceiver {
    */
   readonly #latest = new Map<string, { readonly incarnation: string; readonly sequence: number }>();
   /**
-   * The consumer groups that have been forced to rejoin at the source's offsets since this cluster
-   * became a standby, so that each is forced only once. `definition` is the mirror's id and revision;
-   * a change of either empties the set.
+   * The consumer groups whose members this broker has already removed, so that it does so only once.
+   * When a former primary becomes a mirror and truncates its logs, running consumers must rejoin at
+   * the source's offsets. The set is emptied when `definition`, the mirror's id and revision, changes.
    */
   #reset = { definition: "", groupIds: new Set<string>() };
 
@@ -229,8 +229,9 @@ function requireAll(groupId: string, outcomes: readonly Outcome<void>[]): void {
 }
 
 /**
- * Whether the group's consumers have run in this cluster. The source's offsets may then only move
- * it forward.
+ * Whether a group's consumers have moved from the mirror's source to this cluster. If so, an offset
+ * from the source is stored only if it is higher than the group's offset here, so that their progress
+ * is not undone.
  */
 function hasMoved({ metadata }: MirrorHost, mirrorName: string, groupId: string): boolean {
   return settingsOf(metadata.image, "mirror-notes", mirrorName).has(movedGroupPrefix + groupId);

@@ -1,22 +1,28 @@
 // The order in which a mirror copies the kinds of topics. A topic whose records say something about other topics is
 // copied only up to a cut, after those topics have reached theirs. A forced promotion then finds no such record
 // without what it stands for.
+//
+// The catalog topic logs each planned change of a queue, so it precedes the queues' state. A pipeline
+// deletes repartition records once its changelog reflects them, so the changelog must arrive before
+// that deletion. The changelog may be ahead of those records, since the pipeline can derive them again.
 
 import { type MetadataImage, topicByName } from "@varve/metadata";
 import { catalogTopicName, featureLevels, isStateTopic, type MirrorConfig, queueTopicName } from "@varve/model";
 
 /**
- * The kinds of topics, in the order in which a mirror copies them. Their end offsets in the source are
- * read in reverse order, so that copied state never refers to records that the mirror lacks.
- *
- * The catalog topic logs each planned change of a queue, so it precedes the queues' state. A pipeline
- * deletes repartition records once its changelog reflects them, so the changelog must arrive before
- * that deletion. It may be ahead of those records, since the pipeline can derive them again.
+ * The kinds of topics, in the order in which a mirror copies them: ordinary topics, the cluster's
+ * key-value store ("catalog"), the progress of queues, and the changelog and repartition topics of
+ * stream pipelines. Later kinds refer to earlier ones, so in this order a failover never finds state
+ * that refers to missing records. For the same reason, the source's end offsets are read in reverse
+ * order.
  */
 export const stages = ["records", "catalog", "queues", "changelogs", "repartitions"] as const;
 export type Stage = (typeof stages)[number];
 
-/** The internal topics that a standby copies. */
+/**
+ * The internal topics that a mirror of a whole cluster (a standby) copies: the progress of queues, and
+ * the cluster's key-value store.
+ */
 export const stateTopicNames: readonly string[] = [queueTopicName, catalogTopicName];
 
 const pipelineTopic = /^(.+)\.(changelog|repartition)$/;
@@ -27,9 +33,10 @@ export function pipelineOf(topicName: string): string | undefined {
 }
 
 /**
- * Returns a topic's place in a mirror's copy order, in which records precede the state that refers to
- * them. All brokers must agree on the order, so a pipeline's topics count as plain "records" until
- * every broker is upgraded.
+ * Returns the step in which a mirror copies this topic. Ordinary topics ("records") come first, and
+ * then the queue and stream pipeline state that refers to them. Older brokers have no steps for a
+ * pipeline's topics, and all brokers must agree, so those count as "records" until every broker is
+ * upgraded.
  */
 export function stageOf(image: MetadataImage, mirror: MirrorConfig, topicName: string): Stage {
   const isCompacted = (name: string) => topicByName(image, name)?.config["cleanup.policy"].includes("compact");

@@ -36,8 +36,9 @@ export async function confirmReadOnly(context: BrokerContext, id: PartitionId): 
 }
 
 /**
- * Whether the topic is a mirrored changelog or repartition topic. Its settings must never be served
- * from stale metadata, since a stream pipeline reads them to detect a failover.
+ * Whether the topic is a mirror's read-only copy of a stream pipeline's changelog or repartition
+ * topic. A pipeline learns from these topics' settings that a failover has happened, so a broker must
+ * not describe them from stale metadata.
  */
 export function isPipelineCopy(image: MetadataImage, topicName: string): boolean {
   return /\.(changelog|repartition)$/.test(topicName) && Boolean(topicByName(image, topicName)?.config["mirror.name"]);

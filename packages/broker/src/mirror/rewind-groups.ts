@@ -8,8 +8,9 @@ import { loadedShard } from "../coordinators/loaded-shard.ts";
 import type { GroupCoordinator } from "../groups/group-coordinator.ts";
 
 /**
- * Moves groups' committed offsets back to the end of a truncated, mirrored partition. Otherwise
- * consumers would skip the source's records that reuse the discarded offsets.
+ * Moves consumer groups' committed offsets back after a mirror has truncated a partition, so that none
+ * is past the log's end. The mirror fills the freed offsets with the source cluster's records, which
+ * the groups would otherwise skip.
  */
 export async function rewindGroups(
   { clock, metadata }: BrokerContext,

@@ -26,21 +26,21 @@ const clockSkewMsMax = 3_600_000;
 
 interface Freshness {
   /**
-   * The latest wall time up to which a mirrored partition is known to have all the source's
-   * tombstones. Later tombstones stay in the source until at least `delete.retention.ms` after this
-   * time.
+   * The latest wall time at which a mirrored partition is known to have had all of the source's
+   * tombstones. The source keeps each newer tombstone for `delete.retention.ms`, so the mirror misses
+   * none if it catches up within that long after this time.
    */
   currentAtMs: number;
   /**
-   * An end offset of the source, and the wall time at which it was requested. When the copy reaches
-   * `end`, it is current as of `askedMs`.
+   * The source partition's end offset (`end`) at the wall time `askedMs`. Once the mirror has copied
+   * up to that offset, it has every tombstone that was written before that time.
    */
   goal?: { readonly end: Offset; readonly askedMs: number } | undefined;
 }
 
 /**
- * When each mirrored partition was last known to be current. Kept per partition, so that it
- * survives a change of leader epoch.
+ * When each mirrored partition was last known to have all of the source's tombstones. It is keyed by
+ * the partition object, so that it outlives the copying state, which is replaced in each leader epoch.
  */
 const freshness = new WeakMap<Partition, Freshness>();
 
@@ -90,9 +90,10 @@ export class CompactionGuard {
   }
 
   /**
-   * The truncation that makes a mirrored log consistent again, or undefined if none is needed. A log
-   * that ends inside a range which the source had compacted lacks both the old and the new values of
-   * some keys, so it goes back to that range's start.
+   * The truncation that a mirrored log needs before it becomes writable, or undefined if it needs
+   * none. If the source compacted a range before it was copied, a key's old value is gone, and its new
+   * value comes later. A copy that ends inside the range may have neither, so it is truncated to the
+   * range's start.
    */
   get rollback(): Truncation | undefined {
     const { log, config } = this.#copy.partition;
@@ -104,8 +105,9 @@ export class CompactionGuard {
   }
 
   /**
-   * Whether it is time to ask for the source's end offset; if so, restarts the interval. A mirrored
-   * partition that sends no fetches needs these requests to prove that it has missed no tombstone.
+   * Whether it is time to ask for the end offset of a compacted source partition; if so, restarts the
+   * interval. The mirror must know that it was caught up within `delete.retention.ms`, or it may have
+   * missed a tombstone. While it sends no fetches for the partition, only these requests tell it so.
    */
   startProbeIfDue(nowMs: number): boolean {
     const { config } = this.#copy.partition;
@@ -181,8 +183,8 @@ export class CompactionGuard {
   }
 
   /**
-   * A mirrored log is marked as inconsistent while it is partway through offsets that the source had
-   * compacted. This removes the mark once the log has passed them, so that local compaction can resume.
+   * Marks a mirrored log as consistent again, once it has been copied past the offsets that the source
+   * had already compacted. Until then some keys may lack a value, and local compaction is suspended.
    * @throws {ClusterError}
    */
   async closeTornRange(): Promise<void> {

@@ -46,8 +46,9 @@ const holeOffsetsMax = 2 ** 45;
 const batchBytesMax = topicConfigTable["max.message.bytes"].max;
 
 /**
- * Turns fetched bytes into batches that continue the local log: views of `chunk`, and empty gap
- * batches for missing offsets. The log verifies the checksums later.
+ * Yields the record batches to append to a mirrored log, from bytes fetched from the source (`chunk`).
+ * Where the source skips offsets, it adds empty batches, so that the local log stays contiguous. The
+ * bytes are not copied, and their checksums are verified only when they are appended.
  * @throws {ClusterError}
  */
 export function* continueLog(

@@ -190,9 +190,9 @@ export class PartitionCopy {
   }
 
   /**
-   * Prepares a mirrored log to become writable in a failover. It aborts open transactions, and
-   * truncates a partly copied range that the source had compacted. Repeat the call until `isSealed` is
-   * true.
+   * Prepares a mirrored log to become writable in a failover, by aborting its open transactions. If
+   * the log ends inside a range that the source had compacted, some keys may lack a value, so it is
+   * first truncated to that range's start. Repeat the call until `isSealed` is true.
    * @throws {ClusterError}
    */
   async seal(): Promise<void> {
@@ -245,9 +245,9 @@ export class PartitionCopy {
   }
 
   /**
-   * Whether mirroring this repartition topic must wait until more of its pipeline's changelog is
-   * copied. That happens if the source has deleted records before they were copied, so that only the
-   * changelog has their effects.
+   * Whether mirroring a stream pipeline's repartition topic must pause. The source deletes that
+   * topic's records once their effects are in the pipeline's changelog. If it has deleted records that
+   * were never copied, the mirror may skip them only after it has copied that part of the changelog.
    */
   get #awaitsState(): boolean {
     const { startOffset = this.#sourceStart } = this.limit ?? {};
@@ -317,9 +317,10 @@ export class PartitionCopy {
   }
 
   /**
-   * Handles a source whose log starts at or after the local log's end, and warns of the offsets
-   * that were never copied.
-   * @throws {CopyError} if following the source could silently discard this cluster's own records.
+   * Handles a source partition that has deleted all the offsets of the local log, so that the two logs
+   * cannot be compared. Warns of any offsets that were deleted before they were copied.
+   * @throws {CopyError} if this cluster is a former primary whose log may hold unexpired records that
+   *   the source never got, unless the mirror may discard them.
    */
   async #checkMissed({ logStart }: SourceBounds): Promise<void> {
     const { log, config, topicName } = this.partition;

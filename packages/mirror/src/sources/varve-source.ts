@@ -216,8 +216,7 @@ export class VarveSource implements MirrorSource {
 
   /**
    * Reads partitions of the source's internal topics. It uses the backup API, since an ordinary fetch
-   * cannot read all of those topics. The reads have no end offset, which could fall inside a compacted
-   * batch.
+   * cannot read all of those topics.
    */
   #readInternal(
     leader: NodeId,
@@ -227,6 +226,7 @@ export class VarveSource implements MirrorSource {
   ): Promise<Outcome<SourceBatches>[]> {
     const { admin } = this.#brokers.caller(leader);
     const read = async ({ id, leaderEpoch, from: fromOffset }: SourceRead): Promise<Outcome<SourceBatches>> => {
+      // The read has no end offset, since that could fall inside a compacted batch.
       const query = { id, leaderEpoch, fromOffset, belowOffset: anyOffset, bytesMax };
       const chunks = [await admin.readBatches(query, signal)];
       return { kind: "ok", value: { chunks, logStart: offsetZero, highWatermark: anyOffset } };

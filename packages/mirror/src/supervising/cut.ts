@@ -42,8 +42,9 @@ export interface Cut {
   reached: number;
   readonly groups: readonly SourceGroup[];
   /**
-   * The topics that the mirror has given up copying to this snapshot's end offsets, because the source
-   * removed some of their records first. They catch up with a later snapshot of the source's offsets.
+   * The topics that cannot be copied up to the end offsets in this snapshot of the source, because the
+   * source has since removed some of those records. The mirror finishes the snapshot without them, and
+   * copies them with a later one.
    */
   readonly withheld: Set<string>;
   /**
@@ -117,9 +118,10 @@ export function limitsOf({ stages: all, reached, groups }: Cut): CopyLimit[] {
 }
 
 /**
- * Removes a partition from the snapshot of offsets that a mirror is copying, so that the rest can
- * complete. A topic that must not get ahead of it, such as a changelog's repartition topic, is removed
- * too. Both wait for a later snapshot.
+ * Removes a partition from the end offsets that a mirror is copying up to (`cut`), so that the mirror
+ * can reach the others without it. Any topic that may be copied only after that partition is removed
+ * too: for example, a pipeline's repartition topic must follow its changelog. Both catch up with a
+ * later set of end offsets.
  */
 export function withhold(cut: Cut, end: End): void {
   const { topicName } = end;

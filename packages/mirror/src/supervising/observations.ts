@@ -16,8 +16,8 @@ import type { Measurement } from "./cut.ts";
 import type { SchemaImport } from "./schemas.ts";
 
 /**
- * How long an activity must keep failing before that is logged. A failover in either cluster takes
- * less.
+ * How long one of a mirror's tasks, such as reading the source's groups, must keep failing before that
+ * is logged. It is longer than a leader election in either cluster, so that an election logs nothing.
  */
 const lastingMs = 10_000;
 /** When a mirror is further behind than this, its status reports what it is waiting for. */
@@ -107,8 +107,9 @@ export class Observations {
   }
 
   /**
-   * Whether the source has topics that the mirror does not copy, so that applications may keep
-   * using it after a promotion. Names that start with `_` count as internal.
+   * Whether the source cluster has topics that the mirror does not copy. If so, applications may still
+   * use the source after the mirrored topics have failed over. Topics whose names start with `_` are
+   * taken to be internal, and are ignored.
    */
   get hasUncopiedTopics(): boolean {
     const copied = new Set(this.topics.map(({ name }) => name));
@@ -202,8 +203,9 @@ export class Observations {
   }
 
   /**
-   * Warns of partitions that are partway through a range that the source had compacted, which a
-   * forced promotion would discard. A partition whose leader has not reported counts as incomplete.
+   * Returns a warning for each partition that a forced failover would truncate now. Such a partition
+   * is partway through copying offsets that the source had compacted, so some keys may lack a value.
+   * If a leader has not reported its progress, it is assumed not to have passed those offsets.
    */
   #tornWarnings(): string[] {
     const { image } = this.#context.host.metadata;
@@ -272,8 +274,9 @@ export class Observations {
 }
 
 /**
- * Returns a warning for each copy that may have missed a tombstone. A mirror never deletes such a
- * copy itself, since the source may fail before it has sent the topic again.
+ * Returns a warning for each mirrored topic that may have missed a tombstone, and so may hold deleted
+ * keys. The remedy is to delete the topic and copy it again. That is left to the operator, since the
+ * data would be lost if the source failed in between.
  */
 export function staleWarnings({ host, mirror }: MirrorContext): string[] {
   const problem = "may hold keys that the source has deleted, since it was behind for longer than delete.retention.ms";

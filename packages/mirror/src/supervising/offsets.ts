@@ -18,8 +18,8 @@ export class GroupOffsets {
   /** By group id: the partitions in which the group is known to have an offset in this cluster. */
   #stored = new Map<string, Set<string>>();
   /**
-   * The groups whose real offsets are not all stored yet, because the records that they point to
-   * are still being copied.
+   * The consumer groups whose offsets from the source are not all committed in this cluster yet,
+   * because the mirror is still copying the records that they point to.
    */
   readonly #waiting = new Set<string>();
 
@@ -121,10 +121,12 @@ export class GroupOffsets {
 }
 
 /**
- * Strips the metadata from the placeholder offsets that a group gets while a mirror is behind. A
- * stateful pipeline whose oldest input has expired keeps its changelog's id there. That id makes it
- * fail if the changelog was not copied, rather than rebuild partial state. See
- * docs/formats/changelog.md.
+ * Prepares the placeholder offsets that a group gets until a mirror has caught up, by removing the
+ * source's commit metadata from them.
+ *
+ * There is one exception. A stateful stream pipeline cannot rebuild its state if some of its input has
+ * expired. Its metadata then keeps the id of its changelog, so that the pipeline fails if that
+ * changelog is missing, instead of computing wrong state. See docs/formats/changelog.md.
  */
 function toProvisional({ groupId, offsets }: SourceGroup): SourceGroup {
   // The copy of a repartition topic may end before the source's start.

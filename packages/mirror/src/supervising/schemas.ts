@@ -35,8 +35,9 @@ export class SchemaImport {
   /** The schema versions whose ids are known to name the same schema in the source and in this cluster. */
   readonly #verified = new Set<string>();
   /**
-   * The schema id up to which this cluster's registry has skipped ids, to avoid those that the source
-   * may still issue. It is kept so that a repeated `skipIds` does not skip further.
+   * The highest schema id that `skipIds` has reserved. In a failover, this cluster's schema registry
+   * skips a range of ids, since the source may still issue them. Remembering the range's end keeps a
+   * retry from skipping another range.
    */
   #skippedId: number | undefined;
 
@@ -153,8 +154,8 @@ export class SchemaImport {
   }
 
   /**
-   * Whether an already promoted topic may use this schema version. Such a version is kept even if
-   * the source deletes it.
+   * Whether this schema version may be used by a topic that was once mirrored and is now writable in
+   * this cluster. Such a version is kept even if the source deletes it.
    */
   #mayBeNeeded(one: ImportedVersion): boolean {
     const { image } = this.#context.host.metadata;

@@ -50,8 +50,9 @@ interface PromotionRequest {
   readonly sinceMs: number;
   untilMs: number;
   /**
-   * The last fully copied snapshot of the source's offsets since the promotion was requested. Two
-   * equal snapshots show that the source is quiet.
+   * The source's end offsets and group offsets that the mirror last caught up with, since the failover
+   * was requested. If the next reading is the same, the source has stopped changing, and the failover
+   * can begin.
    */
   cut?: Cut;
   /**
@@ -69,9 +70,9 @@ export class Supervisor {
   #cut: Cut | undefined;
   #hasDroppedCut = false;
   /**
-   * How many consecutive checks have found no mirrored changelog copied further than its pipeline's
-   * input and output. After two, the mirror records that pipeline state is safe to use after a
-   * failover.
+   * How many checks in a row have found that no stream pipeline's changelog is mirrored further than
+   * its input and output topics. A changelog that is ahead would make the pipeline skip output after a
+   * failover. After two such checks, the mirror records that the changelogs are safe to use.
    */
   #stagedCuts = 0;
   #slowAtMs = Number.NEGATIVE_INFINITY;
@@ -299,9 +300,10 @@ export class Supervisor {
   }
 
   /**
-   * Records in the cluster's metadata that mirrored pipeline state is safe to use after a failover,
-   * once two checks in a row find no changelog ahead of its pipeline's other topics. Older brokers did
-   * not keep that order, and one of their fetches may be in flight during the first check.
+   * Records in the cluster's metadata that the mirrored changelogs of stream pipelines are safe to use
+   * after a failover. They are safe if none is copied further than its pipeline's other topics, which
+   * brokers of older releases did not ensure. Two calls in a row must find that, since such a broker's
+   * last fetch may still be in flight during the first.
    */
   async #noteIfStaged(cut: Cut, reports: ReadonlyMap<string, CopyReport>): Promise<void> {
     const { host, mirror } = this.#context;
@@ -314,9 +316,10 @@ export class Supervisor {
   }
 
   /**
-   * Whether the snapshot of source offsets that the mirror is copying is too old to finish: compaction
-   * may have removed state that it needs. Never true twice in a row, or a mirror that stays behind
-   * would never copy any state.
+   * Whether the mirror should drop the source end offsets that it is copying up to, and read newer
+   * ones. When they are old, the source may have compacted away the queue or pipeline state below
+   * them. This never returns true twice in a row, or a slow mirror would always start over before it
+   * reached that state.
    */
   #isOutdated({ stages: [, ...state], takenMs }: Cut): boolean {
     this.#hasDroppedCut = !this.#hasDroppedCut && state.flat().length > 0 && this.#nowMs - takenMs > stateAgeMsMax;

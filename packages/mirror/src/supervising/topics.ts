@@ -36,8 +36,8 @@ const requestDeletionsMax = 1_000;
 
 /**
  * Returns the source's topics that the mirror copies. A topic that is already mirrored stays selected
- * when the pattern changes. A topic that was detached from the mirror and made writable is left out,
- * until it is deleted in this cluster.
+ * even if the mirror's `topics` pattern no longer matches it. A topic that has failed over to this
+ * cluster ahead of the others is left out, unless it has since been deleted here.
  */
 export function selectedTopics({ host, mirror }: MirrorContext, { topics }: SourceCluster): SourceTopic[] {
   const matches = topicMatcher(mirror.topics);

@@ -6,8 +6,8 @@ import type { NamedAccess } from "./contract.ts";
 import { deadLetterTopicOf, type StoredEntry } from "./stored-entry.ts";
 
 /**
- * The topic and share group on which a named queue's ACLs are checked. A subscription that does not exist has
- * no topic.
+ * The topic and share group whose ACLs govern access to an SQS, Pub/Sub or Pulsar resource. `topic` is
+ * undefined when a client names a subscription that does not exist, since its topic is then unknown.
  */
 export interface Place {
   readonly topic: string | undefined;

@@ -20,10 +20,11 @@ export interface NamedResources {
   table<Value>(table: CatalogTable): JsonTable<Value>;
   /**
    * Returns the registry of one kind of resource that clients create by name, such as SQS queues.
-   * @param table where the registry is stored, with up to three keys per resource. It must be sharded
-   *   by "table", and have no other writer.
-   * @param wantedNames gives the topic and group whose ACLs apply to a name that does not exist. Omit
-   *   it only if the protocol authorizes each call before the lookup.
+   * @param table the key-value table that stores the registry, with up to three keys per resource. It
+   *   must keep all keys in one partition (`shardBy: "table"`), and have no other writer.
+   * @param wantedNames maps a resource's name to the topic and group that it would get, so that ACLs
+   *   can be checked even if it does not exist. Omit it only if the protocol authorizes each call
+   *   before the lookup.
    */
   registry<Attributes>(
     protocol: NamingProtocol,
@@ -53,7 +54,7 @@ export interface Listing<Item> {
   readonly more: boolean;
 }
 
-/** A catalog table whose values are JSON. It checks no ACL. */
+/** A table of JSON values in the cluster's replicated key-value store. Its methods check no ACL. */
 export interface JsonTable<Value> {
   /** Reads a row, or undefined if the key is absent. The read is linearizable. */
   get(key: string, signal: AbortSignal): Promise<Row<Value> | undefined>;
@@ -358,7 +359,8 @@ export interface NamedPulls {
   ): Promise<readonly SettleResult[]>;
   counts(caller: BusCaller, queue: Named<unknown>, signal: AbortSignal): Promise<JobCounts>;
   /**
-   * Drops every unfinished job, also locked and delayed ones. Their ids still deduplicate later jobs.
+   * Drops every unfinished job of the queue, including locked and delayed jobs. The queue still
+   * remembers their deduplication ids, so a new job with such an id counts as a duplicate.
    * @returns each partition's end offset.
    */
   purge(caller: BusCaller, queue: Named<unknown>, signal: AbortSignal): Promise<readonly number[]>;

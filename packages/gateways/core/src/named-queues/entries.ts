@@ -243,9 +243,10 @@ export class Entries<Attributes> {
   }
 
   /**
-   * Checks that a new queue may take over an existing share group with its group id. Throws if the
-   * group seems to be a Kafka application's. With a dead-letter topic, the caller must also be allowed
-   * to write that topic and to read the group's topics.
+   * Checks that a new queue may take over the existing share group that has its group id. Throws if
+   * the group seems to be a Kafka application's. If the queue has a dead-letter topic, brokers would
+   * copy the group's records there, so the caller must also be allowed to read the group's topics and
+   * write that one.
    */
   async #checkTakeover(caller: BusCaller, { id, settings }: StoredGroup, signal: AbortSignal): Promise<void> {
     const { hasSettings, topics } = await this.#useOf(id, signal);

@@ -21,8 +21,8 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 /**
- * A catalog table of JSON values, with a cache on this node. The cache is unstarted until its first use, and
- * then either current or catching up. Only a current cache serves reads.
+ * A table of JSON values in the cluster's key-value store (the catalog), with a cache on this node.
+ * The cache starts loading on first use, and serves reads only while it is caught up with the store.
  */
 export class CatalogJsonTable<Value> implements JsonTable<Value> {
   readonly #options: JsonTableOptions;
@@ -111,8 +111,8 @@ export class CatalogJsonTable<Value> implements JsonTable<Value> {
   }
 
   /**
-   * Starts to keep the cache up to date, if that has not begun. A failure needs no log line: callers learn the
-   * cause from their own reads.
+   * Starts watching the stored table to keep this node's cache up to date, unless that has begun.
+   * Failures are not logged: reads then bypass the cache, and report the cause to their callers.
    */
   #follow(): void {
     void this.#follower.follow(this.#target, watchRetryMs);

@@ -17,8 +17,9 @@ const headLength = 38;
 const int32Max = 2_147_483_647;
 
 /**
- * The most recently parsed start of a receipt. Consecutive receipts usually share it, which saves parsing it
- * again.
+ * Caches the prefix (queue id and member id) of the last parsed receipt, the token with which a client
+ * acknowledges a job. Consecutive receipts usually have the same prefix, which is then parsed only
+ * once.
  */
 let last = { head: "0".repeat(headLength), queueId: "0".repeat(16), memberId: "0".repeat(22) };
 

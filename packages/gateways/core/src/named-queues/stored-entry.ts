@@ -72,8 +72,9 @@ export function groupClaimKey(groupId: string): string {
 }
 
 /**
- * The catalog keys that mark a topic and a share group as taken by this named queue or topic, so that no
- * other in its registry gets them. They exist exactly as long as its own catalog entry.
+ * Returns the keys that reserve a topic and a share group for this named queue or topic, so that no
+ * other resource of its kind gets them. They are written to and deleted from the cluster's key-value
+ * store together with the resource's definition.
  */
 export function claimKeysOf({ origin, topic, group }: StoredEntry): string[] {
   return [...(origin === "borrowed" ? [] : [topicClaimKey(topic)]), ...(group ? [groupClaimKey(group.id)] : [])];

@@ -25,8 +25,8 @@ export function tombstoneKey(groupId: string, topicId: TopicId): string {
 }
 
 /**
- * The catalog write that marks a deleted named queue's share group for later cleanup. Empty if the
- * queue has no group or topic id.
+ * Returns the write to the cluster's key-value store that marks a deleted queue's share group for
+ * later cleanup. Empty if the queue has no group or topic id.
  */
 export function tombstonesOf(row: EntryRow): CatalogChange[] {
   const { id, group, topicId } = row.value;

@@ -18,8 +18,9 @@ export interface AckSenderOptions {
 }
 
 /**
- * Sends a node's acks in one queue to the leaders. An ack is waiting, in flight, or ended. After a retriable
- * failure it waits again, since a dropped ack would leave its job locked or have it run twice.
+ * Sends this node's job acknowledgements for one queue to the partition leaders. Each ack waits for a
+ * batch, is sent, and then succeeds or fails. After a retriable failure it is sent again, since a
+ * dropped ack would leave its job locked or have it run twice.
  */
 export class AckSender {
   /**

@@ -5,14 +5,14 @@ import type { ClusterError, QueueConfigKey, Subject } from "@varve/model";
 import type { BusCaller, BusMessage } from "../bus/contract.ts";
 
 /**
- * The queue that a gateway's client consumes: a share group on one topic. The protocol chooses the group's
- * name, so no group ACL applies.
+ * Describes the queue that a gateway's client consumes: a share group on one topic. Group ACLs are not
+ * checked, because the gateway chooses the group's id, and not the client.
  */
 export interface QueueSpec {
   readonly topic: string;
   /**
-   * The queue's name. For a temporary queue it may be any text. For a durable queue it is the group id, and
-   * must not come from a client.
+   * The queue's name. For a temporary queue it may be any text. For a durable queue it is used as the
+   * share group's id without an ACL check, so never pass a name that a client has chosen.
    */
   readonly name: string;
   /**
@@ -91,9 +91,10 @@ export interface QueueConsumer {
    */
   settle(tag: number, ackType: AcknowledgeType, stored?: (failure: ClusterError | undefined) => void): void;
   /**
-   * Closes the consumer and requeues its unacknowledged jobs. Idempotent. A job at its delivery limit
-   * normally gets another try if the connection had other jobs too, since one of those may have crashed
-   * the client.
+   * Closes the consumer and requeues its unacknowledged jobs. Idempotent.
+   *
+   * If the connection had several unacknowledged jobs, any of them may have crashed the client. So in
+   * that case even a job that has reached its delivery limit is normally delivered again.
    * @param keepMs how much longer to keep a temporary queue, in place of `QueueKeeper.keepMs`. Pass 0
    *   when the client unsubscribes.
    * @returns a promise that resolves once the jobs are requeued or that has failed. It never rejects.
@@ -113,8 +114,8 @@ export interface GatewayQueues {
    */
   attach(catalog: Catalog): void;
   /**
-   * Creates the service that deletes unused temporary queues. The server runs it where `temporaryQueuesTable`
-   * is hosted.
+   * Creates the background service that deletes unused temporary queues. The server runs it on the
+   * broker that stores the cluster's list of those queues (`temporaryQueuesTable`).
    */
   reap(table: HostedTable): CatalogService;
   /**

@@ -27,7 +27,10 @@ export class HeldJob {
   readonly id: PartitionId;
   readonly offset: Offset;
   readonly deliveryCount: number;
-  /** The leader epoch of the batch that delivered the job. See `Acknowledgement.leaderEpoch`. */
+  /**
+   * The leader epoch of the record batch that contains the job. It is sent with the job's ack, so that
+   * the leader rejects the ack if the log was truncated and another record has that offset now.
+   */
   readonly leaderEpoch: number | undefined;
   /**
    * The consumer that received the job. It is closed if the node loses the lock, since another may then run

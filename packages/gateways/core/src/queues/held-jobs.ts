@@ -68,10 +68,12 @@ const renewal: JobAction = { kind: "renew", mayRelock: true };
 
 /**
  * Tracks the jobs that this node has locked in one queue, and keeps them locked by staying subscribed
- * at the partition leaders. It closes after `lingerMs` without a reader, a job or a `retain`.
+ * at the partition leaders. It closes itself after being unused for `lingerMs`: no reader, no locked
+ * job, and no caller of `retain`.
  *
- * A node must have only one open instance per queue. On subscribing, an instance lists its jobs, and
- * the leader requeues all other jobs of the node.
+ * A node must have only one open instance per queue. On subscribing, an instance tells the leader
+ * which jobs it has, and the leader requeues the node's other jobs. Two instances would therefore
+ * requeue each other's jobs.
  */
 export class HeldJobs {
   readonly groupId: string;
@@ -389,7 +391,11 @@ export class HeldJobs {
     this.#linger = undefined;
   }
 
-  /** Closes all subscriptions and timers. Any job that a lost response has locked returns when its lock expires. */
+  /**
+   * Closes this node's subscriptions at the queue's leaders, and stops its timers. If a leader has
+   * locked jobs for this node but its response was lost, those jobs are requeued only when their locks
+   * expire.
+   */
   #close(): void {
     for (const link of this.links) link.close();
     this.links = [];

@@ -31,13 +31,15 @@ export interface IsolatedConsumer {
    */
   readonly suspectFrom: number;
   /**
-   * Whether the consumer needs its jobs in queue order. If so, the node spends longer (`rotationMs`)
-   * testing a suspected poison job alone before it resorts to a test that reorders jobs.
+   * Whether the consumer needs its jobs in queue order. To find a job that crashes consumers, the node
+   * first delivers the candidates one at a time, and then mixes them into different batches. The
+   * second step reorders jobs, so with this flag it starts only after a wait of `rotationMs`.
    */
   readonly keepsOrder?: boolean;
   /**
-   * Whether the consumer may have several unacknowledged jobs of one key. If so, keyed jobs are not
-   * moved between batches to find a poison job, since that would break the key's order.
+   * Whether the consumer may have several unacknowledged jobs with the same key. To find a job that
+   * crashes consumers, the node may delay some jobs while it delivers later ones. With this flag it
+   * does not do so for jobs with a key, which must stay in order.
    */
   readonly followsKeys?: boolean;
   wake(): void;
@@ -58,12 +60,13 @@ interface IsolationPeriod {
 }
 
 /**
- * Delivers suspected poison jobs (suspects) alone, so that a crash can be blamed on one job. An instance
- * covers consumers that crash together, such as those of one connection. Its states are:
- * - normal: there is no `#period`, and jobs flow freely;
- * - waiting: `#period` has no running job, and deliveries pause so that a suspect finds the consumers idle;
- * - isolating: one suspect runs, and nothing else is delivered;
- * - off: a period timed out with unacknowledged jobs, so further isolation would only stall the client.
+ * Finds the job that keeps crashing a client, by delivering each suspected job while the client has no
+ * other. One instance covers consumers that crash together, such as those of one connection. Its
+ * states are:
+ * - normal (no `#period`): jobs flow freely;
+ * - waiting (`#period` without a running job): deliveries pause until the client is idle;
+ * - isolating: the client has one suspected job, and gets no other;
+ * - off: the client did not acknowledge in time during a pause, so more pauses would only stall it.
  */
 export class Isolation {
   readonly #clock: Clock;
@@ -75,9 +78,9 @@ export class Isolation {
   #unsettled = 0;
   #period: IsolationPeriod | undefined;
   /**
-   * Suspected poison jobs that have already run alone without crashing the consumer. The node keeps
-   * them locked and undelivered while it tests the jobs behind them, and requeues them when `#period`
-   * ends.
+   * The jobs that are suspected of crashing consumers, but caused no crash when they were delivered
+   * alone. The node keeps them locked and undelivered, so that the next suspected job in the queue can
+   * be tested. They are requeued when that test (`#period`) ends.
    */
   readonly #setAside = new Map<HeldJob, Suspect>();
   /**
@@ -96,9 +99,10 @@ export class Isolation {
    */
   #isDisabled = false;
   /**
-   * The last suspected poison job that ran alone for at least `rotationMs` with neither an ack nor a
-   * crash. Normal deliveries resumed at `atMs` (monotonic). A crash in the following `forMs` still
-   * counts against the job, since the consumer may have been waiting for a full batch.
+   * The latest inconclusive test of a job that is suspected of crashing consumers: it was the
+   * consumer's only job for at least `rotationMs`, and neither an ack nor a crash followed. The
+   * consumer may just have been waiting for a full batch. So a crash still counts against the job for
+   * `forMs` after normal deliveries resume, which they did at the monotonic time `atMs`.
    */
   #lastTimeout: { readonly suspect: Suspect; readonly atMs: number; readonly forMs: number } | undefined;
   /**
@@ -108,9 +112,9 @@ export class Isolation {
    */
   #separation: Separation | undefined;
   /**
-   * The facts about the consumer crash that is being handled: whether the consumer had only one job,
-   * and which job is blamed. They are recorded up front, because requeuing its jobs one by one changes
-   * the counts.
+   * Describes the consumer crash that is being handled: whether the consumer had only one job, and
+   * which job is blamed. It is computed before the consumer's jobs are requeued one by one. Otherwise
+   * the last of them would look like the consumer's only job.
    */
   #currentCrash:
     | { readonly crash: Crash; readonly wasAlone: boolean; readonly blamed: Suspect | undefined }
@@ -231,10 +235,11 @@ export class Isolation {
   }
 
   /**
-   * Counts a consumer's crash against a job, if the consumer survived having that job alone but crashed
-   * soon after it got further jobs. Call once per job that the consumer left unacknowledged.
-   * @returns whether that has happened `batchCrashesMax` times, so that the delivery limit now applies to
-   *   the job.
+   * Handles a consumer that survived having a job alone, but crashed soon after it got more jobs. That
+   * job may still be the cause, since some consumers start work only on a full batch, so this counts
+   * the crash against it. Call it once per job that the consumer left unacknowledged.
+   * @returns whether the job has had `batchCrashesMax` such crashes, and so gets no more deliveries
+   *   beyond its limit.
    */
   #crashesInBatches(suspect: Suspect | undefined): boolean {
     const lastTimeout = this.#lastTimeout;

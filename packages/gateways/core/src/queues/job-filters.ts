@@ -13,7 +13,10 @@ import type { BusCaller } from "../bus/contract.ts";
 import { literalPrefix, matchesFilter, parseFilter, type SubjectFilter } from "../bus/subject-filter.ts";
 import type { QueueSpec } from "./contract.ts";
 
-/** The record keys that a subject filter can match, written with the topic's own level separator. */
+/**
+ * The record keys that a queue's MQTT topic filter can match. Their levels are joined by the separator
+ * that the topic uses in its keys, which need not be MQTT's `/`.
+ */
 interface Keys {
   /**
    * The one key that the MQTT filter spells out in full, such as `a/b` for `a/b` or `a/b/#`. Undefined
@@ -22,7 +25,10 @@ interface Keys {
   readonly exact: Subject | undefined;
   /** The prefix of every matching key other than `exact`. Undefined if only `exact` matches. */
   readonly prefix: Subject | undefined;
-  /** Whether the filter matches records without a key, whose subject is their topic's name. */
+  /**
+   * Whether the queue's MQTT filter matches records without a key. For such a record, the filter is
+   * compared with the topic's name instead.
+   */
   readonly matchesKeyless: boolean;
 }
 
@@ -53,8 +59,10 @@ export function groupFilterOf(queue: QueueSpec): string {
 
 /**
  * Checks that the caller's ACLs let it read every record key that the queue can deliver. Otherwise the
- * node would lock jobs that it cannot deliver. Two common denials are tolerated by skipping the
- * records: the key `a` under the MQTT filter `a/#`, and records without a key.
+ * node would lock jobs that it may not deliver.
+ *
+ * Two kinds of records are skipped instead of failing the check, if the caller may not read them:
+ * records without a key, and those with the parent key `a` that the MQTT filter `a/#` also matches.
  * @returns the job filter, as JSON, that skips those records; undefined if none is needed.
  * @throws {ClusterError} TOPIC_AUTHORIZATION_FAILED, which is audited.
  */

@@ -66,9 +66,9 @@ interface LinkState {
 export const outageMs = 2_000;
 
 /**
- * Acquires jobs from a queue's leaders, as far as its sink has demand. It is reading after `start`, closing
- * while requests are still in flight after `close`, and then detached. A closing reader returns the jobs that
- * still arrive, which would otherwise stay locked without a consumer.
+ * Acquires jobs from a queue's partition leaders, and passes them to a `JobSink`, as many as that asks
+ * for. It reads from `start` until `close`. Requests may still be in flight after `close`; the reader
+ * requeues their jobs, which would otherwise stay locked without a consumer.
  */
 export class JobReader implements AttachedReader {
   readonly #held: HeldJobs;
@@ -264,12 +264,12 @@ export class JobReader implements AttachedReader {
 }
 
 /**
- * Copies a chunk out of a pooled buffer, and gives the buffer back to the pool. Protocols may keep a
- * job's bytes for any time, so the buffer could otherwise never be reused. Only a full garbage collection
- * would usually free it, whereas a cheap young-generation collection frees the copy.
+ * Copies fetched bytes out of a pooled buffer, and returns the buffer to the pool. A gateway may keep
+ * a job's bytes for any length of time, so without the copy the buffer could never be reused.
  */
 function copyOutOfPool(chunk: Uint8Array): Uint8Array {
   if (!isLeased(chunk)) return chunk;
+  // A cheap young-generation collection frees the copy. The pooled buffer would usually need a full one.
   const copy = new Uint8Array(chunk);
   release(chunk);
   return copy;

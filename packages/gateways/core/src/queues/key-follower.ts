@@ -10,10 +10,12 @@ import { bytesPerTakeMax, jobsPerTakeMax } from "./limits.ts";
 import type { LoopConsumer, QueueLoop } from "./queue-loop.ts";
 
 /**
- * Acquires the next jobs of the keys that a consumer already holds. Without it, a consumer that acknowledges
- * in batches would wait forever for a key's second job. It is idle, reading while the consumer holds a keyed
- * job, or closed. Once one job of a response cannot be delivered, all later jobs go back too, to keep key
- * order.
+ * Acquires more jobs with the keys that a consumer is already working on. A queue that keeps key order
+ * normally withholds a key's next job until the previous one is acknowledged, so a consumer that
+ * acknowledges in batches would wait forever.
+ *
+ * It reads only while the consumer has a job with a key. If one job of a response cannot be delivered,
+ * it requeues the later ones too, to keep their order.
  */
 export class KeyFollower {
   readonly #loop: QueueLoop;
@@ -79,8 +81,9 @@ export class KeyFollower {
   }
 
   /**
-   * Closes the reader after an error that it cannot retry. The queue's main loop reports the error or
-   * recovers, and the consumer's next job or ack starts a new reader.
+   * Stops acquiring further jobs of the consumer's keys after an error that cannot be retried. It
+   * leaves reporting and recovery to the `QueueLoop`, which reads the same queue. Acquiring starts
+   * again with the consumer's next job or ack.
    */
   readonly #failed = (error: ClusterError): void => {
     if (isOutage(error) && this.#loop.held.links.length > 0) return;

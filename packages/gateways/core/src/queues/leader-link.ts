@@ -37,8 +37,9 @@ export interface LinkOwner {
 
 const backoffMsMin = 50;
 /**
- * The shortest wait before subscribing again at a broker that runs an older release. It lets a long
- * poll of the failed subscription expire, which could otherwise lock jobs that no consumer receives.
+ * The shortest wait before this node subscribes again to a queue at a broker of an older release. A
+ * long poll of the failed subscription may still be waiting there, and could lock jobs that no
+ * consumer receives. The wait lets that poll expire first.
  */
 const releasedBackoffMsMin = 600;
 const backoffMsMax = 1_000;

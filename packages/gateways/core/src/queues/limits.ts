@@ -6,8 +6,8 @@ export const temporaryQueuesPerUserMax = 1_000;
 /** The most characters in a temporary queue's protocol, topic, name and filter together, encoded as JSON. */
 export const queueIdentityLengthMax = 1_000;
 /**
- * The most jobs that a node normally acquires from a queue in one request. Read-ahead and a single large poll
- * may exceed it.
+ * The most jobs that a node normally acquires from a queue in one request. A request may be larger if
+ * the node prefetches jobs, or if a single client asks for more.
  */
 export const jobsPerTakeMax = 500;
 /**
@@ -16,8 +16,9 @@ export const jobsPerTakeMax = 500;
  */
 export const bytesPerTakeMax = 1_048_576;
 /**
- * How long to wait before deleting a share group a second time. Below `featureLevels.queueOwners`, an acquire
- * that was in flight can recreate a deleted group.
+ * How long after deleting a share group a node deletes it once more. In a cluster whose feature level
+ * is below `featureLevels.queueOwners`, a request for jobs that was still in flight can recreate the
+ * group after the first deletion.
  */
 export const lateAcquireMs = 60_000;
 
@@ -40,8 +41,9 @@ export const readAheadMsMax = 500;
 /** How long a locked job waits for its consumer's full socket to drain before it goes back to the queue. */
 export const socketWaitMsMax = 5_000;
 /**
- * The memory limit, per node, for jobs that wait for a consumer's full socket to drain. Once the node's
- * undelivered jobs exceed it, such jobs get no extra time before they are requeued.
+ * The memory limit, per node, for acquired jobs that are not delivered yet. Below it, a job whose
+ * consumer's socket is full may wait `socketWaitMsMax` for the socket to drain. Above it, the job is
+ * requeued without that extra wait.
  */
 export const socketWaitBytesMax = 67_108_864;
 
@@ -60,9 +62,9 @@ export const isolationMsMin = 1_000;
 export const rotationMs = 8_000;
 export const isolationMsMax = 3_600_000;
 /**
- * How many inconclusive consumer crashes a suspected poison job is forgiven at its delivery limit; the
- * last of them ends the job. A crash is inconclusive if the consumer survived having the job alone, and
- * crashed soon after it got more jobs.
+ * After how many ambiguous consumer crashes the node stops redelivering a job that has reached its
+ * delivery limit. A crash is ambiguous if the consumer survived having that job alone, and crashed
+ * soon after it got more jobs, so that any of them may be the cause.
  */
 export const batchCrashesMax = 3;
 /**

@@ -13,9 +13,11 @@ import { jobsPerTakeMax } from "./limits.ts";
 export interface PullQueueOptions {
   readonly topic: string;
   /**
-   * Ties requests to one topic id, so that they cannot reach a later topic of the same name. Only with
-   * this option are failed acquire requests retried, which requeues the jobs of a lost response. Without
-   * it, those jobs wait for their locks to expire.
+   * Ties requests to one topic id, so that they cannot reach a later topic of the same name.
+   *
+   * Setting it also turns on recovery from lost responses: a failed acquire request is repeated, which
+   * makes the leader requeue the jobs that it had locked. Otherwise those jobs are unavailable until
+   * their locks expire.
    */
   readonly pin?: TopicPin;
   readonly clock: Clock;
@@ -67,8 +69,9 @@ type Take = AcquireParameters & Pick<TakeOptions, "limit" | "waitMs" | "stopWait
  */
 const pollMs = 20_000;
 /**
- * The most large polls that may each send their own acquire request while the queue has a backlog,
- * instead of sharing one. Parallel requests let the leader overlap their log reads and state writes.
+ * The most acquire requests that a node sends in parallel for individual clients' polls of one queue.
+ * Polls normally share one request. During a backlog, a poll for many jobs gets its own, so that the
+ * leader can read records for one request while it stores the locks of another.
  */
 const overlappingTakesMax = 3;
 const recoveryBackoffMs = 500;
@@ -242,8 +245,9 @@ export class PullQueue {
   }
 
   /**
-   * Acquires jobs from the leaders. It also retries an earlier call's failed requests, so that an outage does
-   * not pile them up.
+   * Acquires jobs from the queue's leaders. Requests that fail are remembered and repeated later,
+   * since they may have locked jobs. Each call takes over one earlier call's failed requests, so that
+   * their list does not grow during an outage.
    */
   async #take(take: Take): Promise<readonly TakenJob[]> {
     const { jobs, groupId, topic, pin, ifOwner, from, closing } = this.#options;

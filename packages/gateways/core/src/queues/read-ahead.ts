@@ -58,8 +58,8 @@ interface BufferedResponse {
  */
 export class ReadAhead {
   /**
-   * The number of buffered jobs. Invariant: 0 exactly when no response is buffered, or jobs would stay locked
-   * unseen.
+   * The number of jobs in this buffer, which are locked and not yet delivered. Invariant: 0 exactly
+   * when the buffer is empty. An uncounted job would never be delivered or requeued.
    */
   size = 0;
   /**

@@ -15,9 +15,9 @@ const retryMsMax = 30_000;
 const scanEntries = 200;
 
 /**
- * Deletes the temporary queues that no consumer or session uses. A queue's catalog entry is first
- * replaced by a "removed" marker, which stays until the share group is deleted. So a crash between the
- * two steps leaks no group.
+ * Deletes the temporary queues that no consumer or session uses. It first replaces a queue's stored
+ * registration with a "removed" marker, then deletes the share group, and then the marker. After a
+ * crash, the marker shows which group is still to be deleted.
  */
 export class QueueReaper implements CatalogService {
   readonly #ports: GatewayPorts;

@@ -3,8 +3,9 @@
 import type { CatalogEntry } from "@varve/api";
 
 /**
- * Builds the catalog keys of temporary queues. NUL separates a key's parts, and cannot occur in a queue's
- * identity, which is JSON.
+ * Builds the keys under which temporary queues are registered in the cluster's key-value store. NUL
+ * separates a key's parts. `identity` is the JSON text that identifies a queue, and so contains no
+ * NUL.
  */
 export const registryKeys = {
   /** The key of a temporary queue's own entry, whose value is a `QueueEntry`. */
@@ -25,9 +26,9 @@ export interface QueueEntry {
   readonly groupId: string;
   readonly holder: string;
   /**
-   * Set from the temporary queue's creation until its share group has stored its start offsets. If the
-   * group is missing and this flag is unset, the group was deleted, and is recreated at the earliest
-   * record.
+   * Set from a temporary queue's creation until its share group has stored its start offsets. It tells
+   * a group that does not exist yet from one that was deleted. A deleted group is recreated at the
+   * topic's earliest record, so that it skips no job.
    */
   readonly isStarting?: true | undefined;
 }

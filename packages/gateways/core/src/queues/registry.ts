@@ -10,7 +10,10 @@ import { queueIdentityLengthMax, temporaryQueuesPerUserMax } from "./limits.ts";
 import { decodeQueue, encodeKeepMs, encodeQueue, expiryOf, noValue, registryKeys } from "./registry-table.ts";
 import type { GroupSpec } from "./storage/queue-groups.ts";
 
-/** A consumer's registration in the catalog, which keeps a temporary queue from being deleted. */
+/**
+ * The stored record that a consumer uses a temporary queue. The queue is not deleted while it has such
+ * a registration.
+ */
 export interface ConsumerRegistration {
   readonly groupId: string;
   /**
@@ -29,17 +32,18 @@ export interface ConsumerRegistration {
 const retryMs = 1_000;
 
 /**
- * Registers temporary queues and their consumers in the catalog. A consumer's registration is written
- * atomically with a check or the creation of the queue's entry, so that no consumer joins a queue that
- * was just deleted.
+ * Registers temporary queues and their consumers in the cluster's key-value store. The write that
+ * registers a consumer also creates the queue or checks that it still exists, atomically. So no
+ * consumer joins a queue that was just deleted.
  */
 export class QueueRegistry {
   readonly #ports: GatewayPorts;
   readonly #catalog: Catalog;
   readonly #closing: AbortSignal;
   /**
-   * Whether the cluster's feature level guarantees that every node flags a new queue with `isStarting`.
-   * Only then does a missing flag prove that the queue's share group has existed before.
+   * Whether all nodes are new enough to store the flag `isStarting` with a temporary queue until its
+   * share group is created. If so, a queue with neither the flag nor a group has lost its group. If
+   * not, an older node may still be creating it.
    */
   readonly #marksStarts: () => boolean;
   /**
@@ -221,7 +225,10 @@ export class QueueRegistry {
 
 interface Joined {
   readonly groupId: string;
-  /** The version of the catalog entry that registers the consumer with the temporary queue. */
+  /**
+   * The version that the cluster's key-value store gave to the consumer's registration with the
+   * temporary queue.
+   */
   readonly version: number;
 }
 

@@ -25,8 +25,9 @@ export class Separation {
   widenedMs: number = Number.NEGATIVE_INFINITY;
   readonly #clock: Clock;
   /**
-   * The queues whose consumer can take no more jobs at the moment, and so is not stalled by the jobs
-   * that this object withholds from it.
+   * The queues whose consumer can take no more jobs at the moment. This object withholds jobs to find
+   * the one that crashes a consumer, and withholds fewer if the consumer seems to be waiting for them.
+   * A consumer that is full is not waiting, so these queues do not count for that.
    */
   readonly #withoutCredit = new WeakSet<HeldJobs>();
   readonly #waitMs: number;
@@ -36,8 +37,9 @@ export class Separation {
    */
   readonly #running = new Map<HeldJob, { readonly suspect: Suspect; readonly crash: Crash }>();
   /**
-   * For each earlier consumer crash, how many of the jobs that were unacknowledged in it are running
-   * again; never 0. A new crash can be blamed on a single job only if every count is 1.
+   * For each earlier consumer crash, how many of the jobs that it interrupted are now running again;
+   * never 0. If two jobs from the same crash run together, another crash cannot show which is at
+   * fault. So a job is blamed only if every count is 1.
    */
   readonly #counts = new Map<Crash, number>();
   /**
@@ -50,10 +52,10 @@ export class Separation {
   #timer: Timer | undefined;
 
   /**
-   * Starts a search for the job that crashes a consumer, which delivers the jobs of one crash in
-   * different batches.
-   * @param waitMs how long to withhold such jobs while the consumer acknowledges no other job from the
-   *   same crash.
+   * Starts a search for the job that crashes a consumer. The jobs that a crash interrupted are
+   * redelivered in different batches, so some are withheld while others run.
+   * @param waitMs how long to wait for the ack of such a running job before the withheld jobs are
+   *   requeued.
    */
   constructor(clock: Clock, waitMs: number) {
     this.#clock = clock;

@@ -26,8 +26,9 @@ export class Suspect {
   /** The latest consumer crashes during which this job was unacknowledged, newest first. */
   crashes: readonly Crash[] = [];
   /**
-   * The latest consumer crash that happened while this job was being tested apart from the other
-   * suspects of an earlier crash. A second such crash identifies this job as the cause.
+   * Evidence that this job crashes consumers. After a crash, the consumer's jobs are redelivered in
+   * different batches; this is the latest crash of such a batch that contained this job. If that
+   * happens a second time, the job is taken to be the cause.
    */
   separatedCrash: Crash | undefined;
   /**
@@ -67,8 +68,9 @@ export class Suspect {
 
 export class Suspects {
   /**
-   * The jobs that may have crashed their consumers, in the order of their latest crashes. Invariant: at
-   * most `suspectsMax`, because a job that another node finishes is only ever removed by eviction.
+   * The jobs that may have crashed their consumers, in the order of their latest crashes. This node
+   * does not learn when another node finishes such a job. So the oldest are evicted beyond
+   * `suspectsMax`, or the map would grow forever.
    */
   readonly #suspects = new Map<string, Suspect>();
 

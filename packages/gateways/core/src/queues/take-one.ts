@@ -15,11 +15,12 @@ import { bytesPerTakeMax } from "./limits.ts";
 const openingMsMax = 100;
 
 /**
- * Acquires a single job, or returns undefined if there is none. The caller must retain `held`, and acknowledge
- * the job.
+ * Acquires a single job from a queue, or returns undefined if there is none. The caller must
+ * acknowledge the job.
+ * @param held tracks this node's locked jobs in the queue. Keep it open with `held.retain()`.
  * @param waitMs how long to wait if the queue is empty.
- * @throws {ClusterError} at once if the error is not retriable, and otherwise after twice `outageMs`; the
- *   signal's reason.
+ * @throws {ClusterError} at once if the error is not retriable, and otherwise after twice `outageMs`;
+ *   the signal's reason.
  */
 export async function takeOne(
   ports: GatewayPorts,

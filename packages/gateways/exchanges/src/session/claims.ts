@@ -1,4 +1,5 @@
-// This node's consumers of each queue. One claim per queue and node shows them to the other nodes.
+// Tracks this node's consumers of each queue. For each queue the node stores one record, its claim,
+// which shows those consumers to the other nodes.
 
 import type { CatalogOwner } from "@varve/api";
 import { featureLevels } from "@varve/model";
@@ -15,16 +16,28 @@ import type { Queues } from "./queues.ts";
 
 export interface Claimant {
   readonly isExclusive: boolean;
-  /** It takes no message, so it is not counted. */
+  /**
+   * Whether the consumer only views messages and leaves them in the queue. It then does not count
+   * among the queue's consumers.
+   */
   readonly isBrowser: boolean;
   readonly priority: number;
-  /** Of a queue with takeovers: whether the ack of one of its deliveries is not stored yet. */
+  /**
+   * Whether the consumer has received a message whose ack is not stored yet. Tracked only in queues
+   * where a consumer with a higher priority can replace the active one.
+   */
   readonly hasUnsettled: boolean;
-  /** Replaces the callback for when `hasUnsettled` next becomes false. */
+  /**
+   * Calls `callback` once, when the acks of all this consumer's messages are next stored. Replaces any
+   * earlier callback.
+   */
   whenSettled(callback: () => void): void;
-  /** Whether it may take messages. Of a queue with a single active consumer, one may. */
+  /**
+   * Starts or stops deliveries to this consumer. In a queue with a single active consumer, all others
+   * are stopped.
+   */
   setActive(isActive: boolean): void;
-  /** Its queue was deleted. */
+  /** Tells the consumer that its queue was deleted. */
   cancelled(error: ExchangeError): void;
   claimLost(): void;
 }
@@ -36,16 +49,25 @@ interface Applicant {
 }
 
 class QueueConsumers {
-  /** In the order of their arrival. */
+  /** The queue's consumers on this node, in the order of their arrival. */
   readonly members = new Set<Claimant>();
   browsers: Set<Claimant> | undefined;
   applicants: Applicant[] = [];
-  /** The claim that counts the members. */
+  /**
+   * The key of this node's claim: the stored record that tells other nodes how many consumers the
+   * queue has here.
+   */
   claimKey: string | undefined;
   active: Claimant | undefined;
-  /** The last active one. Its successor waits until it has left or has settled its deliveries. */
+  /**
+   * The consumer that was most recently the queue's single active consumer. Its successor waits until
+   * it has left, or has acknowledged all its messages.
+   */
   previous: Claimant | undefined;
-  /** The claim is moving behind the others, so no member may become active. */
+  /**
+   * Whether this node is moving to the back of the line of nodes that wait to consume the queue, to
+   * make way for a consumer with a higher priority. Meanwhile no consumer here may become active.
+   */
   isSteppingBack = false;
   running: Promise<void> | undefined;
   next: Promise<void> | undefined;
@@ -54,7 +76,7 @@ class QueueConsumers {
 export class Claims {
   readonly #model: Model;
   readonly #queues: Queues;
-  /** By queue id. */
+  /** This node's consumers of each queue, by queue id. */
   readonly #local = new Map<string, QueueConsumers>();
 
   constructor(model: Model, queues: Queues) {
@@ -63,13 +85,17 @@ export class Claims {
     model.mirror.listeners.add((before, after) => this.#changed(before, after));
   }
 
-  /** On all nodes. */
+  /** Counts the queue's consumers on all nodes. */
   consumersOf({ id, storage }: Queue): number {
     if (storage.kind === "exclusive") return this.#local.get(id)?.members.size ?? 0;
     return this.#model.state.consumersOf(id);
   }
 
-  /** Call `leave` in any case. @throws {ExchangeError} "in-use", "not-found" */
+  /**
+   * Registers a consumer of the queue, and activates it unless it must wait for its turn. Call `leave`
+   * afterwards, even if this call fails.
+   * @throws {ExchangeError} "in-use", "not-found"
+   */
   async join(queue: QueueEntry, claimant: Claimant, signal: AbortSignal): Promise<void> {
     if (this.#model.state.queueById(queue.id) === undefined) throw notFound("queue", queue.virtualHost, queue.name);
     const local = this.#localOf(queue.id);
@@ -91,8 +117,9 @@ export class Claims {
   }
 
   /**
-   * Resolves once no node counts it, and an auto-delete queue that it leaves unused is deleted.
-   * @param hasConsumed is false if it never started.
+   * Unregisters a consumer. Resolves once no node counts the consumer any more, and the queue is
+   * deleted if it is an auto-delete queue that is now unused.
+   * @param hasConsumed false if the consumer never started.
    */
   async leave(queue: QueueEntry, claimant: Claimant, hasConsumed: boolean): Promise<void> {
     const model = this.#model;
@@ -127,7 +154,10 @@ export class Claims {
     if (members.size === 0 && !browsers?.size && running === undefined) this.#local.delete(id);
   }
 
-  /** Stores the claim as it is from now on. The calls that arrive during one write share the next. */
+  /**
+   * Stores this node's current number of consumers of a queue, for the other nodes to see. Calls that
+   * arrive during one write share the next write.
+   */
   #sync(id: string): Promise<void> {
     const local = this.#localOf(id);
     const start = (): Promise<void> => {
@@ -229,8 +259,10 @@ export class Claims {
   }
 
   /**
-   * The single active consumer is the oldest one on the node with the oldest claim. With takeovers it is the one there
-   * with the highest priority, and the node moves its claim behind the others if one of them has a higher one still.
+   * Chooses a queue's single active consumer: the oldest consumer on the node that is first in line.
+   * If the queue honours priorities (`hasTakeovers`), it is that node's consumer with the highest
+   * priority. If another node has a higher priority still, the first node moves to the back of the
+   * line.
    */
   #elect(id: string): void {
     const { state } = this.#model;
@@ -291,7 +323,10 @@ function isOldest(claims: readonly ClaimEntry[], key: string | undefined): boole
   return key !== undefined && claims.toSorted((one, other) => one.rank - other.rank)[0]?.key === key;
 }
 
-/** Whether the claim is the oldest, and another has a higher priority. */
+/**
+ * Whether the node that `key` identifies is first in line to consume the queue, although another node
+ * has a consumer with a higher priority.
+ */
 function isOutranked(claims: readonly ClaimEntry[], key: string | undefined): boolean {
   const own = claims.find((claim) => claim.key === key)?.priority ?? 0;
   return isOldest(claims, key) && claims.some(({ priority = 0 }) => priority > own);
@@ -305,7 +340,10 @@ function inUseError({ virtualHost, name }: Queue): ExchangeError {
   return new ExchangeError("in-use", `${describe("queue", virtualHost, name)} in exclusive use`);
 }
 
-/** A client gives up on a queue that is not found, but reconnects after an outage. */
+/**
+ * Returns the error for a consumer whose registration has vanished. It is "not-found" only if the
+ * queue was deleted, since clients give up after that error, but reconnect after "unavailable".
+ */
 function goneError(isDeleted: boolean): ExchangeError {
   return isDeleted
     ? new ExchangeError("not-found", "the queue was deleted")

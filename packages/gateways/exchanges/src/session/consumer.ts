@@ -1,4 +1,5 @@
-// Stands between a protocol's subscriber and a store: it gives no credit while it is not the active consumer.
+// A client's consumer of a queue. It passes messages from the queue's store to the protocol's
+// subscriber, and asks for none while it is not an active consumer.
 
 import type { Clock } from "@varve/runtime";
 import type { Consumer, ConsumerOptions, Delivery, Subscriber } from "../contract.ts";
@@ -32,10 +33,16 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant, LocalCon
   readonly #subscriber: Subscriber;
   readonly #leave: (hasConsumed: boolean) => Promise<void>;
   readonly #awaitReturns: ((signal: AbortSignal) => Promise<void>) | undefined;
-  /** The last wait of `#awaitReturns`. */
+  /**
+   * This consumer's latest wait to become active, which ends once the previous active consumer's
+   * messages are back in the queue.
+   */
   #activation: { readonly stop: AbortController; readonly ended: Promise<void> } | undefined;
   #inner: Consumer | undefined;
-  /** Its deliveries whose ack is not stored yet. Counted only for a queue that may need `whenSettled`. */
+  /**
+   * How many of this consumer's messages have no stored ack yet. Counted only in queues where a
+   * consumer with a higher priority can replace the active one, and must wait for those acks.
+   */
   #unsettled = 0;
   #onSettled: (() => void) | undefined;
   #isActive = false;
@@ -44,8 +51,10 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant, LocalCon
   #cancelled: Promise<void> | undefined;
 
   /**
-   * @param leave gives up its claim.
-   * @param awaitReturns delays each activation until its predecessor's messages are back in the queue.
+   * Creates a client's consumer of a queue. It receives nothing before `start`.
+   * @param leave unregisters the consumer from the queue.
+   * @param awaitReturns resolves once the previous active consumer's messages are back in the queue.
+   *   This consumer awaits it each time before it becomes active.
    */
   constructor(
     host: ConsumerHost,
@@ -68,7 +77,10 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant, LocalCon
     this.#awaitReturns = awaitReturns;
   }
 
-  /** @param open claims the queue and starts the store's consumer. */
+  /**
+   * Starts this consumer, and unregisters it again if that fails.
+   * @param open registers the consumer with the queue, and starts reading the queue's messages.
+   */
   async start(open: () => Promise<Consumer>, signal: AbortSignal): Promise<void> {
     this.#host.consumers.add(this);
     let inner: Consumer | undefined;
@@ -105,7 +117,7 @@ export class SessionConsumer implements Consumer, Subscriber, Claimant, LocalCon
     this.#activation?.stop.abort();
     this.#host.consumers.delete(this);
     this.#host.localConsumers.delete(this.#queue, this);
-    // One that is still starting cleans up when its start ends.
+    // A consumer that is still starting cleans up when its start ends.
     this.#cancelled ??= this.#inner?.cancel().then(() => this.#leave(true)) ?? Promise.resolve();
     return this.#cancelled;
   }

@@ -38,7 +38,10 @@ export interface GroupSpec {
   readonly isSoleTopic?: boolean | undefined;
   /** The share group's settings, including the queue's `share.owner` if it has one. */
   readonly settings: QueueConfig;
-  /** Checks, with a linearizable read, whether the queue still has its entry in the catalog. */
+  /**
+   * Checks, with a linearizable read, that the queue which needs this share group has not been
+   * deleted.
+   */
   exists?: (() => Promise<boolean>) | undefined;
   /**
    * Called if the queue was deleted while its group was being created. The callback must get the group deleted
@@ -48,9 +51,10 @@ export interface GroupSpec {
 }
 
 /**
- * What to do when a gateway queue needs a share group whose id is already taken. "join" and "merge" do
- * not check which queue owns the group, so a delayed call can also change the group of a later queue
- * with the same name.
+ * What to do when a gateway creates a queue, and a share group with the wanted id already exists.
+ *
+ * "join" and "merge" change the group without checking which queue it belongs to. If the queue is
+ * deleted and created again while such a call is delayed, the call changes the new queue's group.
  */
 export type Takeover =
   /** The queue uses the existing share group, and gives it the queue's settings only if it has none. */
@@ -73,7 +77,10 @@ export class QueueGroups {
     this.#node = node;
   }
 
-  /** Whether an older broker may recreate a deleted group, whose deletion must be repeated after `lateAcquireMs`. */
+  /**
+   * Whether a deleted share group can reappear, because brokers of an older release recreate it when a
+   * late request for jobs arrives. If so, delete the group again after `lateAcquireMs`.
+   */
   get mayReturn(): boolean {
     return this.#node.featureLevel < featureLevels.queueOwners;
   }

@@ -88,9 +88,9 @@ export class QueueTopics {
   }
 
   /**
-   * Creates a queue's topic, or adopts the existing topic of that name. First record in the catalog that
-   * the queue uses the topic (`topicClaimKey`), or deleting another queue could delete the topic as
-   * unused.
+   * Creates a queue's topic, or uses the existing topic of that name. Before the call, store the key
+   * that marks the topic as in use (`topicClaimKey`). Otherwise the deletion of another queue on the
+   * same topic could take the topic for unused, and delete it.
    */
   async ensure(topic: string, config: TopicConfig, signal: AbortSignal, partitions = 1): Promise<JoinedTopic> {
     for (;;) {

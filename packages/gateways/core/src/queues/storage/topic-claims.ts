@@ -12,14 +12,14 @@ import type { GatewayOptions } from "../../options.ts";
 import { topicClaimKey } from "../../topic-names.ts";
 
 /**
- * Checks that a deleted queue's catalog entry is unchanged, so that no new queue has taken its name. Rejects
- * otherwise.
+ * A check that is run during the cleanup of a deleted queue. It rejects if the queue's stored
+ * definition has changed, since a new queue may then have taken its name.
  */
 export type Confirm = () => Promise<void>;
 
 /**
- * A queue that is being deleted, and so stops using its topic. Its catalog entry stays until the cleanup
- * is done.
+ * A queue that is being deleted, and so stops using its topic. The queue's stored definition is
+ * removed only after this cleanup.
  */
 export interface Departure extends TopicRef {
   /** The name of the catalog table in which the deleted queue is registered. */
@@ -43,9 +43,10 @@ const registryTables = [exchangesTable.name, "sqs.queues", "sns.topics", "pubsub
 const deletedClaimMs = 600_000;
 
 /**
- * Finds out whether other gateways still use a topic, and returns the names of their tables, leaving
- * out `table`. Listing the topic's share groups would miss users without a group, such as a Pub/Sub
- * topic.
+ * Finds the other gateways that still use a topic. Each gateway records its topics in a table of the
+ * cluster's key-value store. Those are read because some users of a topic, such as a Pub/Sub topic,
+ * have no share group by which they could be found.
+ * @returns the names of the tables that list the topic, except the caller's own `table`.
  */
 export async function otherRegistriesOn(
   { catalog }: GatewayOptions["cluster"],
@@ -60,9 +61,13 @@ export async function otherRegistriesOn(
 }
 
 /**
- * Records what becomes of a topic after the queue that created it is deleted. The topic is "shared" while
- * other gateway queues may use it, "kept" if only other readers or routes do, and otherwise "deleting". The
- * decision is a conditional write, so a queue that joins meanwhile does not lose its topic.
+ * Decides and stores what becomes of a topic after the queue that created it is deleted:
+ * - "shared": other gateway queues may still use it;
+ * - "kept": no gateway queue uses it, but another share group or a gateway's route does;
+ * - "deleting": nothing uses it.
+ *
+ * The decision is a compare-and-set, so a queue that starts using the topic meanwhile does not lose
+ * it.
  */
 export class TopicClaims {
   readonly #options: TopicClaimsOptions;
@@ -103,7 +108,10 @@ export class TopicClaims {
     }
   }
 
-  /** Records that a topic is deleted, in a catalog entry that expires after `deletedClaimMs`. */
+  /**
+   * Records that a queue's topic has been deleted, so that nodes with stale metadata do not use it for
+   * a new queue. The record expires after `deletedClaimMs`.
+   */
   async deleted(topicId: TopicId, signal: AbortSignal): Promise<void> {
     const expiresAtMs = Math.ceil(this.#options.ports.clock.wallMs()) + deletedClaimMs;
     await this.#store(topicId, { state: "deleting", left: [] }, undefined, signal, expiresAtMs);
@@ -114,9 +122,11 @@ export class TopicClaims {
   }
 
   /**
-   * Writes to the catalog whether a deleted queue's topic is still in use or is being deleted. The write
-   * is skipped below `featureLevels.queueOwners`, where older nodes would ignore it.
-   * @returns the new version, 0 if the write was skipped, or undefined after a conflict.
+   * Stores, for all nodes to see, whether a deleted queue's topic is still in use or is being deleted.
+   * The write is skipped while the cluster's feature level is below `featureLevels.queueOwners`, since
+   * older nodes would ignore it.
+   * @returns the stored value's new version, 0 if the write was skipped, or undefined if `ifVersion`
+   *   did not match.
    */
   async #store(
     key: TopicId,
