@@ -90,8 +90,10 @@ export interface Varve {
     options?: VarveSendOptions,
   ): Promise<Receipt | readonly Receipt[]>;
   /**
-   * Prepares a typed record with job options, for calls such as `post` that take none.
-   * @returns the record with its value encoded, to be sent to the topic's name.
+   * Encodes a record of a typed topic, and adds job options such as `delayMs` as headers. Use it for
+   * calls that take no job options, such as `producer.post`.
+   * @returns the encoded record. Send it to the topic's name rather than the typed topic, which would
+   * encode it again.
    */
   delayed<T extends TopicRef>(
     topic: T,
@@ -191,8 +193,9 @@ export class Varve implements AsyncDisposable {
   }
 
   /**
-   * Sends one or more records through a shared producer. Order is preserved per partition.
-   * `JobOptions`, such as `delayMs` or `jobId`, apply to all records, or as its `jobOptions` to one.
+   * Sends one or more records through a shared producer. Order is preserved per partition. Job options
+   * in `options`, such as `delayMs` or `jobId`, apply to all records. To set them for one record, use
+   * that record's `jobOptions` field.
    * @returns a receipt for each record.
    * @throws as `Producer.send`. For an array, the first failure; other records may still be stored.
    */

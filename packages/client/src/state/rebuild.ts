@@ -12,8 +12,9 @@ import { headerKey } from "./tasks/partition-state.ts";
 import { changelogOf, repartitionOf } from "./tasks/topics.ts";
 
 /**
- * How many records at the end of a changelog partition are searched for the metadata record that ends
- * each transaction. That is enough unless a large transaction was interrupted.
+ * How many records at the end of a changelog partition are searched for the pipeline's metadata, which
+ * reveals its input topics. Every transaction writes that metadata last, so it is near the end unless
+ * a large transaction was interrupted.
  */
 const tailRecords = 100;
 

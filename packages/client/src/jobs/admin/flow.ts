@@ -12,7 +12,10 @@ import { recordsAt } from "../listing/peek.ts";
 /** One job of a flow, which is a tree of jobs whose parents wait for their children, with its descendants. */
 export interface FlowStatus {
   readonly name: string | undefined;
-  /** Where the job was first added. If it was redriven from the dead-letter topic, `status.position` differs. */
+  /**
+   * The topic, partition and offset at which the job was first added. A job that is requeued from the
+   * dead-letter topic gets a new offset, which `status.position` shows.
+   */
   readonly position: JobPosition;
   /** The job's current status, without its result and log lines. */
   readonly status: JobStatus;

@@ -80,9 +80,10 @@ interface TopicAdmin {
 }
 
 /**
- * Inspects and manages queues, as `varve.admin.queues`. A queue is a share group, named by its group id.
- * Calls about an unknown queue throw GROUP_ID_NOT_FOUND, except `create`, `config` and `configure`. A
- * change is sent once; its `ChangeError` says whether it may have applied.
+ * Inspects and manages queues, as `varve.admin.queues`. A queue is a share group, named by its group
+ * id. Calls about an unknown queue throw GROUP_ID_NOT_FOUND, except `create`, `config` and
+ * `configure`. A request that changes a queue is sent only once. If it fails, its `ChangeError` says
+ * whether the change may have applied.
  */
 export class QueueAdmin {
   readonly #context: ClientContext;
@@ -260,8 +261,8 @@ export class QueueAdmin {
   }
 
   /**
-   * Lists a page of the dead letters that are neither redriven nor discarded.
-   * @param groupId a queue, or the consumer group of `run` or a pipeline.
+   * Lists a page of the dead letters that have been neither requeued nor discarded.
+   * @param groupId the id of a queue, or of the consumer group of `varve.run` or `varve.pipeline`.
    * @throws {ClusterError} INVALID_CONFIG if the queue has no dead-letter topic.
    */
   async deadLetters(groupId: string, options: WithTopicRefs<ListDeadLettersOptions> = {}): Promise<JobList> {
@@ -273,7 +274,7 @@ export class QueueAdmin {
   /**
    * Groups a queue's dead letters by error message, leaving out those already requeued or discarded.
    * Reads at most 1,000 records, or 16 MiB.
-   * @param groupId a queue, or the consumer group of `run` or a pipeline.
+   * @param groupId the id of a queue, or of the consumer group of `varve.run` or `varve.pipeline`.
    */
   async deadLetterErrors(groupId: string, options: DeadLetterOptions = {}): Promise<DeadLetterErrors> {
     rejectUnknown("deadLetterErrors", options, ["deadLetterTopic"]);
@@ -282,8 +283,8 @@ export class QueueAdmin {
   }
 
   /**
-   * Counts the dead letters that are neither redriven nor discarded.
-   * @param groupId a queue, or the consumer group of `run` or a pipeline.
+   * Counts the dead letters that have been neither requeued nor discarded.
+   * @param groupId the id of a queue, or of the consumer group of `varve.run` or `varve.pipeline`.
    */
   async countDeadLetters(groupId: string, options: DeadLetterOptions = {}): Promise<DeadLetterCount> {
     rejectUnknown("countDeadLetters", options, ["deadLetterTopic"]);
@@ -291,10 +292,10 @@ export class QueueAdmin {
   }
 
   /**
-   * Copies dead letters back to their topics as new jobs: those in `letters`, or all that exist now.
-   * Concurrent calls take turns, and the consumer group `<groupId>.redrive` records what was copied. A
-   * dead letter is copied twice only if a caller fails before it has recorded the copy.
-   * @param groupId a queue, or the consumer group of `run` or a pipeline.
+   * Copies dead letters back to their topics as new jobs: those in `options.letters`, or all that
+   * exist now. Concurrent calls take turns, and the consumer group `<groupId>.redrive` records what
+   * was copied. A dead letter is copied twice only if a caller fails before it has recorded the copy.
+   * @param groupId the id of a queue, or of the consumer group of `varve.run` or `varve.pipeline`.
    */
   async redrive(groupId: string, options: RedriveOptions = {}): Promise<RedriveResult> {
     rejectUnknown("redrive", options, ["limit", "dryRun", "skipOrphans", "letters", "deadLetterTopic"]);
@@ -305,7 +306,7 @@ export class QueueAdmin {
   /**
    * Marks dead letters as handled without running them again. Their records stay in the dead-letter
    * topic.
-   * @param groupId a queue, or the consumer group of `run` or a pipeline.
+   * @param groupId the id of a queue, or of the consumer group of `varve.run` or `varve.pipeline`.
    */
   async discard(
     groupId: string,

@@ -28,8 +28,8 @@ import { type QueueObjectWorker, QueueWorker } from "../worker/queue-worker.ts";
 import { SuspectLock } from "../worker/suspect-lock.ts";
 
 /**
- * The default settings of a queue that `serve` creates. The short lock lets another server respond in
- * time if one dies.
+ * The default settings of the request queue that `varve.serve` creates. Requests are locked only
+ * briefly, so that if a server dies, another gets its requests before their callers time out.
  */
 const newServeGroup: Settings = {
   "share.retry.backoff.ms": "100",

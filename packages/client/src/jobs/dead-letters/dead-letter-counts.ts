@@ -8,7 +8,7 @@ import { batchesOf, isLetterOf, type LetterPartition, unsettledPartitions } from
 import { OffsetSet } from "./offset-set.ts";
 
 export interface DeadLetterCount {
-  /** How many dead letters are neither redriven nor discarded. */
+  /** How many dead letters have been neither requeued nor discarded. */
   readonly count: number;
   /** False if `count` is an upper bound: not all of the topic has been read yet, or the caller may not read it. */
   readonly isExact: boolean;
@@ -32,8 +32,9 @@ export interface ReadBudget {
 /** About how many bytes one count reads from a dead-letter topic. The next count continues where it stopped. */
 const readBytesMax = 4_194_304;
 /**
- * How many offset ranges the cached indexes of dead letters may hold before the cache is cleared. Each
- * index also counts as one range.
+ * The size at which the cache for counting dead letters is cleared. The cache has one entry per group
+ * and dead-letter partition, which lists the offset ranges of that group's records. Its size is the
+ * number of entries plus the number of ranges.
  */
 const rangesMax = 200_000;
 /**
@@ -44,9 +45,10 @@ const deniedMs = 600_000;
 const noOffsets = new OffsetSet();
 
 /**
- * Counts the dead letters that are neither redriven nor discarded. A dead-letter topic may be shared, so
- * this reads its records once and caches which offsets belong to each group. Each cached index covers
- * one unbroken range, and unread offsets count as dead letters, so a count is never too low.
+ * Counts a group's dead letters that have been neither requeued nor discarded. Several groups may
+ * share a dead-letter topic, so this class reads the records and caches which offsets belong to the
+ * group. In each partition it has read one unbroken range. It assumes that offsets outside that range
+ * belong to the group, so a count is never too low.
  */
 export class DeadLetterCounts {
   readonly #context: ClientContext;

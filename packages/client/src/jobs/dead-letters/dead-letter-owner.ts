@@ -25,18 +25,21 @@ export interface DeadLetterOwner {
   readonly kind: "queue" | "group";
   readonly groupId: string;
   readonly deadLetterTopic: string;
-  /** The partitions of the topics that the queue or group reads. A redrive writes only to these topics. */
+  /**
+   * The partitions of the topics that the queue or consumer group reads. Its dead letters may be
+   * requeued only to these topics.
+   */
   readonly sources: readonly IdentifiedPartition[];
   /**
-   * Whether this is an SQS queue. Its dead letters are messages of another SQS queue, so the SDK neither
-   * lists nor redrives them.
+   * Whether this is an SQS queue. Its dead letters are messages of another SQS queue, so the SDK
+   * neither lists nor requeues them.
    */
   readonly isSqs?: boolean;
 }
 
 /**
- * The id of the consumer group whose offsets record which of a queue's dead letters are redriven or
- * discarded.
+ * Returns the id of the extra consumer group whose offsets record which of a queue's dead letters have
+ * been requeued or discarded.
  * @throws {ClusterError} INVALID_GROUP_ID if that id would be too long.
  */
 export function progressGroupOf(groupId: string): string {

@@ -17,11 +17,14 @@ import type { JobPosition } from "../queue-state/job-position.ts";
 import { type DeadLetterOwner, progressGroupOf } from "./dead-letter-owner.ts";
 import { OffsetSet } from "./offset-set.ts";
 
-/** A partition of a dead-letter topic, with one group's progress in redriving or discarding its records. */
+/**
+ * A partition of a dead-letter topic, with one group's progress in requeuing or discarding its
+ * records.
+ */
 export interface LetterPartition extends PartitionRange {
   /**
-   * The offsets that the group need not read again: redriven, discarded, deleted, or known to hold no
-   * dead letter of the group.
+   * The offsets in this dead-letter partition that need not be read again for one group. Their records
+   * have been requeued, discarded or deleted, or are not that group's dead letters.
    */
   readonly settled: OffsetSet;
 }
@@ -47,9 +50,10 @@ export function originPositionOf(letter: ConsumerRecord): JobPosition | undefine
 }
 
 /**
- * Lists the dead-letter partitions that may hold records which the group has neither redriven nor
- * discarded, in partition order.
- * @param isStable first waits for the end of a transaction that an interrupted redrive has left open.
+ * Lists the dead-letter partitions that may hold records which the group has neither requeued nor
+ * discarded, in partition order. That progress is read from committed offsets.
+ * @param isStable whether to wait for a pending transactional commit of those offsets, which an
+ * interrupted caller may have left open.
  */
 export async function unsettledPartitions(
   context: ClientContext,
@@ -104,8 +108,8 @@ export async function* batchesOf(
 }
 
 /**
- * Whether a record is a dead letter that this group may redrive. The topic may also hold dead letters of
- * other groups, and some that the AMQP gateway routes itself.
+ * Whether a record in a dead-letter topic belongs to this group, and may be requeued by the SDK. False
+ * for other groups' records, and for failed AMQP messages that the AMQP gateway forwards itself.
  */
 export function isLetterOf(letter: ConsumerRecord, groupId: string): boolean {
   return originOf(letter, "group") === groupId && !isRelayed(groupId, letter.topic, originOf(letter, "topic"));

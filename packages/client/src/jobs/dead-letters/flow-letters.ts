@@ -16,8 +16,9 @@ interface FlowLetter {
 }
 
 /**
- * Finds the dead letters of the failed descendants without which the chosen parent jobs cannot run.
- * @param chosen the offsets of the dead letters to redrive, by partition.
+ * Finds the further dead letters that must be requeued along with the chosen ones. A parent job waits
+ * for its child jobs, so it may be unable to run until its failed descendants are requeued too.
+ * @param chosen the offsets of the dead letters that the caller wants requeued, by partition.
  * @returns the offsets of the descendants' dead letters, by partition.
  */
 export async function neededLetters(

@@ -21,7 +21,8 @@ const leaveMs = 2_000;
 const latestCalls = new WeakMap<ClientContext, Map<string, Promise<unknown>>>();
 
 /**
- * Commits which dead letters of a partition are redriven or discarded.
+ * Sends the offset commit that records which dead letters of a partition have been requeued or
+ * discarded.
  * @param transaction the producer whose open transaction the commit joins.
  */
 export type CommitProgress = (signal: AbortSignal, transaction?: TransactionalProducer) => Promise<void>;
@@ -42,8 +43,9 @@ export interface RedriveLock {
 }
 
 /**
- * Runs `work` while no other caller in the cluster may redrive or discard the group's dead letters.
- * @throws {ClusterError} UNRELEASED_INSTANCE_ID if another caller keeps the lock for long.
+ * Runs `work` under a cluster-wide lock, which keeps other callers from requeuing or discarding the
+ * same group's dead letters.
+ * @throws {ClusterError} UNRELEASED_INSTANCE_ID if another caller keeps the lock for too long.
  */
 export async function withRedriveLock<T>(
   context: ClientContext,

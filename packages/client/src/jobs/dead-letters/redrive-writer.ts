@@ -20,13 +20,14 @@ export interface Copy {
 }
 
 /**
- * The codec of redriven jobs. Uncompressed, and with the headers that a redrive adds, a job might exceed
- * its topic's size limit.
+ * The compression codec for dead letters that are copied back to their original topic. A copy has
+ * extra headers, so without compression it might exceed that topic's size limit.
  */
 const compression = "gzip";
 /**
- * The timeout of the transaction that requeues dead letters. It equals the session timeout that keeps
- * other callers out, so both expire together if the caller dies.
+ * The timeout of the transaction that requeues dead letters. The requeuing client also holds a lock,
+ * in the form of a consumer group session. Both have the same timeout, so that they expire together if
+ * that client dies.
  */
 const timeoutMs = sessionTimeoutMs;
 /**
@@ -36,9 +37,9 @@ const timeoutMs = sessionTimeoutMs;
 const deniedCodes: readonly ErrorCode[] = ["TRANSACTIONAL_ID_AUTHORIZATION_FAILED", "INVALID_TRANSACTION_TIMEOUT"];
 
 /**
- * Copies dead letters back to their topics, and commits how far it has got. A crash after an early
- * commit would lose jobs, so the commit follows the copies. For a pipeline's dead letters both share a
- * transaction, unless the cluster denies it.
+ * Copies dead letters back to their original topics, and then commits an offset that marks them as
+ * handled. In the opposite order, a crash would lose jobs. For the dead letters of an exactly-once
+ * pipeline, the copies and the commit share a transaction, unless the cluster denies that transaction.
  */
 export class RedriveWriter {
   readonly #context: ClientContext;

@@ -23,7 +23,10 @@ export interface LetterPosition {
 }
 
 export interface DiscardOptions extends DeadLetterOptions {
-  /** The most dead letters to redrive or discard. The next call continues with the rest. Default: no limit. */
+  /**
+   * The most dead letters that one call requeues or discards. The next call continues with the rest.
+   * Default: no limit.
+   */
   readonly limit?: number | undefined;
   /** Counts the dead letters that the call would affect, and changes nothing. */
   readonly dryRun?: boolean | undefined;
@@ -31,13 +34,15 @@ export interface DiscardOptions extends DeadLetterOptions {
 
 export interface RedriveOptions extends DiscardOptions {
   /**
-   * Redrives only the dead letters at these positions, and the failed children that any parent job among
-   * them needs. Dead letters that are already redriven or discarded are skipped.
+   * Requeues only the dead letters at these positions. If one is a parent job that cannot run without
+   * its failed child jobs, those are requeued too. Dead letters that were already requeued or
+   * discarded are skipped.
    */
   readonly letters?: readonly LetterPosition[] | undefined;
   /**
-   * Passes over dead letters from topics that the queue no longer reads, which otherwise stop the
-   * redrive. They stay in the dead-letter topic, but no later redrive sees them.
+   * Skips dead letters whose original topic the queue no longer reads. Without this option, requeuing
+   * stops with an error at the first such record. Skipped records stay in the dead-letter topic, but
+   * later calls ignore them.
    */
   readonly skipOrphans?: boolean | undefined;
 }
@@ -67,8 +72,9 @@ export interface DiscardResult {
 }
 
 /**
- * How long an aborted redrive waits for the jobs that it has already sent, so that it can commit them
- * and no later redrive repeats them.
+ * When a call that requeues dead letters is aborted, how long it still waits for its writes in flight.
+ * That lets it record those dead letters as requeued, so that the next call does not requeue them
+ * again.
  */
 const graceMs = 5_000;
 
@@ -103,7 +109,10 @@ interface Tally {
   orphans: number;
   more: boolean;
   maybeOutdated?: number;
-  /** A deduplication id of a redriven job, as an example for the warning that such jobs may be outdated. */
+  /**
+   * The first deduplication id among the dead letters that this call has requeued. It is quoted in a
+   * warning that such jobs may be outdated, since a newer job with the same id may already have run.
+   */
   deduplicationId?: string;
 }
 
@@ -120,8 +129,8 @@ class DeadLetterPass {
   /** The offsets of the dead letters that the caller has chosen, by partition. Undefined chooses all. */
   readonly #chosen: ReadonlyMap<number, OffsetSet> | undefined;
   /**
-   * The ids of the topics that the group reads, by name. A dead letter's headers could be forged, so a
-   * redrive writes to no other topic.
+   * The ids of the topics that the group reads, by name. Dead letters are requeued only to these
+   * topics, because the header that names a dead letter's original topic could be forged.
    */
   readonly #topicIds: ReadonlyMap<string, TopicId>;
   readonly #sources: ReadonlySet<string>;

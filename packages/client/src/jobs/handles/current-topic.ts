@@ -6,8 +6,10 @@ import type { ClientContext } from "../../connection/client-context.ts";
 import { isTopicGone } from "./job-status.ts";
 
 /**
- * A job lookup that finds its topic deleted is repeated only if it took at most this long. Such a lookup just used the
- * cached id of a topic that was since recreated. A slower one may have been waiting for a job of the old topic.
+ * The time limit that tells apart two reasons why a job lookup may report a deleted topic. A faster
+ * response suggests that the client had cached an outdated topic id, so the lookup is repeated with
+ * the current id. After a slower response it is not repeated, since the job's own topic may have been
+ * deleted while the lookup waited.
  */
 const rejectionMsMax = 1_000;
 

@@ -17,9 +17,11 @@ import { callQueueLeader } from "../queue-state/leader-call.ts";
 import { isTopicGone } from "./job-status.ts";
 
 /**
- * The job that a cancel, retry or discard acts on. A position may carry the leader epoch in which a
- * lookup found the job. A job id is searched for only among dead letters; if several have that id,
- * `origin` (the failed job's position) selects one, or else the newest is used.
+ * Identifies the job that a cancel, retry or discard acts on, in one of two ways:
+ * - By topic, partition and offset. `foundInEpoch` is the leader epoch in which the job was seen
+ *   there.
+ * - By `jobId`, which finds only dead-lettered jobs. If several have that id, `origin` selects one by
+ *   its original position. Otherwise the newest is used.
  */
 export type JobTarget =
   | (JobPosition & { readonly foundInEpoch?: number | undefined })
@@ -43,8 +45,8 @@ export type JobChange =
   | { readonly changed: false; readonly outcome: JobState | "dead-lettered" | "finished" | "unknown" };
 
 /**
- * Reads an unfinished job's record, or else its dead letter. Undefined if the job is finished and has no
- * dead letter left to redrive.
+ * Reads an unfinished job's record, or else its dead letter. Undefined if the job is finished and has
+ * no dead letter that could still be requeued.
  */
 export async function findJob(
   context: ClientContext,
@@ -59,7 +61,7 @@ export async function findJob(
 }
 
 /**
- * Finds a job's dead letter that is neither redriven nor discarded. Undefined if there is none, the
+ * Finds a job's dead letter, unless it has been requeued or discarded. Undefined if there is none, the
  * dead-letter topic is missing, or the caller may not read it.
  */
 export async function findLetter(
@@ -88,7 +90,10 @@ export async function cancelJob(
   return { changed: false, outcome: isDeadLetter ? "dead-lettered" : outcome };
 }
 
-/** Makes a delayed job or one in backoff due now, or redrives a dead letter. */
+/**
+ * Makes a job due now if it is delayed or in retry backoff. A dead-lettered job is put back into its
+ * queue.
+ */
 export async function retryJob(
   context: ClientContext,
   groupId: string,
@@ -206,8 +211,9 @@ function ifNoDeadLetterTopic(error: unknown): undefined {
 }
 
 /**
- * Swallows the errors which mean that no dead letters can be listed: their topic is gone, or the queue's
- * id is too long to name the group that tracks them.
+ * A `catch` handler for a search of a queue's dead letters. It returns undefined if the dead-letter
+ * topic is gone, or if `<queue id>.redrive`, the consumer group that tracks handled dead letters,
+ * would have too long an id. Other errors are rethrown.
  */
 function ifNoLetters(error: unknown): undefined {
   const isAbsent = error instanceof ClusterError && (isTopicGone(error) || error.code === "INVALID_GROUP_ID");

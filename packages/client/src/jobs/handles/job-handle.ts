@@ -75,9 +75,9 @@ export interface JobHandleOptions {
   /** The schema and codec of the job's result. Without them the result is parsed JSON, or bytes. */
   readonly format?: ValueFormat | undefined;
   /**
-   * Whether `cancel`, `retry` and `discard` first look up the job's current offset, even if the job has
-   * no id. Set for jobs of `varve.queue`, which the broker can trace to a requeued copy or to the job
-   * that replaced them.
+   * Whether `cancel`, `retry` and `discard` first ask the broker for the job's current offset, even if
+   * the job has no id. That offset changes when the job is requeued from the dead-letter topic, or
+   * replaced by a duplicate. Set for jobs of `varve.queue`, for which the broker records such moves.
    */
   readonly isTracked?: boolean;
 }
@@ -161,9 +161,11 @@ export class JobHandle<Result = unknown> {
   }
 
   /**
-   * Waits through retries and outages for what the handler returns. The job must have been sent with
-   * `keepResult`. A duplicate has the result of the job that ran in its place.
-   * @throws {JobError} for any other ending; {ClusterError} REQUEST_TIMED_OUT; the signal's reason.
+   * Waits for the job to succeed, through retries and outages, and resolves with its handler's return
+   * value. The job must have been sent with `keepResult`. A job that was skipped as a duplicate has
+   * the result of the job that ran in its place.
+   * @throws {JobError} if the job ends without a result; {ClusterError} REQUEST_TIMED_OUT; the
+   * signal's reason.
    */
   async result(options: ResultOptions<Result> = {}): Promise<Result> {
     const { context } = this.#lookups;
@@ -207,7 +209,10 @@ export class JobHandle<Result = unknown> {
     return this.#change(cancelJob, options);
   }
 
-  /** Makes a delayed job or one in backoff due now, or redrives a dead letter. */
+  /**
+   * Makes the job due now if it is delayed or in retry backoff. If it is dead-lettered, puts it back
+   * into its queue.
+   */
   async retry(options: DeadLetterOptions = {}): Promise<JobChange> {
     return this.#change(retryJob, options);
   }
@@ -260,8 +265,9 @@ export class JobHandle<Result = unknown> {
   }
 
   /**
-   * What identifies this job's dead letter. If both id and position are known, both must match: a later
-   * job may reuse the id, or the position in a recreated topic.
+   * The job id and original position by which this job is searched for in the dead-letter topic. If
+   * both are known, both must match, since neither is unique: a later job may reuse the id, and a
+   * recreated topic reuses offsets.
    */
   get #letterTarget(): JobTarget {
     return this.jobId === undefined ? this.#position! : { jobId: this.jobId, origin: this.#position };

@@ -14,7 +14,8 @@ const lookupsMax = 32;
 
 /**
  * Fetches job statuses for all `JobHandle`s of one client, with a limit on concurrent requests. A
- * lookup that waits for an open transaction does not count against the limit, which avoids a deadlock.
+ * lookup does not count against the limit while it waits for a transaction to end. That transaction
+ * may need a lookup of its own, and the two could otherwise deadlock.
  */
 export class JobLookups {
   readonly context: ClientContext;

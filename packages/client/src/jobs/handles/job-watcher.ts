@@ -14,8 +14,9 @@ import { explainUnsupported, isTopicGone } from "./job-status.ts";
 interface Watch {
   readonly job: AwaitedJob;
   /**
-   * Whether the queue has been seen to read the job's topic. If it later does not, it was deleted rather
-   * than not yet created.
+   * Whether the awaited job's queue has been seen to exist and read the job's topic. This decides what
+   * a missing queue means. If true, the queue was deleted and the wait ends. If false, it may yet be
+   * created, so the wait continues.
    */
   wasStarted: boolean;
   readonly resolve: (job: JobDescription | undefined) => void;
@@ -41,10 +42,8 @@ const overdueMs = 5_000;
 
 /**
  * Waits for the jobs of one queue to end or report progress, through a few shared long polls to the
- * coordinator.
- *
- * A wait is pending, part of exactly one poll, or settled. When a poll ends or is replaced, its
- * unsettled waits become pending again; otherwise their callers would hang.
+ * group coordinator. Each caller's wait belongs to at most one poll at a time. When a poll ends or is
+ * replaced, its unresolved waits move to a new poll, or their callers would hang.
  */
 export class JobWatcher {
   readonly #context: ClientContext;

@@ -32,8 +32,8 @@ export interface QueueCounts extends Readonly<Record<(typeof summed)[number], nu
   /** Whether the counts cover every partition. False if a partition's leader gave no status. */
   readonly isComplete: boolean;
   /**
-   * How many dead letters are neither redriven nor discarded. Undefined if their topic is missing,
-   * hidden from the caller or slow to respond.
+   * How many of the queue's dead letters have been neither requeued nor discarded. Undefined if their
+   * topic is missing, hidden from the caller or slow to respond.
    */
   readonly deadLetters: number | undefined;
   /** False if `deadLetters` is an upper bound: the topic is large and partly unread, or the caller may not read it. */

@@ -14,7 +14,11 @@ import type { AnyJobs, ChildJob } from "./queue-options.ts";
 const invalidResults = new WeakSet<Error>();
 const causesMax = 8;
 
-/** Finds the error for a child's invalid result in what a handler has thrown, or among its causes. */
+/**
+ * Checks whether a handler failed because `job.children()` found a child job's result that does not
+ * match its schema.
+ * @returns that validation error, if it is `thrown` itself or in its chain of causes.
+ */
 export function invalidChildResultIn(thrown: unknown): Error | undefined {
   for (let error = thrown, depth = 0; error instanceof Error && depth < causesMax; error = error.cause, depth += 1)
     if (invalidResults.has(error)) return error;

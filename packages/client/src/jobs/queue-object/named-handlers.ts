@@ -22,8 +22,9 @@ interface NamedHandler {
   readonly kind: JobKind;
   readonly handler: (given: QueueJob | JobBatch<QueueJob>) => unknown;
   /**
-   * Whether to validate the results of a job's child jobs before calling this handler. Set once the
-   * handler has failed on an invalid child result, so that redeliveries do not start it in vain.
+   * Whether the worker validates the results of a job's child jobs before it calls this handler. Set
+   * once the handler has thrown because such a result failed its schema. Without this check, each
+   * redelivery of that job would start the handler only to fail in the same way.
    */
   checksChildren?: boolean;
 }

@@ -70,7 +70,8 @@ const workOptionNames = ["concurrency", "timeoutMs", "prefetch", "closeTimeoutMs
 
 /**
  * A job queue with typed job names, as `varve.queue` returns it. Its first use creates a topic and a
- * group of its name. It holds no resources, and an unknown option is an error. See docs/queues.md.
+ * share group, both named after the queue. This object needs no closing. Its methods reject unknown
+ * options. See docs/queues.md.
  */
 export class Queue<Jobs extends JobDefinitions = AnyJobs> {
   readonly name: string;
@@ -262,7 +263,10 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
     return withData<Jobs, FinishedJob>(this.#kinds, jobs);
   }
 
-  /** Lists a page of the dead letters that are neither redriven nor discarded, with their decoded data. */
+  /**
+   * Lists a page of the dead letters that have been neither requeued nor discarded, with their decoded
+   * data.
+   */
   deadLetters(options: Page = {}): Promise<QueueJobList<ListedData<Jobs>>> {
     return this.#list(options, (admin) => admin.deadLetters(this.name, options));
   }

@@ -28,8 +28,9 @@ export class SchemaMismatches {
   }
 
   /**
-   * Postpones a job that this worker's schema rejects, and warns at most every five minutes. With
-   * `isUnstarted`, the delivery does not count against a rate limit.
+   * Requeues a job with a delay because this worker's schema rejects it, so that a worker of another
+   * version can run it. Warns at most every five minutes. Pass `isUnstarted` if the handler was never
+   * called; the delivery then does not count against a rate limit.
    */
   leave(job: Job, error: Error, { isUnstarted }: { readonly isUnstarted: boolean }): Promise<void> {
     const { clock, entropy } = this.#context.ports;

@@ -43,8 +43,9 @@ export class TransactionAdder {
   }
 
   /**
-   * Adds the jobs that `encode` returns to a transaction. If encoding or a check throws, the transaction
-   * fails, or in a pipeline the handler's attempt.
+   * Adds the jobs that `encode` returns to a transaction. If encoding or validating them throws, the
+   * whole transaction fails. In a pipeline's transaction, only the handler's attempt at the current
+   * input record fails.
    */
   add(tx: JobTransaction, shape: "list" | "flow", encode: () => NewJobs): Promise<void> {
     const prepare = () => {
@@ -79,8 +80,9 @@ export class TransactionAdder {
   }
 
   /**
-   * Turns job options into headers, and makes sure that the queue exists and supports them. If this were
-   * left to the producer, one bad option would fail a pipeline's whole transaction.
+   * Prepares jobs for a transaction: turns their options into record headers, creates the queue if
+   * needed, and checks that the cluster supports those options. This happens before the send, because
+   * a failed send would abort a pipeline's whole transaction rather than fail one input record.
    */
   #check(given: readonly JobRecord[], hasWait: boolean, signal: AbortSignal): MaybePromise<ProducerRecord[]> {
     const context = this.#context;

@@ -6,8 +6,9 @@ import { textOf } from "../../log/job-records/job-fields.ts";
 import type { QueueHost } from "./queue-host.ts";
 
 /**
- * How long after pausing a key a worker still returns that key's jobs unrun. Jobs that were delivered
- * before the pause have left the prefetch buffer by then.
+ * After a handler has paused the delivery of jobs with some key, its worker may still have prefetched
+ * jobs with that key. For up to this long, the worker requeues such jobs instead of running them. By
+ * then none is left in its prefetch buffer.
  */
 const prefetchedMs = 500;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true, fatal: true });

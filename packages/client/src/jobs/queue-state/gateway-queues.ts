@@ -10,10 +10,12 @@ import type { QueueState } from "./describe.ts";
 export type QueueGateway = "sqs" | "pubsub" | "pulsar" | "amqp" | "mqtt" | "zeromq";
 
 /**
- * By gateway, the error text that says why its queues must not be deleted directly. Pulsar is absent: it
- * has no admin API, so deleting the group is how an operator drops a subscription.
+ * By protocol, the error text for an attempt to delete that protocol's queue through Varve's admin
+ * API. The text says what would go wrong, and which call to use instead.
  */
 const deletionAdvice: { readonly [Name in QueueGateway]?: string } = {
+  // Pulsar is absent: it has no admin API, so deleting the group is how an operator drops a
+  // subscription.
   sqs: "is an SQS queue, which would deliver its deleted messages again; call DeleteQueue",
   pubsub:
     "belongs to Pub/Sub, whose subscriber would silently miss messages; call DeleteSubscription or DeleteSnapshot",
@@ -59,8 +61,8 @@ export async function gatewaysUsing(
 }
 
 /**
- * Whether the AMQP gateway itself routes the group's dead letters from the topic `source`, so that the
- * SDK must not list or redrive them.
+ * Whether a group's dead letters from the topic `source` are AMQP messages that the AMQP gateway
+ * forwards itself. The SDK must neither list nor requeue those.
  */
 export function isRelayed(groupId: string, deadLetterTopic: string, source: string | undefined): boolean {
   return deadLetterTopic === amqpCommonTopics.deadLetters && isAmqpTopic(source, groupId);

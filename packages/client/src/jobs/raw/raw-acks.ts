@@ -41,8 +41,9 @@ interface Range extends JobLocation {
 }
 
 /**
- * The most jobs in one ack range. It keeps a request of `entriesPerCallMax` ranges within the broker's
- * limit on offsets.
+ * The most consecutive jobs that one entry of an ack request covers. The broker limits the total
+ * offsets in a request, and this value keeps even a request with the maximum number of entries within
+ * that limit.
  */
 const rangeJobsMax = 250;
 

@@ -39,8 +39,9 @@ export interface RawQueueOptions extends CallOptions {
   /** The queue's settings. They are stored only if it has none yet, unless `overridesSettings` is set. */
   readonly settings: ReadonlyMap<string, string>;
   /**
-   * Stores `settings` even if the queue has some. This is faster, since it skips reading them and looks
-   * the topic up without a backoff. The topic must exist.
+   * Stores `settings` even if the queue already has some. The queue's topic must exist. This makes
+   * `RawJobs.create` faster, since it does not read the stored settings, and fetches the topic's
+   * metadata without a backoff.
    */
   readonly overridesSettings?: boolean | undefined;
   readonly from: QueueStart;
@@ -98,10 +99,11 @@ export class RawJobs {
   }
 
   /**
-   * Creates a queue with the given settings instead of the SDK's defaults, and stores its start offsets
-   * in the topic. Idempotent.
-   * @returns the id of the gateway queue that owns the share group (`share.owner`), or "". With
-   *   `overridesSettings`, it is taken from the given settings.
+   * Creates a queue on `topic` with the given settings instead of the SDK's defaults, and stores the
+   * offsets at which it starts reading. Idempotent.
+   * @returns the queue's `share.owner` setting, or "". A protocol gateway stores an id there, to tell
+   * its queue from others that have had the same name. With `overridesSettings`, the value comes from
+   * `options.settings`.
    */
   async create(groupId: string, topic: string, options: RawQueueOptions): Promise<string> {
     const { settings, overridesSettings, from, isSoleTopic, signal } = options;

@@ -41,8 +41,8 @@ export interface TakeOptions extends CallOptions {
   /** In a queue that is ordered by key, how many consecutive jobs of one key may be acquired together. */
   readonly jobsPerKey?: number | undefined;
   /**
-   * Redelivers a key's first unfinished job even while later jobs of that key, which were acquired with
-   * it, are still locked.
+   * Applies to a queue that is ordered by key, when several jobs of one key were acquired together. If
+   * true, the earliest of them can be redelivered while the later ones are still locked.
    */
   readonly ignoresLaterLocks?: boolean | undefined;
   /**
@@ -60,9 +60,10 @@ export interface TakeOptions extends CallOptions {
    */
   readonly pollMs?: number | undefined;
   /**
-   * A map in which `take` records requests that got no response. The next call retries them, so that
-   * the leader requeues any jobs that they locked and order is kept. Pass the same map, at first empty,
-   * to calls that do not overlap. With a `limit` of 0, a call does only those retries.
+   * A map in which `take` records acquire requests that got no response. Such a request may have
+   * locked jobs that the caller never received. The next `take` retries it, which makes the leader
+   * requeue those jobs, so that later jobs do not overtake them. Pass the same map, at first empty, to
+   * successive calls that do not overlap. With a `limit` of 0, a call does only those retries.
    */
   readonly failed?: FailedAcquires | undefined;
 }
@@ -137,7 +138,10 @@ class TakeCall {
   #bytesLeft: number;
   #failure: ClusterError | undefined;
   #hasResponse = false;
-  /** Counts the passes over the leaders. Jobs in a response from an earlier pass are not handed to the caller. */
+  /**
+   * Numbers the rounds in which this call asks the partition leaders for jobs. If a response arrives
+   * after its round has ended, its jobs are requeued instead of handed to the caller.
+   */
   #round = 0;
 
   constructor(context: ClientContext, groupId: string, topic: string, options: TakeOptions, signal: AbortSignal) {
@@ -189,8 +193,9 @@ class TakeCall {
   }
 
   /**
-   * Long-polls all leaders at once. After the first response the other polls are interrupted rather than
-   * cancelled, since a cancelled response could leave its jobs locked.
+   * Long-polls all partition leaders for jobs at once. When the first has responded, the others are
+   * told to respond now. Their requests are not cancelled, because that could discard a response whose
+   * jobs are already locked.
    */
   async #pollAllLeaders(sources: readonly AcquireTarget[], maxWaitMs: number): Promise<void> {
     const stop = new AbortController();

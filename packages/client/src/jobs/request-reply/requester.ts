@@ -122,9 +122,9 @@ export class Requester {
 }
 
 /**
- * Reads one partition of a reply topic, and ignores the replies to other clients. It is opening, reading
- * or closed. Closing fails all waiting requests and unregisters the reader, so that no request waits on
- * a dead consumer.
+ * Consumes one partition of a reply topic, and passes each reply to the request of this client that
+ * awaits it. Replies to other clients are ignored. Closing the reader fails its waiting requests, and
+ * later requests get a new reader, so that none waits on a dead consumer.
  */
 class ReplyReader {
   /**

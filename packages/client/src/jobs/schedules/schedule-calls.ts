@@ -14,8 +14,9 @@ const callsMax = 16;
 const inDoubtNote = "the change may or may not have taken effect";
 
 /**
- * Sends a client's schedule calls, `callsMax` at a time. A call is waiting for a slot or in flight. Its
- * timeout starts only when it is sent, so that a burst of calls does not time out while it waits.
+ * Sends a client's admin requests about schedules, at most `callsMax` at a time. Further requests wait
+ * for their turn. A request's timeout starts only when it is sent, so that a burst of requests does
+ * not time out while waiting.
  */
 export class ScheduleCalls {
   readonly #context: ClientContext;

@@ -26,13 +26,15 @@ export const newWorkGroup: Settings = { "share.retry.backoff.ms": "1000" };
 /** The options of `GroupSettings.store`, which say on whose behalf a queue's settings are written. */
 export interface StoreOptions {
   /**
-   * The member id of the worker that wants the settings, or "" when `varve.queue` sets the queue up.
-   * With either value, limits and retry rules that `varve.queue` stored earlier are not overwritten.
+   * Says who is storing the queue's settings: a worker's member id, or "" for the automatic setup at
+   * the first use of a `varve.queue` object. Neither may overwrite limits and retry rules that an
+   * earlier `varve.queue` has stored. If undefined, the settings are written regardless.
    */
   readonly workerId?: string | undefined;
   /**
-   * Whether the worker has stored these settings before. It stores them again when the coordinator
-   * starts or stops reporting that the queue's workers have conflicting options.
+   * Whether a running worker is writing its queue settings again, rather than at its start. It does
+   * that when a conflict between the options of the queue's workers begins or ends. Such a write
+   * leaves the stored rate limit alone, and widens the stored filter instead of replacing it.
    */
   readonly isRepeat?: boolean;
   readonly wait?: Wait | undefined;

@@ -89,7 +89,10 @@ function filterText(filter: JobFilter | false): string {
   return text;
 }
 
-/** Says how a stored setting differs from the wanted one, in the words of its option. */
+/**
+ * Describes for a warning how a queue's stored setting differs from the value that the application
+ * wants. The text uses the SDK option's name, as in "lockMs is 30000, not 5000".
+ */
 export function describeDifference(key: QueueConfigKey, stored: string | undefined, wanted: string): string {
   const print = (text: string) => (text === "-1" ? "unlimited" : text || "false");
   return `${queueOptionNames[key] ?? key} is ${print(stored ?? String(queueConfigTable[key].default))}, not ${print(wanted)}`;

@@ -37,8 +37,9 @@ export const batchSizeAdvice = "for batches of jobs, use workBatches";
  */
 export interface JobRetryOptions {
   /**
-   * The most attempts at one job, including the first. A delivery that a shutdown or another job cut
-   * short does not count. `Infinity` is no limit. Default 5.
+   * The most attempts at one job, including the first. An attempt does not count if it is interrupted
+   * by the worker's shutdown or by another job, such as one that times out in the same batch.
+   * `Infinity` is no limit. Default 5.
    */
   readonly attempts?: number | undefined;
   /** Delay before the first retry; it doubles each time. Default 1,000 for a new group. */
@@ -64,8 +65,8 @@ export interface WorkOptions {
   /** The share group. Each job goes to one of its workers. */
   readonly group: string;
   /**
-   * The most jobs that this worker has in progress at once. Default 1 with a handler, and 1,000
-   * unacknowledged jobs in a loop.
+   * The most jobs that this worker has in progress at once. The default is 1 with a handler. If the
+   * application iterates over the jobs with `for await`, it is 1,000 unacknowledged jobs.
    */
   readonly concurrency?: number | undefined;
   /**

@@ -6,12 +6,9 @@ import { accept } from "../../log/job-records/job.ts";
 import type { AckCallback, Lease } from "./lease.ts";
 
 /**
- * An ack or lock renewal that is waiting to be sent, or is in flight. Jobs at consecutive offsets that
- * are accepted without a result share one instance. Call `split` before handling a failure, which can
- * differ by job.
- *
- * This is a class because V8 would allocate such an object literal in the old generation, which keeps
- * its job in memory longer.
+ * A job's ack or lock renewal that is waiting to be sent, or is in flight. One instance can cover
+ * several jobs at consecutive offsets, if all have succeeded and have no result to store. If such an
+ * ack fails, call `split` to get one per job, since the failure may apply to only some of them.
  */
 export class PendingAck {
   readonly lease: Lease;
@@ -24,8 +21,9 @@ export class PendingAck {
   /** The error of the last send whose outcome is unknown. If set, the broker may have stored this ack. */
   inDoubtFailure: Failure | undefined;
   /**
-   * Whether this ack must be sent in a range of its own. One lost lock makes the broker reject a whole
-   * range, so the acks of a rejected range are resent separately.
+   * Whether this ack must not be merged with those of neighbouring offsets. The broker rejects a
+   * merged offset range as a whole if the worker has lost the lock of any job in it. Its acks are then
+   * resent with this flag, so that the valid ones succeed.
    */
   isAlone = false;
   /**
@@ -34,6 +32,8 @@ export class PendingAck {
    */
   followers: { readonly leases: Lease[]; readonly callbacks: AckCallback[] } | undefined;
 
+  // This is a class because V8 would allocate such an object literal in the old generation, which
+  // keeps its job in memory longer.
   constructor(lease: Lease, action: JobAction, done: AckCallback, deadlineMs: number, isRepeatable: boolean) {
     this.lease = lease;
     this.action = action;

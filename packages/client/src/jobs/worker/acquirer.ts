@@ -24,8 +24,9 @@ import type { QueuePartition } from "./queue-partitions.ts";
 import type { SuspectLock, SuspectRunner } from "./suspect-lock.ts";
 
 /**
- * The age at which a waiting acquire request is interrupted if the worker no longer wants its jobs.
- * Short jobs finish sooner, and so cause no interrupt.
+ * The minimum age at which a worker interrupts a long poll for jobs that no longer fits its needs, for
+ * example because all its handlers are busy. With short jobs a handler is free again within this time,
+ * which saves the interrupt.
  */
 const staleRequestMs = 100;
 /** The longest extra time for which a broker holds a request whose user is over its quota. */
@@ -36,8 +37,9 @@ export const acquireBytesMax = 1_048_576;
 const unsettledAcksMax = 20_000;
 
 /**
- * How long a worker waits for its ordinary jobs to finish before it runs a job that is suspected of
- * crashing workers. Jobs that have run this long are unlikely to cause a crash themselves.
+ * A job that is suspected of crashing workers runs apart from other jobs, so that a new crash can be
+ * blamed on it. This is the longest that a worker waits for those other jobs to finish. Any that have
+ * run this long are unlikely to cause a crash themselves.
  */
 const drainMsMax = 30_000;
 const drainPollMs = 100;

@@ -19,9 +19,15 @@ const noJobs: readonly Job[] = [];
 
 /** One of a worker's `concurrency` loops, each of which runs one job or batch at a time. */
 interface Lane {
-  /** The jobs of the handler call that this loop is running. Empty between calls. */
+  /**
+   * The job, or batch of jobs, that the handler is running in this one of the worker's concurrent
+   * loops. Empty between handler calls.
+   */
   jobs: readonly Job[];
-  /** Whether the handler has ignored its timeout, so that the attempt fails whatever the handler does later. */
+  /**
+   * Whether the worker has given up on this loop's handler call, because the call kept running after
+   * its timeout. The job's attempt then fails, whatever the handler does later.
+   */
   isStuck: boolean;
   /**
    * Fails and unlocks the jobs of a handler that has kept running after its timeout. Set only while the

@@ -116,9 +116,9 @@ export class JobLeases implements LeaseOwner {
 
   /**
    * Marks a prefetched job as running, and starts its processing timeout.
-   * @returns false if the job must not run. This method has then dealt with it: it is returned to the
-   *   queue if it was aborted or it or its lock may have expired, and accepted if this worker has just
-   *   completed an earlier delivery.
+   * @returns false if the job must not run; the caller then has nothing more to do. If this worker has
+   * just completed an earlier delivery of the job, the job is acknowledged as done. If the job was
+   * aborted or has expired, or its lock may have expired, it is returned to the queue.
    */
   start(lease: Lease, nowMs: number): boolean {
     const acceptance = this.#lateAccepts.size > 0 ? this.#earlierAcceptance(lease, nowMs) : undefined;

@@ -28,11 +28,10 @@ const reportIntervalMs = 100;
 const logLineLengthMax = 2_000;
 
 /**
- * Sends the progress and log lines of a worker's running jobs to their leaders.
- *
- * A job's report is idle, in flight, or waiting out an interval. Each job has at most one in flight, so
- * a chatty handler cannot flood the broker. Unconfirmed content joins the job's final ack, so the last
- * lines are not lost.
+ * Sends the progress and log lines of a worker's running jobs to their partition leaders. Each job has
+ * at most one update in flight, followed by a short pause, so that a chatty handler cannot flood the
+ * broker. Whatever is unconfirmed when a job ends is sent with its ack, so the last lines are not
+ * lost.
  */
 export class JobReports {
   readonly #context: ClientContext;

@@ -29,14 +29,16 @@ interface Pending {
 }
 
 /**
- * How long an acquire request may wait for jobs before the worker sends a new one. The limit bounds the
- * clock drift in the worker's estimate of when its locks began.
+ * How long a worker's long poll for jobs may wait before the worker replaces it. The worker estimates
+ * when a job's lock began as its own send time plus the wait that the broker reports. The two clocks
+ * drift apart, so a longer wait would make that estimate less accurate.
  */
 const waitMsMax = 60_000;
 const overdueCheckMs = 100;
 /**
- * Makes an idle worker refresh its metadata at the slowest rate. It is passed to `metadata.refresh` as
- * the time already waited, and refreshes get rarer as that time grows.
+ * The waiting time that an idle worker reports to `metadata.refresh` when it checks for a new
+ * partition leader. That method refreshes less often the longer its caller has waited, so this large
+ * value selects its slowest rate.
  */
 const idleWaitedMs = 60_000;
 

@@ -14,7 +14,10 @@ import type { QueuePartition } from "./queue-partitions.ts";
  */
 const trustedShare = 0.9;
 
-/** When the confirmed attempt of an ack was sent, and when its response arrived (monotonic). */
+/**
+ * The timing of an ack request that the broker has confirmed: when it was sent and when its response
+ * arrived, on the monotonic clock.
+ */
 export interface Confirmation {
   readonly sentAtMs: number;
   readonly receivedAtMs: number;
@@ -33,7 +36,10 @@ export interface LeaseOwner {
   reportFailure(job: Job, cause: unknown): void;
 }
 
-/** What the jobs of one partition in one acquire response have in common. */
+/**
+ * The data, such as the lock duration and the time of arrival, that is shared by all jobs which a
+ * worker has received from one partition in one broker response.
+ */
 export interface Grant {
   readonly partition: QueuePartition;
   readonly lockMs: number;
@@ -101,8 +107,9 @@ export class Lease implements JobLock {
   /** Whether the lock is gone for certain, because the leader has rejected a renewal. */
   isLost = false;
   /**
-   * Whether the job was cancelled or purged while locked. It will not run again; renewals only keep
-   * other jobs of its key waiting until the handler stops.
+   * Whether the job was cancelled or purged while this worker held its lock. The job will not be
+   * delivered again. The worker still renews the lock until the handler stops, so that the next job
+   * with the same key does not start too early.
    */
   isRevoked = false;
   /** Whether the job's handler or loop has ended, so that the application will not try another ack. */
@@ -123,7 +130,10 @@ export class Lease implements JobLock {
   readonly #owner: LeaseOwner;
   #job: Job | undefined;
   #jobName: string | undefined;
-  /** The controller of `job.signal`. It is created on first use, since it costs more than the rest of a job. */
+  /**
+   * The controller of `job.signal`. It is created on first use, because creating an `AbortController`
+   * costs more than all of the worker's other bookkeeping for a job.
+   */
   #controller: AbortController | undefined;
 
   constructor(owner: LeaseOwner, grant: Grant, record: ConsumerRecord, deliveryCount: number) {
@@ -202,8 +212,8 @@ export class Lease implements JobLock {
   }
 
   /**
-   * Aborts the job's signal. In a batch that interrupts the other jobs too, which are not to blame and
-   * so lose no attempt.
+   * Aborts the job's signal. The jobs of a batch share one signal, so the batch's other jobs are
+   * interrupted too. That does not count against their attempts.
    */
   abort(reason: unknown): void {
     this.#controller ??= new AbortController();

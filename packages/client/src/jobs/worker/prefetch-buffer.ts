@@ -14,7 +14,10 @@ const prefetchHorizonMs = 100;
 const prefetchWaitMsMax = 250;
 /** A worker acquires no jobs while its unstarted ones take this much memory. */
 const prefetchBytesMax = 16_777_216;
-/** The weight of one job in the moving average of durations. */
+/**
+ * The weight of each new sample in the exponential moving average of handler run times. That average
+ * decides how many jobs a worker prefetches.
+ */
 const sampleWeight = 1 / 8;
 
 export interface PrefetchBufferOptions {

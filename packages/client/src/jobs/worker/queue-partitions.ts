@@ -37,11 +37,10 @@ export interface LeaderCall<Response> {
 }
 
 /**
- * Tracks the partitions of a worker's topics and their leaders, from `watch` until `dispose`.
- *
- * A partition keeps one object across leader changes, since leases and waiting acks refer to it. A
- * recreated topic gets new objects and the old ones are marked deleted, so that acks for its old jobs
- * fail at once.
+ * Tracks the partitions of a worker's topics and their leaders, from `watch` until `dispose`. Each
+ * partition is represented by the same object across leader changes, since job locks and pending acks
+ * refer to that object. If a topic is recreated, its old partition objects are marked deleted and
+ * replaced, so that acks for its old jobs fail at once.
  */
 export class QueuePartitions {
   readonly #context: ClientContext;

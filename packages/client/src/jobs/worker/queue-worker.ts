@@ -29,7 +29,10 @@ import { RevocationWatch } from "./revocation-watch.ts";
 import type { SuspectLock } from "./suspect-lock.ts";
 import { WorkerWarnings } from "./worker-warnings.ts";
 
-/** How long a closing worker waits for brokers, other than for the acks of finished jobs. */
+/**
+ * How long a closing worker waits for its last acquire requests to end, and for the heartbeat that
+ * leaves the group. If the worker is forced to stop, its pending acks also get this long.
+ */
 const leaveMs = 2_000;
 const firstHeartbeatMsMax = 1_000;
 /**
@@ -338,8 +341,9 @@ export class QueueWorker {
   }
 
   /**
-   * Waits for the worker's first heartbeat to succeed or fail, but at most a second. In an outage,
-   * startup thus moves on to a step that warns the application.
+   * Waits for the worker's first heartbeat to succeed or fail, but at most a second. This wait emits
+   * no warning, so without the limit an outage would stall the startup silently. The next step,
+   * storing the queue's settings, does warn.
    */
   async #awaitFirstHeartbeat(): Promise<void> {
     const timer = this.context.ports.clock.setTimer(firstHeartbeatMsMax, this.#firstHeartbeat.resolve);

@@ -30,13 +30,16 @@ export interface RevocationWatchOptions {
 }
 
 /**
- * Long-polls the leaders of a worker's jobs for forced cancels and purges. Without it, a cancelled job
- * would keep running until its next lock renewal. A leader is idle, being polled or in backoff, and
- * never has two polls.
+ * Lets a worker learn promptly that a job which it holds was cancelled by force or purged. It
+ * long-polls the partition leaders for that, with at most one poll per leader. Without it, a cancelled
+ * job would keep running until its next lock renewal.
  */
 export class RevocationWatch {
   readonly #options: RevocationWatchOptions;
-  /** By leader, when it may be polled again (monotonic); Infinity while a poll is in flight. */
+  /**
+   * By partition leader, when the worker may next poll it for cancelled jobs, on the monotonic clock.
+   * Infinity while a poll is in flight.
+   */
   readonly #nextPollMs = new Map<NodeId, number>();
   readonly #alarm: Alarm;
   #isDisposed = false;

@@ -26,7 +26,10 @@ export class SuspectLock {
   readonly runners: Set<SuspectRunner> = new Set();
   #holder: SuspectRunner | undefined;
 
-  /** Whether another worker holds the lock, so that the given worker must not acquire jobs. */
+  /**
+   * Whether the given worker must not acquire jobs now, because another worker of this client is
+   * running suspected poison jobs in isolation.
+   */
   excludes(runner: SuspectRunner): boolean {
     return this.#holder !== undefined && this.#holder !== runner;
   }
@@ -39,7 +42,10 @@ export class SuspectLock {
     this.#holder = runner;
   }
 
-  /** Frees the lock if this worker holds it, and wakes all workers. */
+  /**
+   * Lets all of the client's workers acquire jobs again, after `runner` has run suspected poison jobs
+   * in isolation. Does nothing unless `runner` holds this lock.
+   */
   release(runner: SuspectRunner): void {
     if (this.#holder !== runner) return;
     this.#holder = undefined;

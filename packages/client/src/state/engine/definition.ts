@@ -126,9 +126,10 @@ function checkOperator(operator: Operator, refs: readonly unknown[]): void {
 }
 
 /**
- * Chooses the assignor of a pipeline's consumer group. With several inputs it must be "range", which
- * gives partition N of every input to the same member. Reading all partitions in time order also needs
- * "range", to keep that work on one member.
+ * Chooses the partition assignor of a stateful pipeline's consumer group. Two cases require "range".
+ * With several input topics, one member must get partition N of each. And if one member reads all
+ * partitions in time order, "range" keeps that work on that member. Otherwise the application's choice
+ * applies.
  */
 function assignorOf({ assignor }: PipelineOptions, { inputs, lockTopic }: StateTopics): PipelineOptions["assignor"] {
   if (inputs.length === 1 && lockTopic === undefined) return assignor;

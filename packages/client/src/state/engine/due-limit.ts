@@ -5,8 +5,9 @@ import type { Task } from "../tasks/task.ts";
 import { noTime } from "../time/event-clock.ts";
 
 /**
- * Returns the time up to which a partition's windows may close and its keys expire now. The result is
- * an event time if `settings` are given, and otherwise `wallMs`.
+ * Returns a partition's current cutoff time: windows that end by then may be closed, and keys that
+ * expire by then may be removed. With event-time `settings`, the cutoff follows stream time minus the
+ * grace period. Without them it is `wallMs`.
  */
 export function dueLimitMs(task: Task, settings: EventTimeSettings | undefined, wallMs: number): number {
   if (settings === undefined) return wallMs;

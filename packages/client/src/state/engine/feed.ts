@@ -29,7 +29,8 @@ import { UpdateEmitter } from "./update-emitter.ts";
 import { startUpkeep } from "./upkeep.ts";
 
 /**
- * The most due entries (windows to close, keys to expire) that a task loads for one transaction.
+ * The most windows to close and keys to expire that a pipeline loads from one partition's state store
+ * for one transaction.
  */
 const dueKeysMax = 10_000;
 /**
@@ -282,13 +283,14 @@ export class StateFeed implements Feed {
   }
 
   /**
-   * Closes one partition's due windows, fires its due timers and removes its expired keys. Only
-   * committed state is searched, unless the pipeline has timer or expiry callbacks.
-   * @returns false if the transaction must end.
+   * Closes one partition's due windows, fires its due timers and removes its expired keys, as part of
+   * the transaction `tx`.
+   * @returns false if the transaction must end before more work is done, as at its size limit.
    */
   async #closeDue(task: Task, tx: OpenTransaction, inputs: PipelineInputs): Promise<boolean> {
     const state = task.state!;
     const limitMs = this.#dueLimitMs(task);
+    // Only committed state is searched, unless the pipeline has timer or expiry callbacks.
     const keys = state.due?.keys(limitMs) ?? (await state.store.dueKeys(limitMs, dueKeysMax));
     for await (const key of keys) {
       for (let entry = state.get(key); dueOf(entry) <= limitMs; entry = state.get(key)) {

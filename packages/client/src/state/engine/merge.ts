@@ -8,8 +8,9 @@ import type { Task } from "../tasks/task.ts";
 import { noTime } from "../time/event-clock.ts";
 
 /**
- * Chooses the task's input whose next record is the earliest.
- * @returns undefined if there is no record, or if a lagging input may still deliver an earlier
+ * Among input partitions that are merged in time order, chooses the one whose next record is the
+ * earliest.
+ * @returns undefined if there is no record, or if a lagging partition may still deliver an earlier
  * record.
  */
 export function earliestInput(task: Task, processor: Processor): MaybePromise<InputQueue | undefined> {

@@ -23,9 +23,10 @@ export class TimeKeeper {
   readonly #topics: StateTopics;
   readonly #settings: EventTimeSettings;
   /**
-   * Remembers since when inputs have had no new record. `seen` identifies their last records, and
-   * `atMs` is the wall time at which that value was first observed. The key is the task that reads the
-   * inputs, or `this` if they are repartitioned.
+   * Remembers since when a set of input partitions has had no new record. `seen` is a fingerprint of
+   * their last records, and `atMs` is the wall time at which it last changed. The map's key is the
+   * `Task` that reads those partitions. Inputs that feed a repartition topic are tracked together,
+   * under the key `this`.
    */
   readonly #idleSince = new WeakMap<object, { readonly seen: string; readonly atMs: number }>();
   /**

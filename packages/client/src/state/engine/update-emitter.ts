@@ -25,8 +25,9 @@ export class UpdateEmitter {
   }
 
   /**
-   * Calls the handler for each aggregate update that the transaction has collected. Updates are
-   * collected only in pipelines without retries, so a failure ends the pipeline.
+   * Just before a commit, calls the application's handler for each aggregate that the transaction has
+   * changed. A handler error here ends the pipeline. Pipelines that retry their handler are not
+   * affected, because they emit each update immediately instead.
    */
   async emitAll(
     tx: OpenTransaction,

@@ -7,7 +7,7 @@ import { partitioners } from "./partitioners.ts";
 
 /** A sampled record key, and the partition in which it was found. */
 export interface Sighting {
-  /** The key, shortened for a message. */
+  /** The sampled record's key as text, shortened for use in an error or warning. */
   readonly label: string;
   /** The record key's hash under each known Kafka partitioner, in the order of `partitioners`. */
   readonly hashes: readonly number[];
@@ -38,8 +38,9 @@ interface Placement {
 
 const placementsMax = 4;
 /**
- * A diagnosis of mixed partitioners counts as proved only if the probability that the sample fits
- * them by chance is below this value.
+ * When equal record keys turn up in different partitions, a pipeline guesses from a sample which
+ * partitioners the producers used. The guess counts as proved only if the probability that the sample
+ * fits it by chance is below this value.
  */
 const chanceMax = 1e-9;
 /**

@@ -43,9 +43,10 @@ export class KeyCheck {
   }
 
   /**
-   * Checks that one partitioner explains the partitions of this record's key and of all earlier keys.
-   * If not, equal keys may have separate state, so it may start sampling the inputs for the cause.
-   * @returns false if the record must wait for that sample.
+   * Checks that a single known Kafka partitioner would have sent this record's key, and all earlier
+   * keys, to the partitions where they were found. If not, one key's state could be split across
+   * partitions, so this may start reading a sample of the input topics to find the cause.
+   * @returns false if the record must wait until that sample has been examined.
    */
   admits(task: Task, record: ConsumerRecord): boolean {
     const { topics, operator } = this.#processor;

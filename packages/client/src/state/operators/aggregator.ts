@@ -43,8 +43,9 @@ export interface AggregatorOptions {
   readonly handler: (result: Aggregate<unknown>, tx: TypedPipelineTransaction) => unknown;
   readonly emit: "close" | "update";
   /**
-   * Whether updates are collected until the commit, so that only the last update per key and window
-   * is emitted. False with retries or dead letters, where a failure must be traced to one record.
+   * Whether the handler gets only the last update per key and window, just before each commit, instead
+   * of an update after every record. False if the pipeline has retries or a dead-letter topic, since
+   * those need to know which input record made the handler fail.
    */
   readonly isCoalescing: boolean;
   readonly reader: OperatorHost["reader"];
@@ -69,9 +70,10 @@ export class Aggregator {
   }
 
   /**
-   * Adds a record to the stored aggregate. Returns the new value as JSON, or a placeholder such as `#3`
-   * for a large value that stays parsed until the commit.
-   * @param isShared whether other windows get the record too.
+   * Applies the application's `add` function to an input record and the `stored` aggregate value.
+   * @param isShared whether the record is also added to other, overlapping windows.
+   * @returns the string to store: normally the new value's JSON. A large value is serialized only at
+   * the commit, and a placeholder such as `#3` is returned for it.
    */
   add(arrival: Arrival, id: string, stored: string | undefined, isShared = false): string {
     const { format, add, reader } = this.#options;
@@ -133,8 +135,9 @@ export class AggregateResult implements Result {
    */
   stored: string;
   /**
-   * For a session window's result that is not emitted yet: the time ranges of the results that the
-   * handler has already received for the same records.
+   * For a session window's pending result: the time ranges under which the handler last saw this
+   * session's records, before the session grew or merged. The pending result supersedes those earlier
+   * results.
    */
   emittedBounds: readonly WindowBounds[] | undefined;
   readonly #options: AggregatorOptions;

@@ -32,7 +32,9 @@ export interface JoinTableOptions<Stream, Table> extends StatefulOptions<RecordO
 }
 
 /**
- * How long, in stream time, a repartitioned join keeps replaced table rows if `graceMs` is not set.
+ * How long, in stream time, a repartitioned stream-table join keeps the old version of an updated
+ * table row if `graceMs` is not set. Stream records that arrive out of order are joined with such
+ * versions.
  */
 const regroupedGraceMs = 60_000;
 /**
@@ -93,7 +95,10 @@ class TableLookup {
   readonly eventTime: EventTimeSettings | undefined;
   readonly #host: OperatorHost;
   readonly #options: LookupOptions;
-  /** By key: the wall time at which a record found no row. */
+  /**
+   * By key, the wall time at which a stream record found no table row to join with. If a row with an
+   * earlier timestamp arrives afterwards, the join warns that it missed that row.
+   */
   readonly #misses = new Map<string, number>();
 
   constructor(host: OperatorHost, options: LookupOptions) {

@@ -15,8 +15,9 @@ import type { StateFormat } from "./value-format.ts";
 export const largeLengthMin = 256;
 
 /**
- * Replaces each aggregate value within a stored string by `resolve(value)`. Before a commit, this puts
- * the JSON of large values where placeholders have stood for them.
+ * Rewrites one value of the state store, by replacing each aggregate's text within it by
+ * `resolve(text)`. During a transaction, large aggregates are stored as placeholders such as `#3`.
+ * This function is used before the commit to swap those for the real JSON.
  */
 export type EntryResolver = (entry: Entry, resolve: (json: string) => string) => Entry;
 
@@ -39,11 +40,16 @@ export class LargeValues implements DeferredValues {
    * `#3` instead of their JSON.
    */
   readonly #keys = new Set<string>();
-  /** The number of changes to large values in the open transaction. */
+  /**
+   * How many times the open transaction has updated an aggregate whose JSON is long enough to be worth
+   * caching as a parsed object.
+   */
   #changes = 0;
   /**
-   * The number of updates for which the cache of parsed values stays off. It is turned off when a
-   * cached value fails validation, or differs from its JSON round trip.
+   * How many more updates of large aggregates must parse and serialize the value each time, instead of
+   * reusing a cached object. Set when a cached object fails validation at the commit, so that
+   * reprocessing finds the record to blame. Infinity once a JSON round trip has been seen to change a
+   * value.
    */
   #slowChanges = 0;
 

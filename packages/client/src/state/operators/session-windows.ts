@@ -75,11 +75,9 @@ export function sessionWindows(
 }
 
 /**
- * Returns the time ranges of the results already emitted for a session window that is about to grow or
- * merge, so that its new result can list them as replaced. Also cancels the session's pending result,
- * if any.
- * @returns the bounds under which the handler last saw that session's records, for the new result's
- * `replaces`.
+ * Cancels the pending result, if any, of a session window that is about to grow or merge.
+ * @returns the time ranges under which the handler last saw that session's records. The enlarged
+ * session's result lists them in `replaces`.
  */
 function emittedBoundsOf(state: PartitionState, key: string, [startMs, endMs]: Session): readonly WindowBounds[] {
   const id = updateId(key, startMs, endMs);

@@ -59,7 +59,10 @@ export interface ViewSettings<Value> {
   onClockExpiry(): void;
 }
 
-/** The event times by which keys expire during one call of a handler. */
+/**
+ * The two event times that govern the time to live of state keys during one handler call: the time
+ * from which it counts for written keys, and the time up to which stored keys have expired.
+ */
 export interface CallTime {
   /** The event time from which the time to live of a key written in this call counts. */
   readonly nowMs: number;

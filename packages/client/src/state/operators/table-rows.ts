@@ -7,8 +7,9 @@ import type { Arrival } from "../tasks/operator.ts";
 import type { PartitionState } from "../tasks/partition-state.ts";
 
 /**
- * How long a repartitioned table remembers a deletion, so that an older row from another partition
- * cannot bring the key back.
+ * How long a stream-table join with repartitioning keeps the tombstone of a deleted table row. An
+ * older row with that key may still arrive from another input partition, and would otherwise undo the
+ * deletion.
  */
 const deletionMs = 86_400_000;
 

@@ -5,7 +5,10 @@ import { type Entry, entryOf } from "../stores/entry.ts";
 import type { PartitionState } from "../tasks/partition-state.ts";
 import type { AggregateResult, WindowBounds } from "./aggregator.ts";
 
-/** The cached bounds and string prefixes of a time window, which all its keys share. */
+/**
+ * The cached data of a time window that the open transaction has used: its bounds, the prefixes of its
+ * keys and values in the state store, and the aggregate of each record key seen in it.
+ */
 interface TouchedWindow {
   readonly bounds: WindowBounds;
   readonly idPrefix: string;
@@ -22,8 +25,9 @@ export interface TouchedKey {
    */
   readonly id: string;
   /**
-   * The string last written to the state for this key and window. While the state still holds it, the
-   * cached `json` is valid and need not be extracted again.
+   * The state store value last written for this record key and window: the window's end time, followed
+   * by the aggregate's JSON. While the store still has this value, the `json` field can be used
+   * without extracting it again.
    */
   entry: Entry | undefined;
   /** The JSON of the aggregate value that was last written for this key and window. */

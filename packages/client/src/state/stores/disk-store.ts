@@ -20,7 +20,8 @@ type StoreFailure = (action: string, error: unknown) => never;
 
 /**
  * Opens the LevelDB database that holds a pipeline instance's state.
- * @param fail ends the pipeline and throws, so that a failed read is not blamed on a record.
+ * @param fail is called on a database error, and must stop the pipeline and throw. An ordinary
+ * exception would be mistaken for the handler's failure on the current record.
  * @throws {StateError} if `level` is not installed, or another instance uses the directory.
  */
 export async function openDiskStores(

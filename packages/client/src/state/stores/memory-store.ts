@@ -5,8 +5,9 @@ import { type Changes, dueOf, type Entry, never } from "./entry.ts";
 import type { Store, StoreCheckpoint, Stores } from "./store.ts";
 
 /**
- * How many outdated items the heap of expiry times may always hold before it is rebuilt. This keeps a
- * small store from rebuilding it constantly.
+ * The in-memory state store keeps a heap of expiry times, in which deleted and rescheduled keys leave
+ * outdated items. The heap is rebuilt once its size exceeds twice the number of keys plus this
+ * allowance, which keeps a small store from rebuilding it constantly.
  */
 const staleItemsMin = 1_024;
 

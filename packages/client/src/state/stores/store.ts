@@ -5,8 +5,9 @@ import type { Changes, Entry } from "./entry.ts";
 /** Up to where a store reflects its changelog. */
 export interface StoreCheckpoint {
   /**
-   * Identifies the changelog that the store was built from: the cluster id, the topic id, and the
-   * epoch of the last mirror promotion.
+   * Identifies the changelog topic that the state store was built from: the cluster id, the topic id,
+   * and the leader epoch of the last failover to a mirror cluster. If any of them changes, the store
+   * is rebuilt.
    */
   readonly source: string;
   /** The next changelog offset to apply to the store. */

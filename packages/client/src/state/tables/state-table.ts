@@ -21,9 +21,15 @@ import { changelogOf } from "../tasks/topics.ts";
 import { ChangelogPartition, type TableHeader } from "./changelog-partition.ts";
 
 export interface StateTableOptions<Value> extends CallOptions {
-  /** A synchronous Standard Schema validator. A value that it rejects fails only its own key. */
+  /**
+   * A synchronous Standard Schema validator for the pipeline's state values. If it rejects a value,
+   * reading that key fails, and the other keys stay readable.
+   */
   readonly schema?: StandardSchema<unknown, Value> | undefined;
-  /** Shows only this partition's state, for keys that a handler uses in several partitions. */
+  /**
+   * Limits the table to the state of one of the pipeline's partitions. Each partition has its own
+   * state, so use this if the handler stores the same key in several of them.
+   */
   readonly partition?: number | undefined;
 }
 

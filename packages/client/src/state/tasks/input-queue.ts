@@ -36,8 +36,9 @@ export interface QueuedRecord {
    */
   placeMs: number | undefined;
   /**
-   * The typed record, if it was decoded to read its event time. The first call of the handler uses
-   * and clears it.
+   * The record as decoded by its topic's schema, if that was already done to read its event time. Only
+   * the handler's first attempt uses it. A retry decodes the record again, since the handler may have
+   * modified the value.
    */
   decoded: ConsumerRecord | undefined;
   /** For a record of the repartition topic: the input record of which it is a copy. */

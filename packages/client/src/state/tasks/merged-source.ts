@@ -20,9 +20,10 @@ export function sourcePartitions(member: Member, topics: StateTopics): (OwnedPar
 }
 
 /**
- * Whether a pipeline instance that merges its inputs by time has finished a run with `until`: it has
- * read the inputs up to there, and its partitions of the repartition topic to their ends. If so, this
- * also sets those partitions' final stream time.
+ * Whether a pipeline that merges its inputs in time order has reached the end set by its `until`
+ * option. This instance must have read the inputs up to there, and also its partitions of the
+ * repartition topic to their ends. If so, the inputs' final stream time is passed on to those
+ * partitions, for closing their windows.
  */
 export async function hasMergedAll(member: Member, topics: StateTopics, all: Iterable<Task>): Promise<boolean> {
   const tasks = [...all];

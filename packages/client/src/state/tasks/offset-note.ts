@@ -3,17 +3,21 @@
 import { type EventClock, unsetClock } from "../time/event-clock.ts";
 
 export interface OffsetNote extends EventClock {
-  /** The id of the changelog topic that holds the state for this offset. */
+  /**
+   * The topic id of the pipeline's changelog when this input offset was committed. It lets the next
+   * start detect that the offset and the stored state no longer belong together.
+   */
   readonly changelog?: string | undefined;
   /**
-   * The leader epoch of the last failover to a mirror cluster, as of this offset commit. A higher
-   * epoch at the next start reveals a new failover. Set only for repartitioned inputs.
+   * The leader epoch at which the pipeline's changelog last failed over to a mirror cluster, as known
+   * when this input offset was committed. If the changelog reports a higher epoch at the next start,
+   * there has been another failover. Set only for inputs that the pipeline repartitions.
    */
   readonly promotedEpoch?: number | undefined;
   /**
-   * Whether this offset came from the `from` option, because the group had none after a failover to a
-   * mirror. The pipeline fails if such an offset would skip records, whereas a deliberate seek may skip
-   * them.
+   * Whether this committed offset is only a fallback from the pipeline's `from` option, because the
+   * group had no offset after a failover to a mirror cluster. The flag tells it apart from an
+   * operator's seek: a seek may skip unprocessed records, but a fallback must not.
    */
   readonly isDefault?: boolean | undefined;
   /**

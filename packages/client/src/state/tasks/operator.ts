@@ -47,8 +47,9 @@ export interface EventTimeSettings {
   readonly idleMs: number;
   readonly lateTopic?: string | undefined;
   /**
-   * Extra event time for which windows stay open, on top of `graceMs`. Once the input is caught up,
-   * the wall clock measures this delay, so that it needs no further records to end.
+   * Extra event time for which windows stay open for out-of-order records, on top of `graceMs`. Once
+   * the pipeline has read all available input, it is enough for this margin to have passed on the wall
+   * clock, so that no newer record is needed to end it.
    */
   readonly marginMs: number;
   /**
@@ -62,8 +63,8 @@ export interface EventTimeSettings {
    */
   readonly hasWindows?: boolean;
   /**
-   * Whether a jump of more than `leapMsMax` in event time advances stream time at once, without a
-   * second record to confirm it.
+   * Whether one record alone may advance stream time by more than a minute (`leapMsMax`). By default a
+   * second record must confirm such a jump, in case the first producer's clock is wrong.
    */
   readonly trustsLeaps?: boolean;
   /** The text of the warning about late records: their effect on the results, and the remedy. */

@@ -45,7 +45,7 @@ export function repartitionCopyOf(key: string, { raw, source, placeMs, streamMs 
 
 export interface Original {
   readonly raw: ConsumerRecord;
-  /** The `partitionKey` of the input partition that the record came from. */
+  /** The input partition that a repartitioned record came from, as `<topic id>-<partition>`. */
   readonly source: string;
   /**
    * The time by which the record advances stream time. Undefined if an SDK up to 0.3.0

@@ -10,10 +10,11 @@ import type { OwnedPartition } from "../../log/group/owned-partition.ts";
 import { type Original, originalOf } from "./origin.ts";
 
 /**
- * Checks whether a failover has left a hole in a repartition topic: an aborted record, followed by a
- * committed one from the same input partition. Duplicates are detected by input offset, so the aborted
- * record would be skipped when it is written again.
- * @param offsets by input partition, the offset below which the state includes its records.
+ * After a failover, searches a repartition topic for an input record that would be lost. That happens
+ * if the record's copy was aborted, but a later record of the same input partition was committed. The
+ * pipeline drops records below the highest input offset that it has seen, so it would take a new copy
+ * of the aborted record for a duplicate.
+ * @param offsets by input partition, the offset below which records have been applied to the state.
  * @returns the input partition and offset of the first such record, as text.
  */
 export async function findOvertakenRecord(

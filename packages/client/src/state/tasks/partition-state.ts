@@ -37,7 +37,10 @@ export interface StateHeader extends EventClock {
    * not emitted yet.
    */
   closedMs: number;
-  /** By `partitionKey` of an input: the offset below which the state includes its records. */
+  /**
+   * For each input partition, keyed as `<topic id>-<partition>`: the offset below which its records
+   * have been applied to this state.
+   */
   readonly offsets: Record<string, number>;
   /**
    * For a stream-table join: identifies the latest scan of the table's topic from its start. The topic
@@ -50,8 +53,9 @@ export interface StateHeader extends EventClock {
    */
   writtenMs?: number | undefined;
   /**
-   * The leader epoch of the last failover to a mirror cluster, as of this state's last commit. If the
-   * changelog topic reports a higher one, the state was copied from another cluster.
+   * The leader epoch at which the changelog topic last failed over to a mirror cluster, as known when
+   * this state was committed. If the topic now reports a higher epoch, there has been a failover
+   * since, and this state was copied from the previous cluster.
    */
   promotedEpoch?: number | undefined;
   /**
@@ -78,8 +82,9 @@ export interface StateHeader extends EventClock {
 /** State values that stay parsed until the transaction ends, to avoid serializing them after each record. */
 export interface DeferredValues {
   /**
-   * Whether handling the current record may have changed a decoded value in place, which
-   * `PartitionState.undo` cannot revert.
+   * Whether handling the current record may have mutated a state value that is cached as a parsed
+   * object. If the handler then fails, that change can be rolled back only by aborting the whole
+   * transaction.
    */
   isChanged: boolean;
   /**
@@ -155,8 +160,8 @@ export class PartitionState {
    */
   readonly #measured = { entries: 0, size: 0 };
   /**
-   * The key that was last read from the store. Its entry is cached, since a `put` of the same key
-   * usually follows.
+   * The key that was last read from the state store. Its value is cached in `#readEntry`, because a
+   * `put` of the same key usually follows and needs the old value too.
    */
   #readKey: string | undefined;
   #readEntry: Entry | undefined;
@@ -199,8 +204,8 @@ export class PartitionState {
   }
 
   /**
-   * Counts the state's entries and their size, unless the stored header has these totals. SDKs up
-   * to 0.3.0 did not store them.
+   * Counts the keys in the partition's state store, and the total size of its keys and values. Does
+   * nothing if the state's metadata already has these totals, which SDKs up to 0.3.0 did not store.
    */
   async measure(): Promise<void> {
     if (this.header.entries > 0) return;

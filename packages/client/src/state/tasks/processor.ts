@@ -62,7 +62,10 @@ export class Processor {
   #raw!: ConsumerRecord;
   #groupKey: string | undefined;
   #wallMs = 0;
-  /** The late records of this instance, and their number at the last warning. */
+  /**
+   * How many records this pipeline instance has received too late, as after their window had closed.
+   * `warnedAt` is what `count` was at the last warning about them.
+   */
   #late = { count: 0, warnedAt: 0 };
 
   constructor(
@@ -210,9 +213,9 @@ export class Processor {
   /**
    * Extracts the input record from its copy in the repartition topic, and makes it the record being
    * processed.
-   * @param isRedriven skips the check for duplicates, since a redriven dead letter is out of offset
-   * order.
-   * @returns false if the state already includes the record.
+   * @param isRedriven whether the record was put back from the dead-letter topic. Its old input offset
+   * would make it look like a duplicate, so that check is skipped.
+   * @returns false if the record is a duplicate, which has already been applied to the state.
    */
   #unwrap(copy: ConsumerRecord, isRedriven: boolean): boolean {
     this.#original = this.#queued.original ?? originalOf(copy);
@@ -266,14 +269,15 @@ export class Processor {
   }
 
   /**
-   * Whether to skip the current record, because a windowed pipeline is being rebuilt from a later
-   * time. Such stragglers would emit an earlier window again with only part of its value. Backfilled
-   * records, written after that time with much older event times, are not skipped.
+   * Whether to skip the current record because its event time precedes the time from which
+   * `rebuildState` replays a windowed pipeline. The other records of its window are not replayed, so
+   * that window would be emitted again with only part of its value.
    */
   #isBeforeRebuild(timeMs: number): boolean {
     const { fromMs = 0 } = this.#task.inputs[0]!.note;
     const { eventTime } = this.operator;
     if (timeMs >= fromMs || !eventTime?.hasWindows) return false;
+    // Backfilled records, written after `fromMs` with much older event times, are not skipped.
     return this.#raw.timestamp < fromMs || timeMs >= fromMs - eventTime.graceMs - leapMsMax;
   }
 

@@ -34,9 +34,10 @@ interface CheckedRange {
 }
 
 /**
- * After a mirror's promotion, seeks an input to the first record that the copied state does not
- * include.
- * @throws {StateError} if the mirror has not copied what the state depends on, or may not have.
+ * After a failover to a mirror cluster, seeks a pipeline's input partition to the first record that
+ * has not been applied to the mirrored state.
+ * @throws {StateError} if the mirror lacks, or may lack, the input or output records that go with that
+ * state.
  */
 export async function alignPromotedInput(
   member: Member,

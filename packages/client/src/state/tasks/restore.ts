@@ -24,12 +24,13 @@ const fetchOptions = { partitionMaxBytes: 524_288, prefetchBytes: 1_048_576 };
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
- * Replays a changelog partition into its state store.
- *
- * Call this after fetching the inputs' committed offsets. By then, any transaction of the previous
- * owner that can still commit has written its changes, though perhaps not its commit marker. So reading
- * committed records up to the high watermark misses nothing.
- * @returns the leader epoch of the last change that it has read, or 0.
+ * Replays a changelog partition into its state store, reading committed records up to the high
+ * watermark.
+ * Call this only after fetching the pipeline's committed input offsets. The partition's previous owner
+ * may have a transaction that is still committing. Once that fetch has returned, all records of such a
+ * transaction are below the high watermark, even if its commit marker is not, so the replay misses
+ * none.
+ * @returns the leader epoch of the last change that was read, or 0.
  */
 export async function restore(
   { context, ownership }: Member,

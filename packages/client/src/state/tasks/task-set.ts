@@ -28,7 +28,10 @@ export interface TaskSetOptions {
   readonly topics: StateTopics;
   readonly signature: string;
   readonly stores: () => Stores;
-  /** Called when a task has finished its restore or its offset checks, and can run. */
+  /**
+   * Called when input partitions become ready for processing, because their state has been restored
+   * from the changelog or their committed offsets have been checked.
+   */
   readonly onReady: () => void;
   readonly warnOnce: (event: string, message: string) => void;
 }
@@ -36,7 +39,10 @@ export interface TaskSetOptions {
 export class TaskSet {
   readonly #options: TaskSetOptions;
   readonly #queues = new WeakMap<OwnedPartition, InputQueue>();
-  /** The member's tasks, by their first input partition. */
+  /**
+   * This pipeline instance's units of work. Each processes a set of input partitions together, and is
+   * keyed by the first of them.
+   */
   readonly #tasks = new Map<OwnedPartition, Task>();
   /**
    * By partition, the latest replay of the changelog into its state store. The next replay waits for
@@ -138,8 +144,10 @@ export class TaskSet {
   }
 
   /**
-   * Checks the committed offsets of a stateless task that merges or repartitions inputs.
-   * @throws {StateError} if resuming there would give wrong results.
+   * Checks that a pipeline can resume from the committed offsets of input partitions which it only
+   * merges by time or copies to its repartition topic.
+   * @throws {StateError} if resuming there would give wrong results, for example because the state was
+   * built without repartitioning.
    */
   async #checkSource(task: Task, signal: AbortSignal): Promise<void> {
     const { member, topics } = this.#options;

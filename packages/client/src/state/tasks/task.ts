@@ -25,8 +25,9 @@ export interface TimeGrant {
 }
 
 /**
- * The unit of processing: partition N of every input with its state, or a stateless "source" task
- * that merges or repartitions inputs.
+ * A pipeline's unit of work, as in Kafka Streams. A task normally processes partition N of every input
+ * topic, and owns the state for those partitions. A "source" task has no state: it only merges input
+ * partitions by time, or copies their records to the repartition topic.
  */
 export class Task {
   readonly partition: number;
@@ -74,8 +75,8 @@ export class Task {
    */
   tombstoneMs: number = never;
   /**
-   * The stream time of a task that has no state to store it in, including the open transaction's
-   * records.
+   * The stream time (highest event time so far) of a stateless task, counting the records of the open
+   * transaction. A stateful task keeps its stream time in its state instead.
    */
   #clock: EventClock;
 
@@ -106,8 +107,9 @@ export class Task {
   }
 
   /**
-   * Whether the task has a record to process, and need not wait for an earlier record of another
-   * input.
+   * Whether this task can process a record now. It reads its input partitions in time order, so one of
+   * them must have a fetched record, and none may be waiting for a fetch that could bring an earlier
+   * one.
    */
   get hasInput(): boolean {
     const { inputs } = this;
@@ -167,8 +169,9 @@ export class Task {
   }
 
   /**
-   * Updates the task after a transaction. An unknown outcome counts as an abort: keeping the older
-   * stream time is safe, since that only delays closing windows.
+   * After a transaction, resets this task's offset metadata and stream time to what is now committed.
+   * @param isCommitted pass false if the outcome is unknown. The task then keeps its older stream
+   * time, which is safe because it only delays the closing of windows.
    */
   endTransaction(isCommitted: boolean): void {
     for (const input of this.inputs) {
@@ -182,8 +185,9 @@ export class Task {
   }
 
   /**
-   * Returns the latest stream time that was committed with any input's offset. A newly added
-   * partition has none yet.
+   * Returns this task's stream time as of its last commit, which is stored in the offset metadata of
+   * each input partition. It takes the highest of those values, because a newly added partition has
+   * none yet.
    */
   #committedClock(): EventClock {
     const notes = this.inputs.map(({ note }) => note);

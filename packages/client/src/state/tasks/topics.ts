@@ -35,18 +35,22 @@ export interface Changelog {
   readonly topicId: string;
   readonly partitionCount: number;
   /**
-   * Identifies this changelog in a store's checkpoint: the cluster id, the topic id, and the epoch
-   * of the last mirror promotion.
+   * Identifies this changelog topic by its cluster id, its topic id, and the leader epoch of its last
+   * failover to a mirror cluster. A local state store saves this text, and is rebuilt if it changes.
    */
   readonly source: string;
   /** The topic's `delete.retention.ms`. */
   readonly tombstoneMs: number;
-  /** The topic's `mirror.promoted.epoch`, which rises with each promotion of a mirror. Undefined before the first. */
+  /**
+   * The leader epoch at which the changelog topic last failed over to a mirror cluster (its
+   * `mirror.promoted.epoch` setting). It rises with each failover, and is undefined before the first.
+   */
   readonly promotedEpoch: number | undefined;
   /**
-   * The leader epochs of earlier failovers to a mirror cluster, oldest first. A failover is listed if
-   * all mirroring since then has copied output before changelogs. State written after it is therefore
-   * safe to resume from: its output cannot be missing.
+   * The leader epochs of earlier failovers to a mirror cluster, oldest first. They tell whether
+   * mirrored pipeline state is safe to resume from. If a mirror copies a state change before the
+   * output of the same transaction, a failover can lose that output. An epoch is listed only if all
+   * mirroring since then has copied the output first, so state written after it is safe.
    */
   readonly stagedEpochs: readonly number[];
 }

@@ -5,14 +5,16 @@ import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { leapMsMax } from "./event-clock.ts";
 
 /**
- * When a record's event time jumps ahead, the records after it vote on whether its producer's clock is
- * wrong. This is the margin of votes needed to decide that it is: `leap` for a jump of over a minute,
- * and `step` for a smaller one.
+ * When a record's event time jumps ahead, each later record either supports the new time or
+ * contradicts it with an earlier one. The producer's clock counts as wrong once the contradicting
+ * records outnumber the supporting ones by this much: `leap` for a jump of over a minute, and `step`
+ * for a smaller one.
  */
 const leadMin = { leap: 3, step: 8 };
 /**
- * When a record's event time jumps ahead, later records vote on whether it is right. A vote in favour
- * counts only this much if it has the same key, since both records may come from the same wrong clock.
+ * When a record's event time jumps ahead, later records with similar times count as evidence that it
+ * is right. A later record with the same key has this weight instead of 1, since both may come from
+ * one producer with a wrong clock.
  */
 const sameKeyWeight = 0.25;
 
